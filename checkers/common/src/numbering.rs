@@ -11,6 +11,22 @@ pub const INTEGERS: u32 = 1 << 31;
 /// No number.
 pub const NONE: u32 = u32::MAX;
 
+/// Whether this is the id of a small integer.
+pub fn is_small(id: u32) -> bool {
+    id >= INTEGERS
+}
+
+/// The id of a small integer.
+pub fn small_id(value: &Value) -> Option<u32> {
+    let int = u32::try_from(value.int()?).ok()?;
+    (int < INTEGERS - 1).then_some(INTEGERS | int)
+}
+
+/// A value that its history stores: any but a small integer.
+pub fn stored(value: Cow<'_, Value>) -> Option<&Value> {
+    if let Cow::Borrowed(value) = value { Some(value) } else { None }
+}
+
 /// The integer with this value id, if it is one.
 pub fn integer(history: &History, id: u32) -> Option<i64> {
     match id.checked_sub(INTEGERS) {
@@ -49,10 +65,9 @@ impl<'v> Numbering<'v> {
         if known != NONE {
             return known;
         }
-        let number = match history.value(id) {
-            Cow::Borrowed(value) => self.value(value),
-            // Unreachable: only small integers are not stored.
-            Cow::Owned(_) => self.fresh(),
+        let number = match stored(history.value(id)) {
+            Some(value) => self.value(value),
+            None => self.fresh(),
         };
         *self.ids.others.at(id) = number;
         number
@@ -60,9 +75,8 @@ impl<'v> Numbering<'v> {
 
     /// The number of a value that may be part of another.
     pub fn value(&mut self, value: &'v Value) -> u32 {
-        let small = value.int().and_then(|int| u32::try_from(int).ok());
-        if let Some(int) = small.filter(|int| *int < INTEGERS - 1) {
-            return self.integer(int);
+        if let Some(id) = small_id(value) {
+            return self.integer(id - INTEGERS);
         }
         match self.values.get(value) {
             Some(number) => *number,
@@ -93,15 +107,14 @@ impl<'v> Numbering<'v> {
 
 /// A number for each value id, at first [`NONE`].
 pub struct Ids {
-    integers: Sparse,
-    others: Sparse,
+    integers: Sparse<u32>,
+    others: Sparse<u32>,
 }
 
 impl Ids {
     /// For about this many operations.
     pub fn new(ops: usize) -> Ids {
-        let near = ops.saturating_mul(2).saturating_add(64);
-        Ids { integers: Sparse::new(near), others: Sparse::new(near) }
+        Ids { integers: Sparse::new(ops, NONE), others: Sparse::new(ops, NONE) }
     }
 
     #[inline]
@@ -115,29 +128,41 @@ impl Ids {
 }
 
 /// A map from integers, with an array for the small ones.
-struct Sparse {
-    near: Vec<u32>,
+pub struct Sparse<T> {
+    near: Vec<T>,
     limit: usize,
-    far: FxHashMap<u32, u32>,
+    far: FxHashMap<u32, T>,
+    blank: T,
 }
 
-impl Sparse {
-    fn new(limit: usize) -> Sparse {
-        Sparse { near: Vec::new(), limit, far: FxHashMap::default() }
+impl<T: Copy> Sparse<T> {
+    /// For about this many operations. All entries are `blank` at first.
+    pub fn new(ops: usize, blank: T) -> Sparse<T> {
+        let limit = ops.saturating_mul(2).saturating_add(64);
+        Sparse { near: Vec::new(), limit, far: FxHashMap::default(), blank }
     }
 
+    /// The entry of a key.
     #[inline]
-    fn at(&mut self, key: u32) -> &mut u32 {
+    pub fn at(&mut self, key: u32) -> &mut T {
         let place = key as usize;
         if place >= self.near.len() {
             if place >= self.limit {
-                return self.far.entry(key).or_insert(NONE);
+                return self.far.entry(key).or_insert(self.blank);
             }
             let len = (place + 1).max(self.near.len() * 2).min(self.limit);
-            self.near.resize(len, NONE);
+            self.near.resize(len, self.blank);
         }
         &mut self.near[place]
     }
+}
+
+/// The item with this number; `blank` ones are added until there is one.
+pub fn entry<T: Clone>(items: &mut Vec<T>, number: u32, blank: T) -> &mut T {
+    if number as usize >= items.len() {
+        items.resize(number as usize + 1, blank);
+    }
+    &mut items[number as usize]
 }
 
 #[cfg(test)]

@@ -62,6 +62,11 @@ impl<T> Rows<T> {
         &mut self.items
     }
 
+    /// The items of all rows.
+    pub fn into_items(self) -> Vec<T> {
+        self.items
+    }
+
     /// Where the items of a row are among all.
     pub fn range(&self, row: u32) -> Range<usize> {
         self.starts[row as usize] as usize..self.starts[row as usize + 1] as usize

@@ -5,9 +5,7 @@
 
 use danso_checkers_common::numbering::Numbering;
 use danso_checkers_common::rows::Rows;
-use danso_linearizable::linearizable::polynomial::{
-    Decision, How, Part, Polynomial, RegisterZones,
-};
+use danso_linearizable::linearizable::polynomial::{How, Part, Polynomial, RegisterZones};
 use danso_vocab::{History, Stop};
 
 use super::memory::{Begin, NAMES};
@@ -28,6 +26,6 @@ pub(super) fn is_linearizable(history: &History, begin: Begin<'_>, stop: &Stop) 
     let how = How { witness: false, stop: stop.clone() };
     (0..keys.len().max(1) as u32).all(|key| {
         let part = Part { history, rows: rows.of(key) };
-        matches!(zones.decide(&part, &how), Decision::Linearizable(_))
+        zones.decide(&part, &how).is_ok()
     })
 }

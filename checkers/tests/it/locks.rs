@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use danso_checkers::linearizable::polynomial::{Decision, How, Lock, Part, Polynomial};
+use danso_checkers::linearizable::polynomial::{Decision, How, Lock, Part, Polynomial, Refuted};
 use danso_checkers::models::Mutex;
 use danso_checkers::{find, linearizable};
 use danso_vocab::{
@@ -55,7 +55,7 @@ fn double_grant(history: &History) {
 fn the_lock_of_etcd_is_none() {
     let Some(folder) = folder("knossos/mutex") else { return };
     let history = parse(&std::fs::read_to_string(folder.join("bad/etcd.edn")).unwrap());
-    assert!(matches!(decide(&history), Decision::NotLinearizable(_)));
+    assert!(matches!(decide(&history), Err(Refuted(_))));
     double_grant(&history);
     let finding = linearizable(Mutex).check(&history, &Limits::default());
     println!("{}", finding.reason);
@@ -74,8 +74,8 @@ fn a_paused_client_loses_its_lock() {
         assert!(unpacked.status.success(), "{}", path.display());
         let history = parse(&String::from_utf8(unpacked.stdout).unwrap());
         match decide(&history) {
-            Decision::Linearizable(_) if healthy => {}
-            Decision::NotLinearizable(_) if !healthy => double_grant(&history),
+            Ok(_) if healthy => {}
+            Err(Refuted(_)) if !healthy => double_grant(&history),
             other => panic!("{name}: {other:?}"),
         }
     }

@@ -7,7 +7,7 @@ use super::erased::Erased;
 use super::machine::Machine;
 use super::object::Object;
 use super::parts;
-use super::polynomial::{Decision, How, Part, Polynomial};
+use super::polynomial::{How, Part, Polynomial, Refuted, Stopped, Unfit};
 use super::portfolio::{decide, patience};
 use super::reduce::{Reductions, reduce};
 use super::search::{Bound, Budget, Outcome, Searched};
@@ -106,16 +106,14 @@ impl Judge<'_> {
             How { witness: self.witness || rows.len() <= REPLAYED, stop: self.limits.stop.clone() };
         for procedure in self.procedures {
             let ruling = match procedure.decide(&Part { history, rows }, &how) {
-                Decision::Unfit(why) => {
+                Err(Unfit(why)) => {
                     unfit.push(format!("{}: {why}", procedure.name()));
                     continue;
                 }
-                Decision::Linearizable(None) => Ruling::Linearizable(None),
-                Decision::Linearizable(Some(order)) => self.replayed(history, rows, order),
-                Decision::NotLinearizable(hint) => {
-                    self.explained(procedure.as_ref(), history, rows, &hint)
-                }
-                Decision::Stopped => Ruling::Undecided("time was up".to_owned()),
+                Ok(None) => Ruling::Linearizable(None),
+                Ok(Some(order)) => self.replayed(history, rows, order),
+                Err(Refuted(hint)) => self.explained(procedure.as_ref(), history, rows, &hint),
+                Err(Stopped) => Ruling::Undecided("time was up".to_owned()),
             };
             return Ok(Judged {
                 ruling,
@@ -210,7 +208,7 @@ impl Judge<'_> {
         let how = How { witness: false, stop: self.limits.stop.clone() };
         let refuted = |kept: &[bool]| {
             let part = Part { history, rows: &rules.rows(kept) };
-            matches!(procedure.decide(&part, &how), Decision::NotLinearizable(_))
+            matches!(procedure.decide(&part, &how), Err(Refuted(_)))
         };
         // The first operations are the most likely to matter.
         let some = |many: &usize| {

@@ -11,13 +11,14 @@ mod bag;
 mod container;
 mod counting;
 mod distinct;
-mod events;
+
 mod fifo_queue;
 mod known_order;
 mod lin_set;
 pub(crate) mod lock;
 mod offsets;
 mod priority_queue;
+mod ranks;
 mod register_acts;
 mod register_zones;
 mod stack;
@@ -38,7 +39,10 @@ pub use register_zones::RegisterZones;
 pub use stack::Stack;
 pub use tickets::Tickets;
 
-use danso_vocab::{History, Stop};
+pub use NoOrder::{Refuted, Stopped, Unfit};
+
+use danso_checkers_common::numbering::NONE;
+use danso_vocab::{History, Op, Status, Stop};
 
 /// Decides whether one object is linearizable, without search.
 pub trait Polynomial: Send + Sync {
@@ -64,6 +68,17 @@ pub struct Part<'h> {
     pub rows: &'h [u32],
 }
 
+impl<'h> Part<'h> {
+    fn op(&self, row: u32) -> Op<'h> {
+        self.history.row(row as usize)
+    }
+
+    /// The operations that did not fail.
+    fn happened(self) -> impl Iterator<Item = Op<'h>> + Clone {
+        self.rows.iter().map(move |row| self.op(*row)).filter(|op| op.status() != Status::Fail)
+    }
+}
+
 /// The requirements on a decision.
 #[derive(Clone, Debug, Default)]
 pub struct How {
@@ -73,17 +88,29 @@ pub struct How {
     pub stop: Stop,
 }
 
-/// The result of a procedure.
+impl How {
+    /// For every step of a loop; reads the flag only once in a while.
+    fn poll(&self, step: usize) -> Result<(), NoOrder> {
+        if step & 0xfff == 0 && self.stop.is_tripped() { Err(Stopped) } else { Ok(()) }
+    }
+}
+
+/// The result of a procedure. If the object is linearizable and that was requested, the rows of a
+/// linearization in order: all operations that took effect and some of unknown outcome.
+pub type Decision = Result<Option<Vec<u32>>, NoOrder>;
+
+/// Why a procedure found no linearization.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
-    /// The object is linearizable. If requested, the rows of a linearization in order: all
-    /// operations that took effect and some of unknown outcome.
-    Linearizable(Option<Vec<u32>>),
+pub enum NoOrder {
     /// The object is not linearizable because of these operations, the one to blame first if that
     /// is known. They need not be few, and are not linearizable on their own either.
-    NotLinearizable(Vec<u32>),
+    Refuted(Vec<u32>),
     /// This procedure cannot decide such a history, for this reason: `value 3 is written twice`.
     Unfit(String),
     /// The procedure was stopped.
     Stopped,
+}
+
+fn unfit(op: Op<'_>, what: &str) -> NoOrder {
+    Unfit(format!("{op} {what}"))
 }

@@ -9,9 +9,11 @@
 #[cfg(test)]
 mod tests;
 
-use super::container::sweep::{Swept, cover, sweep};
-use super::container::{self, Container, Discipline, Solved};
-use super::{Decision, How, Part, Polynomial};
+use danso_vocab::History;
+
+use super::container::sweep::sweep;
+use super::container::{Container, Discipline};
+use super::{Decision, How};
 use crate::models::Bag as Model;
 use crate::models::words::Word;
 
@@ -20,17 +22,11 @@ use crate::models::words::Word;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bag;
 
-impl Polynomial for Bag {
-    fn name(&self) -> &'static str {
+impl Discipline for Bag {
+    fn kind(&self) -> &'static str {
         "bag"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        container::decide(self, part, how)
-    }
-}
-
-impl Discipline for Bag {
     fn word(&self, f: &str) -> Option<Word> {
         Model::word(f)
     }
@@ -39,15 +35,10 @@ impl Discipline for Bag {
         true
     }
 
-    fn solve(&self, bag: &mut Container, how: &How) -> Solved {
+    fn solve(&self, _: &History, bag: &mut Container, how: &How) -> Decision {
         bag.give_to_crashed();
-        match sweep(bag, false, how) {
-            Swept::Free(instants) if how.witness => Solved::Yes(Some(schedule(bag, &instants))),
-            Swept::Free(_) => Solved::Yes(None),
-            Swept::Empty(empty) => Solved::No(cover(bag, empty)),
-            Swept::Around(first, second) => unreachable!("nobody asked for {first} and {second}"),
-            Swept::Stopped => Solved::Stopped,
-        }
+        let instants = sweep(bag, false, how)?;
+        Ok(how.witness.then(|| schedule(bag, &instants)))
     }
 }
 

@@ -20,15 +20,13 @@ pub(super) mod sweep;
 #[cfg(test)]
 pub(super) mod testing;
 
-use danso_vocab::Stop;
+use danso_vocab::History;
 
-use super::{Decision, How, Part};
+pub(super) use super::NONE;
+use super::{Decision, How, NoOrder, Part, Polynomial, Refuted, unfit};
 use crate::models::words::Word;
 
 use parse::parse;
-
-/// Marks a missing row or rank.
-pub(super) const NONE: u32 = u32::MAX;
 
 /// The elements of one container, in columns, and the other answers.
 #[derive(Clone, Default)]
@@ -75,20 +73,20 @@ impl Container {
         self.id.len()
     }
 
-    /// The rows of these elements and answers, and all removals of unknown result: an element may
+    /// The rows of these elements and this answer, and all removals of unknown result: an element may
     /// be gone thanks to any of them.
-    fn conflict(&self, suspects: &Suspects) -> Decision {
+    pub(super) fn conflict(&self, elements: &[u32], empty: Option<&Seen>) -> NoOrder {
         let mut suspected = vec![false; self.len()];
-        suspects.elements.iter().for_each(|v| suspected[*v as usize] = true);
-        let empties = suspects.empties.iter().map(|e| &self.empties[*e as usize]);
+        elements.iter().for_each(|v| suspected[*v as usize] = true);
+
         let peeks = self.peeks.iter().filter(|peek| suspected[peek.element as usize]);
-        let mut rows: Vec<u32> = empties.chain(peeks).map(|seen| seen.row).collect();
-        for &v in &suspects.elements {
+        let mut rows: Vec<u32> = empty.into_iter().chain(peeks).map(|seen| seen.row).collect();
+        for &v in elements {
             rows.extend([self.put[v as usize], self.taken[v as usize]]);
         }
         rows.extend(self.crashed.iter().map(|crashed| crashed.row));
         rows.retain(|row| *row != NONE);
-        Decision::NotLinearizable(rows)
+        Refuted(rows)
     }
 
     /// Whether there is an instant at which it is certainly inside.
@@ -98,42 +96,38 @@ impl Container {
 }
 
 /// A kind of container.
-pub(super) trait Discipline {
+pub(super) trait Discipline: Send + Sync {
+    /// The name of its procedure.
+    fn kind(&self) -> &'static str;
+
     /// What an operation does.
     fn word(&self, f: &str) -> Option<Word>;
 
     /// Decides a container whose elements are each inserted once and removed at most once, by
     /// operations that are possible in this order, with peeks in between.
-    fn solve(&self, container: &mut Container, how: &How) -> Solved;
+    fn solve(&self, history: &History, container: &mut Container, how: &How) -> Decision;
 
     /// Whether removals of unknown result are taken into account by [`Discipline::solve`].
     /// Otherwise it must ignore them.
-    fn counts_crashed(&self, container: &Container) -> bool;
+    fn counts_crashed(&self, _: &Container) -> bool {
+        false
+    }
 
     /// Guesses which of the remaining elements the removals of unknown result took, so that the
     /// rest can be decided without them. Returns whether a guess was possible.
-    fn guess(&self, container: &mut Container) -> bool {
-        let _ = container;
+    fn guess(&self, _: &History, _: &mut Container) -> bool {
         false
     }
 }
 
-/// The result for a [`Container`].
-pub(super) enum Solved {
-    /// It is linearizable; the rows in order, if requested.
-    Yes(Option<Vec<u32>>),
-    /// It is not linearizable, most likely because of these.
-    No(Suspects),
-    /// The procedure was stopped.
-    Stopped,
-}
+impl<D: Discipline> Polynomial for D {
+    fn name(&self) -> &'static str {
+        self.kind()
+    }
 
-/// Elements and answers that may be enough to show that a container is not linearizable.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Suspects {
-    pub(super) elements: Vec<u32>,
-    /// Positions in [`Container::empties`].
-    pub(super) empties: Vec<u32>,
+    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
+        decide(self, part, how)
+    }
 }
 
 /// Decides a history of a container of this kind.
@@ -142,52 +136,19 @@ pub(super) struct Suspects {
 /// cases: the history is linearizable as if they had not happened; it is linearizable as if they
 /// had taken the guessed elements; or it is not linearizable even without all elements that they
 /// may have taken.
-pub(super) fn decide<D: Discipline>(kind: &D, part: &Part<'_>, how: &How) -> Decision {
-    let mut whole = match parse(kind, part.history, part.rows) {
-        Ok(container) => container,
-        Err(decision) => return decision,
-    };
+pub(super) fn decide(kind: &dyn Discipline, part: &Part<'_>, how: &How) -> Decision {
+    let mut whole = parse(kind, part)?;
     let exact = whole.crashed.is_empty() || kind.counts_crashed(&whole);
-    match kind.solve(&mut whole, how) {
-        Solved::Yes(order) => Decision::Linearizable(order),
-        Solved::Stopped => Decision::Stopped,
-        Solved::No(suspects) if exact => whole.conflict(&suspects),
-        Solved::No(_) => {
-            if kind.guess(&mut whole)
-                && let Solved::Yes(order) = kind.solve(&mut whole, how)
-            {
-                return Decision::Linearizable(order);
-            }
-            let crashed = whole.crashed[0].row;
-            let mut certain = whole.without_left();
-            match kind.solve(&mut certain, &How { witness: false, stop: how.stop.clone() }) {
-                Solved::No(suspects) => certain.conflict(&suspects),
-                Solved::Stopped => Decision::Stopped,
-                Solved::Yes(_) => Decision::Unfit(format!(
-                    "{} of unknown result may have taken any of several elements",
-                    part.history.row(crashed as usize)
-                )),
-            }
-        }
+    match kind.solve(part.history, &mut whole, how) {
+        Err(Refuted(_)) if !exact => {}
+        decision => return decision,
     }
-}
-
-/// Whether to give up; called at every event, but reads the flag only once in a while.
-pub(super) fn stopped(stop: &Stop, at: usize) -> bool {
-    at & 0xffff == 0 && stop.is_tripped()
-}
-
-/// Elements by rank, those that have none last. Ranks are unique.
-pub(super) fn by_rank(events: u32, ranks: &[u32]) -> Vec<u32> {
-    let mut at = vec![NONE; events as usize];
-    let mut last = Vec::new();
-    for (v, rank) in ranks.iter().enumerate() {
-        match at.get_mut(*rank as usize) {
-            Some(at) => *at = v as u32,
-            None => last.push(v as u32),
-        }
+    if kind.guess(part.history, &mut whole)
+        && let Ok(order) = kind.solve(part.history, &mut whole, how)
+    {
+        return Ok(order);
     }
-    at.retain(|v| *v != NONE);
-    at.append(&mut last);
-    at
+    let crashed = part.op(whole.crashed[0].row);
+    kind.solve(part.history, &mut whole.without_left(), &How { witness: false, ..how.clone() })?;
+    Err(unfit(crashed, "of unknown result may have taken any of several elements"))
 }

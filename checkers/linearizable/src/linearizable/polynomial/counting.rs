@@ -21,9 +21,8 @@ mod tests;
 use danso_checkers_common::numbering::integer;
 use danso_vocab::{History, Op, Status, Value};
 
-use super::{Decision, How, Part, Polynomial};
+use super::{Decision, How, NoOrder, Part, Polynomial, Refuted, Unfit, unfit};
 use crate::models::counter::added;
-use schedule::{Schedule, Stuck};
 
 /// Decides a counter (the alphabet of [`Counter`](crate::models::Counter)) if all steps have one
 /// size, up or down; otherwise refutes by bounds or rejects the history. A counter without reads is
@@ -81,7 +80,7 @@ impl<'h> Reader<'h> {
     ///
     /// # Errors
     /// If the effect is unclear.
-    fn act(&self, op: Op<'_>) -> Result<Act, String> {
+    fn act(&self, op: Op<'_>) -> Result<Act, NoOrder> {
         if op.status() == Status::Fail {
             return Ok(Act::Nothing);
         }
@@ -90,7 +89,7 @@ impl<'h> Reader<'h> {
             Kind::Read => {
                 let Some(ret) = op.ret_id() else { return Ok(Act::Nothing) };
                 let seen = integer(self.history, ret).map(Act::Read);
-                return seen.ok_or_else(|| format!("{op} is not a number"));
+                return seen.ok_or_else(|| unfit(op, "is not a number"));
             }
             Kind::Add => arg(),
             Kind::Step(by) => match arg() {
@@ -99,7 +98,7 @@ impl<'h> Reader<'h> {
             },
             Kind::Foreign => None,
         };
-        by.map(Act::Add).ok_or_else(|| format!("a counter does not know {op}"))
+        by.map(Act::Add).ok_or_else(|| unfit(op, "is not an operation of a counter"))
     }
 }
 
@@ -125,15 +124,12 @@ impl Polynomial for Counting {
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
         let (mut steps, mut reads, mut reach) = (Steps::Any, false, 0_i128);
         let reader = Reader::new(part.history);
-        for (i, &row) in part.rows.iter().enumerate() {
-            if i & 0xffff == 0 && how.stop.is_tripped() {
-                return Decision::Stopped;
-            }
-            match reader.act(part.history.row(row as usize)) {
-                Err(reason) => return Decision::Unfit(reason),
-                Ok(Act::Nothing) => {}
-                Ok(Act::Read(_)) => reads = true,
-                Ok(Act::Add(by)) => {
+        for (i, op) in part.happened().enumerate() {
+            how.poll(i)?;
+            match reader.act(op)? {
+                Act::Nothing => {}
+                Act::Read(_) => reads = true,
+                Act::Add(by) => {
                     reach += i128::from(by).abs();
                     steps = match steps {
                         Steps::Any => Steps::Alike(by),
@@ -144,46 +140,33 @@ impl Polynomial for Counting {
             }
         }
         match steps {
-            _ if !reads => Decision::Linearizable(how.witness.then(|| as_begun(part))),
+            _ if !reads => Ok(how.witness.then(|| as_begun(part))),
             _ if i128::from(self.initial).abs() + reach > i64::MAX.into() => {
-                Decision::Unfit("numbers that large wrap around".to_owned())
+                Err(Unfit("numbers that large wrap around".to_owned()))
             }
             Steps::Mixed => bounds::decide(self.initial, part, how),
-            Steps::Alike(0) => Decision::Unfit("it is never changed".to_owned()),
-            Steps::Any => self.alike(1, part, how),
-            Steps::Alike(size) => self.alike(size, part, how),
-        }
-    }
-}
-
-impl Counting {
-    /// Decides a counter on which all steps have this size.
-    fn alike(&self, size: i64, part: &Part<'_>, how: &How) -> Decision {
-        match Schedule::new(self.initial, size, part, how) {
-            Ok(schedule) => Decision::Linearizable(how.witness.then(|| schedule.order(part))),
-            Err(Stuck::Stopped) => Decision::Stopped,
-            Err(Stuck::Unfit(reason)) => Decision::Unfit(reason),
-            Err(Stuck::Low(read, forced)) => conflict(part, read, &forced),
-            Err(Stuck::High(read)) => conflict(part, read, &[]),
+            Steps::Alike(0) => Err(Unfit("it is never changed".to_owned())),
+            Steps::Any => schedule::decide(self.initial, 1, part, how),
+            Steps::Alike(size) => schedule::decide(self.initial, size, part, how),
         }
     }
 }
 
 /// All operations that took effect, by invocation.
 fn as_begun(part: &Part<'_>) -> Vec<u32> {
-    let ok = |row: &u32| part.history.row(*row as usize).is_ok();
+    let ok = |row: &u32| part.op(*row).is_ok();
     part.rows.iter().copied().filter(ok).collect()
 }
 
 /// `read` contradicts the steps that began before it ended, perhaps because of the reads `forced`.
-fn conflict(part: &Part<'_>, read: u32, forced: &[u32]) -> Decision {
+fn conflict(part: &Part<'_>, read: u32, forced: &[u32]) -> NoOrder {
     let reader = Reader::new(part.history);
-    let end = part.history.row(read as usize).res_rank();
+    let end = part.op(read).res_rank();
     let begun = |row: &&u32| {
         let op = part.history.row(**row as usize);
         op.inv_rank() < end && matches!(reader.act(op), Ok(Act::Add(_)))
     };
     let reads = std::iter::once(&read).chain(forced.iter().rev());
     let steps = part.rows.iter().filter(begun);
-    Decision::NotLinearizable(reads.chain(steps).copied().collect())
+    Refuted(reads.chain(steps).copied().collect())
 }

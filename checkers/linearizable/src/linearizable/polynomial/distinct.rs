@@ -4,9 +4,8 @@
 mod tests;
 
 use danso_checkers_common::numbering::Numbering;
-use danso_vocab::Status;
 
-use super::{Decision, How, Part, Polynomial};
+use super::{Decision, How, Part, Polynomial, Refuted, unfit};
 
 /// Decides a [`UniqueIds`](crate::models::UniqueIds), always exactly: it is linearizable exactly if
 /// no id was returned twice, in any order. O(n), eight bytes per operation.
@@ -25,28 +24,21 @@ impl Polynomial for Distinct {
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
         let mut ids = Numbering::new(part.rows.len());
         let mut order = Vec::new();
-        for (i, &row) in part.rows.iter().enumerate() {
-            if i & 0xffff == 0 && how.stop.is_tripped() {
-                return Decision::Stopped;
-            }
-            let op = part.history.row(row as usize);
-            if op.status() == Status::Fail {
-                continue;
-            }
+        for (i, op) in part.happened().enumerate() {
+            how.poll(i)?;
+            let row = op.row() as u32;
             if op.f() != "generate" {
-                return Decision::Unfit(format!("a source of ids does not know {op}"));
+                return Err(unfit(op, "is not an operation of a source of ids"));
             }
             let Some(ret) = op.ret_id() else { continue };
             let known = ids.len();
             if (ids.id(part.history, ret) as usize) < known {
                 let same = |row: &&u32| part.history.row(**row as usize).ret_id() == Some(ret);
                 let first = part.rows.iter().find(same).copied();
-                return Decision::NotLinearizable(std::iter::once(row).chain(first).collect());
+                return Err(Refuted(std::iter::once(row).chain(first).collect()));
             }
-            if how.witness {
-                order.push(row);
-            }
+            order.extend(how.witness.then_some(row));
         }
-        Decision::Linearizable(how.witness.then_some(order))
+        Ok(how.witness.then_some(order))
     }
 }

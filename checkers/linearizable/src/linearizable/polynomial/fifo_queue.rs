@@ -22,9 +22,11 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-use super::container::sweep::{Swept, cover, sweep};
-use super::container::{self, Container, Discipline, NONE, Solved, Suspects};
-use super::{Decision, How, Part, Polynomial};
+use danso_vocab::History;
+
+use super::container::sweep::sweep;
+use super::container::{Container, Discipline};
+use super::{Decision, How};
 use crate::models::FifoQueue as Model;
 use crate::models::words::Word;
 
@@ -34,17 +36,11 @@ use crate::models::words::Word;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FifoQueue;
 
-impl Polynomial for FifoQueue {
-    fn name(&self) -> &'static str {
+impl Discipline for FifoQueue {
+    fn kind(&self) -> &'static str {
         "fifo-queue"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        container::decide(self, part, how)
-    }
-}
-
-impl Discipline for FifoQueue {
     fn word(&self, f: &str) -> Option<Word> {
         Model::word(f)
     }
@@ -53,40 +49,13 @@ impl Discipline for FifoQueue {
         container.peeks.is_empty()
     }
 
-    fn solve(&self, queue: &mut Container, how: &How) -> Solved {
+    fn solve(&self, _: &History, queue: &mut Container, how: &How) -> Decision {
         queue.give_to_crashed();
-        let peeks = !queue.peeks.is_empty();
-        let instants = match sweep(queue, !peeks, how) {
-            Swept::Free(instants) => instants,
-            Swept::Empty(empty) => return Solved::No(cover(queue, empty)),
-            Swept::Around(first, second) => return Solved::No(around(queue, first, second)),
-            Swept::Stopped => return Solved::Stopped,
-        };
-        if !peeks && !how.witness {
-            return Solved::Yes(None);
+        let instants = sweep(queue, queue.peeks.is_empty(), how)?;
+        if queue.peeks.is_empty() && !how.witness {
+            return Ok(None);
         }
-        match order::extension(queue, how) {
-            order::Order::Linear(order) if how.witness => {
-                Solved::Yes(Some(schedule::schedule(queue, order, &instants)))
-            }
-            order::Order::Linear(_) => Solved::Yes(None),
-            order::Order::Cycle(elements) => Solved::No(Suspects { elements, empties: vec![] }),
-            order::Order::Stopped => Solved::Stopped,
-        }
+        let order = order::extension(queue, how)?;
+        Ok(how.witness.then(|| schedule::schedule(queue, order, &instants)))
     }
-}
-
-/// The second element is gone while the first is still inside, although it came later; if the first
-/// was never taken, the dequeues of unknown result are shared among it and all remaining elements
-/// before it.
-fn around(queue: &Container, first: u32, second: u32) -> Suspects {
-    let Container { a, b, taken, .. } = queue;
-    let mut elements = vec![second];
-    if taken[first as usize] == NONE && !queue.crashed.is_empty() {
-        let left = (0..queue.len()).filter(|v| taken[*v] == NONE && b[*v] < a[second as usize]);
-        elements.extend(left.map(|v| v as u32));
-    } else {
-        elements.push(first);
-    }
-    Suspects { elements, empties: Vec::new() }
 }

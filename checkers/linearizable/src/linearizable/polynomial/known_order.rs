@@ -18,9 +18,9 @@ use danso_vocab::{Op, Value};
 use rustc_hash::FxHashMap;
 
 use super::register_acts::{Alphabet, INITIAL, Reader};
-use super::{Decision, How, Part, Polynomial};
+use super::{Decision, How, NoOrder, Part, Polynomial, Unfit, unfit};
 use crate::linearizable::object::Access;
-use crate::models::register::{version, versioned};
+use crate::models::register::version;
 
 /// Accepts a register (`read`, `write`, and with [`KnownOrder::cas_register`] also `cas` and
 /// `delete`) whose results contain versions that explain everything: `{version: 7}` from a change,
@@ -52,14 +52,8 @@ impl Polynomial for KnownOrder {
     }
 
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        if versioned(&self.alphabet.initial).is_some() {
-            return Decision::Unfit("the initial value carries a version".to_owned());
-        }
-        match Claims::new(&self.alphabet, part, how).and_then(|claims| claims.replay(part)) {
-            Ok(line) if how.witness => Decision::Linearizable(Some(line.order())),
-            Ok(_) => Decision::Linearizable(None),
-            Err(not) => not,
-        }
+        let line = Claims::new(&self.alphabet, part, how)?.replay(part)?;
+        Ok(how.witness.then(|| line.order()))
     }
 }
 
@@ -82,22 +76,20 @@ struct Claims {
 }
 
 impl Claims {
-    fn new(alphabet: &Alphabet, part: &Part<'_>, how: &How) -> Result<Claims, Decision> {
-        let mut reader = Reader::new(alphabet, part.history, part.rows.len());
+    fn new(alphabet: &Alphabet, part: &Part<'_>, how: &How) -> Result<Claims, NoOrder> {
+        let mut reader = Reader::new(alphabet, part)?;
         let mut claims = Claims { known: Vec::new(), unknown: FxHashMap::default() };
         for (i, &row) in part.rows.iter().enumerate() {
-            if i & 0xffff == 0 && how.stop.is_tripped() {
-                return Err(Decision::Stopped);
-            }
-            let op = part.history.row(row as usize);
-            let Some(access) = reader.access(op).map_err(Decision::Unfit)? else { continue };
+            how.poll(i)?;
+            let op = part.op(row);
+            let Some(access) = reader.access(op)? else { continue };
             match access.leaves() {
                 Some(value) if !op.is_ok() => {
                     claims.unknown.entry(value).or_default().push((row, access));
                 }
                 left => {
-                    let version = claimed(op, access)
-                        .ok_or_else(|| Decision::Unfit(format!("{op} carries no version")))?;
+                    let version =
+                        claimed(op, access).ok_or_else(|| unfit(op, "carries no version"))?;
                     claims.known.push(Claim { version, observes: left.is_none(), row, access });
                 }
             }
@@ -110,21 +102,23 @@ impl Claims {
     }
 
     /// Replays the changes in their order.
-    fn replay(mut self, part: &Part<'_>) -> Result<Line, Decision> {
+    fn replay(mut self, part: &Part<'_>) -> Result<Line, NoOrder> {
         let mut line = Line::EMPTY;
         let mut last = None;
         for i in 0..self.known.len() {
             let claim = self.known[i];
-            let op = part.history.row(claim.row as usize);
+            let op = part.op(claim.row);
             if !claim.observes && last.replace(claim.version) == Some(claim.version) {
                 let version = claim.version;
-                return Err(Decision::Unfit(format!("two changes have version {version}")));
+                return Err(Unfit(format!("two changes have version {version}")));
             }
             // An operation of unknown outcome may have changed the value.
             if let Some(needed) = claim.access.needs().filter(|v| *v != line.state) {
                 self.explain(needed, &mut line, part);
             }
-            line.take(op, claim.access).ok_or_else(|| contradiction(op))?;
+            let contradicts =
+                || Unfit(format!("the versions contradict values or real time, at {op}"));
+            line.take(op, claim.access).ok_or_else(contradicts)?;
         }
         Ok(line)
     }
@@ -136,7 +130,7 @@ impl Claims {
         if let Some(place) = candidates.iter().rposition(fits) {
             let (row, access) = candidates.remove(place);
             // It fits here, and it has no completion that could be too early.
-            let _ = line.take(part.history.row(row as usize), access);
+            let _ = line.take(part.op(row), access);
         }
     }
 }
@@ -145,10 +139,6 @@ impl Claims {
 fn claimed(op: Op<'_>, access: Access) -> Option<i64> {
     let known = op.ret().as_deref().and_then(version);
     known.or((access == Access::Reads(INITIAL)).then_some(i64::MIN))
-}
-
-fn contradiction(op: Op<'_>) -> Decision {
-    Decision::Unfit(format!("the versions contradict values or real time, at {op}"))
 }
 
 /// The order so far.

@@ -37,10 +37,8 @@ impl Polynomial for LinSet {
     }
 
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        match parse::parse(part) {
-            Err(decision) => decision,
-            Ok(parsed) if parsed.reads.is_empty() => flags::decide(part, &parsed, how),
-            Ok(parsed) => growing::decide(part, &parsed, how),
-        }
+        let parsed = parse::parse(part)?;
+        let decide = if parsed.reads.is_empty() { flags::decide } else { growing::decide };
+        decide(part, &parsed, how)
     }
 }

@@ -35,8 +35,9 @@ mod tests;
 
 use danso_vocab::History;
 
-use super::{Decision, How, Part, Polynomial};
-use ledger::{Hold, Ledger, NONE, by_rank};
+use super::ranks::by_rank;
+use super::{Decision, How, NONE, Part, Polynomial};
+use ledger::{Hold, Ledger};
 use refused::Places;
 
 /// Decides locks, in O(*n*) for *n* operations, and O(*n* log *n*) if a linearization is requested
@@ -108,13 +109,7 @@ impl Polynomial for Lock {
     }
 
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        self.ruling(part, how).unwrap_or_else(|decision| decision)
-    }
-}
-
-impl Lock {
-    fn ruling(&self, part: &Part<'_>, how: &How) -> Result<Decision, Decision> {
-        let ledger = Ledger::read(self.kind, part, &how.stop)?;
+        let ledger = Ledger::read(self.kind, part, how)?;
         let swept = sweep(&ledger);
         let certain = ledger.doubt.as_ref().map_or(History::NEVER, |(rank, _)| *rank);
         let begins = |hold: &u32| ledger.from(&ledger.holds[*hold as usize]);
@@ -122,7 +117,7 @@ impl Lock {
             return Err(ledger.conflict(&together(&ledger, last)));
         }
         if let Some((_, reason)) = ledger.doubt {
-            return Err(Decision::Unfit(reason));
+            return Err(reason);
         }
         if self.kind == Kind::Fenced
             && let Some((first, then)) = unfenced(&ledger, &swept.order)
@@ -133,10 +128,8 @@ impl Lock {
         if !ledger.refused.is_empty() {
             places = refused::places(&ledger, &swept.order)?;
         }
-        if how.stop.is_tripped() {
-            return Err(Decision::Stopped);
-        }
-        Ok(Decision::Linearizable(how.witness.then(|| witness(&ledger, &places))))
+        how.poll(0)?;
+        Ok(how.witness.then(|| witness(&ledger, &places)))
     }
 }
 
@@ -149,15 +142,10 @@ struct Swept {
 
 /// Adds up the weights that are certainly taken at each instant.
 fn sweep(ledger: &Ledger<'_>) -> Swept {
-    let begins = |i: usize, hold: &Hold| (ledger.from(hold), (i as u32) << 1 | 1);
-    let ends = |i: usize, hold: &Hold| (ledger.until(hold), (i as u32) << 1);
-    let events = || {
-        let holds = || ledger.holds.iter().enumerate();
-        let closed = holds().filter(|(_, hold)| hold.give != NONE);
-        holds().map(|(i, hold)| begins(i, hold)).chain(closed.map(|(i, hold)| ends(i, hold)))
-    };
+    let events =
+        |(hold, i): (&Hold, u32)| [(ledger.from(hold), i << 1 | 1), (ledger.until(hold), i << 1)];
     let (mut taken, mut order) = (0_u64, Vec::with_capacity(ledger.holds.len()));
-    for event in by_rank(events) {
+    for event in by_rank(ledger.holds.iter().zip(0..).flat_map(events)) {
         let hold = event >> 1;
         let weight = u64::from(ledger.holds[hold as usize].weight);
         if event & 1 == 0 {

@@ -14,9 +14,10 @@ mod tests;
 
 use danso_vocab::Op;
 
-use super::{Decision, How, Part, Polynomial};
+use super::ranks::{begins, ends};
+use super::{Decision, How, NONE, NoOrder, Part, Polynomial, Refuted, Unfit};
 use crate::models::append_log::offset;
-use claims::{Claims, NONE, Saw};
+use claims::{Claims, Saw};
 
 /// Decides an [`AppendLog`](crate::models::AppendLog) if every append either reports its offset or
 /// is read somewhere; appends of unknown outcome are exempt. Unfit if one value was appended twice
@@ -45,16 +46,9 @@ impl Polynomial for Offsets {
     }
 
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let claims = match Claims::new(part, how) {
-            Ok(claims) => claims,
-            Err(decision) => return decision,
-        };
-        match Schedule::new(part, &claims) {
-            Ok(schedule) => {
-                Decision::Linearizable(how.witness.then(|| schedule.order(part, &claims)))
-            }
-            Err(decision) => decision,
-        }
+        let claims = Claims::new(part, how)?;
+        let schedule = Schedule::new(part, &claims)?;
+        Ok(how.witness.then(|| schedule.order(part, &claims)))
     }
 }
 
@@ -63,17 +57,9 @@ struct Schedule {
     entries: Vec<(u32, u32)>,
 }
 
-fn begins(op: Op<'_>) -> u32 {
-    op.inv_rank() + 1
-}
-
-fn ends(op: Op<'_>) -> u32 {
-    op.res_rank().saturating_add(1)
-}
-
 impl Schedule {
-    fn new(part: &Part<'_>, claims: &Claims) -> Result<Schedule, Decision> {
-        let op = |row: u32| part.history.row(row as usize);
+    fn new(part: &Part<'_>, claims: &Claims) -> Result<Schedule, NoOrder> {
+        let op = |row: u32| part.op(row);
         let mut schedule = Schedule { entries: Vec::with_capacity(claims.spots.len()) };
         let (mut unknown, mut now, mut latest) = (claims.unknown.iter(), 0, NONE);
         for (offset, spot) in claims.spots.iter().enumerate() {
@@ -109,7 +95,7 @@ impl Schedule {
         }
         let there = |offset: usize| self.entries.get(offset).map_or(0, |(_, now)| *now);
         for &(row, saw) in &claims.saw {
-            let begins = begins(part.history.row(row as usize));
+            let begins = begins(part.op(row));
             let by = |at: u32| self.entries.partition_point(|(_, now)| *now < at) as u32;
             let (len, at) = match saw {
                 // The entry it did not see may exist from this very instant on.
@@ -131,31 +117,31 @@ impl Schedule {
 }
 
 /// `due` saw or appended an entry that comes after the one that `late` appended or did not see yet.
-fn inverted(part: &Part<'_>, claims: &Claims, due: Op<'_>, late: Op<'_>) -> Decision {
+fn inverted(part: &Part<'_>, claims: &Claims, due: Op<'_>, late: Op<'_>) -> NoOrder {
     // A read that shows what had not been appended is wrong itself.
     let [first, other] =
         if due.f() == "read" && late.f() != "read" { [due, late] } else { [late, due] };
-    Decision::NotLinearizable(proven(part, claims, [first.row() as u32, other.row() as u32]))
+    Refuted(proven(part, claims, [first.row() as u32, other.row() as u32]))
 }
 
 /// Up to `offset`, more appends are missing than there are appends of unknown outcome that began
 /// before the completion of an operation that saw or appended a later entry.
-fn missing(part: &Part<'_>, claims: &Claims, offset: usize) -> Decision {
-    let op = |row: &u32| part.history.row(*row as usize);
+fn missing(part: &Part<'_>, claims: &Claims, offset: usize) -> NoOrder {
+    let op = |row: &u32| part.op(*row);
     let after = claims.spots[offset..].iter().flat_map(|spot| [spot.row, spot.due]);
     let Some(first) = after.filter(|row| *row != NONE).min_by_key(|row| ends(op(row))) else {
-        return Decision::Unfit("the log has no end".to_owned());
+        return Unfit("the log has no end".to_owned());
     };
     let began = |row: &&u32| begins(op(row)) < ends(op(&first));
     let unknown = claims.unknown.iter().filter(began).copied();
-    Decision::NotLinearizable(proven(part, claims, [first]).into_iter().chain(unknown).collect())
+    Refuted(proven(part, claims, [first]).into_iter().chain(unknown).collect())
 }
 
 /// These rows, and for appends that did not report their offsets, the operations that saw them
 /// there.
 fn proven<const N: usize>(part: &Part<'_>, claims: &Claims, rows: [u32; N]) -> Vec<u32> {
     let silent = |row: &u32| {
-        let op = part.history.row(*row as usize);
+        let op = part.op(*row);
         op.f() == "append" && op.ret().as_deref().and_then(offset).is_none()
     };
     let spots = claims.spots.iter().filter(|spot| rows.contains(&spot.row) && silent(&spot.row));

@@ -8,7 +8,7 @@
 //! so an element before it is certainly inside; and it blocks no operation that could have taken
 //! effect there.
 //!
-//! Polls of unknown result are taken into account only as described for [`container::decide`].
+//! Polls of unknown result are taken into account only as described for [`decide`](super::container::decide).
 
 mod schedule;
 #[cfg(test)]
@@ -16,11 +16,12 @@ mod tests;
 
 use std::collections::BinaryHeap;
 
+use danso_checkers_common::numbering::is_small;
 use danso_vocab::History;
 
-use super::container::sweep::{Swept, chain, cover, sweep};
-use super::container::{self, Container, Discipline, NONE, Seen, Solved, Suspects, stopped};
-use super::{Decision, How, Part, Polynomial};
+use super::container::sweep::{chain, sweep};
+use super::container::{Container, Discipline, Seen};
+use super::{Decision, How, NONE, Stopped};
 use crate::models::PriorityQueue as Model;
 use crate::models::words::Word;
 
@@ -40,66 +41,48 @@ impl PriorityQueue {
     }
 }
 
-impl Polynomial for PriorityQueue {
-    fn name(&self) -> &'static str {
+impl Discipline for PriorityQueue {
+    fn kind(&self) -> &'static str {
         "priority-queue"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let decide = |kind: &Kind<'_>| container::decide(kind, part, how);
-        decide(&Kind { model: self.model, history: part.history })
-    }
-}
-
-struct Kind<'h> {
-    model: Model,
-    history: &'h History,
-}
-
-impl Discipline for Kind<'_> {
     fn word(&self, f: &str) -> Option<Word> {
         self.model.word(f)
     }
 
-    fn counts_crashed(&self, _: &Container) -> bool {
-        false
-    }
-
-    fn solve(&self, queue: &mut Container, how: &How) -> Solved {
-        let instants = match sweep(queue, false, how) {
-            Swept::Free(instants) => instants,
-            Swept::Empty(empty) => return Solved::No(cover(queue, empty)),
-            Swept::Around(first, second) => unreachable!("nobody asked for {first} and {second}"),
-            Swept::Stopped => return Solved::Stopped,
-        };
-        let places = places(self.history, queue, self.model.is_max());
+    fn solve(&self, history: &History, queue: &mut Container, how: &How) -> Decision {
+        let instants = sweep(queue, false, how)?;
+        let places = places(history, queue, self.model.is_max());
         let peeks = peeks(queue);
-        let Some(good) = first_good(queue, &places, &peeks, how) else { return Solved::Stopped };
+        let good = first_good(queue, &places, &peeks, how).ok_or(Stopped)?;
         let takes = takes(queue).zip(&good.takes).filter(|(take, _)| take.row != NONE);
         let all = takes.chain(peeks.iter().copied().zip(&good.peeks));
         let bad = all.filter(|(_, good)| **good == NONE).map(|(ask, _)| ask);
         if let Some(ask) = bad.min_by_key(|ask| ask.res) {
-            return Solved::No(around(queue, &places, ask));
+            // Of the elements before the one that was returned, one is inside at every instant.
+            let place = places[ask.element as usize];
+            let mut elements = chain(queue, ask.inv, ask.res, |v| places[v] > place);
+            elements.push(ask.element);
+            return Err(queue.conflict(&elements, None));
         }
-        if how.witness {
-            return Solved::Yes(schedule::schedule(queue, &places, &peeks, &instants, how));
-        }
-        Solved::Yes(None)
+        Ok(how
+            .witness
+            .then(|| schedule::schedule(queue, &places, &peeks, &instants, how))
+            .flatten())
     }
 
-    fn guess(&self, queue: &mut Container) -> bool {
+    fn guess(&self, history: &History, queue: &mut Container) -> bool {
         // An element that comes before another one leaves before it.
-        let places = places(self.history, queue, self.model.is_max());
+        let places = places(history, queue, self.model.is_max());
         queue.give_if_needed(&places, &places)
     }
 }
 
 /// By element: the greater the number, the earlier the element leaves.
 fn places(history: &History, queue: &Container, max: bool) -> Vec<u32> {
-    const INTEGERS: u32 = 1 << 31;
     let mut order: Vec<u32> = (0..queue.len() as u32).collect();
     let id = |v: &u32| queue.id[*v as usize];
-    if queue.id.iter().all(|id| *id >= INTEGERS) {
+    if queue.id.iter().all(|id| is_small(*id)) {
         // Ids of small integers are in order.
         order.sort_unstable_by_key(id);
     } else {
@@ -165,9 +148,7 @@ fn first_good(queue: &Container, places: &[u32], peeks: &[Seen], how: &How) -> O
     let mut waiting: BinaryHeap<u64> = BinaryHeap::new();
     let key = |v: u32, i: u32| u64::from(places[v as usize]) << 32 | u64::from(i);
     for (now, event) in at.iter().enumerate() {
-        if stopped(&how.stop, now) {
-            return None;
-        }
+        how.poll(now).ok()?;
         let now = now as u32;
         if *event == NONE && begins.peek().is_none_or(|(inv, _)| *inv > now) {
             continue;
@@ -199,12 +180,4 @@ fn first_good(queue: &Container, places: &[u32], peeks: &[Seen], how: &How) -> O
         }
     }
     Some(good)
-}
-
-/// The element that was returned, and elements before it of which one is inside at every instant.
-fn around(queue: &Container, places: &[u32], ask: Seen) -> Suspects {
-    let place = places[ask.element as usize];
-    let mut elements = chain(queue, ask.inv, ask.res, |v| places[v] > place);
-    elements.push(ask.element);
-    Suspects { elements, empties: Vec::new() }
 }

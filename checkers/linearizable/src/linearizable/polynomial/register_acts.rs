@@ -1,8 +1,9 @@
 //! The effects of a history's operations on a register, with values as numbers.
 
-use danso_checkers_common::numbering::Numbering;
+use danso_checkers_common::numbering::{Numbering, is_small, stored};
 use danso_vocab::{History, Op, Status, Value};
 
+use super::{NoOrder, Part, Unfit, unfit};
 use crate::linearizable::object::Access;
 use crate::models::register::{plain, refused, swap, versioned};
 
@@ -38,7 +39,10 @@ pub(super) struct Reader<'v> {
 }
 
 impl<'v> Reader<'v> {
-    pub(super) fn new(of: &'v Alphabet, history: &'v History, ops: usize) -> Reader<'v> {
+    pub(super) fn new(of: &'v Alphabet, part: &Part<'v>) -> Result<Reader<'v>, NoOrder> {
+        if versioned(&of.initial).is_some() {
+            return Err(Unfit("the initial value carries a version".to_owned()));
+        }
         let kind = |f| match f {
             "read" => Kind::Read,
             "write" => Kind::Write,
@@ -46,17 +50,17 @@ impl<'v> Reader<'v> {
             "delete" if of.swaps => Kind::Delete,
             _ => Kind::Foreign,
         };
-        let mut numbers = Numbering::new(ops);
+        let mut numbers = Numbering::new(part.rows.len());
         numbers.value(&of.initial);
-        let answer = (u32::MAX, false);
-        Reader { history, kinds: history.fs().map(kind).collect(), numbers, answer }
+        let (history, answer) = (part.history, (u32::MAX, false));
+        Ok(Reader { history, kinds: history.fs().map(kind).collect(), numbers, answer })
     }
 
     /// What `op` does; `None` if that is not observable: it failed, or is a read of unknown result.
     ///
     /// # Errors
     /// If the operation is not supported.
-    pub(super) fn access(&mut self, op: Op<'v>) -> Result<Option<Access>, String> {
+    pub(super) fn access(&mut self, op: Op<'v>) -> Result<Option<Access>, NoOrder> {
         if op.status() == Status::Fail {
             return Ok(None);
         }
@@ -66,16 +70,16 @@ impl<'v> Reader<'v> {
             Kind::Write if held(op.arg_id()) => {
                 Access::Writes(self.numbers.id(self.history, op.arg_id()))
             }
-            Kind::Write => return Err(format!("{op} writes a value that carries a version")),
+            Kind::Write => return Err(unfit(op, "writes a value that carries a version")),
             Kind::Delete => Access::Writes(self.numbers.value(&Value::Nil)),
             Kind::Swap => return self.swap(op),
-            Kind::Foreign => return Err(format!("a register does not know {op}")),
+            Kind::Foreign => return Err(unfit(op, "is not an operation of a register")),
         }))
     }
 
     fn plain(&mut self, ret: u32) -> u32 {
         if !is_small(ret)
-            && let std::borrow::Cow::Borrowed(value) = self.history.value(ret)
+            && let Some(value) = stored(self.history.value(ret))
             && value.map().is_some()
         {
             return self.numbers.value(plain(value));
@@ -83,14 +87,9 @@ impl<'v> Reader<'v> {
         self.numbers.id(self.history, ret)
     }
 
-    fn swap(&mut self, op: Op<'v>) -> Result<Option<Access>, String> {
-        let arg = match self.history.value(op.arg_id()) {
-            std::borrow::Cow::Borrowed(arg) => swap(arg),
-            std::borrow::Cow::Owned(_) => None,
-        };
-        let Some((old, new)) = arg else {
-            return Err(format!("{op} does not say from which value to which"));
-        };
+    fn swap(&mut self, op: Op<'v>) -> Result<Option<Access>, NoOrder> {
+        let arg = stored(op.arg()).and_then(swap);
+        let (old, new) = arg.ok_or_else(|| unfit(op, "does not have the argument [old new]"))?;
         let (same, old) = (old == new, self.numbers.value(old));
         if op.ret_id().is_some_and(|ret| self.refuses(ret)) {
             return Ok(Some(Access::Misses(old)));
@@ -108,9 +107,4 @@ impl<'v> Reader<'v> {
         }
         self.answer.1
     }
-}
-
-/// Whether a value id belongs to a small integer.
-fn is_small(id: u32) -> bool {
-    id >= 1 << 31
 }

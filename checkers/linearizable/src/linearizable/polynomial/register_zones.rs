@@ -12,13 +12,13 @@ mod order;
 #[cfg(test)]
 mod tests;
 
-use danso_vocab::{Op, Value};
+use danso_vocab::Value;
 
 use super::register_acts::{Alphabet, Reader};
-use super::{Decision, How, Part, Polynomial};
+use super::{Decision, How, NONE, NoOrder, Part, Polynomial, Refuted};
 use crate::linearizable::parts::Forest;
-use crate::models::register::versioned;
-use chains::{Chains, Conflict, NONE, Stuck};
+
+use chains::{Chains, Conflict};
 
 /// Decides a register (`read`, `write`, and with [`RegisterZones::cas_register`] also `cas` and
 /// `delete`) where no value is written twice, and the initial one is not written again. A write of
@@ -26,7 +26,7 @@ use chains::{Chains, Conflict, NONE, Stuck};
 ///
 /// O(n) if the operations are a large part of their history, O(n log n) otherwise; about 30 bytes
 /// per operation. Every answer is exact. With compare-and-sets that were *refused*, the answer can
-/// be [`Decision::Unfit`]: then it refutes only what is impossible in any order, and accepts only
+/// be [`NoOrder::Unfit`]: then it refutes only what is impossible in any order, and accepts only
 /// what the one order it builds explains.
 #[derive(Clone, Debug)]
 pub struct RegisterZones {
@@ -52,32 +52,24 @@ impl Polynomial for RegisterZones {
 
     fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
         let of = &self.alphabet;
-        if versioned(&of.initial).is_some() {
-            return Decision::Unfit("the initial value carries a version".to_owned());
-        }
-        match Chains::new(of, part, how) {
-            Err(Stuck::Stopped) => Decision::Stopped,
-            Err(Stuck::Unfit(reason)) => Decision::Unfit(reason),
-            Err(Stuck::Refuted(chains, conflict)) => {
-                Decision::NotLinearizable(in_conflict(of, part, &chains, &conflict))
-            }
-            Ok(chains) => order::linearize(of, part, &chains, how),
-        }
+        let mut chains = Chains::gather(of, part, how)?;
+        chains.fit(part).map_err(|conflict| in_conflict(of, part, &chains, &conflict))?;
+        order::linearize(of, part, &chains, how)
     }
 }
 
 /// The operations on the values in conflict, and on all values that compare-and-sets join to them.
-fn in_conflict(of: &Alphabet, part: &Part<'_>, chains: &Chains, conflict: &Conflict) -> Vec<u32> {
+fn in_conflict(of: &Alphabet, part: &Part<'_>, chains: &Chains, conflict: &Conflict) -> NoOrder {
     let mut joined = Forest::default();
     chains.slots.iter().for_each(|_| _ = joined.plant());
     for (value, slot) in (0..).zip(&chains.slots).filter(|(_, slot)| slot.old != NONE) {
         joined.join(value, slot.old);
     }
     let roots: Vec<u32> = conflict.values.iter().map(|value| joined.root(*value)).collect();
-    let mut reader = Reader::new(of, part.history, part.rows.len());
+    let mut reader = Reader::new(of, part).expect("it has read these operations before");
     let mut rows = Vec::new();
     for &row in part.rows {
-        let access = reader.access(part.history.row(row as usize)).ok().flatten();
+        let access = reader.access(part.op(row)).ok().flatten();
         let value = access.and_then(|access| access.leaves().or(access.needs()));
         if value.is_some_and(|value| roots.contains(&joined.root(value)))
             || conflict.refused == Some(row)
@@ -85,15 +77,5 @@ fn in_conflict(of: &Alphabet, part: &Part<'_>, chains: &Chains, conflict: &Confl
             rows.push(row);
         }
     }
-    rows
-}
-
-/// Where an operation begins and ends on the time line of this procedure: event ranks from 1, so
-/// that 0 is before everything. An operation of unknown outcome never ends.
-fn begins(op: Op<'_>) -> u32 {
-    op.inv_rank() + 1
-}
-
-fn ends(op: Op<'_>) -> u32 {
-    op.res_rank().saturating_add(1)
+    Refuted(rows)
 }

@@ -20,9 +20,11 @@ mod schedule;
 mod tests;
 mod trees;
 
-use super::container::sweep::{Swept, chain, cover, sweep};
-use super::container::{self, Container, Discipline, NONE, Solved, Suspects};
-use super::{Decision, How, Part, Polynomial};
+use danso_vocab::History;
+
+use super::container::sweep::{chain, sweep};
+use super::container::{Container, Discipline};
+use super::{Decision, How, NONE, NoOrder};
 use crate::models::Stack as Model;
 use crate::models::words::Word;
 
@@ -32,43 +34,27 @@ use crate::models::words::Word;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Stack;
 
-impl Polynomial for Stack {
-    fn name(&self) -> &'static str {
+impl Discipline for Stack {
+    fn kind(&self) -> &'static str {
         "stack"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        container::decide(self, part, how)
-    }
-}
-
-impl Discipline for Stack {
     fn word(&self, f: &str) -> Option<Word> {
         Model::word(f)
     }
 
-    fn counts_crashed(&self, _: &Container) -> bool {
-        false
-    }
-
-    fn solve(&self, stack: &mut Container, how: &How) -> Solved {
-        let instants = match sweep(stack, false, how) {
-            Swept::Free(instants) => instants,
-            Swept::Empty(empty) => return Solved::No(cover(stack, empty)),
-            Swept::Around(first, second) => unreachable!("nobody asked for {first} and {second}"),
-            Swept::Stopped => return Solved::Stopped,
-        };
+    fn solve(&self, _: &History, stack: &mut Container, how: &How) -> Decision {
+        let instants = sweep(stack, false, how)?;
         let line = Line::new(stack);
-        let Some(peeled) = peel::peel(stack, &line, how) else { return Solved::Stopped };
+        let peeled = peel::peel(stack, &line, how)?;
         let left = |v: &usize| stack.is_inside(*v) && !peeled.is_gone(*v);
         if let Some(first) = (0..stack.len()).find(left) {
-            return Solved::No(entangled(stack, first, |v| left(&v)));
+            return Err(entangled(stack, first, |v| left(&v)));
         }
-        let witness = || schedule::schedule(stack, &line, &peeled, &instants);
-        Solved::Yes(how.witness.then(witness))
+        Ok(how.witness.then(|| schedule::schedule(stack, &line, &peeled, &instants)))
     }
 
-    fn guess(&self, stack: &mut Container) -> bool {
+    fn guess(&self, _: &History, stack: &mut Container) -> bool {
         // An element above another one leaves before it.
         let (comes, under) = (stack.a.clone(), stack.b.clone());
         stack.give_if_needed(&comes, &under)
@@ -78,7 +64,7 @@ impl Discipline for Stack {
 /// Elements none of which can be the lowest of them: `first`, those that are inside in turn while
 /// one of its operations can take effect, and so on. `left` are the elements that cannot be
 /// removed.
-fn entangled(stack: &Container, first: usize, left: impl Fn(usize) -> bool) -> Suspects {
+fn entangled(stack: &Container, first: usize, left: impl Fn(usize) -> bool) -> NoOrder {
     let mut elements = vec![first as u32];
     let mut next = 0;
     while let Some(&v) = elements.get(next) {
@@ -98,7 +84,7 @@ fn entangled(stack: &Container, first: usize, left: impl Fn(usize) -> bool) -> S
         let new = windows.find_map(blocked).unwrap_or_default();
         elements.extend(new.into_iter().filter(|w| !elements.contains(w)).collect::<Vec<_>>());
     }
-    Suspects { elements, empties: Vec::new() }
+    stack.conflict(&elements, None)
 }
 
 /// The places of a stack's history.

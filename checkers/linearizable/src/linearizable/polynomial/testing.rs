@@ -8,7 +8,7 @@ use danso_vocab::{
     Status, Time, Value, Verdict,
 };
 
-use super::{Decision, How, Part, Polynomial};
+use super::{How, Part, Polynomial, Refuted, Unfit};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::{oracle, truth};
 use crate::linearizable::{ANOMALIES, Linearizable, OTHER_ANOMALIES};
@@ -72,12 +72,12 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             let decision = self.procedure.decide(&Part { history: &history, rows: &rows }, &how);
             let verdict = Linearizable::new(self.model.clone()).check(&history, &limits).verdict;
             match (decision, verdict) {
-                (Decision::Unfit(_), _) => open += 1,
-                (Decision::Linearizable(Some(order)), Verdict::Valid | Verdict::Unknown) => {
+                (Err(Unfit(_)), _) => open += 1,
+                (Ok(Some(order)), Verdict::Valid | Verdict::Unknown) => {
                     valid += 1;
                     self.replay(&history, &ops, &order);
                 }
-                (Decision::NotLinearizable(core), Verdict::Invalid | Verdict::Unknown) => {
+                (Err(Refuted(core)), Verdict::Invalid | Verdict::Unknown) => {
                     refuted += 1;
                     let core: Vec<Op<'_>> =
                         core.iter().map(|row| history.row(*row as usize)).collect();
@@ -135,18 +135,18 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
         };
         let ops: Vec<Op<'_>> = rows.iter().map(|row| history.row(*row as usize)).collect();
         match (decide(false), decide(true)) {
-            (Decision::Linearizable(None), Decision::Linearizable(Some(order))) => {
+            (Ok(None), Ok(Some(order))) => {
                 tally.valid += 1;
                 self.replay(history, &ops, &order);
             }
-            (Decision::NotLinearizable(core), again) => {
+            (Err(Refuted(core)), again) => {
                 tally.refuted += 1;
                 assert!(!oracle::object(&self.model, &ops), "wrongly refuted: {}", show(&ops));
                 let core: Vec<Op<'_>> = core.iter().map(|row| history.row(*row as usize)).collect();
                 let alone = !oracle::object(&self.model, &core);
-                assert!(alone && matches!(again, Decision::NotLinearizable(_)), "{}", show(&core));
+                assert!(alone && matches!(again, Err(Refuted(_))), "{}", show(&core));
             }
-            (Decision::Unfit(_), Decision::Unfit(_)) => tally.unfit += 1,
+            (Err(Unfit(_)), Err(Unfit(_))) => tally.unfit += 1,
             (a, b) => panic!("{a:?} {b:?}\n{}", show(&ops)),
         }
     }

@@ -1,37 +1,33 @@
 //! Parses rows into a [`Container`] and detects elements that are wrong on their own.
 
-use danso_vocab::{History, Op, Ret, Status};
+use danso_checkers_common::numbering::is_small;
+use danso_vocab::{Op, Ret};
 
 use super::ranks::{Numbers, Ranks};
 use super::{Container, Discipline, NONE, Seen};
-use crate::linearizable::polynomial::Decision;
+use crate::linearizable::polynomial::{NoOrder, Part, Refuted, Unfit, unfit};
 use crate::models::words::{Word, inserted, nothing};
 
 /// Parses the operations of a container.
 ///
-/// # Errors Returns the decision if parsing already settles it: an unsupported operation, an
+/// # Errors
+/// Returns the decision if parsing already settles it: an unsupported operation, an
 /// element inserted twice, an answer that nothing can explain.
-pub(super) fn parse<D: Discipline>(
-    kind: &D,
-    history: &History,
-    rows: &[u32],
-) -> Result<Container, Decision> {
+pub(super) fn parse(kind: &dyn Discipline, part: &Part<'_>) -> Result<Container, NoOrder> {
+    let Part { history, rows } = *part;
     let words: Vec<Option<Word>> = history.fs().map(|f| kind.word(f)).collect();
     let word = |op: Op<'_>| words[usize::from(op.f_id())];
-    let ops = || rows.iter().map(|row| history.row(*row as usize));
-    let happened = || ops().filter(|op| op.status() != Status::Fail);
-    let inserts = || happened().filter(|op| word(*op) == Some(Word::Insert)).map(|op| op.arg_id());
-
-    let mut numbers = Numbers::new(inserts());
+    let inserts = part.happened().filter(|op| word(*op) == Some(Word::Insert));
+    let mut numbers = Numbers::new(inserts.map(Op::arg_id));
     let ranks = Ranks::new(history, rows);
     let mut read = Container::with_room(numbers.expected(), ranks.end());
     // Most insertions have the same result, and small integers are elements.
     let mut plain = NONE;
-    for op in happened() {
+    for op in part.happened() {
         let word = word(op);
         let known = word == Some(Word::Insert) && is_small(op.arg_id());
         if !known || op.ret_id().is_some_and(|ret| ret != plain && !is_small(ret)) {
-            fits(op, word).map_err(Decision::Unfit)?;
+            fits(op, word)?;
             if word == Some(Word::Insert) {
                 plain = op.ret_id().unwrap_or(plain);
             }
@@ -41,19 +37,15 @@ pub(super) fn parse<D: Discipline>(
         }
         let (number, new) = numbers.number(op.arg_id());
         if !new {
-            return Err(Decision::Unfit(format!(
-                "{} is put in twice ({} and {})",
-                op.arg(),
-                history.row(read.put[number as usize] as usize).id(),
-                op.id()
-            )));
+            let (arg, first) = (op.arg(), part.op(read.put[number as usize]).id());
+            return Err(Unfit(format!("{arg} is inserted twice ({first} and {})", op.id())));
         }
         read.id.push(op.arg_id());
         read.put.push(op.row() as u32);
         read.a.push(ranks.of(op.inv_rank()));
         read.b.push(ranks.of(op.res_rank()));
     }
-    for op in happened() {
+    for op in part.happened() {
         let Some(word) = word(op).filter(|word| *word != Word::Insert) else { continue };
         let (inv, res) = (ranks.of(op.inv_rank()), ranks.of(op.res_rank()));
         let seen = |element| Seen { row: op.row() as u32, element, inv, res };
@@ -64,12 +56,9 @@ pub(super) fn parse<D: Discipline>(
                 read.empties.push(seen(NONE));
             }
             (Some(ret), _) => {
-                let Some(element) = numbers.get(ret) else {
-                    return Err(Decision::NotLinearizable(vec![op.row() as u32]));
-                };
+                let element = numbers.get(ret).ok_or_else(|| Refuted(vec![op.row() as u32]))?;
                 if res < read.a[element as usize] {
-                    let rows = vec![op.row() as u32, read.put[element as usize]];
-                    return Err(Decision::NotLinearizable(rows));
+                    return Err(Refuted(vec![op.row() as u32, read.put[element as usize]]));
                 }
                 match word {
                     Word::Peek => read.peeks.push(seen(element)),
@@ -82,20 +71,15 @@ pub(super) fn parse<D: Discipline>(
     Ok(read)
 }
 
-/// Whether this is the id of a small integer.
-fn is_small(id: u32) -> bool {
-    id >> 31 == 1
-}
-
 /// Why this procedure does not support an operation.
-fn fits(op: Op<'_>, word: Option<Word>) -> Result<(), String> {
-    let odd = |what: &str| Err(format!("{op} {what}"));
+fn fits(op: Op<'_>, word: Option<Word>) -> Result<(), NoOrder> {
+    let odd = |what| Err(unfit(op, what));
     match word {
         None => odd("is not an operation of this object"),
-        Some(Word::Insert) if nothing(&op.arg()) => odd("puts in what means nothing"),
+        Some(Word::Insert) if nothing(&op.arg()) => odd("inserts a value that means `empty`"),
         Some(Word::Insert) => match inserted(op.ret().as_deref().map_or(Ret::Unknown, Ret::Saw)) {
             true => Ok(()),
-            false => odd("was refused, which belongs recorded as a failure"),
+            false => odd("was refused; record that as a failure"),
         },
         Some(_) if is_small(op.arg_id()) || !op.arg().is_nil() => odd("has an argument"),
         Some(_) => Ok(()),
@@ -118,19 +102,19 @@ impl Container {
         }
     }
 
-    fn take(&mut self, by: Seen) -> Result<(), Decision> {
+    fn take(&mut self, by: Seen) -> Result<(), NoOrder> {
         let element = by.element as usize;
         if self.taken[element] == NONE {
             (self.taken[element], self.c[element], self.d[element]) = (by.row, by.inv, by.res);
             return Ok(());
         }
         let (first, put) = (self.taken[element], self.put[element]);
-        Err(Decision::NotLinearizable(vec![by.row, first, put]))
+        Err(Refuted(vec![by.row, first, put]))
     }
 
     /// Tightens the ranks of each element by what was observed of it, and drops elements that no
     /// operation observed and that may never have been inserted.
-    fn tighten(&mut self) -> Result<(), Decision> {
+    fn tighten(&mut self) -> Result<(), NoOrder> {
         for v in 0..self.len() {
             self.b[v] = self.b[v].min(self.d[v]);
             if self.taken[v] != NONE {
@@ -144,8 +128,7 @@ impl Container {
                 continue;
             }
             if peek.inv > self.d[v] {
-                let rows = vec![peek.row, self.taken[v], self.put[v]];
-                return Err(Decision::NotLinearizable(rows));
+                return Err(Refuted(vec![peek.row, self.taken[v], self.put[v]]));
             }
             self.c[v] = self.c[v].max(peek.inv);
         }

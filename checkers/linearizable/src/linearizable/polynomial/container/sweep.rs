@@ -1,21 +1,7 @@
 //! One pass over the events: where no element is certainly inside, and which elements leave too
 //! early.
 
-use super::{Container, How, NONE, Seen, Suspects, stopped};
-
-/// The result of a sweep.
-pub(in super::super) enum Swept {
-    /// By position in [`Container::empties`]: an event of the operation after which no element is
-    /// certainly inside.
-    Free(Vec<u32>),
-    /// An answer that the container is empty has no such event.
-    Empty(u32),
-    /// The first element was certainly inside before the second could be inside and after it was
-    /// gone.
-    Around(u32, u32),
-    /// The procedure was stopped.
-    Stopped,
-}
+use super::{Container, How, NONE, NoOrder, Seen};
 
 const PUT: u32 = 0;
 const INSIDE: u32 = 1;
@@ -23,8 +9,13 @@ const LEAVES: u32 = 2;
 const EMPTY: u32 = 3;
 
 /// Looks for an instant for each answer that the container is empty and, with `around`, for an
-/// element during whose whole stay another one is certainly inside. O(n).
-pub(in super::super) fn sweep(container: &Container, around: bool, how: &How) -> Swept {
+/// element during whose whole stay another one is certainly inside. Returns for each such
+/// answer an event of it after which no element is certainly inside. O(n).
+pub(in super::super) fn sweep(
+    container: &Container,
+    around: bool,
+    how: &How,
+) -> Result<Vec<u32>, NoOrder> {
     let mut at = vec![NONE; container.events as usize];
     for v in 0..container.len() {
         let mark = (v as u32) << 2;
@@ -46,13 +37,11 @@ pub(in super::super) fn sweep(container: &Container, around: bool, how: &How) ->
     let (mut longest, mut stays, mut inside, mut free) = (NONE, 0, 0_u32, NONE);
     let mut instants = vec![NONE; container.empties.len()];
     for (now, event) in at.iter().enumerate() {
-        if stopped(&how.stop, now) {
-            return Swept::Stopped;
-        }
+        how.poll(now)?;
         let which = (event >> 2) as usize;
         match event & 3 {
             _ if *event == NONE => {}
-            PUT if stays > container.d[which] => return Swept::Around(longest, which as u32),
+            PUT if stays > container.d[which] => return Err(overtaken(container, longest, which)),
             INSIDE => {
                 inside += 1;
                 if container.c[which] > stays {
@@ -62,7 +51,7 @@ pub(in super::super) fn sweep(container: &Container, around: bool, how: &How) ->
             LEAVES => inside -= 1,
             EMPTY => {
                 if free == NONE || free < container.empties[which].inv {
-                    return Swept::Empty(which as u32);
+                    return Err(cover(container, &container.empties[which]));
                 }
                 instants[which] = free;
             }
@@ -72,14 +61,29 @@ pub(in super::super) fn sweep(container: &Container, around: bool, how: &How) ->
             free = now as u32;
         }
     }
-    Swept::Free(instants)
+    Ok(instants)
+}
+
+/// The second element is gone while the first is still inside, although it came later; if the first
+/// was never taken, the dequeues of unknown result are shared among it and all remaining elements
+/// before it.
+fn overtaken(queue: &Container, first: u32, second: usize) -> NoOrder {
+    let Container { a, b, taken, .. } = queue;
+    let mut elements = vec![second as u32];
+    if taken[first as usize] == NONE && !queue.crashed.is_empty() {
+        let left = (0..queue.len()).filter(|v| taken[*v] == NONE && b[*v] < a[second]);
+        elements.extend(left.map(|v| v as u32));
+    } else {
+        elements.push(first);
+    }
+    queue.conflict(&elements, None)
 }
 
 /// As few elements as possible such that one of them is certainly inside at every instant of
-/// `empties[empty]`; if one of them was never taken out, also all other such elements that were
+/// `empty`; if one of them was never taken out, also all other such elements that were
 /// certainly inserted before the answer ended, as a removal of unknown result may have taken it.
-pub(in super::super) fn cover(container: &Container, empty: u32) -> Suspects {
-    let Seen { inv, res, .. } = container.empties[empty as usize];
+fn cover(container: &Container, empty: &Seen) -> NoOrder {
+    let Seen { inv, res, .. } = *empty;
     let Container { b, taken, .. } = container;
     let mut elements = chain(container, inv, res, |_| true);
     if !container.crashed.is_empty() && elements.iter().any(|v| taken[*v as usize] == NONE) {
@@ -87,7 +91,7 @@ pub(in super::super) fn cover(container: &Container, empty: u32) -> Suspects {
         let left = (0..container.len()).filter(|v| taken[*v] == NONE && b[*v] < res);
         elements.extend(left.map(|v| v as u32));
     }
-    Suspects { elements, empties: vec![empty] }
+    container.conflict(&elements, Some(empty))
 }
 
 /// As few of these elements as possible such that one of them is certainly inside at every instant

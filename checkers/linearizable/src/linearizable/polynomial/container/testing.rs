@@ -8,7 +8,7 @@ use danso_vocab::{
 
 use crate::linearizable::Linearizable;
 use crate::linearizable::polynomial::testing::found;
-use crate::linearizable::polynomial::{Decision, How, Part, Polynomial};
+use crate::linearizable::polynomial::{How, Part, Polynomial, Refuted, Unfit};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::linearizable::tests::{oracle, truth};
@@ -86,8 +86,8 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
         let quick = self.procedure.decide(&part, &How::default());
         let thorough = self.procedure.decide(&part, &How { witness: true, ..How::default() });
         match (&quick, thorough) {
-            (Decision::Unfit(_), Decision::Unfit(_)) => counts.unfit += 1,
-            (Decision::Linearizable(None), Decision::Linearizable(order)) => {
+            (Err(Unfit(_)), Err(Unfit(_))) => counts.unfit += 1,
+            (Ok(None), Ok(order)) => {
                 counts.valid += 1;
                 assert!(oracle::object(&self.model, &ops), "wrongly valid: {}", show());
                 let Some(order) = order else {
@@ -98,7 +98,7 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
                     panic!("{what}: {order:?} {}", show());
                 }
             }
-            (Decision::NotLinearizable(hint), Decision::NotLinearizable(again)) => {
+            (Err(Refuted(hint)), Err(Refuted(again))) => {
                 counts.invalid += 1;
                 assert_eq!(*hint, again);
                 assert!(!oracle::object(&self.model, &ops), "wrongly invalid: {}", show());

@@ -1,7 +1,7 @@
 //! Counters with steps of several sizes.
 
-use super::super::events::events;
-use super::super::{Decision, How, Part};
+use super::super::ranks::events;
+use super::super::{Decision, How, Part, Unfit};
 use super::{Act, Reader, conflict};
 
 /// Refutes such a counter if a read is out of its bounds.
@@ -10,10 +10,8 @@ pub(super) fn decide(initial: i64, part: &Part<'_>, how: &How) -> Decision {
     let (mut begun, mut ended) = (Sums::default(), Sums::default());
     let mut since = vec![(0, 0); part.rows.len()];
     for (i, (place, end)) in events(part).enumerate() {
-        if i & 0xffff == 0 && how.stop.is_tripped() {
-            return Decision::Stopped;
-        }
-        let op = part.history.row(part.rows[place] as usize);
+        how.poll(i)?;
+        let op = part.op(part.rows[place]);
         match (reader.act(op), end) {
             (Ok(Act::Add(by)), false) => begun.add(by),
             (Ok(Act::Add(by)), true) => ended.add(by),
@@ -22,13 +20,13 @@ pub(super) fn decide(initial: i64, part: &Part<'_>, how: &How) -> Decision {
                 let distance = i128::from(value) - i128::from(initial);
                 let (up, down) = since[place];
                 if distance < up + begun.down || distance > begun.up + down {
-                    return conflict(part, part.rows[place], &[]);
+                    return Err(conflict(part, part.rows[place], &[]));
                 }
             }
             _ => {}
         }
     }
-    Decision::Unfit("the steps are of several sizes".to_owned())
+    Err(Unfit("the steps are of several sizes".to_owned()))
 }
 
 /// The sums of the steps up and of the steps down.

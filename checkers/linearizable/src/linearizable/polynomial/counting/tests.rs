@@ -3,7 +3,7 @@
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
-use super::super::{Decision, How, Part, Polynomial};
+use super::super::{Decision, How, Part, Polynomial, Unfit};
 use super::Counting;
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
@@ -177,14 +177,14 @@ fn what_only_goes_up_is_never_below_where_it_began() {
 #[test]
 fn the_unusual_is_unfit_or_trivial() {
     let add = |by| history(&[(0, "add", by), (0, "ok", None)]);
-    assert!(matches!(decide(&add(None), 0), Decision::Unfit(_)));
-    assert_eq!(decide(&add(Some(i64::MIN)), -5), Decision::Linearizable(None));
-    assert_eq!(decide(&History::default(), 0), Decision::Linearizable(None));
+    assert!(matches!(decide(&add(None), 0), Err(Unfit(_))));
+    assert_eq!(decide(&add(Some(i64::MIN)), -5), Ok(None));
+    assert_eq!(decide(&History::default(), 0), Ok(None));
     let lines = [(0, "add", Some(i64::MIN)), (1, "add", Some(i64::MAX)), (0, "ok", None)];
     let reads = [(0, "read", None), (0, "ok", Some(i64::MAX))];
     // Out of range: only the search knows how the model wraps.
     let decision = decide(&history(&[&lines[..], &reads].concat()), i64::MAX);
-    assert_eq!(decision, Decision::Unfit("numbers that large wrap around".to_owned()));
+    assert_eq!(decision, Err(Unfit("numbers that large wrap around".to_owned())));
 }
 
 #[test]

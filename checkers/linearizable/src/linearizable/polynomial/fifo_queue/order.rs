@@ -1,22 +1,15 @@
 //! The order in which elements can have passed through a queue.
 
-use super::super::How;
-use super::super::container::{Container, NONE, by_rank, stopped};
+use super::super::container::Container;
+use super::super::ranks::by_rank;
+use super::super::{How, NONE, NoOrder};
 
-/// The result of [`extension`].
-pub(super) enum Order {
-    /// All elements in an order that no operation contradicts.
-    Linear(Vec<u32>),
-    /// Elements each of which must come before the next, and the last before the first.
-    Cycle(Vec<u32>),
-    /// The procedure was stopped.
-    Stopped,
-}
-
+/// All elements in an order that no operation contradicts.
+///
 /// Repeatedly removes an element that no remaining one must precede. For each of the two orders it
 /// suffices to compare with the remaining element that ends first; all pointers only move forward.
 /// O(n).
-pub(super) fn extension(queue: &Container, how: &How) -> Order {
+pub(super) fn extension(queue: &Container, how: &How) -> Result<Vec<u32>, NoOrder> {
     let n = queue.len();
     // The first response of an operation that saw the element at the head.
     let mut head = queue.d.clone();
@@ -24,16 +17,19 @@ pub(super) fn extension(queue: &Container, how: &How) -> Order {
         let first = &mut head[peek.element as usize];
         *first = peek.res.min(*first);
     }
-    let [by_put, by_inside] = [&queue.a, &queue.b].map(|ranks| by_rank(queue.events, ranks));
-    let [by_leaves, by_head] = [&queue.c, &head].map(|ranks| by_rank(queue.events, ranks));
+    // Elements without a rank come last.
+    let [by_put, by_inside, by_leaves, by_head] =
+        [&queue.a, &queue.b, &queue.c, &head].map(|ranks| {
+            let mut order = by_rank(ranks.iter().copied().zip(0..));
+            order.extend((0..n as u32).filter(|v| ranks[*v as usize] == NONE));
+            order
+        });
     let (mut puts, mut leaves) = (by_put.iter().peekable(), by_leaves.iter().peekable());
     let (mut inside, mut first, mut second) = (0, 0, 1);
     let mut state = vec![0_u8; n];
     let (mut order, mut done) = (Vec::with_capacity(n), 0);
     while order.len() < n {
-        if stopped(&how.stop, done) {
-            return Order::Stopped;
-        }
+        how.poll(done)?;
         let gone = |at: usize, by: &[u32], state: &[u8]| {
             by.get(at).is_some_and(|v| state[*v as usize] & GONE != 0)
         };
@@ -69,11 +65,12 @@ pub(super) fn extension(queue: &Container, how: &How) -> Order {
             ready(v, HEAD, &mut state);
         }
         if order.len() == done {
-            return Order::Cycle(cycle(queue, &head, &state, by_inside[inside], &by_head[first..]));
+            let cycle = cycle(queue, &head, &state, by_inside[inside], &by_head[first..]);
+            return Err(queue.conflict(&cycle, None));
         }
         done = order.len();
     }
-    Order::Linear(order)
+    Ok(order)
 }
 
 const PUT: u8 = 1;

@@ -2,7 +2,7 @@ use danso_vocab::{Call, Rng, Value};
 
 use super::super::container::testing::{Kind, Subject, refuted, shape, timed, units};
 use super::FifoQueue;
-use crate::linearizable::polynomial::{Decision, How, Part, Polynomial};
+use crate::linearizable::polynomial::{How, Part, Polynomial, Stopped, Unfit};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::Shape;
 use crate::models::FifoQueue as Model;
@@ -175,7 +175,7 @@ fn what_it_cannot_decide() {
         let history = timed(&[(0, 1, "enqueue", 1.into(), NIL), (2, 3, f, arg, ret)]);
         let part = Part { history: &history, rows: &rows };
         let decision = FifoQueue.decide(&part, &How::default());
-        assert!(matches!(decision, Decision::Unfit(_)), "{decision:?}");
+        assert!(matches!(decision, Err(Unfit(_))), "{decision:?}");
     }
 }
 
@@ -184,5 +184,5 @@ fn gives_up_when_asked() {
     let history = timed(&[(0, 1, "enqueue", 1.into(), NIL)]);
     let how = How::default();
     how.stop.trip();
-    assert_eq!(FifoQueue.decide(&Part { history: &history, rows: &[0] }, &how), Decision::Stopped);
+    assert_eq!(FifoQueue.decide(&Part { history: &history, rows: &[0] }, &how), Err(Stopped));
 }

@@ -3,7 +3,7 @@
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::Trial;
-use super::super::{Decision, How, Part, Polynomial};
+use super::super::{Decision, How, Part, Polynomial, Unfit};
 use super::KnownOrder;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::CasRegister;
@@ -119,13 +119,13 @@ fn values_may_recur() {
         // The version of another object's change.
         ("read", Value::Nil, saw(1, 11)),
     ]);
-    assert_eq!(decision, Decision::Linearizable(Some(vec![0, 1, 2, 3, 4])));
+    assert_eq!(decision, Ok(Some(vec![0, 1, 2, 3, 4])));
 }
 
 #[test]
 fn what_contradicts_or_is_silent_is_left_to_others() {
     let reason = |ops: &[_]| match decide(ops) {
-        Decision::Unfit(reason) => reason,
+        Err(Unfit(reason)) => reason,
         other => panic!("{other:?}"),
     };
     let silent = reason(&[("write", 1.into(), Value::Nil)]);

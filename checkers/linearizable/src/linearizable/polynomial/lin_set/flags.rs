@@ -10,8 +10,7 @@
 //! element is only ever added: then the bit is flipped once, by an operation that reports the
 //! change if there is one.
 
-use super::super::container::{NONE, stopped};
-use super::super::{Decision, How, Part};
+use super::super::{Decision, How, NONE, NoOrder, Part, Refuted, unfit};
 use super::parse::{Does, Parsed, Touch};
 
 /// The state of one element.
@@ -29,41 +28,20 @@ struct Flag {
     unknown: [u32; 2],
 }
 
-/// The result for all elements.
-enum Run {
-    /// By operation: the step at which it takes effect.
-    Fine(Vec<u32>),
-    /// This operation cannot be placed.
-    Bad(u32),
-    Stopped,
-}
-
 pub(super) fn decide(part: &Part<'_>, parsed: &Parsed, how: &How) -> Decision {
-    match Flags::new(parsed, how.witness).run(how) {
-        Run::Fine(_) if parsed.mixed.contains(&true) => {
-            let mut mixed = parsed.touches.iter();
-            let mixed = mixed.find(|t| t.does == Does::Sets && parsed.mixed[t.element as usize]);
-            let row = mixed.map_or(part.rows[0], |touch| touch.row);
-            Decision::Unfit(format!(
-                "{} does not tell whether it changed anything, and the element comes and goes",
-                part.history.row(row as usize)
-            ))
-        }
-        Run::Fine(_) if !how.witness => Decision::Linearizable(None),
-        Run::Fine(steps) => {
-            let happens = |i: &u32| steps[*i as usize] != NONE;
-            let mut order: Vec<u32> = (0..parsed.touches.len() as u32).filter(happens).collect();
-            order.sort_by_key(|i| steps[*i as usize]);
-            let row = |i: u32| parsed.touches[i as usize].row;
-            Decision::Linearizable(Some(order.into_iter().map(row).collect()))
-        }
-        Run::Bad(bad) => {
-            let element = parsed.touches[bad as usize].element;
-            let mine = parsed.touches.iter().filter(|touch| touch.element == element);
-            Decision::NotLinearizable(mine.map(|touch| touch.row).collect())
-        }
-        Run::Stopped => Decision::Stopped,
+    let steps = Flags::new(parsed, how.witness).run(how)?;
+    let is_mixed =
+        |touch: &&Touch| touch.does == Does::Sets && parsed.mixed[touch.element as usize];
+    if parsed.mixed.contains(&true) {
+        let row = parsed.touches.iter().find(is_mixed).map_or(part.rows[0], |touch| touch.row);
+        let why =
+            "does not report whether it changed anything, and the element is added and removed";
+        return Err(unfit(part.op(row), why));
     }
+    let mut order: Vec<(u32, u32)> =
+        steps.into_iter().zip(0..).filter(|(step, _)| *step != NONE).collect();
+    order.sort_unstable();
+    Ok(how.witness.then(|| order.iter().map(|(_, i)| parsed.touches[*i as usize].row).collect()))
 }
 
 struct Flags<'p> {
@@ -95,7 +73,8 @@ impl<'p> Flags<'p> {
         }
     }
 
-    fn run(mut self, how: &How) -> Run {
+    /// By operation: the step at which it takes effect, if requested.
+    fn run(mut self, how: &How) -> Result<Vec<u32>, NoOrder> {
         let mut at = vec![NONE; self.parsed.events as usize];
         for (i, touch) in self.touches.iter().enumerate() {
             if self.parsed.mixed[touch.element as usize] {
@@ -107,18 +86,20 @@ impl<'p> Flags<'p> {
             }
         }
         for (now, event) in at.iter().enumerate() {
-            if stopped(&how.stop, now) {
-                return Run::Stopped;
-            }
+            how.poll(now)?;
             let i = event >> 1;
             match event & 1 {
                 _ if *event == NONE => {}
                 0 => self.begins(i),
                 _ if self.ends(i, now as u32) => {}
-                _ => return Run::Bad(i),
+                _ => {
+                    let element = self.touches[i as usize].element;
+                    let its = self.touches.iter().filter(|touch| touch.element == element);
+                    return Err(Refuted(its.map(|touch| touch.row).collect()));
+                }
             }
         }
-        Run::Fine(self.steps)
+        Ok(self.steps)
     }
 
     fn begins(&mut self, i: u32) {

@@ -9,12 +9,10 @@
 
 mod groups;
 
-use danso_vocab::Stop;
-
-use super::super::container::{NONE, Seen};
-use super::super::{Decision, How, Part};
+use super::super::container::Seen;
+use super::super::{Decision, How, NONE, NoOrder, Part, Refuted, Unfit};
 use super::parse::{Does, Parsed, Touch};
-use groups::{Groups, Stuck};
+use groups::Groups;
 
 /// By element: when it can be added.
 #[derive(Clone, Copy, Debug)]
@@ -40,40 +38,25 @@ struct Growth {
 
 pub(super) fn decide(part: &Part<'_>, parsed: &Parsed, how: &How) -> Decision {
     if let Some(touch) = parsed.touches.iter().find(|t| t.does != Does::Sees && !t.to) {
-        let row = |row: u32| part.history.row(row as usize);
-        let (takes, reads) = (row(touch.row), row(parsed.reads[0].row));
-        return Decision::Unfit(format!("{takes} takes an element out, and {reads} reads all"));
+        let (takes, reads) = (part.op(touch.row), part.op(parsed.reads[0].row));
+        return Err(Unfit(format!("{takes} removes an element, and {reads} reads all")));
     }
-    match solve(part, parsed, &how.stop) {
-        Solved::Stopped => Decision::Stopped,
-        Solved::Twice(row) => {
-            let read = part.history.row(row as usize);
-            Decision::Unfit(format!(
-                "{}'s {} ({}) has an element twice",
-                read.process(),
-                read.f(),
-                read.id()
-            ))
-        }
-        Solved::No(rows) => conflict(part, parsed, rows),
-        Solved::Yes(..) if !how.witness => Decision::Linearizable(None),
-        Solved::Yes(groups, windows, growth) => {
-            Decision::Linearizable(Some(schedule(parsed, &groups, &windows, &growth)))
+    let conflict = |rows| conflict(part, parsed, rows);
+    let groups = groups::groups(part, parsed, &how.stop)?;
+    let mut windows = windows(parsed).map_err(conflict)?;
+    // Elements in a result must have been added before the read completed.
+    for (window, group) in windows.iter_mut().zip(&groups.of) {
+        if let Some(read) = groups.first.get(*group as usize).filter(|read| read.res < window.upto)
+        {
+            (window.upto, window.proof) = (read.res, read.row);
         }
     }
-}
-
-enum Solved {
-    Yes(Groups, Vec<Window>, Growth),
-    /// These operations conflict, given those that change the same elements.
-    No(Vec<u32>),
-    /// This read returned an element twice.
-    Twice(u32),
-    Stopped,
+    let growth = grow(parsed, &groups, &windows).map_err(conflict)?;
+    Ok(how.witness.then(|| schedule(parsed, &groups, &windows, &growth)))
 }
 
 /// These operations, and those that change an element which one of them names or returns.
-fn conflict(part: &Part<'_>, parsed: &Parsed, mut rows: Vec<u32>) -> Decision {
+fn conflict(part: &Part<'_>, parsed: &Parsed, mut rows: Vec<u32>) -> NoOrder {
     rows.retain(|row| *row != NONE);
     let mut known = vec![false; parsed.elements];
     for read in parsed.reads.iter().filter(|read| rows.contains(&read.row)) {
@@ -84,31 +67,7 @@ fn conflict(part: &Part<'_>, parsed: &Parsed, mut rows: Vec<u32>) -> Decision {
     named.for_each(|touch| known[touch.element as usize] = true);
     let changes = |touch: &&Touch| touch.does != Does::Sees && known[touch.element as usize];
     rows.extend(parsed.touches.iter().filter(changes).map(|touch| touch.row));
-    Decision::NotLinearizable(rows)
-}
-
-fn solve(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Solved {
-    let groups = match groups::groups(part, parsed, stop) {
-        Ok(groups) => groups,
-        Err(Stuck::Conflict(rows)) => return Solved::No(rows),
-        Err(Stuck::Twice(row)) => return Solved::Twice(row),
-        Err(Stuck::Stopped) => return Solved::Stopped,
-    };
-    let grown = windows(parsed).and_then(|mut windows| {
-        // Elements in a result must have been added before the read completed.
-        for (v, window) in windows.iter_mut().enumerate() {
-            let group = groups.of[v] as usize;
-            if let Some(read) = groups.first.get(group).filter(|read| read.res < window.upto) {
-                (window.upto, window.proof) = (read.res, read.row);
-            }
-        }
-        let growth = grow(parsed, &groups, &windows)?;
-        Ok((windows, growth))
-    });
-    match grown {
-        Ok((windows, growth)) => Solved::Yes(groups, windows, growth),
-        Err(rows) => Solved::No(rows),
-    }
+    Refuted(rows)
 }
 
 /// When each element can be added according to its own operations.

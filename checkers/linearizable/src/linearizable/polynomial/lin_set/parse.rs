@@ -1,13 +1,12 @@
 //! Parses the operations of a set.
 
-use std::borrow::Cow;
-
-use danso_vocab::{Op, Status, Value};
+use danso_checkers_common::numbering::{small_id, stored};
+use danso_vocab::{Op, Value};
 use rustc_hash::FxHashMap;
 
 use super::super::container::ranks::{Numbers, Ranks};
 use super::super::container::{NONE, Seen};
-use super::super::{Decision, Part};
+use super::super::{NoOrder, Part, unfit};
 use crate::models::LinSet;
 use crate::models::lin_set::SetWord;
 
@@ -56,26 +55,18 @@ pub(super) struct Parsed {
 impl Parsed {
     /// The number of an element, if any operation names it.
     pub(super) fn element(&self, value: &Value) -> Option<u32> {
-        // Ids of small integers are the integers, in the upper half.
-        const INTEGERS: u32 = 1 << 31;
-        let small = value.int().and_then(|int| u32::try_from(int).ok());
-        match small.filter(|int| *int < INTEGERS - 1) {
-            Some(int) => self.numbers.get(INTEGERS | int),
-            None => self.others.get(value).copied(),
-        }
+        small_id(value).map_or_else(|| self.others.get(value).copied(), |id| self.numbers.get(id))
     }
 }
 
 /// Parses the operations of a set.
 ///
-/// # Errors Returns the decision if parsing already settles it.
-pub(super) fn parse(part: &Part<'_>) -> Result<Parsed, Decision> {
+/// # Errors
+/// Returns the decision if parsing already settles it.
+pub(super) fn parse(part: &Part<'_>) -> Result<Parsed, NoOrder> {
     let words: Vec<Option<SetWord>> = part.history.fs().map(LinSet::word).collect();
     let word = |op: Op<'_>| words[usize::from(op.f_id())];
-    let ops = || part.rows.iter().map(|row| part.history.row(*row as usize));
-    let happened = || ops().filter(|op| op.status() != Status::Fail);
-    let touching =
-        || happened().filter(|op| word(*op) != Some(SetWord::Read)).map(|op| op.arg_id());
+    let touching = || part.happened().filter(|op| word(*op) != Some(SetWord::Read)).map(Op::arg_id);
     let ranks = Ranks::new(part.history, part.rows);
     let mut parsed = Parsed {
         touches: Vec::new(),
@@ -87,8 +78,8 @@ pub(super) fn parse(part: &Part<'_>) -> Result<Parsed, Decision> {
         events: ranks.end(),
     };
     parsed.touches.reserve_exact(touching().count());
-    for op in happened() {
-        let unfit = |what: &str| Decision::Unfit(format!("{op} {what}"));
+    for op in part.happened() {
+        let unfit = |what| unfit(op, what);
         let word = word(op).ok_or_else(|| unfit("is not an operation of a set"))?;
         if word == SetWord::Read {
             let Some(element) = op.ret_id() else { continue };
@@ -106,7 +97,7 @@ pub(super) fn parse(part: &Part<'_>) -> Result<Parsed, Decision> {
         let (does, to) = match (word, saw) {
             (SetWord::Read | SetWord::Contains, _) if !op.is_ok() => continue,
             (SetWord::Read | SetWord::Contains, None) => {
-                return Err(unfit("does not tell whether it is in"));
+                return Err(unfit("does not return true or false"));
             }
             (SetWord::Read | SetWord::Contains, Some(is)) => (Does::Sees, is),
             (word, Some(false)) => (Does::Sees, word == SetWord::Add),
@@ -123,8 +114,7 @@ pub(super) fn parse(part: &Part<'_>) -> Result<Parsed, Decision> {
     }
     if !parsed.reads.is_empty() {
         for touch in &parsed.touches {
-            let element = part.history.row(touch.row as usize).arg();
-            if let Cow::Borrowed(element) = element {
+            if let Some(element) = stored(part.op(touch.row).arg()) {
                 parsed.others.entry(element.clone()).or_insert(touch.element);
             }
         }

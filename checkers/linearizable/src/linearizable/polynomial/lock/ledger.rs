@@ -1,14 +1,11 @@
 //! [`Ledger`]: which process acquired what, and when it released it.
 
-use danso_vocab::{History, Op, Process, Ret, Status, Stop};
-use rustc_hash::FxHashMap;
+use danso_checkers_common::numbering::Sparse;
+use danso_vocab::{History, Op, Ret};
 
-use super::super::{Decision, Part};
+use super::super::{How, NONE, NoOrder, Part, Refuted, unfit};
 use super::Kind;
 use super::alphabet::{self, Answer, Word};
-
-/// Marks a missing row or hold.
-pub(super) const NONE: u32 = u32::MAX;
 
 /// The number of open holds of one process that are searched for the one a release belongs to.
 const DEEP: usize = 64;
@@ -47,12 +44,12 @@ pub(super) struct Ledger<'h> {
     touching: Option<u32>,
     /// The rank from which on more could be released than is known, and why this history cannot be
     /// found linearizable here. The ledger contains no operation that began after it.
-    pub(super) doubt: Option<(u32, String)>,
+    pub(super) doubt: Option<(u32, NoOrder)>,
 }
 
 /// The open holds of one process.
 #[derive(Clone, Copy)]
-struct Seat {
+struct Holder {
     /// Its latest open hold, or [`NONE`].
     top: u32,
     /// How many times it holds its reentrant lock.
@@ -64,8 +61,9 @@ struct Seat {
 impl<'h> Ledger<'h> {
     /// Parses the operations of a lock.
     ///
-    /// # Errors Returns the decision if the operations of a single process settle it.
-    pub(super) fn read(kind: Kind, part: &Part<'h>, stop: &Stop) -> Result<Ledger<'h>, Decision> {
+    /// # Errors
+    /// Returns the decision if the operations of a single process settle it.
+    pub(super) fn read(kind: Kind, part: &Part<'h>, how: &How) -> Result<Ledger<'h>, NoOrder> {
         let capacity = match kind {
             Kind::Semaphore(permits) => u64::from(permits),
             // All readers together weigh less than a writer.
@@ -86,15 +84,11 @@ impl<'h> Ledger<'h> {
             doubt: None,
         };
         let dictionary: Vec<Option<Word>> = history.fs().map(|f| word(kind, f)).collect();
-        let mut seats = Seats::new(part);
-        for (i, &row) in part.rows.iter().enumerate() {
-            if i % (1 << 16) == 0 && stop.is_tripped() {
-                return Err(Decision::Stopped);
-            }
-            let op = history.row(row as usize);
-            let word = dictionary.get(usize::from(op.f_id())).copied().flatten();
-            let Some(word) = word.filter(|_| op.status() != Status::Fail) else { continue };
-            if let Err(reason) = ledger.enter(op, word, seats.of(op.process())) {
+        let mut holders = Sparse::new(part.rows.len(), Holder { top: NONE, depth: 0, end: 0 });
+        for (i, op) in part.happened().enumerate() {
+            how.poll(i)?;
+            let Some(word) = dictionary[usize::from(op.f_id())] else { continue };
+            if let Err(reason) = ledger.enter(op, word, holders.at(op.process().0)) {
                 ledger.doubt = Some((op.inv_rank(), reason));
                 break;
             }
@@ -104,65 +98,65 @@ impl<'h> Ledger<'h> {
             ledger.doubt = clear.err().map(|reason| (History::NEVER, reason));
         }
         match (ledger.wronged.take(), ledger.doubt.take_if(|_| kind.has_owners())) {
-            (_, Some((_, reason))) => Err(Decision::Unfit(reason)),
-            (Some(rows), _) => Err(Decision::NotLinearizable(rows)),
+            (_, Some((_, reason))) => Err(reason),
+            (Some(rows), _) => Err(Refuted(rows)),
             _ => Ok(ledger),
         }
     }
 
-    fn enter(&mut self, op: Op<'h>, word: Word, seat: &mut Seat) -> Result<(), String> {
+    fn enter(&mut self, op: Op<'h>, word: Word, holder: &mut Holder) -> Result<(), NoOrder> {
         let ret = op.ret();
         let answer = Answer::from_ret(ret.as_deref().map_or(Ret::Unknown, Ret::Saw));
         let weight = self.weight(op, word)?;
         let row = op.row() as u32;
-        let touches = op.inv_rank() < seat.end;
-        seat.end = op.res_rank();
+        let touches = op.inv_rank() < holder.end;
+        holder.end = op.res_rank();
         match word {
             Word::Give | Word::GiveShared if touches => {
-                return Err(unfit(op, "began when what its process did before had not ended"));
+                return Err(unfit(op, "overlaps the previous operation of its process"));
             }
             Word::Take | Word::TakeShared if touches => self.touching = Some(row),
             _ => {}
         }
         match word {
             Word::Take | Word::TakeShared => match answer {
-                Answer::Refused if self.kind == Kind::Reentrant && seat.top != NONE => {
-                    self.wronged.get_or_insert(vec![row, self.holds[seat.top as usize].take]);
+                Answer::Refused if self.kind == Kind::Reentrant && holder.top != NONE => {
+                    self.wronged.get_or_insert(vec![row, self.holds[holder.top as usize].take]);
                 }
                 Answer::Refused => self.refused.push(row),
-                Answer::Unknown if self.kind == Kind::Reentrant && seat.top != NONE => {}
+                Answer::Unknown if self.kind == Kind::Reentrant && holder.top != NONE => {}
                 Answer::Unknown => self.crashed.push(row),
-                Answer::Done if self.kind == Kind::Reentrant && seat.top != NONE => {
-                    seat.depth += 1;
+                Answer::Done if self.kind == Kind::Reentrant && holder.top != NONE => {
+                    holder.depth += 1;
                     self.inside.push(row);
                 }
                 Answer::Done => {
-                    self.holds.push(Hold { take: row, give: NONE, weight, below: seat.top });
-                    (seat.top, seat.depth) = (self.holds.len() as u32 - 1, 1);
+                    self.holds.push(Hold { take: row, give: NONE, weight, below: holder.top });
+                    (holder.top, holder.depth) = (self.holds.len() as u32 - 1, 1);
                 }
             },
             Word::Give | Word::GiveShared if answer == Answer::Refused => {
                 return Err(unfit(op, "was refused"));
             }
-            Word::Give | Word::GiveShared if seat.top != NONE && seat.depth > 1 => {
+            Word::Give | Word::GiveShared if holder.top != NONE && holder.depth > 1 => {
                 if answer == Answer::Done {
-                    seat.depth -= 1;
+                    holder.depth -= 1;
                     self.inside.push(row);
                 }
             }
-            Word::Give | Word::GiveShared => self.give(op, weight, seat)?,
+            Word::Give | Word::GiveShared => self.give(op, weight, holder)?,
         }
         Ok(())
     }
 
-    fn give(&mut self, op: Op<'h>, weight: u32, seat: &mut Seat) -> Result<(), String> {
-        let (mut above, mut place) = (NONE, seat.top);
+    fn give(&mut self, op: Op<'h>, weight: u32, holder: &mut Holder) -> Result<(), NoOrder> {
+        let (mut above, mut place) = (NONE, holder.top);
         for depth in 0.. {
             if place == NONE {
                 return self.gives_nothing(op);
             }
             if depth == DEEP {
-                return Err(unfit(op, "gives back what was taken many holds ago"));
+                return Err(unfit(op, "releases a hold that many others followed"));
             }
             let hold = &mut self.holds[place as usize];
             if hold.weight == weight {
@@ -173,16 +167,16 @@ impl<'h> Ledger<'h> {
         }
         let below = self.holds[place as usize].below;
         match above {
-            NONE => seat.top = below,
+            NONE => holder.top = below,
             above => self.holds[above as usize].below = below,
         }
         Ok(())
     }
 
     /// A release by a process that holds nothing of this kind.
-    fn gives_nothing(&mut self, op: Op<'h>) -> Result<(), String> {
+    fn gives_nothing(&mut self, op: Op<'h>) -> Result<(), NoOrder> {
         if !self.kind.has_owners() {
-            return Err(unfit(op, "gives back what its process did not take"));
+            return Err(unfit(op, "releases what its process did not acquire"));
         }
         // A release of unknown outcome cannot have taken effect.
         if op.is_ok() {
@@ -191,10 +185,10 @@ impl<'h> Ledger<'h> {
         Ok(())
     }
 
-    fn weight(&self, op: Op<'h>, word: Word) -> Result<u32, String> {
+    fn weight(&self, op: Op<'h>, word: Word) -> Result<u32, NoOrder> {
         match (self.kind, word) {
             (Kind::Semaphore(_), _) => {
-                alphabet::permits(&op.arg()).ok_or_else(|| unfit(op, "is not about permits"))
+                alphabet::permits(&op.arg()).ok_or_else(|| unfit(op, "has no number of permits"))
             }
             (Kind::ReadWrite, Word::Take | Word::Give) => {
                 u32::try_from(self.capacity).map_err(|_| unfit(op, "is one of too many"))
@@ -205,10 +199,10 @@ impl<'h> Ledger<'h> {
 
     /// Whether the order of each process's operations is clear, as far as that matters: operations
     /// that only touch are concurrent even within one process.
-    fn order_is_clear(&self) -> Result<(), String> {
+    fn order_is_clear(&self) -> Result<(), NoOrder> {
         match self.touching {
             Some(row) if self.kind.has_owners() || !self.refused.is_empty() => {
-                Err(unfit(self.op(row), "began when what its process did before had not ended"))
+                Err(unfit(self.op(row), "overlaps the previous operation of its process"))
             }
             _ => Ok(()),
         }
@@ -216,7 +210,7 @@ impl<'h> Ledger<'h> {
 
     /// Whether the correctness of refusals can be decided: a refusal is correct whenever the lock
     /// is not free. With several permits the number of remaining ones would have to be known.
-    fn refusals_are_clear(&self) -> Result<(), String> {
+    fn refusals_are_clear(&self) -> Result<(), NoOrder> {
         let Some(&row) = self.refused.first() else { return Ok(()) };
         let op = self.op(row);
         match self.kind {
@@ -283,8 +277,8 @@ impl<'h> Ledger<'h> {
     }
 
     /// These holds are impossible together.
-    pub(super) fn conflict(&self, holds: &[u32]) -> Decision {
-        Decision::NotLinearizable(self.rows(holds))
+    pub(super) fn conflict(&self, holds: &[u32]) -> NoOrder {
+        Refuted(self.rows(holds))
     }
 
     /// The fencing token of a hold.
@@ -300,59 +294,4 @@ fn word(kind: Kind, f: &str) -> Option<Word> {
         Kind::Semaphore(_) => alphabet::of_semaphore(f),
         _ => alphabet::of_lock(f),
     }
-}
-
-fn unfit(op: Op<'_>, what: &str) -> String {
-    format!("{op} {what}")
-}
-
-/// The open holds, by process.
-enum Seats {
-    /// Indexed by process number: most histories number them from 0.
-    Direct(Vec<Seat>),
-    ByProcess(FxHashMap<Process, Seat>),
-}
-
-const EMPTY: Seat = Seat { top: NONE, depth: 0, end: 0 };
-
-impl Seats {
-    fn new(part: &Part<'_>) -> Seats {
-        let processes = part.rows.iter().map(|row| part.history.row(*row as usize).process().0);
-        match processes.max() {
-            Some(last) if (last as usize) < 4 * part.rows.len() + 64 => {
-                Seats::Direct(vec![EMPTY; last as usize + 1])
-            }
-            _ => Seats::ByProcess(FxHashMap::default()),
-        }
-    }
-
-    fn of(&mut self, process: Process) -> &mut Seat {
-        match self {
-            Seats::Direct(seats) => &mut seats[process.0 as usize],
-            Seats::ByProcess(seats) => seats.entry(process).or_insert(EMPTY),
-        }
-    }
-}
-
-/// The items with these distinct ranks, in order.
-pub(super) fn by_rank<I: Iterator<Item = (u32, u32)>>(items: impl Fn() -> I) -> Vec<u32> {
-    let (mut count, mut low, mut high) = (0, u32::MAX, 0);
-    for (rank, _) in items() {
-        (count, low, high) = (count + 1, low.min(rank), high.max(rank));
-    }
-    if count == 0 {
-        return Vec::new();
-    }
-    let span = (high - low) as usize + 1;
-    if span > 8 * count + 64 {
-        let mut items: Vec<(u32, u32)> = items().collect();
-        items.sort_unstable();
-        return items.into_iter().map(|(_, item)| item).collect();
-    }
-    let mut slots = vec![NONE; span];
-    for (rank, item) in items() {
-        slots[(rank - low) as usize] = item;
-    }
-    slots.retain(|item| *item != NONE);
-    slots
 }

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::Decision;
+use super::super::{NoOrder, Refuted};
 use super::ledger::Ledger;
 
 /// The instant of a rank: there is room for other instants between two of them.
@@ -96,8 +96,9 @@ fn crashed(ledger: &Ledger<'_>, shares: bool) -> Option<u32> {
 /// overlap. The remaining refusals can only be explained by an acquire of unknown outcome. That
 /// hold is never released, so no later hold may conflict with it.
 ///
-/// # Errors Returns the conflict, if an acquire was refused while no process can have held the lock.
-pub(super) fn places(ledger: &Ledger<'_>, order: &[u32]) -> Result<Places, Decision> {
+/// # Errors
+/// Returns the conflict, if an acquire was refused while no process can have held the lock.
+pub(super) fn places(ledger: &Ledger<'_>, order: &[u32]) -> Result<Places, NoOrder> {
     let runs = Runs::new(ledger, order);
     let mut places = Places::default();
     let (reader, alone) = (crashed(ledger, true), crashed(ledger, false));
@@ -151,7 +152,7 @@ pub(super) fn places(ledger: &Ledger<'_>, order: &[u32]) -> Result<Places, Decis
 /// The acquire in `row` was refused before the core at position `after`, but no process held the
 /// lock. If an acquire of unknown outcome might have, the conflict includes it and the holds that
 /// exclude it: its client never released it.
-fn no_holder(ledger: &Ledger<'_>, order: &[u32], runs: &Runs, after: usize, row: u32) -> Decision {
+fn no_holder(ledger: &Ledger<'_>, order: &[u32], runs: &Runs, after: usize, row: u32) -> NoOrder {
     let began = |other: &u32| ledger.begin(*other) < ledger.end(row);
     let (reader, alone) = (crashed(ledger, true), crashed(ledger, false));
     let reader = reader.filter(|row| alone.is_none_or(|alone| *row < alone) && began(row));
@@ -169,5 +170,5 @@ fn no_holder(ledger: &Ledger<'_>, order: &[u32], runs: &Runs, after: usize, row:
         rows.push(crashed);
         rows.extend(ledger.rows(&in_the_way));
     }
-    Decision::NotLinearizable(rows)
+    Refuted(rows)
 }

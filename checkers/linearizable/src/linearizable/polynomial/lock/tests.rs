@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use danso_vocab::{Call, Checker, Event, History, Model, Outcome, Process, Stop, Time, Value};
 
 use super::super::testing::found;
-use super::super::{Decision, How, Part, Polynomial};
+use super::super::{Decision, How, Part, Polynomial, Refuted, Stopped, Unfit};
 use super::{Kind, Lock};
 use crate::linearizable;
 use crate::linearizable::tests::clients::{self, show};
@@ -56,14 +56,14 @@ fn compare<M: Model + Clone + 'static>(
     let reported = clients::telling(model, history);
     let why = || format!("{decision:#?}\n{}", show(history));
     match &decision {
-        Decision::Unfit(_) => tally.unfit += 1,
-        Decision::Linearizable(witness) => {
+        Err(Unfit(_)) => tally.unfit += 1,
+        Ok(witness) => {
             assert!(clients::linearizable(model, &reported, &rows), "{}", why());
             assert!(clients::replays(model, &reported, witness.as_ref().unwrap()), "{}", why());
-            assert_eq!(decide(lock, history, false), Decision::Linearizable(None));
+            assert_eq!(decide(lock, history, false), Ok(None));
             tally.valid += 1;
         }
-        Decision::NotLinearizable(_) => {
+        Err(Refuted(_)) => {
             assert!(!clients::linearizable(model, &reported, &rows), "{}", why());
             let (name, core, because) = found(&*checker(lock), history);
             let why = || format!("{name} {core:?} {because} {}", why());
@@ -79,7 +79,7 @@ fn compare<M: Model + Clone + 'static>(
                 .unwrap_or_else(|wrong| panic!("{wrong} {}", why()));
             *tally.refuted.entry(name.clone()).or_default() += 1;
         }
-        Decision::Stopped => panic!("{}", why()),
+        Err(Stopped) => panic!("{}", why()),
     }
 }
 
@@ -125,10 +125,10 @@ const NIL: Value = Value::Nil;
 
 fn name(lock: Lock, history: &History) -> String {
     match decide(lock, history, true) {
-        Decision::NotLinearizable(_) => found(&*checker(lock), history).0,
-        Decision::Linearizable(_) => "valid".to_owned(),
-        Decision::Unfit(reason) => format!("unfit: {reason}"),
-        Decision::Stopped => "undecided".to_owned(),
+        Err(Refuted(_)) => found(&*checker(lock), history).0,
+        Ok(_) => "valid".to_owned(),
+        Err(Unfit(reason)) => format!("unfit: {reason}"),
+        Err(Stopped) => "undecided".to_owned(),
     }
 }
 
@@ -282,5 +282,5 @@ fn it_stops_when_asked() {
     let h = history(vec![(0, "acquire", NIL), (0, "ok", NIL)]);
     let decision =
         Lock::mutex().decide(&Part { history: &h, rows: &[0] }, &How { witness: false, stop });
-    assert_eq!(decision, Decision::Stopped);
+    assert_eq!(decision, Err(Stopped));
 }

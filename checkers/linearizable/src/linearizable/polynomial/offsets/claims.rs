@@ -3,14 +3,12 @@
 
 use std::borrow::Cow;
 
-use danso_checkers_common::numbering::Numbering;
-use danso_vocab::{History, Op, Status, Value};
+use danso_checkers_common::numbering::{Numbering, entry};
+use danso_vocab::{History, Op, Value};
 
-use super::super::{Decision, How, Part};
-use super::{begins, ends};
+use super::super::ranks::{begins, ends};
+use super::super::{How, NONE, NoOrder, Part, Refuted, Unfit, unfit};
 use crate::models::append_log::offset;
-
-pub(super) const NONE: u32 = u32::MAX;
 
 /// One offset; rows and the number of its value, or [`NONE`].
 #[derive(Clone, Copy, Debug)]
@@ -69,33 +67,26 @@ struct Reading<'p, 'h> {
 impl Claims {
     /// The claims of these operations.
     ///
-    /// # Errors Returns the decision if they contradict each other or the history is not supported.
-    pub(super) fn new(part: &Part<'_>, how: &How) -> Result<Claims, Decision> {
+    /// # Errors
+    /// Returns the decision if they contradict each other or the history is not supported.
+    pub(super) fn new(part: &Part<'_>, how: &How) -> Result<Claims, NoOrder> {
         let mut reading = Reading {
             part,
             values: Numbering::new(part.rows.len()),
             items: Vec::new(),
             claims: Claims { spots: Vec::new(), unknown: Vec::new(), saw: Vec::new() },
         };
-        let polled = |i: usize| match i & 0xfff == 0 && how.stop.is_tripped() {
-            true => Err(Decision::Stopped),
-            false => Ok(()),
-        };
-        let happened = |row: u32| {
-            let op = part.history.row(row as usize);
-            (op.status() != Status::Fail).then_some(op)
-        };
         let fs: Vec<&str> = part.history.fs().collect();
-        for (i, op) in part.rows.iter().filter_map(|row| happened(*row)).enumerate() {
-            polled(i)?;
+        for (i, op) in part.happened().enumerate() {
+            how.poll(i)?;
             match fs[usize::from(op.f_id())] {
                 "append" => reading.append(op)?,
                 "read" if op.arg().is_nil() || op.arg().int().is_some() => {}
-                _ => return Err(Decision::Unfit(format!("a log does not know {op}"))),
+                _ => return Err(unfit(op, "is not an operation of a log")),
             }
         }
-        for (i, op) in part.rows.iter().filter_map(|row| happened(*row)).enumerate() {
-            polled(i)?;
+        for (i, op) in part.happened().enumerate() {
+            how.poll(i)?;
             if op.is_ok() && fs[usize::from(op.f_id())] == "read" {
                 reading.read(op)?;
             }
@@ -107,36 +98,20 @@ impl Claims {
 }
 
 impl<'h> Reading<'_, 'h> {
-    fn op(&self, row: u32) -> Op<'h> {
-        self.part.history.row(row as usize)
-    }
-
     /// The spot at `offset`; `None` if there are fewer appends than that.
     fn spot(&mut self, offset: usize) -> Option<&mut Spot> {
-        if offset >= self.part.rows.len() {
-            return None;
-        }
-        let spots = &mut self.claims.spots;
-        if offset >= spots.len() {
-            let none = Spot { row: NONE, value: NONE, claimed: NONE, due: NONE, late: NONE };
-            spots.resize(offset + 1, none);
-        }
-        spots.get_mut(offset)
+        let none = Spot { row: NONE, value: NONE, claimed: NONE, due: NONE, late: NONE };
+        (offset < self.part.rows.len()).then(|| entry(&mut self.claims.spots, offset as u32, none))
     }
 
     /// The item with this number.
     fn item(&mut self, value: u32) -> &mut Item {
-        let value = value as usize;
-        if value >= self.items.len() {
-            let none = Item { row: NONE, appends: 0, open: 0, given: NONE };
-            self.items.resize(value + 1, none);
-        }
-        &mut self.items[value]
+        entry(&mut self.items, value, Item { row: NONE, appends: 0, open: 0, given: NONE })
     }
 
-    fn append(&mut self, op: Op<'h>) -> Result<(), Decision> {
+    fn append(&mut self, op: Op<'h>) -> Result<(), NoOrder> {
         if op.arg().is_nil() {
-            return Err(Decision::Unfit(format!("{op} appends what reads as nothing")));
+            return Err(unfit(op, "appends nil"));
         }
         let row = op.row() as u32;
         let value = self.values.id(self.part.history, op.arg_id());
@@ -151,15 +126,15 @@ impl<'h> Reading<'_, 'h> {
             return Ok(());
         };
         let spot = usize::try_from(at).ok().and_then(|at| self.spot(at));
-        let spot = spot.ok_or_else(|| Decision::NotLinearizable(vec![row]))?;
+        let spot = spot.ok_or_else(|| Refuted(vec![row]))?;
         if spot.row != NONE {
-            return Err(Decision::NotLinearizable(vec![row, spot.row]));
+            return Err(Refuted(vec![row, spot.row]));
         }
         (spot.row, spot.value) = (row, value);
         Ok(())
     }
 
-    fn read(&mut self, op: Op<'h>) -> Result<(), Decision> {
+    fn read(&mut self, op: Op<'h>) -> Result<(), NoOrder> {
         let (row, history) = (op.row() as u32, self.part.history);
         let Some(ret) = op.ret_id() else { return Ok(()) };
         let seen = history.value(ret);
@@ -175,21 +150,21 @@ impl<'h> Reading<'_, 'h> {
             (None, Cow::Borrowed(Value::List(items))) => {
                 for (at, item) in items.iter().enumerate() {
                     if item.is_nil() {
-                        return Err(Decision::Unfit(format!("{op} has a nil in it")));
+                        return Err(unfit(op, "returns a list with nil"));
                     }
                     let value = self.values.value(item);
                     self.claim(at, value, op)?;
                 }
                 Saw::All(items.len() as u32)
             }
-            _ => return Err(Decision::Unfit(format!("{op} is not a list"))),
+            _ => return Err(unfit(op, "is not a list")),
         };
         self.claims.saw.push((row, saw));
         Ok(())
     }
 
     /// `op` saw `value` at `at`.
-    fn claim(&mut self, at: usize, value: u32, op: Op<'h>) -> Result<(), Decision> {
+    fn claim(&mut self, at: usize, value: u32, op: Op<'h>) -> Result<(), NoOrder> {
         let row = op.row() as u32;
         let spot = self.spot(at).ok_or_else(|| beyond(op))?;
         if spot.claimed == NONE {
@@ -200,14 +175,14 @@ impl<'h> Reading<'_, 'h> {
             other if other == value => {}
             _ => {
                 let other = if spot.row == NONE { spot.claimed } else { spot.row };
-                return Err(Decision::NotLinearizable(vec![row, other]));
+                return Err(Refuted(vec![row, other]));
             }
         }
         Ok(())
     }
 
     /// Assigns offsets without a known append to appends without a known offset.
-    fn assign(&mut self) -> Result<(), Decision> {
+    fn assign(&mut self) -> Result<(), NoOrder> {
         for at in 0..self.claims.spots.len() {
             let spot = self.claims.spots[at];
             if spot.row != NONE || spot.value == NONE {
@@ -215,8 +190,8 @@ impl<'h> Reading<'_, 'h> {
             }
             let item = *self.item(spot.value);
             if item.open > 0 && item.appends > 1 {
-                let op = self.op(item.row);
-                return Err(Decision::Unfit(format!("the value of {op} is appended again")));
+                let op = self.part.op(item.row);
+                return Err(Unfit(format!("the value of {op} is appended again")));
             }
             // It was never appended, or only elsewhere.
             if item.open == 0 || item.given != NONE {
@@ -224,15 +199,13 @@ impl<'h> Reading<'_, 'h> {
                 let mut rows = vec![spot.claimed];
                 rows.extend(first.filter(|first| *first != spot.claimed));
                 rows.extend(Some(item.row).filter(|row| *row != NONE));
-                return Err(Decision::NotLinearizable(rows));
+                return Err(Refuted(rows));
             }
             self.item(spot.value).given = at as u32;
             self.claims.spots[at].row = item.row;
         }
-        for &row in self.part.rows {
-            let op = self.part.history.row(row as usize);
-            let open = op.f() == "append" && op.ret().as_deref().and_then(offset).is_none();
-            if op.status() == Status::Fail || !open {
+        for op in self.part.happened() {
+            if op.f() != "append" || op.ret().as_deref().and_then(offset).is_some() {
                 continue;
             }
             let value = self.values.id(self.part.history, op.arg_id());
@@ -240,11 +213,9 @@ impl<'h> Reading<'_, 'h> {
                 // Assigned to this append, since there is no other.
                 given if given != NONE => {}
                 _ if op.is_ok() => {
-                    return Err(Decision::Unfit(format!(
-                        "no operation reports the offset of {op}"
-                    )));
+                    return Err(unfit(op, "has an offset that no operation reports"));
                 }
-                _ => self.claims.unknown.push(row),
+                _ => self.claims.unknown.push(op.row() as u32),
             }
         }
         Ok(())
@@ -288,6 +259,6 @@ impl<'h> Reading<'_, 'h> {
 }
 
 /// An operation saw more than all appends can have added.
-fn beyond(op: Op<'_>) -> Decision {
-    Decision::NotLinearizable(vec![op.row() as u32])
+fn beyond(op: Op<'_>) -> NoOrder {
+    Refuted(vec![op.row() as u32])
 }

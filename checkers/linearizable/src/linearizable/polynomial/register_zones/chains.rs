@@ -20,13 +20,12 @@
 
 use danso_vocab::History;
 
+use super::super::ranks::{begins, by_rank, ends};
 use super::super::register_acts::{Alphabet, INITIAL, Reader};
-use super::super::{How, Part};
-use super::{begins, ends};
+use super::super::{How, NONE, NoOrder, Part, Unfit};
 use crate::linearizable::object::Access;
 use crate::linearizable::{AT_ONCE, fetch};
 
-pub(super) const NONE: u32 = u32::MAX;
 pub(super) const NEVER: u32 = History::NEVER;
 
 /// One value: the operation that leaves it, and the operations that saw it.
@@ -109,13 +108,6 @@ impl Conflict {
     }
 }
 
-/// Why the chains cannot be built.
-pub(super) enum Stuck {
-    Unfit(String),
-    Stopped,
-    Refuted(Box<Chains>, Conflict),
-}
-
 /// The values of one register.
 #[derive(Debug, Default)]
 pub(super) struct Chains {
@@ -130,71 +122,64 @@ pub(super) struct Chains {
 }
 
 impl Chains {
-    /// The chains of these operations, if their intervals fit.
-    ///
-    /// # Errors If they do not fit, or the history is not supported.
-    pub(super) fn new(of: &Alphabet, part: &Part<'_>, how: &How) -> Result<Chains, Stuck> {
-        let mut chains = Chains::default();
-        chains.gather(of, part, how)?;
-        let fits = chains.link().and_then(|()| chains.schedule());
-        let fits = fits.and_then(|()| {
-            chains.sort(part.rows.len());
-            chains.place()
-        });
-        match fits.and_then(|()| chains.refusals(part)) {
-            Ok(()) => Ok(chains),
-            Err(conflict) => Err(Stuck::Refuted(Box::new(chains), conflict)),
-        }
+    /// Links the values to chains, and finds their intervals. The error says why these do not fit.
+    pub(super) fn fit(&mut self, part: &Part<'_>) -> Result<(), Conflict> {
+        self.link()?;
+        self.schedule()?;
+        // Starts are events of the chain, so they are distinct.
+        let order = by_rank(self.zones.iter().map(Zone::start).zip(0..));
+        self.zones = order.iter().map(|i| self.zones[*i as usize]).collect();
+        self.place()?;
+        self.refusals(part)
     }
 
-    fn gather(&mut self, of: &Alphabet, part: &Part<'_>, how: &How) -> Result<(), Stuck> {
-        let mut reader = Reader::new(of, part.history, part.rows.len());
-        self.slots.reserve(part.rows.len() / 2);
-        self.slots.push(Slot { exists: true, ..Slot::EMPTY });
-        self.reads.reserve(if how.witness { part.rows.len() } else { 0 });
+    /// The values of these operations, not yet linked.
+    pub(super) fn gather(of: &Alphabet, part: &Part<'_>, how: &How) -> Result<Chains, NoOrder> {
+        let (mut reader, mut chains) = (Reader::new(of, part)?, Chains::default());
+        chains.slots.reserve(part.rows.len() / 2);
+        chains.slots.push(Slot { exists: true, ..Slot::EMPTY });
+        chains.reads.reserve(if how.witness { part.rows.len() } else { 0 });
         for (i, &row) in part.rows.iter().enumerate() {
-            if i & 0xffff == 0 && how.stop.is_tripped() {
-                return Err(Stuck::Stopped);
-            }
+            how.poll(i)?;
             if i % AT_ONCE == 0 {
                 fetch(part.history, &part.rows[i..part.rows.len().min(i + AT_ONCE)]);
             }
             if how.witness {
-                self.reads.push(NONE);
+                chains.reads.push(NONE);
             }
-            let op = part.history.row(row as usize);
-            let access = reader.access(op).map_err(Stuck::Unfit)?;
-            if reader.numbers.len() > self.slots.len() {
-                self.slots.resize(reader.numbers.len(), Slot::EMPTY);
+            let op = part.op(row);
+            let access = reader.access(op)?;
+            if reader.numbers.len() > chains.slots.len() {
+                chains.slots.resize(reader.numbers.len(), Slot::EMPTY);
             }
             let (value, old) = match access {
                 None => continue,
                 Some(Access::Misses(value)) => {
-                    self.misses.push((row, value));
+                    chains.misses.push((row, value));
                     continue;
                 }
                 Some(Access::Reads(value)) => {
-                    let slot = &mut self.slots[value as usize];
+                    let slot = &mut chains.slots[value as usize];
                     slot.first = slot.first.min(ends(op));
                     slot.last = slot.last.max(begins(op));
-                    self.reads.last_mut().into_iter().for_each(|read| *read = value);
+                    chains.reads.last_mut().into_iter().for_each(|read| *read = value);
                     continue;
                 }
                 Some(Access::Writes(value)) => (value, NONE),
                 Some(Access::Swaps { old, new: value }) => {
-                    self.slots[old as usize].taken |= op.is_ok();
+                    chains.slots[old as usize].taken |= op.is_ok();
                     (value, old)
                 }
             };
-            let slot = &mut self.slots[value as usize];
+            let slot = &mut chains.slots[value as usize];
             if slot.exists {
                 let again = if value == INITIAL { "the initial value is" } else { "a value is" };
-                return Err(Stuck::Unfit(format!("{again} written again by {op}")));
+                return Err(Unfit(format!("{again} written again by {op}")));
             }
             let (begins, ends) = (begins(op), ends(op));
             *slot = Slot { row, begins, ends, old, exists: true, ..*slot };
         }
-        Ok(())
+        Ok(chains)
     }
 
     /// Determines which operations certainly took effect, and which value is made from which.
@@ -283,24 +268,6 @@ impl Chains {
         })
     }
 
-    /// Sorts the zones by start: in buckets, or by comparison if that would need too many.
-    fn sort(&mut self, ops: usize) {
-        let starts = || self.zones.iter().map(Zone::start);
-        let (low, high) = (starts().min().unwrap_or(0), starts().max().unwrap_or(0));
-        let span = (high - low) as usize + 1;
-        if span > ops * 4 {
-            self.zones.sort_unstable_by_key(Zone::start);
-            return;
-        }
-        // Starts are events of the chain, so they are distinct.
-        let mut buckets = vec![NONE; span];
-        for (i, zone) in self.zones.iter().enumerate() {
-            buckets[(zone.start() - low) as usize] = i as u32;
-        }
-        buckets.retain(|i| *i != NONE);
-        self.zones = buckets.iter().map(|i| self.zones[*i as usize]).collect();
-    }
-
     /// Whether the zones fit beside each other.
     fn place(&self) -> Result<(), Conflict> {
         let mut ahead: Option<Zone> = None;
@@ -325,7 +292,7 @@ impl Chains {
         let held = self.held();
         for &(row, value) in &self.misses {
             let (from, to) = held[value as usize];
-            let op = part.history.row(row as usize);
+            let op = part.op(row);
             if from < begins(op) && ends(op) < to {
                 return Err(Conflict { values: vec![value], refused: Some(row) });
             }

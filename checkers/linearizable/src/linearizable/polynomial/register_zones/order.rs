@@ -3,10 +3,13 @@
 //! Ordering the chains by the starts of their zones is correct: a forward chain takes effect in its
 //! zone, a backward one at its start or, if that is inside a forward zone, right after that zone.
 
+use danso_checkers_common::rows::Rows;
+
+use super::super::ranks::{begins, ends};
 use super::super::register_acts::{Alphabet, INITIAL};
-use super::super::{Decision, How, Part};
-use super::chains::{Chains, Conflict, NONE, Slot};
-use super::{begins, ends, in_conflict};
+use super::super::{Decision, How, NONE, NoOrder, Part, Unfit};
+use super::chains::{Chains, Conflict, Slot};
+use super::in_conflict;
 
 /// The number of refused compare-and-sets that are examined one by one.
 const SCANS: usize = 16;
@@ -24,17 +27,11 @@ struct Stay {
 /// The decision about a register whose zones fit.
 pub(super) fn linearize(of: &Alphabet, part: &Part<'_>, chains: &Chains, how: &How) -> Decision {
     if !how.witness && chains.misses.is_empty() {
-        return Decision::Linearizable(None);
+        return Ok(None);
     }
     let stays = stays(chains);
-    let misses = match misses(part, chains, &stays) {
-        Ok(misses) => misses,
-        Err(homeless) => return undecided(of, part, chains, &homeless),
-    };
-    if !how.witness {
-        return Decision::Linearizable(None);
-    }
-    Decision::Linearizable(Some(order(part, chains, &stays, &misses)))
+    let misses = misses(part, chains, &stays).map_err(|left| undecided(of, part, chains, &left))?;
+    Ok(how.witness.then(|| order(part, chains, &stays, &misses)))
 }
 
 /// The values in order, with instants that never decrease.
@@ -66,12 +63,13 @@ type Place = (u32, u32, u32);
 
 /// The places of refused compare-and-sets, in order.
 ///
-/// # Errors Returns those that have no place.
+/// # Errors
+/// Returns those that have no place.
 fn misses(part: &Part<'_>, chains: &Chains, stays: &[Stay]) -> Result<Vec<Place>, Vec<(u32, u32)>> {
     let (mut places, mut k) = (Vec::with_capacity(chains.misses.len()), 0);
-    let mut homeless = Vec::new();
+    let mut unplaced = Vec::new();
     for &(row, value) in &chains.misses {
-        let op = part.history.row(row as usize);
+        let op = part.op(row);
         while stays.get(k + 1).is_some_and(|next| next.at <= begins(op)) {
             k += 1;
         }
@@ -82,44 +80,41 @@ fn misses(part: &Part<'_>, chains: &Chains, stays: &[Stay]) -> Result<Vec<Place>
         // The next value is different, since none is written twice.
         match stays.get(k + 1).filter(|next| next.at <= ends(op)) {
             Some(next) => places.push((k as u32 + 1, next.at, row)),
-            None => homeless.push((row, value)),
+            None => unplaced.push((row, value)),
         }
     }
     places.sort_unstable();
-    if homeless.is_empty() { Ok(places) } else { Err(homeless) }
+    if unplaced.is_empty() { Ok(places) } else { Err(unplaced) }
 }
 
 /// The decision about refused compare-and-sets that have no place in the order: refuted if the
 /// value was there before and no other operation began in time to replace it, else unfit.
-fn undecided(of: &Alphabet, part: &Part<'_>, chains: &Chains, homeless: &[(u32, u32)]) -> Decision {
+fn undecided(of: &Alphabet, part: &Part<'_>, chains: &Chains, unplaced: &[(u32, u32)]) -> NoOrder {
     let held = chains.held();
-    for &(row, value) in homeless.iter().take(SCANS) {
-        let op = part.history.row(row as usize);
+    for &(row, value) in unplaced.iter().take(SCANS) {
+        let op = part.op(row);
         let (from, since) = (held[value as usize].0, chains.slots[value as usize].begins);
         // An operation whose value no other one saw may still have taken effect.
         let replaces = |other: &Slot| other.exists && other.begins < ends(op) && other.ends > since;
         let others = chains.slots.iter().enumerate().filter(|(v, _)| *v != value as usize);
         if from < begins(op) && !others.into_iter().any(|(_, other)| replaces(other)) {
             let conflict = Conflict { values: vec![value], refused: Some(row) };
-            return Decision::NotLinearizable(in_conflict(of, part, chains, &conflict));
+            return in_conflict(of, part, chains, &conflict);
         }
     }
-    Decision::Unfit("whether a refused compare-and-set fits in takes a search".to_owned())
+    Unfit("whether a refused compare-and-set fits in takes a search".to_owned())
 }
 
 /// The order itself.
 fn order(part: &Part<'_>, chains: &Chains, stays: &[Stay], misses: &[Place]) -> Vec<u32> {
-    let (ends, readers) = readers(part, chains);
+    let reads = chains.reads.iter().copied().zip(part.rows.iter().copied());
+    let readers = Rows::new(chains.slots.len(), reads.filter(|(value, _)| *value != NONE));
     let mut order = Vec::with_capacity(part.rows.len());
     let mut misses = misses.iter().peekable();
     for (k, stay) in stays.iter().enumerate() {
-        let (value, row) = (stay.value as usize, chains.slots[stay.value as usize].row);
-        if row != NONE {
-            order.push(row);
-        }
-        let start = value.checked_sub(1).map_or(0, |before| ends[before]);
-        for &reader in &readers[start as usize..ends[value] as usize] {
-            let at = || begins(part.history.row(reader as usize)).clamp(stay.from, stay.to);
+        order.extend(Some(chains.slots[stay.value as usize].row).filter(|row| *row != NONE));
+        for &reader in readers.of(stay.value) {
+            let at = || begins(part.op(reader)).clamp(stay.from, stay.to);
             while let Some(miss) = misses.next_if(|miss| miss.0 == k as u32 && miss.1 <= at()) {
                 order.push(miss.2);
             }
@@ -130,21 +125,4 @@ fn order(part: &Part<'_>, chains: &Chains, stays: &[Stay], misses: &[Place]) -> 
         }
     }
     order
-}
-
-/// The rows that read each value, by value and invocation, and where the rows of each value end.
-fn readers(part: &Part<'_>, chains: &Chains) -> (Vec<u32>, Vec<u32>) {
-    let mut ends = vec![0_u32; chains.slots.len()];
-    let reads = || part.rows.iter().zip(&chains.reads).filter(|(_, value)| **value != NONE);
-    reads().for_each(|(_, value)| ends[*value as usize] += 1);
-    let mut sum = 0;
-    for end in &mut ends {
-        (*end, sum) = (sum, sum + *end);
-    }
-    let mut readers = vec![0; sum as usize];
-    for (&row, &value) in reads() {
-        readers[ends[value as usize] as usize] = row;
-        ends[value as usize] += 1;
-    }
-    (ends, readers)
 }

@@ -3,7 +3,7 @@
 use danso_vocab::{Call, Event, History, Model, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Kind, Tally, Trial, every_of};
-use super::super::{Decision, How, Part, Polynomial};
+use super::super::{Decision, How, Part, Polynomial, Stopped, Unfit};
 use super::RegisterZones;
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
@@ -209,9 +209,9 @@ fn unfit_is_said_with_the_reason() {
     let odd = history(&[(0, "cas", 1.into()), (0, "ok", NIL)]);
     for history in [&twice, &initial, &foreign, &odd] {
         let decision = decide(&RegisterZones::cas_register(0.into()), history);
-        assert!(matches!(decision, Decision::Unfit(_)), "{decision:?}");
+        assert!(matches!(decision, Err(Unfit(_))), "{decision:?}");
     }
-    assert!(matches!(decide(&RegisterZones::register(0.into()), &swap), Decision::Unfit(_)));
+    assert!(matches!(decide(&RegisterZones::register(0.into()), &swap), Err(Unfit(_))));
 }
 
 #[test]
@@ -219,10 +219,10 @@ fn empty_and_stopped() {
     let (procedure, how) = (RegisterZones::register(NIL), How { witness: true, ..How::default() });
     let history = History::default();
     let part = Part { history: &history, rows: &[] };
-    assert_eq!(procedure.decide(&part, &how), Decision::Linearizable(Some(vec![])));
+    assert_eq!(procedure.decide(&part, &how), Ok(Some(vec![])));
     let one = self::history(&[(0, "write", 1.into()), (0, "ok", NIL)]);
     how.stop.trip();
-    assert_eq!(procedure.decide(&Part { history: &one, rows: &[0] }, &how), Decision::Stopped);
+    assert_eq!(procedure.decide(&Part { history: &one, rows: &[0] }, &how), Err(Stopped));
 }
 
 #[test]

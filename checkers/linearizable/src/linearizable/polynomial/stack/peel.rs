@@ -1,7 +1,9 @@
 //! Removes the lowest elements of a stack, one after another.
 
-use super::super::How;
-use super::super::container::{Container, NONE, stopped};
+use danso_checkers_common::rows::Rows;
+
+use super::super::container::Container;
+use super::super::{How, NONE, NoOrder};
 use super::Line;
 use super::looks::Looks;
 use super::trees::{Ends, Heights, Places};
@@ -26,7 +28,7 @@ impl Peeled {
 }
 
 /// An operation that waits for a place where it can take effect.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Waiting {
     pub(super) element: u32,
     /// Its position in [`Container::peeks`]; [`NONE`] for a push or pop.
@@ -36,25 +38,21 @@ pub(super) struct Waiting {
     pub(super) upto: u32,
 }
 
-/// Removes all elements that can be removed. `None` if it was stopped. O(n log n).
-pub(super) fn peel(stack: &Container, line: &Line, how: &How) -> Option<Peeled> {
+/// Removes all elements that can be removed. O(n log n).
+pub(super) fn peel(stack: &Container, line: &Line, how: &How) -> Result<Peeled, NoOrder> {
     let mut peeling = Peeling::new(stack, line, how.witness);
     for turn in 0.. {
         let mut polled = 0;
         while let Some(place) = peeling.heights.zero() {
             peeling.reach(place);
             polled += 1;
-            if stopped(&how.stop, polled) {
-                return None;
-            }
+            how.poll(polled)?;
         }
-        if stopped(&how.stop, turn) {
-            return None;
-        }
+        how.poll(turn)?;
         let Some(v) = peeling.ready.pop() else { break };
         peeling.take_away(v as usize, turn as u32);
     }
-    Some(peeling.peeled)
+    Ok(peeling.peeled)
 }
 
 struct Peeling<'s> {
@@ -64,9 +62,7 @@ struct Peeling<'s> {
     /// reached with a single element inside.
     heights: Heights,
     /// By first place.
-    waiting: Vec<Waiting>,
-    /// By place: the number of waiting operations that begin no later.
-    many: Vec<u32>,
+    waiting: Rows<Waiting>,
     /// By waiting operation: its last place, plus one.
     ends: Ends,
     /// By element: the number of its operations that wait.
@@ -82,7 +78,7 @@ struct Peeling<'s> {
 impl<'s> Peeling<'s> {
     fn new(stack: &'s Container, line: &'s Line, witness: bool) -> Peeling<'s> {
         let (waiting, missing) = wait(stack, line);
-        let (waiting, many) = by_place(line.len(), &waiting);
+        let waiting = Rows::new(line.len(), waiting.iter().map(|w| (w.from, *w)));
         let mut heights = vec![0; line.len() + 1];
         for v in (0..stack.len()).filter(|v| stack.is_inside(*v)) {
             let inside = line.inside(stack, v);
@@ -95,9 +91,9 @@ impl<'s> Peeling<'s> {
             *step = height;
         }
         heights.truncate(line.len());
-        let looks =
-            (!stack.peeks.is_empty()).then(|| Looks::new(stack, line, &waiting, &mut heights));
-        let ends: Vec<u32> = waiting.iter().map(|w| w.upto + 1).collect();
+        let looks = (!stack.peeks.is_empty())
+            .then(|| Looks::new(stack, line, waiting.items(), &mut heights));
+        let ends: Vec<u32> = waiting.items().iter().map(|w| w.upto + 1).collect();
         let mut peeled = Peeled {
             turn: vec![NONE; stack.len()],
             put: Vec::new(),
@@ -113,7 +109,6 @@ impl<'s> Peeling<'s> {
             line,
             heights: Heights::new(&heights),
             waiting,
-            many,
             ends: Ends::new(&ends),
             missing,
             ready: Vec::new(),
@@ -138,7 +133,7 @@ impl<'s> Peeling<'s> {
         if let Some(open) = &mut self.open {
             open.insert(place);
         }
-        let many = self.many[place] as usize;
+        let many = self.waiting.range(place as u32).end;
         while let Some(i) = self.ends.last(many, place as u32 + 1) {
             self.happens(i, place);
         }
@@ -147,7 +142,7 @@ impl<'s> Peeling<'s> {
     /// Handles a waiting operation that can take effect here.
     fn happens(&mut self, i: usize, place: usize) {
         self.ends.clear(i);
-        let Waiting { element, peek, .. } = self.waiting[i];
+        let Waiting { element, peek, .. } = self.waiting.items()[i];
         if let Some(peeked) = self.peeled.peeked.get_mut(peek as usize) {
             *peeked = place as u32;
         }
@@ -206,23 +201,4 @@ fn wait(stack: &Container, line: &Line) -> (Vec<Waiting>, Vec<u32>) {
         }
     }
     (waiting, missing)
-}
-
-/// The waiting operations by first place, and by place how many begin no later.
-fn by_place(places: usize, waiting: &[Waiting]) -> (Vec<Waiting>, Vec<u32>) {
-    let mut many = vec![0; places];
-    waiting.iter().for_each(|w| many[w.from as usize] += 1);
-    let mut sum = 0;
-    for many in &mut many {
-        sum += *many;
-        *many = sum;
-    }
-    let mut next = many.clone();
-    let mut sorted = waiting.to_vec();
-    for w in waiting.iter().rev() {
-        let at = &mut next[w.from as usize];
-        *at -= 1;
-        sorted[*at as usize] = *w;
-    }
-    (sorted, many)
 }

@@ -1,10 +1,12 @@
 //! The groups in which elements were added, derived from reads of all elements.
 
+use danso_checkers_common::numbering::stored;
 use danso_vocab::{Stop, Value};
 
-use super::super::super::Part;
-use super::super::super::container::{NONE, Seen};
+use super::super::super::container::Seen;
+use super::super::super::{NONE, NoOrder, Part, Stopped, Unfit};
 use super::super::parse::Parsed;
+use super::conflict;
 
 /// The results of reads, from the smallest to the largest, and the elements that each adds to the
 /// one before.
@@ -19,21 +21,11 @@ pub(super) struct Groups {
     pub(super) of_read: Vec<u32>,
 }
 
-/// Why there are no groups.
-pub(super) enum Stuck {
-    /// Two reads contradict each other, or one returned an element that no operation added.
-    Conflict(Vec<u32>),
-    /// This read returned an element twice.
-    Twice(u32),
-    /// The procedure was stopped.
-    Stopped,
-}
-
 /// Sorts elements into groups.
 ///
 /// # Errors
-/// If there are no consistent groups.
-pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Groups, Stuck> {
+/// If two reads contradict each other, or one returned an element that no operation added.
+pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Groups, NoOrder> {
     // Distinct results by value id: the number of elements, the id, the first read with this
     // result.
     let mut results: Vec<(usize, u32, u32)> = Vec::new();
@@ -55,16 +47,14 @@ pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Gr
     let mut size = 0;
     for (at, (_, id, read)) in results.into_iter().enumerate() {
         if stop.is_tripped() {
-            return Err(Stuck::Stopped);
+            return Err(Stopped);
         }
         let read = parsed.reads[read as usize];
         let (mut new, mut known) = (Vec::new(), 0);
         for value in list(part, id) {
-            let Some(v) = parsed.element(value) else {
-                return Err(Stuck::Conflict(vec![read.row]));
-            };
+            let v = parsed.element(value).ok_or_else(|| conflict(part, parsed, vec![read.row]))?;
             if std::mem::replace(&mut stamp[v as usize], at as u32) == at as u32 {
-                return Err(Stuck::Twice(read.row));
+                return Err(Unfit(format!("{} returns an element twice", part.op(read.row).id())));
             }
             match of[v as usize] {
                 NONE => new.push(v),
@@ -73,7 +63,7 @@ pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Gr
         }
         if known < size {
             let before = first.last().map_or(read.row, |read| read.row);
-            return Err(Stuck::Conflict(vec![read.row, before]));
+            return Err(conflict(part, parsed, vec![read.row, before]));
         }
         // The same elements in another order.
         if new.is_empty() && !first.is_empty() {
@@ -102,9 +92,5 @@ pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Gr
 
 /// The elements of a result.
 pub(super) fn list<'h>(part: &Part<'h>, id: u32) -> &'h [Value] {
-    // Only small values are not borrowed, and a list is not small.
-    match part.history.value(id) {
-        std::borrow::Cow::Borrowed(value) => value.list().unwrap_or(&[]),
-        std::borrow::Cow::Owned(_) => &[],
-    }
+    stored(part.history.value(id)).and_then(Value::list).unwrap_or_default()
 }
