@@ -22,6 +22,15 @@ pub fn strange(op: Op<'_>, expected: &str) -> String {
     format!("cannot read `{}`: expected {expected}", brief(op))
 }
 
+/// `a, b and c`, with this word before the last one.
+pub fn joined(items: impl IntoIterator<Item: Display>, word: &str) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.split_last() {
+        Some((last, rest @ [_, ..])) => format!("{} {word} {last}", rest.join(", ")),
+        _ => items.concat(),
+    }
+}
+
 struct Cut {
     text: String,
     left: usize,

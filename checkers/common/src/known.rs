@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{Anomaly, Finding, History, IsolationLevels, Name, Op, OpId, Status, Value};
 
-use crate::brief::brief;
+use crate::brief::{brief, joined};
 
 /// Maximum number of operations named in a message.
 const NAMED: usize = 3;
@@ -209,7 +209,7 @@ impl<'h> Others<'h> {
                  its name differs, pass `--as {}={known}`",
                 if all.len() == 1 { "" } else { "s" },
                 all.join(", "),
-                listed(names),
+                joined(names, "or"),
                 brief(f),
             ));
         }
@@ -218,14 +218,5 @@ impl<'h> Others<'h> {
             parts.push(format!("cannot read `{}`{more}: {why}", brief(op)));
         }
         parts.join("; ")
-    }
-}
-
-/// `add, remove or read`.
-fn listed(names: &[&str]) -> String {
-    match names.split_last() {
-        Some((last, [])) => (*last).to_owned(),
-        Some((last, rest)) => format!("{} or {last}", rest.join(", ")),
-        None => String::new(),
     }
 }

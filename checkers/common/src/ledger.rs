@@ -26,6 +26,18 @@ pub fn too_large(history: &History, bytes: u64, limits: &Limits) -> Option<Strin
     })
 }
 
+/// For every step of a loop; reads the stop flag only once in a while.
+///
+/// # Errors
+/// If the time limit was reached.
+#[inline]
+pub fn in_time(step: usize, limits: &Limits) -> Result<(), String> {
+    match step.is_multiple_of(1024) && limits.stop.is_tripped() {
+        true => Err("stopped because the time was up; raise --timeout".to_owned()),
+        false => Ok(()),
+    }
+}
+
 /// Collects anomalies, doubts and statistics for a [`Finding`]. Stores only a few anomalies of each
 /// name, however many there are.
 #[derive(Debug, Default)]

@@ -1,6 +1,7 @@
 //! What several checkers need.
 
 pub mod brief;
+pub mod figure;
 pub mod known;
 pub mod ledger;
 pub mod minimize;

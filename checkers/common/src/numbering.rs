@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use danso_vocab::history::Interner;
 use danso_vocab::{History, Value};
 use rustc_hash::FxHashMap;
 
@@ -102,6 +103,25 @@ impl<'v> Numbering<'v> {
     fn fresh(&mut self) -> u32 {
         self.len += 1;
         self.len - 1
+    }
+}
+
+/// Numbers copies of values from 0 in order of first occurrence.
+#[derive(Default)]
+pub struct Values(Interner<Value>);
+
+impl Values {
+    /// The number of a value.
+    pub fn id(&mut self, value: &Value) -> u32 {
+        self.0.intern_ref(value).expect("a history has fewer than 2³² values")
+    }
+}
+
+impl std::ops::Deref for Values {
+    type Target = Interner<Value>;
+
+    fn deref(&self) -> &Interner<Value> {
+        &self.0
     }
 }
 

@@ -1,69 +1,100 @@
 //! The objects of a history.
 
-use danso_vocab::{History, Op, Status, Time, Value};
-use rustc_hash::FxHashMap;
+use danso_vocab::{Anomaly, History, Op, Status, Time, Value};
 
-/// Rows between two checks of the stop flag.
-pub const SPELL: usize = 1 << 16;
+use crate::ledger::{Ledger, anomaly};
+use crate::numbering::{Ids, NONE};
 
-/// One object.
-pub struct Object {
-    /// Its key, if it has one.
-    pub key: Option<u32>,
-    /// The rows of its operations, by invocation.
+/// The operations with one key, or all of a history without keys.
+pub struct Object<'h> {
+    /// The history that contains them.
+    pub history: &'h History,
+    /// Their rows, by invocation.
     pub rows: Vec<u32>,
 }
 
-impl Object {
-    /// The value of the key.
-    pub fn named(&self, history: &History) -> Option<Value> {
-        self.key.map(|id| history.value(id).into_owned())
+impl<'h> Object<'h> {
+    /// Its operations, by invocation.
+    pub fn ops(&self) -> impl Iterator<Item = Op<'h>> + Clone {
+        self.rows.iter().map(|row| self.history.row(*row as usize))
+    }
+
+    /// Its key, if it has one.
+    pub fn key(&self) -> Option<Value> {
+        Some(self.ops().next()?.key()?.into_owned())
     }
 
     /// ` of k3`, or nothing if there is only one object.
-    pub fn of(&self, history: &History) -> String {
-        self.named(history).map_or_else(String::new, |key| format!(" of {key}"))
+    pub fn of(&self) -> String {
+        self.key().map_or_else(String::new, |key| format!(" of {key}"))
+    }
+
+    /// `p4's read of k3 (#812)`.
+    pub fn who(&self, op: Op<'_>) -> String {
+        format!("{}'s {}{} ({})", op.process(), op.f(), self.of(), op.id())
+    }
+
+    /// An anomaly of these operations on it.
+    pub fn anomaly<'o>(&self, ops: impl IntoIterator<Item = Op<'o>>, because: String) -> Anomaly {
+        anomaly(self.key(), ops, because)
     }
 }
 
-/// The objects of a history, by first appearance.
-pub struct Objects {
-    /// The objects.
-    pub all: Vec<Object>,
+/// The objects of a history by first appearance, with the operations whose names are `known`. 4 bytes
+/// an operation.
+///
+/// # Errors
+/// If only some of them have a key.
+pub fn objects<'h>(
+    history: &'h History,
+    known: &dyn Fn(&str) -> bool,
+) -> Result<Vec<Object<'h>>, String> {
+    let known: Vec<bool> = history.fs().map(known).collect();
+    // By key: the position of its object.
+    let (mut places, mut without_key) = (Ids::new(history.len()), NONE);
+    let (mut all, mut keyed, mut bare) = (Vec::new(), None, None);
+    for op in history.ops().filter(|op| known[usize::from(op.f_id())]) {
+        if op.status() != Status::Fail {
+            let which = if op.key_id().is_some() { &mut keyed } else { &mut bare };
+            which.get_or_insert(op);
+        }
+        let place = op.key_id().map_or(&mut without_key, |key| places.at(key));
+        if *place == NONE {
+            *place = all.len() as u32;
+            all.push(Object { history, rows: Vec::new() });
+        }
+        all[*place as usize].rows.push(op.row() as u32);
+    }
+    match (keyed, bare) {
+        (Some(keyed), Some(bare)) => Err(format!(
+            "operation {bare} names no key although {keyed} does, so its object is unknown"
+        )),
+        _ => Ok(all),
+    }
 }
 
-impl Objects {
-    /// Collects the operations named in `alphabet`; [`Known`](crate::known::Known) decides how
-    /// other operations affect the verdict. 4 bytes an operation.
-    ///
-    /// # Errors
-    /// If only some of them have a key.
-    pub fn new(history: &History, alphabet: &[&str]) -> Result<Objects, String> {
-        let known: Vec<bool> = history.fs().map(|f| alphabet.contains(&f)).collect();
-        let mut objects = Objects { all: Vec::new() };
-        let mut places = FxHashMap::<Option<u32>, usize>::default();
-        let (mut keyed, mut bare) = (None, None);
-        for op in history.ops() {
-            if !known[usize::from(op.f_id())] {
-                continue;
-            }
-            if op.status() != Status::Fail {
-                let which = if op.key_id().is_some() { &mut keyed } else { &mut bare };
-                which.get_or_insert(op);
-            }
-            let place = *places.entry(op.key_id()).or_insert_with(|| {
-                objects.all.push(Object { key: op.key_id(), rows: Vec::new() });
-                objects.all.len() - 1
-            });
-            objects.all[place].rows.push(op.row() as u32);
-        }
-        match (keyed, bare) {
-            (Some(keyed), Some(bare)) => Err(format!(
-                "operation {bare} names no key although {keyed} does, so its object is unknown"
-            )),
-            _ => Ok(objects),
-        }
+/// Judges the objects with operations of these names, until an error says why that is impossible.
+/// `nothing` is the reason if there is no object.
+pub fn judge_each<'h>(
+    history: &'h History,
+    names: &[&str],
+    nothing: &str,
+    judge: &mut dyn FnMut(&Object<'h>, &mut Ledger) -> Result<(), String>,
+) -> Ledger {
+    let mut ledger = Ledger::default();
+    let judged = objects(history, &|f| names.contains(&f)).and_then(|all| match all.is_empty() {
+        true => Err(nothing.to_owned()),
+        false => all.iter().try_for_each(|object| judge(object, &mut ledger)),
+    });
+    if let Err(reason) = judged {
+        ledger.doubt(|| reason);
     }
+    ledger
+}
+
+/// `p4's read (#812)`.
+pub fn who(op: Op<'_>) -> String {
+    format!("{}'s {} ({})", op.process(), op.f(), op.id())
 }
 
 /// ` at 1.204 s`, with `word` instead of `at`; empty if the history has no times.

@@ -215,7 +215,7 @@ impl Delivery {
             Err(reason) => return Finding::unknown(self.name(), reason),
         };
         let mut ledger = Ledger::default();
-        ledger.count("attempted", accounts.sends.len() as u64);
+        ledger.count("attempted", accounts.sends.items().len() as u64);
         ledger.count("acknowledged", accounts.acknowledged);
         let decided = surplus::check(self, &accounts, limits, &mut ledger)
             .and_then(|()| order::check(self.order, &accounts, limits, &mut ledger))
@@ -225,14 +225,14 @@ impl Delivery {
         }
         if accounts.acknowledged == 0 {
             ledger.doubt(|| "no message was ever acknowledged".to_owned());
-        } else if accounts.takes.is_empty() {
+        } else if accounts.takes.items().is_empty() {
             ledger.doubt(|| "no message was ever delivered".to_owned());
         }
-        ledger.finding(self.name(), |_| self.praise(&accounts))
+        ledger.finding(self.name(), |_| self.reason(&accounts))
     }
 
     /// The reason for a valid verdict.
-    fn praise(&self, accounts: &Accounts<'_>) -> String {
+    fn reason(&self, accounts: &Accounts<'_>) -> String {
         let sent = match (accounts.acknowledged, accounts.partitions.len()) {
             (sent, 1) => format!("{sent} acknowledged messages"),
             (sent, partitions) => {
@@ -286,12 +286,4 @@ fn times(count: usize) -> String {
         2 => "twice".to_owned(),
         _ => format!("{count} times"),
     }
-}
-
-/// Checks the stop flag at regular intervals.
-fn keep_going(step: usize, limits: &Limits) -> Result<(), String> {
-    if step.is_multiple_of(4096) && limits.stop.is_tripped() {
-        return Err("stopped before all messages were accounted for".to_owned());
-    }
-    Ok(())
 }

@@ -1,7 +1,7 @@
 //! Eventual consistency: once updates have stopped, all replicas converge to the same state, and
 //! that state follows from the updates.
 //!
-//! What is judged, for each key (ALGORITHMS §4.5):
+//! What is judged, for each key:
 //!
 //! | anomaly | it means |
 //! | --- | --- |
@@ -195,19 +195,19 @@ const BEFORE: &[&str] = &["invented-value", "aborted-read", "same-updates-differ
 
 impl Eventual {
     fn judge(&self, history: &History, limits: &Limits) -> Finding {
-        let alphabet = key::Alphabet::new(self.object, history);
+        let words = history.fs().map(|f| key::word(self.object, f)).collect();
         let replicas = Replicas::new(history, self.replicas);
-        let begin = Begin { alphabet, closing: Quiet::closing(history), stop: &limits.stop };
+        let begin = Begin { words, replicas, closing: Quiet::closing(history), limits };
         let mut report = Report::default();
         let rows = key::by_key(history);
         limits.progress.objects(rows.chunk_by(|a, b| a.0 == b.0).count() as u64);
         for rows in rows.chunk_by(|a, b| a.0 == b.0) {
-            if let Err(why) = self.one(history, rows, &begin, &replicas, &mut report) {
+            if let Err(why) = self.one(history, rows, &begin, &mut report) {
                 return Finding::unknown(self.name(), why);
             }
             limits.progress.decided();
         }
-        report.finding(self.name(), &replicas)
+        report.finding(self.name(), &begin.replicas)
     }
 
     /// Judges one key; the error names an operation of another form, or says that the time limit
@@ -217,26 +217,26 @@ impl Eventual {
         history: &History,
         rows: &[(u32, u32)],
         begin: &Begin<'_>,
-        replicas: &Replicas,
+
         report: &mut Report,
     ) -> Result<(), String> {
         let mut elements = elements::Elements::default();
         let key = Key::new(self, history, rows, begin, &mut elements)?;
         quiet::same_updates(&key, report);
-        let finals = quiet::finals(&key, replicas, self.grace, report);
+        let finals = quiet::finals(&key, self.grace, report);
         let words = Words { object: self.object, elements: &elements };
-        quiet::agreement(&key, &finals, replicas, &words, report);
+        quiet::agreement(&key, &finals, &words, report);
         match self.object {
             Object::Register | Object::LastWriteRegister => {
                 let rule = (self.object == Object::LastWriteRegister, &self.initial);
-                register::judge(&key, &finals, rule, &mut elements, replicas, report)?;
+                register::judge(&key, &finals, rule, &mut elements, report)?;
             }
             Object::GCounter | Object::PnCounter => {
                 let initial = counter::initial(&self.initial);
-                counter::judge(&key, &finals, initial, replicas, report);
+                counter::judge(&key, &finals, initial, report);
             }
             Object::GSet | Object::OrSet => {
-                set::judge(&key, &finals, &mut elements, replicas, report)?;
+                set::judge(&key, &finals, &mut elements, report)?;
             }
         }
         Ok(())

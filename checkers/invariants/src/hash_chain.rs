@@ -15,8 +15,8 @@ mod tests;
 use std::borrow::Cow;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, Objects};
+use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
+use danso_checkers_common::objects::{Object, judge_each};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -54,17 +54,12 @@ impl Checker for HashChain {
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         KNOWN.check(history, fit, || {
-            let objects = match Objects::new(history, KNOWN.names) {
-                Ok(objects) => objects,
-                Err(reason) => return Finding::unknown(self.name(), reason),
-            };
-            let mut ledger = Ledger::default();
-            if objects.all.is_empty() {
-                ledger.doubt(|| "there is no spend and no read".to_owned());
-            }
-            for object in &objects.all {
-                Chains::new(history, object).judge(limits, &mut ledger);
-            }
+            let ledger = judge_each(
+                history,
+                KNOWN.names,
+                "there is no spend and no read",
+                &mut |object, ledger| Chains::new(object).judge(limits, ledger),
+            );
             ledger.finding(self.name(), |ledger| {
                 format!(
                     "{} reads agree on {} blocks, which have all {} acknowledged spends",
@@ -123,14 +118,14 @@ struct Chains<'h> {
 }
 
 impl<'h> Chains<'h> {
-    fn new(history: &'h History, object: &Object) -> Chains<'h> {
+    fn new(object: &Object<'h>) -> Chains<'h> {
         let mut chains = Chains {
-            key: object.named(history),
+            key: object.key(),
             reads: Vec::new(),
             spent: Vec::new(),
             requested: FxHashMap::default(),
         };
-        for op in object.rows.iter().map(|row| history.row(*row as usize)) {
+        for op in object.ops() {
             if op.f() == "read" {
                 chains.reads.extend(blocks(op).map(|blocks| (op, blocks)));
                 continue;
@@ -150,7 +145,7 @@ impl<'h> Chains<'h> {
         ledger.anomaly(name, || anomaly(self.key.clone(), ops.iter().copied(), because));
     }
 
-    fn judge(&self, limits: &Limits, ledger: &mut Ledger) {
+    fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
         let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
         ledger.count("reads", self.reads.len() as u64);
         ledger.count("spends", self.spent.len() as u64);
@@ -163,10 +158,7 @@ impl<'h> Chains<'h> {
         // The first read that shows a block at each height.
         let mut first: Vec<(Op<'h>, Block<'h>)> = Vec::new();
         for (read, chain) in &self.reads {
-            if limits.stop.is_tripped() {
-                ledger.doubt(|| "stopped before every read was looked at".to_owned());
-                return;
-            }
+            in_time(0, limits)?;
             let same = |((_, one), other): &(&(Op<'h>, Block<'h>), &Block<'h>)| one == *other;
             let agreed = first.iter().zip(chain).take_while(same).count();
             if let Some(((before, one), other)) = first.get(agreed).zip(chain.get(agreed)) {
@@ -189,6 +181,7 @@ impl<'h> Chains<'h> {
         ledger.count("blocks", first.len() as u64);
         self.reads.iter().for_each(|(read, chain)| self.alone(ledger, *read, chain));
         self.acknowledged(ledger, &first);
+        Ok(())
     }
 
     /// Judges a chain on its own.

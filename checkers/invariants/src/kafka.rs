@@ -154,25 +154,22 @@ impl Kafka {
             ledger.doubt(|| "no send succeeded, so no message could be lost".to_owned());
         }
         ledger.finding(self.name(), |ledger| {
-            format!(
-                "{} acknowledged messages kept their offsets in {} polls",
-                ledger.figure("acknowledged"),
-                ledger.figure("polls")
-            )
+            let [sent, polls] = ["acknowledged", "polls"].map(|name| ledger.figure(name));
+            format!("{sent} acknowledged messages kept their offsets in {polls} polls")
         })
     }
 }
 
 /// Reports an anomaly of this name.
-fn blame<const N: usize>(
+fn blame<'h>(
     ledger: &mut Ledger,
     name: &'static str,
     key: &str,
-    ops: [Op<'_>; N],
+    ops: impl IntoIterator<Item = Op<'h>> + Clone,
     because: impl FnOnce() -> String,
 ) {
     ledger.anomaly(name, || {
-        let explain = ops.iter().map(brief).collect();
+        let explain = ops.clone().into_iter().map(|op| brief(&op)).collect();
         Anomaly { explain, ..anomaly(Some(key.into()), ops, because()) }
     });
 }

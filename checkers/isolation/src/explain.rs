@@ -1,8 +1,9 @@
 //! Anomalies as text and figures.
 
 use danso_checkers_common::brief::brief;
+use danso_checkers_common::figure::{edge, vertex};
 use danso_checkers_common::ledger;
-use danso_vocab::figure::{Edge, Graph, Vertex};
+use danso_vocab::figure::{Edge, Graph};
 use danso_vocab::{Anomaly, Figure, Op, Value};
 
 use super::graph::Kinds;
@@ -45,8 +46,7 @@ pub fn steps<'h>(
             Kinds::REALTIME => format!("{} completed before {} was invoked", a.id(), b.id()),
             kind => why(*from, to, kind),
         };
-        let (from, to) = (at as u32, ((at + 1) % count) as u32);
-        Edge { from, to, kind: kind.word().into(), words, guilty: true }
+        edge(at as u32, ((at + 1) % count) as u32, kind.word(), words, true)
     });
     let edges: Vec<Edge> = edges.collect();
     let ops: Vec<Op<'_>> = steps.iter().map(|(txn, _)| show(*txn).0).collect();
@@ -67,7 +67,7 @@ pub fn steps<'h>(
     }));
     let vertices = steps.iter().map(|(txn, _)| {
         let (op, words) = show(*txn);
-        Vertex { words, place: Some(op.process().to_string()), op: Some(op.id()) }
+        vertex(op, words)
     });
     anomaly.figure = Some(Figure::Graph(Graph { vertices: vertices.collect(), edges }));
     anomaly

@@ -29,9 +29,7 @@
 //! is written twice it is close to linear. Where it runs out of memory, or takes long and a thread
 //! is free, a breadth-first engine takes over or joins (`portfolio.rs`).
 //!
-//! The same search goes breadth first (`search/frontier.rs`) where memory runs out, and on a second
-//! thread where one object is hard (`portfolio.rs`).
-//!
+
 //! **Trust.** A linearization is replayed against the model and real time before the history is
 //! called valid. A refutation is repeated, within bounds, by a search without any reasoning about
 //! values; and the plain search refutes the few operations of the counterexample once more. If
@@ -65,17 +63,16 @@ use std::marker::PhantomData;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use danso_checkers_common::numbering::{Ids, NONE};
+use danso_checkers_common::objects::{Object, objects};
 use danso_vocab::certificate::Certifier;
-use danso_vocab::{
-    Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId, Status,
-};
+use danso_vocab::{Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
 
 pub use crate::verify::RemovalRules;
-use erased::Erased;
+use erased::{Boxed, Erased};
 use judge::{Judge, Judged, Ruling};
 use polynomial::Polynomial;
 use reduce::Reductions;
+use violation::Violation;
 
 /// The name of this checker in findings.
 const NAME: &str = "linearizable";
@@ -151,7 +148,7 @@ impl Decider {
         let rows: Vec<u32> = about.iter().map(|op| op.row() as u32).collect();
         let rules = |upto| {
             let ops = history.ops().filter(of_object);
-            RemovalRules::new(&self.model, ops, &rows, upto).with_sources()
+            RemovalRules::new(&*self.model, ops, &rows, upto).with_sources()
         };
         let whole = rules(History::NEVER);
         let end = about.iter().filter(|op| op.is_ok()).map(|op| op.res_rank()).max();
@@ -184,7 +181,7 @@ pub struct Linearizable<M> {
 
 /// The part of the checker that does not depend on the type of the model.
 struct Decider {
-    model: Erased,
+    model: Box<Erased>,
     procedures: Vec<Box<dyn Polynomial>>,
     algorithm: Algorithm,
     reductions: Reductions,
@@ -194,7 +191,7 @@ impl<M: Model + 'static> Linearizable<M> {
     /// Creates a checker for `model`.
     pub fn new(model: M) -> Self {
         let decider = Decider {
-            model: Erased::new(model),
+            model: Box::new(Boxed(model)),
             procedures: Vec::new(),
             algorithm: Algorithm::Auto,
             reductions: Reductions::ALL,
@@ -228,7 +225,7 @@ impl Decider {
     /// A judge for this number of objects; with `witness` it also returns linearizations.
     fn judge<'a>(&'a self, limits: &'a Limits, objects: usize, witness: bool) -> Judge<'a> {
         Judge {
-            model: &self.model,
+            model: &*self.model,
             procedures: &self.procedures,
             algorithm: self.algorithm,
             witness,
@@ -239,11 +236,11 @@ impl Decider {
         }
     }
 
-    fn judge_all(&self, history: &History, objects: &[Vec<u32>], limits: &Limits) -> Vec<Judged> {
+    fn judge_all(&self, history: &History, objects: &[Object<'_>], limits: &Limits) -> Vec<Judged> {
         let judge = self.judge(limits, objects.len(), false);
         limits.progress.objects(objects.len() as u64);
-        let object = |rows: &Vec<u32>| {
-            let judged = judge.object(history, rows);
+        let object = |object: &Object<'_>| {
+            let judged = judge.object(history, &object.rows);
             limits.progress.decided();
             judged
         };
@@ -253,7 +250,7 @@ impl Decider {
         }
         // The largest first, so that no thread is left with a large one at the end.
         let mut order: Vec<usize> = (0..objects.len()).collect();
-        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].len()));
+        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].rows.len()));
         let (next, done) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
         std::thread::scope(|scope| {
             for _ in 0..threads {
@@ -305,25 +302,25 @@ impl<M: Model> Checker for Linearizable<M> {
 impl Decider {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let name = NAME;
-        let objects = match split(history, &self.model) {
+        let objects = match split(history, &*self.model) {
             Ok(objects) => objects,
             Err(reason) => return Finding::unknown(name, reason),
         };
-        if objects.rows.is_empty() {
+        if objects.is_empty() {
             let reason = "there is no operation, so there is nothing to decide";
-            return Finding::unknown(name, format!("{reason}{}", objects.left_out()));
+            return Finding::unknown(name, format!("{reason}{}", left_out(history, &*self.model)));
         }
-        let judged = self.judge_all(history, &objects.rows, limits);
+        let judged = self.judge_all(history, &objects, limits);
         let mut finding = self.finding(history, judged);
-        finding.stats.insert("keys".into(), objects.rows.len() as u64);
-        finding.reason += &objects.left_out();
+        finding.stats.insert("keys".into(), objects.len() as u64);
+        finding.reason += &left_out(history, &*self.model);
         finding
     }
 
     fn finding(&self, history: &History, judged: Vec<Judged>) -> Finding {
         let (name, keys) = (NAME, judged.len());
         let mut stats = [("ops", 0), ("states", 0), ("concurrency", 0), ("bytes", 0)];
-        let mut violated: Vec<(u32, Anomaly)> = Vec::new();
+        let mut violated: Vec<Violation> = Vec::new();
         let mut undecided = Vec::new();
         let mut by = BTreeMap::<&'static str, u64>::new();
         for object in judged {
@@ -334,15 +331,16 @@ impl Decider {
             stats[3].1 = object.bytes.max(stats[3].1);
             match object.ruling {
                 Ruling::Linearizable(_) => {}
-                Ruling::Violated { at, anomaly } => violated.push((at, anomaly)),
+                Ruling::Violated(violation) => violated.push(violation),
                 Ruling::Undecided(reason) => undecided.push(reason),
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
-        violated.sort_by_key(|(at, _)| *at);
+        violated.sort_by_key(|violation| violation.at);
         let (invalid, unknown) = (violated.len(), undecided.len());
         let mut finding = if invalid > 0 {
-            let shown = violated.into_iter().take(SHOWN).map(|(_, anomaly)| anomaly).collect();
+            let shown =
+                violated.into_iter().take(SHOWN).map(|violation| violation.anomaly).collect();
             Finding::invalid(name, shown)
         } else if let Some(first) = undecided.first() {
             let more = if unknown > 1 {
@@ -379,25 +377,6 @@ impl Decider {
     }
 }
 
-/// The objects of a history.
-#[derive(Default)]
-struct Objects {
-    /// The rows of each object, objects by first appearance.
-    rows: Vec<Vec<u32>>,
-    /// The number of operations that the model does not cover, by name.
-    ignored: BTreeMap<String, u64>,
-}
-
-impl Objects {
-    fn left_out(&self) -> String {
-        if self.ignored.is_empty() {
-            return String::new();
-        }
-        let what: Vec<String> = self.ignored.iter().map(|(f, n)| format!("{n} {f}")).collect();
-        format!("; left out, being none of its operations: {}", what.join(", "))
-    }
-}
-
 /// The number of rows that [`fetch`] reads at once.
 const AT_ONCE: usize = 64;
 
@@ -411,34 +390,18 @@ fn fetch(history: &History, rows: &[u32]) {
     std::hint::black_box(parts.fold(0, |all, part| all ^ part));
 }
 
-fn split<M: Model>(history: &History, model: &M) -> Result<Objects, String> {
-    let ignored: Vec<bool> = history.fs().map(|f| model.ignores(f)).collect();
-    // By key: the position of its object.
-    let (mut ids, mut without_key) = (Ids::new(history.len()), NONE);
-    let mut objects = Objects::default();
-    let (mut keyed, mut bare) = (None, None);
-    for op in history.ops() {
-        if ignored[usize::from(op.f_id())] {
-            *objects.ignored.entry(op.f().to_owned()).or_default() += 1;
-            continue;
-        }
-        // Failed operations are kept: a read of a value they would have written has its own anomaly
-        // name.
-        if op.status() != Status::Fail {
-            let which = if op.key_id().is_some() { &mut keyed } else { &mut bare };
-            which.get_or_insert(op);
-        }
-        let object = op.key_id().map_or(&mut without_key, |key| ids.at(key));
-        if *object == NONE {
-            *object = objects.rows.len() as u32;
-            objects.rows.push(Vec::new());
-        }
-        objects.rows[*object as usize].push(op.row() as u32);
+/// The objects of a history. Failed operations are kept: a read of a value they would have written
+/// has its own anomaly name.
+fn split<'h>(history: &'h History, model: &Erased) -> Result<Vec<Object<'h>>, String> {
+    objects(history, &|f| !model.ignores(f))
+}
+
+/// The numbers of operations that the model does not cover, as the end of a sentence.
+fn left_out(history: &History, model: &Erased) -> String {
+    if !history.fs().any(|f| model.ignores(f)) {
+        return String::new();
     }
-    match (keyed, bare) {
-        (Some(keyed), Some(bare)) => Err(format!(
-            "operation {bare} names no key although {keyed} does, so nobody can say which object it touches"
-        )),
-        _ => Ok(objects),
-    }
+    let ignored = history.counts().into_iter().filter(|(f, _)| model.ignores(f));
+    let what: Vec<String> = ignored.map(|(f, n)| format!("{} {f}", n.total())).collect();
+    format!("; left out, being none of its operations: {}", what.join(", "))
 }

@@ -29,7 +29,11 @@ pub const MOST: u64 = 4_000_000;
 ///
 /// # Errors
 /// If it does not hold, or if checking it is too much work.
-pub fn verify<M: Model>(model: &M, history: &History, proof: &Proof) -> Result<Claim, Rejected> {
+pub fn verify<M: Model + ?Sized>(
+    model: &M,
+    history: &History,
+    proof: &Proof,
+) -> Result<Claim, Rejected> {
     let (keyed, bare): (Vec<Op<'_>>, Vec<Op<'_>>) =
         history.ops().filter(|op| counts(model, *op)).partition(|op| op.key_id().is_some());
     holds(keyed.is_empty() || bare.is_empty(), || "only some operations name a key".to_owned())?;
@@ -50,17 +54,25 @@ fn holds(so: bool, why_not: impl FnOnce() -> String) -> Result<(), Rejected> {
 }
 
 /// Whether an operation may have taken effect and the model covers it.
-fn counts<M: Model>(model: &M, op: Op<'_>) -> bool {
+fn counts<M: Model + ?Sized>(model: &M, op: Op<'_>) -> bool {
     op.status() != Status::Fail && !model.ignores(op.f())
 }
 
-fn find<'h, M: Model>(model: &M, history: &'h History, id: OpId) -> Result<Op<'h>, Rejected> {
+fn find<'h, M: Model + ?Sized>(
+    model: &M,
+    history: &'h History,
+    id: OpId,
+) -> Result<Op<'h>, Rejected> {
     let op = history.op(id).filter(|op| counts(model, *op));
     op.ok_or_else(|| Rejected::Wrong(format!("{id} is not an operation that may have happened")))
 }
 
 /// Replays orders that together contain all operations that took effect.
-fn valid<M: Model>(model: &M, history: &History, orders: &[Vec<OpId>]) -> Result<Claim, Rejected> {
+fn valid<M: Model + ?Sized>(
+    model: &M,
+    history: &History,
+    orders: &[Vec<OpId>],
+) -> Result<Claim, Rejected> {
     let mut orders_of = FxHashMap::default();
     for first in orders.iter().filter_map(|order| order.first()) {
         *orders_of.entry(find(model, history, *first)?.key_id()).or_insert(0) += 1;
@@ -114,7 +126,7 @@ pub(crate) struct Held<'h> {
 }
 
 impl<'h> Held<'h> {
-    fn new<M: Model>(model: &M, op: Op<'h>) -> Self {
+    fn new<M: Model + ?Sized>(model: &M, op: Op<'h>) -> Self {
         let mut arg = op.arg();
         if model.by_process() {
             let process = Value::Int(i64::from(op.process().0));
@@ -131,23 +143,23 @@ impl<'h> Held<'h> {
         self.ret.as_deref().map_or(Ret::Unknown, Ret::Saw)
     }
 
-    fn step<M: Model>(&self, model: &M, state: &M::State) -> Option<M::State> {
+    fn step<M: Model + ?Sized>(&self, model: &M, state: &M::State) -> Option<M::State> {
         model.step(state, self.op.f(), &self.arg, self.saw())
     }
 
-    fn step_in_place<M: Model>(&self, model: &M, state: &mut M::State) -> bool {
+    fn step_in_place<M: Model + ?Sized>(&self, model: &M, state: &mut M::State) -> bool {
         model.step_in_place(state, self.op.f(), &self.arg, self.saw())
     }
 
-    pub(crate) fn access<M: Model>(&self, model: &M) -> Option<Access<'_>> {
+    pub(crate) fn access<M: Model + ?Sized>(&self, model: &M) -> Option<Access<'_>> {
         model.access(self.op.f(), &self.arg, self.saw())
     }
 
-    pub(crate) fn parts<M: Model>(&self, model: &M) -> Parts<'_> {
+    pub(crate) fn parts<M: Model + ?Sized>(&self, model: &M) -> Parts<'_> {
         model.parts(self.op.f(), &self.arg, self.saw())
     }
 
-    pub(crate) fn unit<M: Model>(&self, model: &M) -> Option<Value> {
+    pub(crate) fn unit<M: Model + ?Sized>(&self, model: &M) -> Option<Value> {
         match model.unit(self.op.f(), &self.arg, self.saw()) {
             Unit::Of(unit) => Some(unit.clone()),
             Unit::Fixed | Unit::Observer => None,
@@ -155,7 +167,7 @@ impl<'h> Held<'h> {
     }
 
     /// Whether it changes no state wherever it is possible.
-    pub(crate) fn observes<M: Model>(&self, model: &M) -> bool {
+    pub(crate) fn observes<M: Model + ?Sized>(&self, model: &M) -> bool {
         let swap = self.access(model);
         model.is_read(self.op.f())
             || model.unit(self.op.f(), &self.arg, self.saw()) == Unit::Observer
@@ -169,7 +181,10 @@ impl<'h> Held<'h> {
 }
 
 /// Whether these operations access one register: their object, or one part of it.
-fn is_register<'o, 'h: 'o, M: Model>(model: &M, ops: impl Iterator<Item = &'o Held<'h>>) -> bool {
+fn is_register<'o, 'h: 'o, M: Model + ?Sized>(
+    model: &M,
+    ops: impl Iterator<Item = &'o Held<'h>>,
+) -> bool {
     let mut parts = ops.map(|held| held.access(model).map(|_| held.parts(model)));
     let Some(first) = parts.next() else { return true };
     first.is_some() && parts.all(|part| part == first)
@@ -177,18 +192,12 @@ fn is_register<'o, 'h: 'o, M: Model>(model: &M, ops: impl Iterator<Item = &'o He
 
 /// The remaining operations of one object, by invocation. Every method removes operations such that
 /// a linearization of the previous ones yields one of the remaining ones.
-pub(crate) struct Part<'h, 'm, M> {
+pub(crate) struct Part<'h, 'm, M: ?Sized> {
     model: &'m M,
     pub(crate) ops: Vec<Held<'h>>,
 }
 
-impl<M> Clone for Part<'_, '_, M> {
-    fn clone(&self) -> Self {
-        Part { model: self.model, ops: self.ops.clone() }
-    }
-}
-
-impl<'h, 'm, M: Model> Part<'h, 'm, M> {
+impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
     /// The operations that remain according to a core.
     fn left(model: &'m M, history: &'h History, core: &Core) -> Result<Self, Rejected> {
         let last = find(model, history, core.upto)?;
@@ -343,7 +352,7 @@ impl<'h, 'm, M: Model> Part<'h, 'm, M> {
 /// Tries all orders. Before each completion every order so far is extended just until it contains
 /// the operation that completes; an order is then represented by the open operations it contains
 /// and the state it leaves.
-pub(crate) fn refute<M: Model>(part: &Part<'_, '_, M>) -> Result<(), Rejected> {
+pub(crate) fn refute<M: Model + ?Sized>(part: &Part<'_, '_, M>) -> Result<(), Rejected> {
     let (model, ops) = (part.model, &part.ops);
     for Held { op, arg, .. } in ops {
         let known = model.step(&model.init(), op.f(), arg, Ret::Unknown).is_some();

@@ -16,8 +16,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, Objects, when};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::numbering::stored;
+use danso_checkers_common::objects::{Object, judge_each, when};
 use danso_vocab::event::note;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -114,23 +115,11 @@ impl Checker for Bank {
 
 impl Bank {
     fn account(&self, history: &History, limits: &Limits) -> Finding {
-        let name = self.name();
-        let objects = match Objects::new(history, &["read", "transfer"]) {
-            Ok(objects) => objects,
-            Err(reason) => return Finding::unknown(name, reason),
-        };
-        let mut ledger = Ledger::default();
-        if objects.all.is_empty() {
-            ledger.doubt(|| "there is no transfer and no read".to_owned());
-        }
-        for object in &objects.all {
-            if limits.stop.is_tripped() {
-                ledger.doubt(|| "stopped before every read was looked at".to_owned());
-                break;
-            }
-            self.judge(history, object, limits, &mut ledger);
-        }
-        ledger.finding(name, |ledger| {
+        let judge =
+            &mut |object: &Object<'_>, ledger: &mut Ledger| self.judge(object, limits, ledger);
+        let ledger =
+            judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
+        ledger.finding(self.name(), |ledger| {
             let (snapshots, transfers) = (ledger.figure("snapshots"), ledger.figure("transfers"));
             match self.total.is_some() {
                 true => format!(
@@ -152,11 +141,11 @@ fn snapshot<'h>(read: Op<'h>) -> Option<Balances<'h>> {
     if !known::is_blank(&read.arg()) {
         return None;
     }
-    match read.ret()? {
-        Cow::Borrowed(Value::Map(map)) => {
+    match stored(read.ret()?)? {
+        Value::Map(map) => {
             Some(map.iter().map(|(name, balance)| (name.as_str().into(), balance.int())).collect())
         }
-        Cow::Borrowed(Value::List(list)) => {
+        Value::List(list) => {
             let places = list.iter().enumerate();
             Some(places.map(|(i, balance)| (i.to_string().into(), balance.int())).collect())
         }
@@ -169,11 +158,14 @@ fn total(balances: &Balances<'_>) -> i128 {
 }
 
 impl Bank {
-    fn judge(&self, history: &History, object: &Object, limits: &Limits, ledger: &mut Ledger) {
-        let ops = || object.rows.iter().map(|row| history.row(*row as usize));
-        let reads = || ops().filter(|op| op.f() == "read" && op.is_ok());
-        let of = object.of(history);
-        let transfers = ops().filter(|op| op.f() == "transfer");
+    fn judge(
+        &self,
+        object: &Object<'_>,
+        limits: &Limits,
+        ledger: &mut Ledger,
+    ) -> Result<(), String> {
+        let of = object.of();
+        let transfers = object.ops().filter(|op| op.f() == "transfer");
         // A transfer that returns `false` was refused because the balance was too low.
         let moved = |ret: Cow<'_, Value>| ret.bool() != Some(false);
         let done = transfers.filter(|op| op.ret().is_some_and(moved)).count();
@@ -183,43 +175,35 @@ impl Bank {
                 format!("no transfer{of} is known to have happened, so no total could change")
             });
         }
-        let Some(right) = self.right(history, object) else {
+        let Some(right) = self.right(object) else {
             ledger
                 .doubt(|| format!("no read{of} shows the accounts, so it is unknown what is left"));
-            return;
+            return Ok(());
         };
-        for (i, read) in reads().enumerate() {
-            if i % 1024 == 0 && limits.stop.is_tripped() {
-                ledger.doubt(|| "stopped before every read was looked at".to_owned());
-                return;
-            }
+        for (i, read) in object.ops().filter(|op| op.f() == "read" && op.is_ok()).enumerate() {
+            in_time(i, limits)?;
             match snapshot(read) {
                 Some(balances) => {
                     ledger.count("snapshots", 1);
-                    right.judge(self, history, object, read, &balances, ledger);
+                    right.judge(self, object, read, &balances, ledger);
                 }
                 None if !known::is_blank(&read.arg()) => ledger.count("partial-reads", 1),
                 None => {}
             }
         }
+        Ok(())
     }
 
     /// The expected contents of this object's snapshots; `None` if there are none.
-    fn right(&self, history: &History, object: &Object) -> Option<Right> {
+    fn right(&self, object: &Object<'_>) -> Option<Right> {
         let mut totals = FxHashMap::<i128, (u32, u32)>::default();
         let mut sightings = BTreeMap::<String, u32>::new();
         let mut snapshots = 0_u32;
         let mut named = BTreeSet::new();
-        for row in &object.rows {
-            let op = history.row(*row as usize);
+        for op in object.ops() {
             if op.f() == "transfer" && op.status() != Status::Fail {
-                for account in ["from", "to"] {
-                    if let Some(account) = op.arg().get(account)
-                        && !named.contains(&name(account))
-                    {
-                        named.insert(name(account));
-                    }
-                }
+                let arg = op.arg();
+                named.extend(["from", "to"].iter().filter_map(|end| arg.get(end)).map(name));
             }
             let Some(balances) = Some(op).filter(|op| op.f() == "read").and_then(snapshot) else {
                 continue;
@@ -245,7 +229,7 @@ impl Bank {
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };
-        let (total, shown) = match opened(history).or(self.total) {
+        let (total, shown) = match opened(object.history).or(self.total) {
             Some(total) => (total, None),
             None => (usual.0, Some((usual.1, snapshots))),
         };
@@ -278,32 +262,31 @@ impl Right {
     fn judge(
         &self,
         bank: &Bank,
-        history: &History,
-        object: &Object,
+        object: &Object<'_>,
         read: Op<'_>,
         balances: &Balances<'_>,
         ledger: &mut Ledger,
     ) {
-        let who = || format!("{}'s read{} ({})", read.process(), object.of(history), read.id());
-        let mut tell = |name, because: &dyn Fn() -> String| {
-            ledger.anomaly(name, || anomaly(object.named(history), [read], because()));
+        let who = || object.who(read);
+        let mut report = |name, because: &dyn Fn() -> String| {
+            ledger.anomaly(name, || object.anomaly([read], because()));
         };
         let sum = total(balances);
         if sum != self.total {
-            tell("wrong-total", &|| {
+            report("wrong-total", &|| {
                 let expected = match self.shown {
                     None => format!("the accounts held {} at the beginning", self.total),
                     Some((count, all)) => {
                         format!("{count} of {all} snapshots show {}", self.total)
                     }
                 };
-                let at = when(history, "at", read.inv_time());
+                let at = when(object.history, "at", read.inv_time());
                 format!("{}{at} shows balances that add up to {sum}, but {expected}", who())
             });
         }
         let negative = balances.iter().filter_map(|(a, b)| Some((a, (*b)?))).find(|(_, b)| *b < 0);
         if let Some((account, balance)) = negative.filter(|_| !bank.overdrawn) {
-            tell("negative-balance", &|| {
+            report("negative-balance", &|| {
                 format!("{} shows {balance} on account {account}, which is overdrawn", who())
             });
         }
@@ -316,7 +299,7 @@ impl Right {
             }
         }
         if let Some(account) = strange {
-            tell("unexpected-account", &|| {
+            report("unexpected-account", &|| {
                 let why = match self.shown {
                     None => "which is not one of the initial accounts",
                     Some(_) => "which most snapshots do not show and no transfer names",
@@ -325,7 +308,7 @@ impl Right {
             });
         }
         if present < self.accounts.len() {
-            tell("missing-account", &|| {
+            report("missing-account", &|| {
                 let has = |account: &str| balances.iter().any(|(a, b)| a == account && b.is_some());
                 let missing: Vec<&str> =
                     self.accounts.iter().map(String::as_str).filter(|a| !has(a)).collect();

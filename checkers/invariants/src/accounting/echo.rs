@@ -1,8 +1,7 @@
 //! [`Echo`]: every result equals its argument.
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::SPELL;
+use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
 use danso_vocab::{Checker, Finding, History, Limits, Op};
 
 /// `echo value -> value`. Anomaly: `wrong-echo`, a result that differs from its argument.
@@ -26,17 +25,16 @@ impl Checker for Echo {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let known = Known { names: &["echo"], certain: self.anomalies(), before: &[] };
         let fit = |op: Op<'_>| if op.f() == "echo" { Fit::Known } else { Fit::other(op) };
-        known.check(history, fit, || self.judge(history, limits))
+        let unknown = |reason| Finding::unknown(self.name(), reason);
+        known.check(history, fit, || self.judge(history, limits).unwrap_or_else(unknown))
     }
 }
 
 impl Echo {
-    fn judge(self, history: &History, limits: &Limits) -> Finding {
+    fn judge(self, history: &History, limits: &Limits) -> Result<Finding, String> {
         let mut ledger = Ledger::default();
         for (nth, op) in history.ops().enumerate() {
-            if nth % SPELL == 0 && limits.stop.is_tripped() {
-                return Finding::unknown(self.name(), "out of time; raise --timeout");
-            }
+            in_time(nth, limits)?;
             if op.f() != "echo" || !op.is_ok() {
                 continue;
             }
@@ -50,9 +48,10 @@ impl Echo {
                 anomaly(None, [op], because)
             });
         }
-        ledger.finding(self.name(), |l| {
-            format!("{} answers repeat their requests", l.figure("answers"))
-        })
+        match ledger.figure("answers") {
+            0 => Err("no request was answered".to_owned()),
+            n => Ok(ledger.finding(self.name(), |_| format!("{n} answers repeat their requests"))),
+        }
     }
 }
 

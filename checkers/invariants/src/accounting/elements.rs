@@ -1,12 +1,8 @@
 //! [`Elements`]: the elements of a set, with the time of their adds and the reads that show them.
 
-use std::borrow::Cow;
-
-use danso_checkers_common::numbering::Numbering;
+use danso_checkers_common::numbering::{NONE, Numbering, entry, stored};
 use danso_checkers_common::objects::{Object, twin};
-use danso_vocab::{History, NodeId, Op, Status, Value};
-
-const NONE: u32 = u32::MAX;
+use danso_vocab::{History, Op, Status, Value};
 
 /// One element: 20 bytes.
 #[derive(Clone, Copy)]
@@ -51,20 +47,6 @@ impl Element {
     }
 }
 
-/// The source of a read's contents: the node that answered or, if the history does not name it, the
-/// set as a whole.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Speaker {
-    Set,
-    Node(NodeId),
-}
-
-impl Speaker {
-    pub(super) fn new(op: Op<'_>) -> Speaker {
-        op.node().map_or(Speaker::Set, Speaker::Node)
-    }
-}
-
 /// Why a read should not show an element.
 pub(super) enum Strange {
     /// No operation of the history adds it.
@@ -90,21 +72,16 @@ pub(super) struct Elements<'h> {
 
 impl<'h> Elements<'h> {
     /// Collects the adds of an object.
-    pub(super) fn new(history: &'h History, object: &Object) -> Elements<'h> {
+    pub(super) fn new(object: &Object<'h>) -> Elements<'h> {
         let mut elements = Elements {
-            history,
+            history: object.history,
             numbers: Numbering::new(object.rows.len()),
             all: Vec::new(),
             last: None,
             acknowledged: 0,
             attempted: 0,
         };
-        for &row in &object.rows {
-            let op = history.row(row as usize);
-            if op.f() != "read" {
-                elements.add(op);
-            }
-        }
+        object.ops().filter(|op| op.f() != "read").for_each(|op| elements.add(op));
         elements
     }
 
@@ -112,12 +89,12 @@ impl<'h> Elements<'h> {
         let number = self.numbers.id(self.history, op.arg_id());
         let element = self.at(number);
         let fresh = element.begun == History::NEVER;
-        let lives = op.status() != Status::Fail;
+        let happened = op.status() != Status::Fail;
         let first = op.is_ok() && op.res_rank() < element.acknowledged;
-        if element.row == NONE || lives && fresh || first {
+        if element.row == NONE || happened && fresh || first {
             element.row = op.row() as u32;
         }
-        if lives {
+        if happened {
             element.begun = element.begun.min(op.inv_rank());
             self.attempted += usize::from(fresh);
         }
@@ -131,11 +108,7 @@ impl<'h> Elements<'h> {
     }
 
     fn at(&mut self, number: u32) -> &mut Element {
-        let place = number as usize;
-        if place >= self.all.len() {
-            self.all.resize(place + 1, Element::BLANK);
-        }
-        &mut self.all[place]
+        entry(&mut self.all, number, Element::BLANK)
     }
 
     /// The number of the element that an operation adds.
@@ -193,11 +166,7 @@ impl<'h> Elements<'h> {
 
 /// The elements that a read shows; `None` if its result is not a list.
 pub(super) fn shown<'h>(read: Op<'h>) -> Option<&'h [Value]> {
-    match read.ret()? {
-        Cow::Borrowed(value) => value.list(),
-        // Only integers are owned, and an integer is not a list.
-        Cow::Owned(_) => None,
-    }
+    stored(read.ret()?)?.list()
 }
 
 /// A set of numbers: one bit each.
@@ -207,14 +176,8 @@ pub(super) struct Bits(Vec<u64>);
 impl Bits {
     /// Adds a number; returns whether it is new.
     pub(super) fn insert(&mut self, number: u32) -> bool {
-        let place = number as usize / 64;
-        if place >= self.0.len() {
-            self.0.resize(place + 1, 0);
-        }
-        let bit = 1 << (number % 64);
-        let new = self.0[place] & bit == 0;
-        self.0[place] |= bit;
-        new
+        let (word, bit) = (entry(&mut self.0, number / 64, 0), 1 << (number % 64));
+        std::mem::replace(word, *word | bit) & bit == 0
     }
 
     pub(super) fn has(&self, number: u32) -> bool {

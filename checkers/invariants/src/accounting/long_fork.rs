@@ -17,9 +17,9 @@ mod tests;
 use std::borrow::Cow;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::numbering::Numbering;
-use danso_checkers_common::objects::SPELL;
+use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
+use danso_checkers_common::numbering::{Numbering, entry, stored};
+use danso_checkers_common::objects::who;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -78,11 +78,9 @@ impl LongFork {
             Err(reason) => ledger.doubt(|| reason),
         }
         ledger.finding(name, |ledger| {
+            let [reads, groups, writes] = ["reads", "groups", "writes"].map(|it| ledger.figure(it));
             format!(
-                "{} reads of {} groups of keys see {} writes in one order each",
-                ledger.figure("reads"),
-                ledger.figure("groups"),
-                ledger.figure("writes")
+                "{reads} reads of {groups} groups of keys see {writes} writes in one order each"
             )
         })
     }
@@ -97,9 +95,7 @@ struct Step<'h> {
 
 /// The steps of a transaction; `None` if the value is not a transaction.
 fn steps(txn: Cow<'_, Value>) -> Option<Vec<Step<'_>>> {
-    // A list is always borrowed.
-    let Cow::Borrowed(txn) = txn else { return None };
-    txn.list()?.iter().map(step).collect()
+    stored(txn)?.list()?.iter().map(step).collect()
 }
 
 fn step(step: &Value) -> Option<Step<'_>> {
@@ -148,9 +144,7 @@ impl<'h> Forks<'h> {
         let mut keys = Vec::<Written<'h>>::new();
         let (mut reads, mut failed) = (Vec::new(), FxHashMap::default());
         for op in history.ops() {
-            if op.row() % SPELL == 0 && limits.stop.is_tripped() {
-                return Err("stopped before every transaction was looked at".to_owned());
-            }
+            in_time(op.row(), limits)?;
             let Some(steps) = steps(op.arg()) else { continue };
             if steps.iter().all(|step| !step.writes) {
                 if op.is_ok() {
@@ -167,7 +161,9 @@ impl<'h> Forks<'h> {
             let number = numbers.value(step.key);
             if op.status() == Status::Fail {
                 failed.insert((number, step.value), op);
-            } else if let Some((first, _)) = at(&mut keys, number).replace((op, step.value)) {
+            } else if let Some((first, _)) =
+                entry(&mut keys, number, None).replace((op, step.value))
+            {
                 return Err(format!(
                     "{first} and {op} write the same key, so it is unknown which of them a read saw"
                 ));
@@ -208,7 +204,7 @@ impl<'h> Forks<'h> {
             if step.value.is_nil() {
                 continue;
             }
-            let written = at(keys, *key).filter(|(_, value)| *value == step.value);
+            let written = entry(keys, *key, None).filter(|(_, value)| *value == step.value);
             if written.is_some_and(|(op, _)| op.inv_rank() < read.res_rank()) {
                 bits |= 1 << place;
             } else {
@@ -220,7 +216,7 @@ impl<'h> Forks<'h> {
             Some(place) => *place,
             None => {
                 let place = self.groups.len() as u32;
-                let mut written = |(key, _): &(u32, &Step<'h>)| *at(keys, *key);
+                let mut written = |(key, _): &(u32, &Step<'h>)| *entry(keys, *key, None);
                 let writes = seen.iter().map(|key| written(key).map(|(op, _)| op)).collect();
                 let keys = seen.iter().map(|(_, step)| step.key).collect();
                 self.groups.push(Group { keys, writes, sights: Vec::new() });
@@ -243,13 +239,7 @@ impl<'h> Forks<'h> {
         written: Written<'h>,
         ledger: &mut Ledger,
     ) {
-        let who = format!(
-            "{}'s read ({}) sees {} in {}",
-            read.process(),
-            read.id(),
-            step.value,
-            step.key
-        );
+        let who = format!("{} sees {} in {}", who(read), step.value, step.key);
         let (name, write, why) = match (self.failed.get(&(key, step.value)), written) {
             (Some(write), None) => {
                 let why = format!("but the write of it ({}) failed", write.id());
@@ -292,13 +282,8 @@ impl<'h> Forks<'h> {
                 let write = |at: usize| Some(Write { key: group.keys[at], op: group.writes[at]? });
                 let (a, b) = (self.history.row(a as usize), self.history.row(b as usize));
                 ledger.anomaly("long-fork", || {
-                    let because = format!(
-                        "{}'s read ({}) sees the write of {x} but not that of {y}, {}'s read ({}) that of {y} but not that of {x}",
-                        a.process(),
-                        a.id(),
-                        b.process(),
-                        b.id()
-                    );
+                    let (one, other) = (who(a), who(b));
+let because = format!("{one} sees the write of {x} but not that of {y}, {other} that of {y} but not that of {x}");
                     let writes = write(at_x).zip(write(at_y));
                     let figure = writes.map(|(x, y)| figure::cycle(a, b, &x, &y));
                     Anomaly { figure, ..anomaly(None, [a, b], because) }
@@ -306,14 +291,6 @@ impl<'h> Forks<'h> {
             }
         }
     }
-}
-
-fn at<'k, 'h>(keys: &'k mut Vec<Written<'h>>, number: u32) -> &'k mut Written<'h> {
-    let place = number as usize;
-    if place >= keys.len() {
-        keys.resize(place + 1, None);
-    }
-    &mut keys[place]
 }
 
 /// Rejects groups that share two keys: reads of different groups could also see opposite orders,

@@ -22,8 +22,8 @@ mod finals;
 pub(super) mod tests;
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, Objects, SPELL, listed, misread};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::objects::{Object, judge_each, listed, misread};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
 use super::elements::{Bits, Elements, Strange, shown};
@@ -75,60 +75,45 @@ impl Checker for Set {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        check(self.name(), &[], history, limits, |object, elements, finals, _, ledger| {
-            finals.unread(history, object, elements, ledger);
+        check(self.name(), &[], history, limits, &mut |object, elements, finals, _, ledger| {
+            finals.unread(object, elements, ledger);
+            Ok(())
         })
     }
 }
 
-/// Judges every object by its final reads, and then calls `more`, which receives the elements that
-/// were reported as lost. Ignores the operations `others`.
+/// Judges an object further, given the elements that were reported as lost.
+type More<'m, 'h> = &'m mut dyn FnMut(
+    &Object<'h>,
+    &mut Elements<'h>,
+    &Finals<'h>,
+    &Bits,
+    &mut Ledger,
+) -> Result<(), String>;
+
+/// Judges every object by its final reads, and then calls `more`. Ignores the operations `others`.
 pub(super) fn check<'h>(
     name: &'static str,
     others: &[&str],
     history: &'h History,
     limits: &Limits,
-    more: impl FnMut(&Object, &mut Elements<'h>, &Finals<'h>, &Bits, &mut Ledger),
+    more: More<'_, 'h>,
 ) -> Finding {
     let fit = |op: Op<'_>| if others.contains(&op.f()) { Fit::Irrelevant } else { fit(op) };
-    KNOWN.check(history, fit, || judge(name, history, limits, more))
-}
-
-fn judge<'h>(
-    name: &'static str,
-    history: &'h History,
-    limits: &Limits,
-    mut more: impl FnMut(&Object, &mut Elements<'h>, &Finals<'h>, &Bits, &mut Ledger),
-) -> Finding {
-    let objects = match Objects::new(history, ALPHABET) {
-        Ok(objects) => objects,
-        Err(reason) => return Finding::unknown(name, reason),
-    };
-    let mut ledger = Ledger::default();
-    if objects.all.is_empty() {
-        ledger.doubt(|| "there is no add and no read".to_owned());
-    }
-    for object in &objects.all {
-        match look(history, object, limits, &mut ledger) {
-            Ok((mut elements, finals)) => {
-                let lost = finals.judge(history, object, &elements, limits, &mut ledger);
-                more(object, &mut elements, &finals, &lost, &mut ledger);
-            }
-            Err(reason) => {
-                ledger.doubt(|| reason);
-                break;
-            }
-        }
-    }
-    let keys = objects.all.len();
-    ledger.finding(name, |ledger| {
+    let mut keys = 0;
+    let ledger =
+        judge_each(history, ALPHABET, "there is no add and no read", &mut |object, ledger| {
+            keys += 1;
+            let (mut elements, finals) = look(object, limits, ledger)?;
+            let lost = finals.judge(object, &elements, limits, ledger)?;
+            more(object, &mut elements, &finals, &lost, ledger)
+        });
+    let finding = ledger.finding(name, |ledger| {
         let on = if keys > 1 { format!(" of {keys} sets") } else { String::new() };
-        format!(
-            "each of {} final reads{on} has all {} acknowledged elements",
-            ledger.figure("final-reads"),
-            ledger.figure("acknowledged")
-        )
-    })
+        let [reads, elements] = ["final-reads", "acknowledged"].map(|name| ledger.figure(name));
+        format!("each of {reads} final reads{on} has all {elements} acknowledged elements")
+    });
+    KNOWN.check(history, fit, || finding)
 }
 
 /// Examines every read of one object.
@@ -136,30 +121,26 @@ fn judge<'h>(
 /// # Errors
 /// If the object cannot be judged, with the reason.
 fn look<'h>(
-    history: &'h History,
-    object: &Object,
+    object: &Object<'h>,
     limits: &Limits,
     ledger: &mut Ledger,
 ) -> Result<(Elements<'h>, Finals<'h>), String> {
-    let mut elements = Elements::new(history, object);
-    let reads = object.rows.iter().map(|row| history.row(*row as usize));
-    let reads = || reads.clone().filter(|op| op.f() == "read");
+    let mut elements = Elements::new(object);
+    let reads = || object.ops().filter(|op| op.f() == "read");
     let mut finals = Finals::choose(reads(), elements.last);
     let mut looked = 0;
     for (read, list) in reads().filter_map(|read| Some((read, shown(read)?))) {
         ledger.count("reads", 1);
         for value in list {
             looked += 1;
-            if looked % SPELL == 0 && limits.stop.is_tripped() {
-                return Err("stopped before every read was looked at".to_owned());
-            }
+            in_time(looked, limits)?;
             let (number, strange) = elements.see(read, value);
             finals.show(read, number);
             let Some(strange) = strange else { continue };
             if let (Strange::Unexpected, Some(twin)) = (&strange, elements.twin(value)) {
                 return Err(misread(read, value, &twin));
             }
-            report(history, object, read, value, strange, ledger);
+            report(object, read, value, strange, ledger);
         }
     }
     ledger.count("attempted", elements.attempted as u64);
@@ -168,16 +149,8 @@ fn look<'h>(
 }
 
 /// Reports an element that a read should not show.
-fn report(
-    history: &History,
-    object: &Object,
-    read: Op<'_>,
-    value: &Value,
-    strange: Strange,
-    ledger: &mut Ledger,
-) {
-    let shows =
-        format!("{}'s read{} ({}) shows {value}", read.process(), object.of(history), read.id());
+fn report(object: &Object<'_>, read: Op<'_>, value: &Value, strange: Strange, ledger: &mut Ledger) {
+    let (history, shows) = (object.history, format!("{} shows {value}", object.who(read)));
     let (name, add, because) = match strange {
         Strange::Unexpected => {
             ("unexpected-element", None, format!("{shows}, which no operation adds"))
@@ -197,7 +170,7 @@ fn report(
             ("aborted-read", Some(add), because)
         }
     };
-    ledger.anomaly(name, || anomaly(object.named(history), [read].into_iter().chain(add), because));
+    ledger.anomaly(name, || object.anomaly([read].into_iter().chain(add), because));
 }
 
 /// Elements as text, truncated if there are many.

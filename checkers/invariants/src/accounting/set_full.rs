@@ -19,10 +19,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, SPELL, when};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::numbering::NONE;
+use danso_checkers_common::objects::{Object, when, who};
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, Value};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time};
 
 use super::elements::{Bits, Element, Elements, shown};
 use super::set;
@@ -85,13 +86,11 @@ impl Checker for SetFull {
             self.others,
             history,
             limits,
-            |object, elements, _, lost, ledger| {
+            &mut |object, elements, _, lost, ledger| {
                 let mut book = Book { history, object, ledger };
-                let reads = book.reads();
-                match book.lives(&reads, elements, limits) {
-                    Some(lives) => book.judge(self.linearizable, elements, &lives, lost, &mut took),
-                    None => ledger.doubt(|| "stopped before every element was followed".to_owned()),
-                }
+                let lives = book.lives(elements, limits)?;
+                book.judge(self.linearizable, elements, &lives, lost, &mut took);
+                Ok(())
             },
         );
         took.sort_unstable();
@@ -104,8 +103,6 @@ impl Checker for SetFull {
         finding
     }
 }
-
-const NONE: u32 = u32::MAX;
 
 /// The reads of one element: 24 bytes.
 #[derive(Clone, Copy)]
@@ -138,38 +135,23 @@ enum Fate {
 /// The evidence for one object.
 struct Book<'b, 'h> {
     history: &'h History,
-    object: &'b Object,
+    object: &'b Object<'h>,
     ledger: &'b mut Ledger,
 }
 
 impl<'h> Book<'_, 'h> {
-    /// The acknowledged reads that show elements, sorted by invocation.
-    fn reads(&self) -> Vec<(Op<'h>, &'h [Value])> {
-        let ops = self.object.rows.iter().map(|row| self.history.row(*row as usize));
-        let reads = ops.filter(|op| op.f() == "read");
-        let mut reads: Vec<_> = reads.filter_map(|op| Some((op, shown(op)?))).collect();
-        reads.sort_by_key(|(read, _)| read.inv_rank());
-        reads
-    }
-
     /// Follows every element from the last read back to the first. Each read is searched only for
     /// the elements that all later reads show; an element that it lacks is last absent from this
     /// read, and needs no further search. There are never more such elements than the previously
-    /// processed read showed, so the cost is linear in the number of elements read. `None` if the
-    /// checker was stopped.
-    fn lives(
-        &mut self,
-        reads: &[(Op<'h>, &'h [Value])],
-        elements: &mut Elements<'h>,
-        limits: &Limits,
-    ) -> Option<Vec<Life>> {
+    /// processed read showed, so the cost is linear in the number of elements read.
+    fn lives(&mut self, elements: &mut Elements<'h>, limits: &Limits) -> Result<Vec<Life>, String> {
+        let reads = self.object.ops().filter(|op| op.f() == "read");
+        let mut reads: Vec<_> = reads.filter_map(|op| Some((op, shown(op)?))).collect();
+        reads.sort_by_key(|(read, _)| read.inv_rank());
         let mut lives = vec![Life::BLANK; elements.iter().count()];
-        for &row in &self.object.rows {
-            let op = self.history.row(row as usize);
-            if op.f() != "read" && op.is_ok() {
-                let life = &mut lives[elements.added(op) as usize];
-                life.since = life.since.min(op.res_time().unwrap_or_default().0);
-            }
+        for op in self.object.ops().filter(|op| op.f() != "read" && op.is_ok()) {
+            let life = &mut lives[elements.added(op) as usize];
+            life.since = life.since.min(op.res_time().unwrap_or_default().0);
         }
         let mut steady: Vec<u32> =
             elements.iter().filter(|(_, e)| e.known() != History::NEVER).map(|(n, _)| n).collect();
@@ -179,13 +161,14 @@ impl<'h> Book<'_, 'h> {
             let ended = read.res_time().unwrap_or_default().0;
             for value in *list {
                 looked += 1;
-                if looked % SPELL == 0 && limits.stop.is_tripped() {
-                    return None;
-                }
+                in_time(looked, limits)?;
                 let number = elements.number(value);
                 let life = &mut lives[number as usize];
                 if std::mem::replace(&mut life.stamp, stamp) == stamp && twice.insert(number) {
-                    self.twice(*read, value);
+                    let because =
+                        || format!("{} shows {value} more than once", self.object.who(*read));
+                    self.ledger
+                        .anomaly("duplicate-element", || self.object.anomaly([*read], because()));
                 }
                 if life.present == NONE {
                     life.present = read.row() as u32;
@@ -202,16 +185,7 @@ impl<'h> Book<'_, 'h> {
                 shown
             });
         }
-        Some(lives)
-    }
-
-    fn twice(&mut self, read: Op<'_>, value: &Value) {
-        self.ledger.anomaly("duplicate-element", || {
-            let (process, of) = (read.process(), self.object.of(self.history));
-            let because =
-                format!("{process}'s read{of} ({}) shows {value} more than once", read.id());
-            anomaly(self.object.named(self.history), [read], because)
-        });
+        Ok(lives)
     }
 
     /// The operation in this row, if there is one.
@@ -283,7 +257,7 @@ impl<'h> Book<'_, 'h> {
             self.lost(elements, self.history.row(absent as usize), &numbers, lives);
         }
         if stable == 0 {
-            let of = self.object.of(self.history);
+            let of = self.object.of();
             self.ledger.doubt(|| format!("no element{of} is known to have stayed"));
         }
     }
@@ -295,13 +269,8 @@ impl<'h> Book<'_, 'h> {
     fn origin(&self, elements: &Elements<'h>, element: Element) -> (Option<Op<'h>>, String) {
         match elements.shown(element) {
             Some(add) if element.acknowledged <= element.seen => {
-                let said = format!(
-                    "{}'s add of {} ({}) was acknowledged",
-                    add.process(),
-                    add.arg(),
-                    add.id()
-                );
-                (Some(add), said)
+                let (process, value, id) = (add.process(), add.arg(), add.id());
+                (Some(add), format!("{process}'s add of {value} ({id}) was acknowledged"))
             }
             Some(add) => {
                 (Some(add), format!("{} (added by {}) had been read", add.arg(), add.id()))
@@ -322,18 +291,14 @@ impl<'h> Book<'_, 'h> {
         };
         self.ledger.anomaly("lost-element", || {
             let because = format!(
-                "{known}{}, but {}'s read{} ({}){} does not show it, and no later one does{others}",
+                "{known}{}, but {}{} does not show it, and no later one does{others}",
                 when(self.history, "at", Time(life.since)),
-                absent.process(),
-                self.object.of(self.history),
-                absent.id(),
+                self.object.who(absent),
                 when(self.history, "begun at", absent.inv_time()),
             );
-            let shown = last.map(|read| {
-                format!("the last to show it was {}'s read ({})", read.process(), read.id())
-            });
+            let shown = last.map(|read| format!("the last to show it was {}", who(read)));
             let ops = [Some(absent), add, last].into_iter().flatten();
-            let anomaly = anomaly(self.object.named(self.history), ops, because);
+            let anomaly = self.object.anomaly(ops, because);
             Anomaly { explain: Vec::from_iter(shown), ..anomaly }
         });
     }
@@ -343,13 +308,11 @@ impl<'h> Book<'_, 'h> {
         let (add, known) = self.origin(elements, element);
         self.ledger.anomaly("stale-read", || {
             let because = format!(
-                "{known} {} before {}'s read{} ({}) began, which does not show it",
+                "{known} {} before {} began, which does not show it",
                 human(absent.inv_time() - Time(life.since)),
-                absent.process(),
-                self.object.of(self.history),
-                absent.id(),
+                self.object.who(absent),
             );
-            anomaly(self.object.named(self.history), [absent].into_iter().chain(add), because)
+            self.object.anomaly([absent].into_iter().chain(add), because)
         });
     }
 

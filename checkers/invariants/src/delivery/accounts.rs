@@ -1,24 +1,20 @@
 //! [`Accounts`]: the evidence for every message, in two sorted columns.
 
+use danso_checkers_common::ledger::in_time;
+use danso_checkers_common::rows::Rows;
 use danso_vocab::{History, Limits, Op, Status};
 use rustc_hash::FxHashMap;
 
+use super::Removal;
 use super::reading::{self, Atom, Item, Word};
-use super::{Removal, keep_going};
 
 /// No row.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// An enqueue of a message.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Send {
-    pub(super) message: u32,
-    pub(super) row: u32,
-}
-
 /// How a message was observed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum How {
+    #[default]
     Dequeued,
     Drained,
     Dead,
@@ -27,7 +23,7 @@ pub(super) enum How {
 }
 
 /// One observation of a message.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Take {
     pub(super) message: u32,
     pub(super) row: u32,
@@ -64,12 +60,10 @@ pub(super) struct Partition {
 pub(super) struct Accounts<'h> {
     history: &'h History,
     pub(super) removal: Removal,
+    /// By message: the rows of its enqueues.
+    pub(super) sends: Rows,
     /// By message, then by row.
-    pub(super) sends: Vec<Send>,
-    /// By message, then by row.
-    pub(super) takes: Vec<Take>,
-    /// The start of each message's sends and takes.
-    starts: Vec<[u32; 2]>,
+    pub(super) takes: Rows<Take>,
     /// The partition of each message.
     pub(super) home: Vec<u32>,
     pub(super) partitions: Vec<Partition>,
@@ -129,7 +123,7 @@ impl<'h> Accounts<'h> {
         let (mut sends, mut takes) = (Vec::new(), Vec::new());
         let (mut acknowledged, mut has_acks) = (0, false);
         for (step, (op, word)) in ops().enumerate() {
-            keep_going(step, limits)?;
+            in_time(step, limits)?;
             let (row, partition) = (op.row() as u32, names.partition(key(op)));
             let mut take = |item: Item<'h>, how, place: usize| {
                 takes.push(Take {
@@ -145,7 +139,7 @@ impl<'h> Accounts<'h> {
             match word {
                 Word::Enqueue => {
                     let message = names.message(partition, reading::atom(op.arg()));
-                    sends.push(Send { message, row });
+                    sends.push((message, row));
                     acknowledged += u64::from(reading::fate(op) == Status::Ok);
                 }
                 Word::Dequeue => {
@@ -164,12 +158,11 @@ impl<'h> Accounts<'h> {
             }
         }
         let home = names.home;
-        let sends = grouped(&sends, home.len(), |send| send.message);
-        let takes = grouped(&takes, home.len(), |take| take.message);
-        let starts = starts(home.len(), &sends, &takes);
+        let sends = Rows::new(home.len(), sends.iter().copied());
+        let takes = Rows::new(home.len(), takes.iter().map(|take| (take.message, *take)));
         let partitions = vec![Partition::default(); names.messages.len()];
         let mut accounts =
-            Accounts { history, removal, sends, takes, starts, home, partitions, acknowledged };
+            Accounts { history, removal, sends, takes, home, partitions, acknowledged };
         let homes = names.partitions;
         let partition = |op: Op<'_>| homes.get(&key(op)).copied().unwrap_or(0);
         if has_acks {
@@ -191,16 +184,14 @@ impl<'h> Accounts<'h> {
     }
 
     /// A message's enqueues and all observations of it.
-    pub(super) fn account(&self, message: usize) -> (&[Send], &[Take]) {
-        let [send, take] = self.starts[message].map(|start| start as usize);
-        let [sends, takes] = self.starts[message + 1].map(|start| start as usize);
-        (&self.sends[send..sends], &self.takes[take..takes])
+    pub(super) fn account(&self, message: usize) -> (&[u32], &[Take]) {
+        (self.sends.of(message as u32), self.takes.of(message as u32))
     }
 
     /// The value of a message as text.
     pub(super) fn value(&self, message: usize) -> String {
         match self.account(message).0.first() {
-            Some(send) => self.op(send.row).arg().to_string(),
+            Some(send) => self.op(*send).arg().to_string(),
             None => self.atom(message).map(|atom| atom.value().to_string()).unwrap_or_default(),
         }
     }
@@ -231,7 +222,7 @@ impl<'h> Accounts<'h> {
     /// Assigns acknowledgements to the deliveries they name.
     fn join(&mut self, acks: impl Iterator<Item = (Op<'h>, u32)>) {
         let mut deliveries = FxHashMap::default();
-        for (i, take) in self.takes.iter().enumerate() {
+        for (i, take) in self.takes.items().iter().enumerate() {
             if take.how == How::Dequeued
                 && let Some(name) = reading::taken(self.op(take.row)).and_then(|i| i.delivery)
             {
@@ -249,9 +240,9 @@ impl<'h> Accounts<'h> {
                 self.partitions[partition as usize].greedy.get_or_insert(row);
                 continue;
             };
-            let old = self.takes[*take].ack;
+            let old = self.takes.items()[*take].ack;
             if old == NONE || ack.res_rank() < self.op(old).res_rank() {
-                self.takes[*take].ack = row;
+                self.takes.items_mut()[*take].ack = row;
             }
         }
     }
@@ -296,42 +287,6 @@ impl<'h> Accounts<'h> {
             }
         }
     }
-}
-
-/// Sorts by group and keeps the order within each group: a counting sort.
-fn grouped<T: Copy>(things: &[T], groups: usize, group: impl Fn(&T) -> u32) -> Vec<T> {
-    let Some(first) = things.first() else { return Vec::new() };
-    let mut ends = vec![0u32; groups + 1];
-    for thing in things {
-        ends[group(thing) as usize + 1] += 1;
-    }
-    for i in 1..ends.len() {
-        ends[i] += ends[i - 1];
-    }
-    let mut sorted = vec![*first; things.len()];
-    for thing in things {
-        let place = &mut ends[group(thing) as usize];
-        sorted[*place as usize] = *thing;
-        *place += 1;
-    }
-    sorted
-}
-
-/// The start of each message's sends and takes, and one more entry for the end.
-fn starts(messages: usize, sends: &[Send], takes: &[Take]) -> Vec<[u32; 2]> {
-    let mut starts = vec![[0; 2]; messages + 1];
-    for send in sends {
-        starts[send.message as usize + 1][0] += 1;
-    }
-    for take in takes {
-        starts[take.message as usize + 1][1] += 1;
-    }
-    for i in 1..starts.len() {
-        let [sends, takes] = starts[i - 1];
-        starts[i][0] += sends;
-        starts[i][1] += takes;
-    }
-    starts
 }
 
 /// The maximum number of pairs of `begins` and `ends` in which the begin is before the end.

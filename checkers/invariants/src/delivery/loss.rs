@@ -1,11 +1,11 @@
 //! Messages that were acknowledged and never delivered.
 
-use danso_checkers_common::ledger::Ledger;
+use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_vocab::{Limits, Op, Status};
 
 use super::accounts::{Accounts, How, Partition, paired};
 use super::reading::fate;
-use super::{Delivery, Removal, at, enter, keep_going, times};
+use super::{Delivery, Removal, at, enter, times};
 
 /// The messages missing from one partition.
 #[derive(Default)]
@@ -35,7 +35,7 @@ pub(super) fn check(
     let mut missing = Vec::new();
     missing.resize_with(accounts.partitions.len(), Missing::default);
     for message in 0..accounts.messages() {
-        keep_going(message, limits)?;
+        in_time(message, limits)?;
         let home = accounts.home[message] as usize;
         look(message, &accounts.partitions[home], accounts, &mut missing[home], ledger);
     }
@@ -54,7 +54,7 @@ fn look(
     ledger: &mut Ledger,
 ) {
     let (sends, takes) = accounts.account(message);
-    let sends = sends.iter().map(|send| accounts.op(send.row));
+    let sends = sends.iter().map(|send| accounts.op(*send));
     let sent = sends.filter(|op| fate(*op) == Status::Ok);
     let settled = || {
         let settling = takes.iter().filter(|take| accounts.settles(take));
@@ -162,7 +162,7 @@ fn lost_message(
 ) -> (String, Vec<u32>) {
     let (sends, takes) = accounts.account(message);
     let drained = accounts.op(cover).inv_rank();
-    let sent = sends.iter().map(|send| accounts.op(send.row));
+    let sent = sends.iter().map(|send| accounts.op(*send));
     let sent: Vec<Op<'_>> =
         sent.filter(|op| fate(*op) == Status::Ok && op.res_rank() < drained).collect();
     let mut rows: Vec<u32> = sent.first().map(|op| op.row() as u32).into_iter().collect();

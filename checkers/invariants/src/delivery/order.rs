@@ -6,12 +6,12 @@
 //! pair: of all messages whose enqueue had ended by then, only the one whose delivery began last
 //! matters.
 
-use danso_checkers_common::ledger::Ledger;
+use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_vocab::{Limits, Status};
 
 use super::accounts::{Accounts, How, Take};
 use super::reading::fate;
-use super::{Order, Removal, at, enter, keep_going};
+use super::{Order, Removal, at, enter};
 
 /// A message with one enqueue and a delivery.
 #[derive(Clone, Copy)]
@@ -42,7 +42,7 @@ pub(super) fn check(
     }
     let mut passages = Vec::new();
     for message in 0..accounts.messages() {
-        keep_going(message, limits)?;
+        in_time(message, limits)?;
         passages.extend(passage(order, message, accounts));
     }
     across(&mut passages, accounts, limits, ledger)?;
@@ -51,9 +51,9 @@ pub(super) fn check(
 
 fn passage(order: Order, message: usize, accounts: &Accounts<'_>) -> Option<Passage> {
     let (sends, takes) = accounts.account(message);
-    let mut sent = sends.iter().filter(|send| fate(accounts.op(send.row)) != Status::Fail);
+    let mut sent = sends.iter().filter(|send| fate(accounts.op(**send)) != Status::Fail);
     // A value that was sent twice has no order.
-    let (send, None) = (sent.next()?.row, sent.next()) else { return None };
+    let (send, None) = (*sent.next()?, sent.next()) else { return None };
     let op = accounts.op(send);
     let took = || takes.iter().filter(|take| take.is_delivery());
     let take = *took().min_by_key(|take| (accounts.op(take.row).res_rank(), take.place))?;
@@ -90,7 +90,7 @@ fn across(
     // Of the messages of this lane whose enqueue has ended, the one whose delivery began last.
     let mut last: Option<Passage> = None;
     for (step, later) in passages.iter().enumerate() {
-        keep_going(step, limits)?;
+        in_time(step, limits)?;
         last = last.filter(|last| last.lane == later.lane);
         while let Some(in_by_now) = ended
             .next_if(|p| p.lane < later.lane || p.lane == later.lane && p.sent[1] < later.sent[0])
@@ -120,7 +120,7 @@ fn within(
     // Of the messages earlier in this list, the one that was sent last.
     let mut last: Option<Passage> = None;
     for (step, next) in passages.iter().enumerate() {
-        keep_going(step, limits)?;
+        in_time(step, limits)?;
         last = last.filter(|last| (last.lane, last.take.row) == (next.lane, next.take.row));
         // The message may also have been delivered before this drain.
         let first_here = next.not_out == accounts.op(next.take.row).inv_rank();

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::known::Fit;
+use danso_linearizable::models::words::nothing;
 use danso_vocab::{Op, Status, Value};
 
 /// An operation of a queue.
@@ -31,7 +32,7 @@ pub(super) fn word(f: &str) -> Option<Word> {
 /// How an operation fits a queue.
 pub(super) fn fit(op: Op<'_>) -> Fit {
     match word(op.f()) {
-        Some(Word::Enqueue) if is_nothing(&op.arg()) => {
+        Some(Word::Enqueue) if nothing(&op.arg()) => {
             Fit::Odd("expected a message; nil and `empty` stand for none")
         }
         Some(Word::Drain | Word::DeadLetters) if op.ret().is_some_and(|ret| !is_lists(&ret)) => {
@@ -41,10 +42,6 @@ pub(super) fn fit(op: Op<'_>) -> Fit {
         None if matches!(op.f(), "nack" | "peek") => Fit::Irrelevant,
         None => Fit::other(op),
     }
-}
-
-fn is_nothing(value: &Value) -> bool {
-    value.is_nil() || value.str() == Some("empty")
 }
 
 fn is_lists(ret: &Value) -> bool {
@@ -69,7 +66,7 @@ pub(super) enum Atom<'h> {
     Other(&'h Value),
 }
 
-impl Atom<'_> {
+impl<'h> Atom<'h> {
     /// The value itself.
     pub(super) fn value(self) -> Value {
         match self {
@@ -77,9 +74,7 @@ impl Atom<'_> {
             Atom::Other(value) => value.clone(),
         }
     }
-}
 
-impl<'h> Atom<'h> {
     pub(super) fn new(value: &'h Value) -> Atom<'h> {
         value.int().map_or(Atom::Other(value), Atom::Int)
     }
@@ -132,7 +127,7 @@ impl<'h> Item<'h> {
 /// The message that an `ok` dequeue took; `None` if the queue was empty.
 pub(super) fn taken<'h>(op: Op<'h>) -> Option<Item<'h>> {
     match op.ret()? {
-        Cow::Borrowed(ret) if is_nothing(ret) => None,
+        Cow::Borrowed(ret) if nothing(ret) => None,
         Cow::Borrowed(ret) => Some(Item::new(ret)),
         owned => Some(Item::bare(atom(owned))),
     }

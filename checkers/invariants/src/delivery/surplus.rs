@@ -1,13 +1,13 @@
 //! Messages that should not have been delivered: never sent, delivered too often, or already
 //! acknowledged.
 
-use danso_checkers_common::ledger::Ledger;
+use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{Limits, Status, Value};
 
-use super::accounts::{Accounts, How, NONE, Send, Take, paired};
+use super::accounts::{Accounts, How, NONE, Take, paired};
 use super::reading::{fate, only_sent};
-use super::{Delivery, Guarantee, Removal, at, enter, keep_going, times};
+use super::{Delivery, Guarantee, Removal, at, enter, times};
 
 /// Checks each message, and counts the deliveries that are not anomalies.
 pub(super) fn check(
@@ -21,7 +21,7 @@ pub(super) fn check(
     }
     let mut strangers = 0;
     for message in 0..accounts.messages() {
-        keep_going(message, limits)?;
+        in_time(message, limits)?;
         let (sends, takes) = accounts.account(message);
         if takes.is_empty() {
             continue;
@@ -49,7 +49,7 @@ const BATCH: usize = 16;
 
 struct Message<'l, 'h> {
     message: usize,
-    sends: &'l [Send],
+    sends: &'l [u32],
     takes: &'l [Take],
     accounts: &'l Accounts<'h>,
 }
@@ -57,8 +57,8 @@ struct Message<'l, 'h> {
 impl Message<'_, '_> {
     /// The rows of enqueues that added the message or may have added it.
     fn sent(&self) -> impl Iterator<Item = u32> + Clone {
-        let sent = |send: &&Send| fate(self.accounts.op(send.row)) != Status::Fail;
-        self.sends.iter().filter(sent).map(|send| send.row)
+        let sent = |send: &u32| fate(self.accounts.op(*send)) != Status::Fail;
+        self.sends.iter().copied().filter(sent)
     }
 
     fn deliveries(&self) -> impl Iterator<Item = &Take> + Clone {
@@ -99,7 +99,7 @@ impl Message<'_, '_> {
         let op = self.accounts.op(self.takes.first()?.row);
         let value = self.accounts.atom(self.message)?.value();
         let sent = |value: &Value| {
-            self.accounts.sends.iter().any(|send| *self.accounts.op(send.row).arg() == *value)
+            self.accounts.sends.items().iter().any(|send| *self.accounts.op(*send).arg() == *value)
         };
         if let Some(twin) = twin(&value).filter(sent) {
             return Some(misread(op, &value, &twin));
@@ -121,29 +121,27 @@ impl Message<'_, '_> {
         if self.sent().any(|row| early(&row)) {
             return false;
         }
-        let mut failed = self.sends.iter().map(|send| send.row).filter(early);
+        let mut failed = self.sends.iter().copied().filter(early);
         let (value, seen_at) = (self.value(), self.at(seen));
-        if let Some(failed) = failed.next() {
-            enter("aborted-delivered", self.accounts, ledger, || {
-                let sent = self.at(failed);
-                let because = format!(
-                    "{value} came out of {seen_at}, but {sent}, which was to send it, failed"
-                );
-                (because, vec![seen, failed])
-            });
-            return true;
-        }
-        enter("unexpected-message", self.accounts, ledger, || match self.sent().next() {
-            Some(sent) => {
-                let because = format!(
-                    "{value} came out of {seen_at}, which ended before the first operation that may have sent it began ({})",
+        let (name, other, why) = match (failed.next(), self.sent().next()) {
+            (Some(failed), _) => (
+                "aborted-delivered",
+                Some(failed),
+                format!("but {}, which was to send it, failed", self.at(failed)),
+            ),
+            (None, Some(sent)) => (
+                "unexpected-message",
+                Some(sent),
+                format!(
+                    "which ended before the first operation that may have sent it began ({})",
                     self.at(sent)
-                );
-                (because, vec![seen, sent])
-            }
-            None => {
-                (format!("{value} came out of {seen_at}, but no operation had sent it"), vec![seen])
-            }
+                ),
+            ),
+            (None, None) => ("unexpected-message", None, "but no operation had sent it".to_owned()),
+        };
+        let rows = [seen].into_iter().chain(other).collect();
+        enter(name, self.accounts, ledger, || {
+            (format!("{value} came out of {seen_at}, {why}"), rows)
         });
         true
     }
@@ -211,7 +209,7 @@ impl Message<'_, '_> {
             copies.dedup_by_key(|take| take.offset);
             if copies.len() > self.sent().count() {
                 let offsets: Vec<String> = copies.iter().map(|t| t.offset.to_string()).collect();
-                let why = format!(": it stands in the queue at offsets {}", offsets.join(" and "));
+                let why = format!(": it is in the queue at offsets {}", offsets.join(" and "));
                 self.duplicate(copies.into_iter(), &why, ledger);
             }
         }

@@ -6,8 +6,7 @@ use rustc_hash::FxHashSet;
 
 use super::key::{Key, Read, lives};
 use super::quiet::Finals;
-use super::replicas::Replicas;
-use super::report::{Report, of_key};
+use super::report::{Report, of_key, who};
 
 /// The initial value of a counter.
 pub(super) fn initial(value: &Value) -> i64 {
@@ -19,13 +18,7 @@ pub(super) fn initial(value: &Value) -> i64 {
 const WORK: u128 = 1 << 20;
 
 /// Judges a key of a counter.
-pub(super) fn judge(
-    key: &Key<'_>,
-    finals: &Finals<'_, '_>,
-    initial: i64,
-    replicas: &Replicas,
-    report: &mut Report,
-) {
+pub(super) fn judge(key: &Key<'_>, finals: &Finals<'_, '_>, initial: i64, report: &mut Report) {
     let mut reported = FxHashSet::default();
     early(key, initial, &mut reported, report);
     let sums = Sums::new(key, initial);
@@ -35,7 +28,7 @@ pub(super) fn judge(
         }
         let short = i128::from(read.state) < sums.low && sums.least_delta >= 0;
         let name = if short { "lost-increment" } else { "wrong-sum" };
-        report.anomaly(name, key, || explain(key, &sums, &replicas.name(*who), read));
+        report.anomaly(name, key, || explain(key, &sums, &key.replicas.name(*who), read));
     }
 }
 
@@ -55,14 +48,8 @@ fn early(key: &Key<'_>, initial: i64, reported: &mut FxHashSet<i64>, report: &mu
             continue;
         }
         report.anomaly("wrong-sum", key, || {
-            let because = format!(
-                "{}'s read{} ({}) returned {}, but the additions that had begun by then make a sum \
-                 from {low} to {high}",
-                read.op.process(),
-                of_key(key),
-                read.op.id(),
-                read.state,
-            );
+            let (who, sum) = (who(read.op, key), read.state);
+let because = format!("{who} returned {sum}, but the additions that had begun by then make a sum from {low} to {high}");
             (vec![read.op.id()], because, Vec::new())
         });
     }

@@ -1,5 +1,6 @@
 //! [`Elements`]: the values of one key and the sets made of them, as small numbers.
 
+use danso_checkers_common::numbering::Values;
 use danso_vocab::Value;
 use danso_vocab::history::Interner;
 use rustc_hash::FxHashMap;
@@ -11,9 +12,9 @@ pub(super) struct Elements {
     others: FxHashMap<Value, u32>,
     sets: Interner<Box<[u32]>>,
     /// Numbers for the `seen` values that reads returned.
-    heard: FxHashMap<Value, u32>,
+    pub(super) seen: Values,
     /// The parsed form of an answer, by its value id.
-    answers: FxHashMap<u32, (i64, Option<u32>)>,
+    pub(super) answers: FxHashMap<u32, (i64, Option<u32>)>,
 }
 
 impl Elements {
@@ -68,27 +69,8 @@ impl Elements {
         }
     }
 
-    /// A number for the `seen` value of a read.
-    pub(super) fn heard(&mut self, seen: &Value) -> u32 {
-        let next = self.heard.len() as u32;
-        match self.heard.get(seen) {
-            Some(number) => *number,
-            None => *self.heard.entry(seen.clone()).or_insert(next),
-        }
-    }
-
     /// The number of sets that have a number.
     pub(super) fn sets(&self) -> usize {
         self.sets.len()
-    }
-
-    /// The cached parsed form of an answer.
-    pub(super) fn answer(&self, id: u32) -> Option<(i64, Option<u32>)> {
-        self.answers.get(&id).copied()
-    }
-
-    /// Caches the parsed form of an answer.
-    pub(super) fn remember(&mut self, id: u32, made: (i64, Option<u32>)) {
-        self.answers.insert(id, made);
     }
 }

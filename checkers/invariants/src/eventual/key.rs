@@ -2,33 +2,25 @@
 
 use danso_checkers_common::brief::{brief, strange};
 use danso_checkers_common::known::Fit;
+use danso_checkers_common::ledger::in_time;
 use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
-use danso_vocab::{History, Op, OpId, Status, Stop, Value};
+use danso_vocab::{History, Limits, Op, OpId, Status, Value};
 
 use super::elements::Elements;
 use super::quiet::Quiet;
+use super::replicas::Replicas;
 use super::{Eventual, Object};
 
 /// The kind of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Word {
+pub(super) enum Word {
     Update,
     Read,
     /// The object has no such operation.
     Other,
 }
 
-/// The kind of each operation of a history, by the id of its name.
-pub(super) struct Alphabet(Vec<Word>);
-
-impl Alphabet {
-    /// The kinds of the operations for `object`.
-    pub(super) fn new(object: Object, history: &History) -> Alphabet {
-        Alphabet(history.fs().map(|f| word(object, f)).collect())
-    }
-}
-
-fn word(object: Object, f: &str) -> Word {
+pub(super) fn word(object: Object, f: &str) -> Word {
     let updates = match object {
         _ if f == "read" => return Word::Read,
         Object::Register | Object::LastWriteRegister => matches!(f, "write" | "cas" | "delete"),
@@ -55,14 +47,13 @@ pub(super) fn fit(object: Object, op: Op<'_>) -> Fit {
 
 /// The data shared by all keys.
 pub(super) struct Begin<'a> {
-    pub(super) alphabet: Alphabet,
+    /// The kind of each operation, by the id of its name.
+    pub(super) words: Vec<Word>,
+    pub(super) replicas: Replicas,
     /// No key is quiet before this.
     pub(super) closing: Quiet,
-    pub(super) stop: &'a Stop,
+    pub(super) limits: &'a Limits,
 }
-
-/// Operations between two checks of the stop flag.
-const GLANCE: usize = 1 << 16;
 
 /// A successful read: the state of the replica as a comparable number, whose meaning depends on the
 /// object, and the updates that the replica reported to have received.
@@ -76,6 +67,7 @@ pub(super) struct Read<'h> {
 /// One key: its updates of every outcome and its successful reads, both by invocation.
 pub(super) struct Key<'h> {
     pub(super) history: &'h History,
+    pub(super) replicas: &'h Replicas,
     pub(super) value: Option<Value>,
     pub(super) updates: Vec<Op<'h>>,
     pub(super) reads: Vec<Read<'h>>,
@@ -98,11 +90,12 @@ impl<'h> Key<'h> {
         eventual: &Eventual,
         history: &'h History,
         rows: &[(u32, u32)],
-        begin: &Begin<'_>,
+        begin: &'h Begin<'_>,
         elements: &mut Elements,
     ) -> Result<Key<'h>, String> {
         let mut key = Key {
             history,
+            replicas: &begin.replicas,
             value: None,
             updates: Vec::new(),
             reads: Vec::new(),
@@ -110,12 +103,10 @@ impl<'h> Key<'h> {
             doubled: Vec::new(),
         };
         for (nth, (_, row)) in rows.iter().enumerate() {
-            if nth % GLANCE == 0 && begin.stop.is_tripped() {
-                return Err("out of time; raise --timeout".to_owned());
-            }
+            in_time(nth, begin.limits)?;
             let op = history.row(*row as usize);
             key.value = key.value.or_else(|| op.key().map(std::borrow::Cow::into_owned));
-            match begin.alphabet.0[usize::from(op.f_id())] {
+            match begin.words[usize::from(op.f_id())] {
                 Word::Update => {
                     if updates(eventual.object, op)? {
                         key.updates.push(op);
@@ -144,8 +135,8 @@ impl<'h> Key<'h> {
         id: u32,
         elements: &mut Elements,
     ) -> Result<(i64, Option<u32>), String> {
-        if let Some(known) = elements.answer(id) {
-            return Ok(known);
+        if let Some(known) = elements.answers.get(&id) {
+            return Ok(*known);
         }
         let answer = self.history.value(id);
         let (value, seen) = match &*answer {
@@ -154,7 +145,7 @@ impl<'h> Key<'h> {
             }
             plain => (register::plain(plain), None),
         };
-        let seen = seen.map(|seen| elements.heard(seen));
+        let seen = seen.map(|seen| elements.seen.id(seen));
         Ok(match eventual.object {
             Object::Register | Object::LastWriteRegister if std::ptr::eq(value, &*answer) => {
                 (i64::from(id), seen)
@@ -173,7 +164,7 @@ impl<'h> Key<'h> {
                 };
                 let (set, doubled) = elements.set(list);
                 self.doubled.extend(doubled.then(|| op.id()));
-                elements.remember(id, (set, seen));
+                elements.answers.insert(id, (set, seen));
                 (set, seen)
             }
         })

@@ -70,7 +70,7 @@ pub(super) type Finals<'k, 'h> = Vec<(Replica, &'k Read<'h>)>;
 /// The final reads of a key; missing ones are reported.
 pub(super) fn finals<'k, 'h>(
     key: &'k Key<'h>,
-    replicas: &Replicas,
+
     grace: Duration,
     report: &mut Report,
 ) -> Finals<'k, 'h> {
@@ -82,28 +82,25 @@ pub(super) fn finals<'k, 'h>(
     // Reads are sorted by invocation.
     let mut last = FxHashMap::<Replica, &Read<'h>>::default();
     for read in late() {
-        if let Some(who) = replicas.who(read.op) {
+        if let Some(who) = key.replicas.who(read.op) {
             last.insert(who, read);
         }
     }
-    let there: Vec<Replica> = {
-        let mut there: Vec<Replica> = last.keys().copied().collect();
-        there.sort_unstable();
-        there
-    };
+    let mut there: Vec<Replica> = last.keys().copied().collect();
+    there.sort_unstable();
     report.reads += key.reads.len() as u64;
     report.updates += key.updates.iter().filter(|op| op.is_ok()).count() as u64;
     let name = || key.value.as_ref().map(|k| format!("{k}: ")).unwrap_or_default();
     // If two reads overlap, either may be the last.
     let mut unsure = false;
     for read in late() {
-        let Some(who) = replicas.who(read.op) else { continue };
+        let Some(who) = key.replicas.who(read.op) else { continue };
         let Some(other) = last.get(&who).copied() else { continue };
         if read.state != other.state && other.op.inv_rank() < read.op.res_rank() {
             last.remove(&who);
             unsure = true;
             report.gap(|| {
-                let (of, a, b) = (replicas.name(who), read.op.id(), other.op.id());
+                let (of, a, b) = (key.replicas.name(who), read.op.id(), other.op.id());
                 format!("{}the last reads of {of} overlap and differ ({a}, {b})", name())
             });
         }
@@ -113,7 +110,7 @@ pub(super) fn finals<'k, 'h>(
     if !key.updates.iter().any(|op| lives(*op)) {
         return finals;
     }
-    if let Some(missing) = replicas.missing(&there) {
+    if let Some(missing) = key.replicas.missing(&there) {
         report.gap(|| match key.quiet.open {
             Some(open) => format!("{}an update ({open}) is still open at the end", name()),
             None => {
@@ -129,7 +126,7 @@ pub(super) fn finals<'k, 'h>(
                 )
             }
         });
-    } else if let (Replicas::Unnamed(least), [(_, last)]) = (replicas, &finals[..]) {
+    } else if let (Replicas::Unnamed(least), [(_, last)]) = (key.replicas, &finals[..]) {
         let mut clients = FxHashMap::<Process, i64>::default();
         clients.extend(late().map(|read| (read.op.process(), read.state)));
         let agree = clients.values().filter(|state| **state == last.state).count();
@@ -155,7 +152,7 @@ pub(super) fn finals<'k, 'h>(
 pub(super) fn agreement(
     key: &Key<'_>,
     finals: &Finals<'_, '_>,
-    replicas: &Replicas,
+
     words: &Words<'_>,
     report: &mut Report,
 ) {
@@ -181,21 +178,17 @@ pub(super) fn agreement(
             let because = format!(
                 "{waited} after the last update{} was over, {} read {} ({}) but {} read {} ({}){}",
                 super::report::of_key(key),
-                replicas.names(ones),
+                key.replicas.names(ones),
                 words.state(one),
                 one.op.id(),
-                replicas.names(others),
+                key.replicas.names(others),
                 words.state(other),
                 other.op.id(),
                 words.difference(one, other),
             );
             let says = |(read, members): &(&Read<'_>, Vec<Replica>)| {
-                format!(
-                    "{} ended with {} ({})",
-                    replicas.names(members),
-                    words.state(read),
-                    read.op
-                )
+                let (names, state) = (key.replicas.names(members), words.state(read));
+                format!("{names} ended with {state} ({})", read.op)
             };
             let ops = groups.iter().map(|(read, _)| read.op.id()).collect();
             (ops, because, groups.iter().map(says).collect())

@@ -8,8 +8,7 @@ use rustc_hash::FxHashSet;
 use super::elements::Elements;
 use super::key::{Key, lives, value_id, written};
 use super::quiet::Finals;
-use super::replicas::Replicas;
-use super::report::{Report, gap, of_key, said};
+use super::report::{Report, gap, of_key, said, who};
 use super::staleness;
 
 /// All writes of one value.
@@ -33,7 +32,7 @@ pub(super) fn judge(
     finals: &Finals<'_, '_>,
     (last_wins, initial): (bool, &Value),
     elements: &mut Elements,
-    replicas: &Replicas,
+
     report: &mut Report,
 ) -> Result<(), String> {
     let initial = value_id(key.history, initial, elements);
@@ -57,14 +56,11 @@ pub(super) fn judge(
                 if !writes.lives {
                     ("aborted-read", format!("every write of it failed ({})", said(first)))
                 } else if first.inv_rank() > read.op.res_rank() {
-                    let later = gap(read.op, first);
-                    (
-                        "invented-value",
-                        format!(
-                            "{}, the first write of it that did not fail, began {later} later",
-                            said(first)
-                        ),
-                    )
+                    let (write, later) = (said(first), gap(read.op, first));
+                    let why = format!(
+                        "{write}, the first write of it that did not fail, began {later} later"
+                    );
+                    ("invented-value", why)
                 } else {
                     continue;
                 }
@@ -74,11 +70,12 @@ pub(super) fn judge(
             report.anomaly(name, key, || {
                 let mut ops = vec![read.op.id()];
                 ops.extend(of(read.state).map(|w| key.updates[w.first as usize].id()));
-                (ops, format!("{}, but {why}", shown(read.op, key)), Vec::new())
+                let (who, value) = (who(read.op, key), read.op.ret().unwrap_or_default());
+                (ops, format!("{who} returned {value}, but {why}"), Vec::new())
             });
         }
     }
-    lost(key, finals, last_wins, |value| of(value).filter(|w| w.lives), initial, replicas, report);
+    lost(key, finals, last_wins, |value| of(value).filter(|w| w.lives), initial, report);
     let unique = |value: i64| match of(value) {
         None if value == initial => Some(None),
         Some(w) if w.lives && w.count == 1 => Some(Some(key.updates[w.first as usize])),
@@ -102,7 +99,7 @@ fn lost<'w>(
     last_wins: bool,
     of: impl Fn(i64) -> Option<&'w Writes>,
     initial: i64,
-    replicas: &Replicas,
+
     report: &mut Report,
 ) {
     // Only writes that had not ended by then can overwrite the acknowledged write that began last.
@@ -110,7 +107,7 @@ fn lost<'w>(
     let mut reported = FxHashSet::default();
     for (who, read) in finals {
         let held = of(read.state).map(|w| key.updates[w.last as usize]);
-        let name = replicas.name(*who);
+        let name = key.replicas.name(*who);
         let because = match held {
             None if read.state == initial => format!(
                 "{name} ended without any value{} ({}), but {} was acknowledged",
@@ -160,10 +157,4 @@ fn writes(key: &Key<'_>, elements: &mut Elements) -> Vec<Writes> {
         }
     };
     rows.chunk_by(|a, b| a.0 == b.0).map(group).collect()
-}
-
-/// `p4's read of k3 (#812) returned 7`.
-fn shown(read: Op<'_>, key: &Key<'_>) -> String {
-    let (process, id) = (read.process(), read.id());
-    format!("{process}'s read{} ({id}) returned {}", of_key(key), read.ret().unwrap_or_default())
 }

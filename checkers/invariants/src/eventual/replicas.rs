@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_checkers_common::brief::joined;
 use danso_vocab::{History, NodeId, Op};
 
 /// The number of a replica in its history.
@@ -48,12 +49,7 @@ impl Replicas {
 
     /// Several names as a list: `n1, n2 and n4`.
     pub(super) fn names(&self, replicas: &[Replica]) -> String {
-        let names: Vec<String> = replicas.iter().map(|r| self.name(*r)).collect();
-        match names.split_last() {
-            Some((last, [])) => last.clone(),
-            Some((last, rest)) => format!("{} and {last}", rest.join(", ")),
-            None => String::new(),
-        }
+        joined(replicas.iter().map(|replica| self.name(*replica)), "and")
     }
 
     /// The replicas without a final read, if only the replicas of this sorted list have one.

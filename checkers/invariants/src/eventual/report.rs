@@ -111,6 +111,11 @@ pub(super) fn said(op: Op<'_>) -> String {
     }
 }
 
+/// `p4's read of k3 (#812)`.
+pub(super) fn who(read: Op<'_>, key: &Key<'_>) -> String {
+    format!("{}'s read{} ({})", read.process(), of_key(key), read.id())
+}
+
 /// ` of k3`, or nothing if there are no keys.
 pub(super) fn of_key(key: &Key<'_>) -> String {
     key.value.as_ref().map(|key| format!(" of {key}")).unwrap_or_default()

@@ -10,8 +10,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::elements::Elements;
 use super::key::{Key, lives};
 use super::quiet::Finals;
-use super::replicas::Replicas;
-use super::report::{Report, of_key, said};
+use super::report::{Report, of_key, said, who};
 
 /// The evidence for one element, given its updates.
 #[derive(Clone, Copy)]
@@ -34,7 +33,7 @@ pub(super) fn judge(
     key: &Key<'_>,
     finals: &Finals<'_, '_>,
     elements: &mut Elements,
-    replicas: &Replicas,
+
     report: &mut Report,
 ) -> Result<(), String> {
     for id in &key.doubled {
@@ -51,7 +50,7 @@ pub(super) fn judge(
             continue;
         }
         let members = elements.members(read.state);
-        let name = || format!("{} ended", replicas.name(*who));
+        let name = || format!("{} ended", key.replicas.name(*who));
         for (element, fate) in fates.iter().enumerate() {
             let is_in = members.binary_search(&(element as u32)).is_ok();
             if let Some(kept) = fate.kept.filter(|_| !is_in) {
@@ -142,14 +141,8 @@ fn unexplained(
                     }
                 };
                 let ops: Vec<OpId> = [read].into_iter().chain(add).map(Op::id).collect();
-                let because = format!(
-                    "{}'s read{} ({}) shows {}, but {why}",
-                    read.process(),
-                    of_key(key),
-                    read.id(),
-                    elements.value(*element)
-                );
-                (ops, because, Vec::new())
+                let (who, value) = (who(read, key), elements.value(*element));
+                (ops, format!("{who} shows {value}, but {why}"), Vec::new())
             });
         }
     }

@@ -10,7 +10,7 @@ use super::report::Report;
 ///
 /// A read of *w* is behind by at least the acknowledged writes that began after *w* had ended and
 /// ended before the read began; it has been stale since the first of them ended. Both are lower
-/// bounds from real time alone (ALGORITHMS §4.4). O(n log n).
+/// bounds from real time alone. O(n log n).
 pub(super) fn measure<'h>(
     key: &Key<'h>,
     write_of: impl Fn(i64) -> Option<Option<Op<'h>>>,

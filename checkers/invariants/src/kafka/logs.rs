@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::Ledger;
-use danso_checkers_common::objects::SPELL;
+use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -77,9 +76,7 @@ impl<'h> Logs<'h> {
         let mut logs = Logs { all: BTreeMap::new(), sent: 0 };
         // Sends first: a poll may show a message before its send has ended.
         for (nth, op) in history.ops().enumerate().filter(|(_, op)| op.f() == "send") {
-            if nth % SPELL == 0 && limits.stop.is_tripped() {
-                return Err("out of time; raise --timeout".to_owned());
-            }
+            in_time(nth, limits)?;
             logs.send(op, ledger)?;
         }
         for op in history.ops().filter(|op| op.f() == "poll" && op.is_ok()) {
@@ -87,7 +84,7 @@ impl<'h> Logs<'h> {
             for (key, messages) in shown(&answer).ok_or_else(|| strange(op))? {
                 let log = logs.all.entry(key.to_owned()).or_default();
                 for (offset, message) in messages {
-                    log.stands(key, offset, message, op, ledger);
+                    log.record(key, offset, message, op, ledger);
                 }
             }
         }
@@ -126,7 +123,7 @@ impl<'h> Logs<'h> {
         if op.is_ok() {
             let offset = op.ret().and_then(|ret| ret.int()).ok_or_else(|| strange(op))?;
             ledger.count("acknowledged", 1);
-            log.stands(&key, offset, &message, op, ledger);
+            log.record(&key, offset, &message, op, ledger);
         }
         Ok(())
     }
@@ -155,7 +152,7 @@ impl<'h> Logs<'h> {
 
 impl<'h> Log<'h> {
     /// Records that `op` shows this message at this offset.
-    fn stands(&mut self, key: &str, offset: i64, message: &Value, op: Op<'h>, ledger: &mut Ledger) {
+    fn record(&mut self, key: &str, offset: i64, message: &Value, op: Op<'h>, ledger: &mut Ledger) {
         let polled = op.f() == "poll";
         match self.known.get_mut(&offset) {
             None => {

@@ -1,7 +1,7 @@
 //! The messages that polls show, and those they skip.
 
-use danso_checkers_common::ledger::Ledger;
-use danso_checkers_common::objects::{SPELL, misread, twin};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -24,9 +24,7 @@ pub(super) fn judge(
     let mut nothing = FxHashMap::<String, (i64, Op<'_>)>::default();
     let polls = history.ops().filter(|op| op.f() == "poll" && op.is_ok());
     for (nth, op) in polls.enumerate() {
-        if nth % SPELL == 0 && limits.stop.is_tripped() {
-            return Err("out of time; raise --timeout".to_owned());
-        }
+        in_time(nth, limits)?;
         ledger.count("polls", 1);
         let answer = op.ret().ok_or_else(|| strange(op))?;
         let mut asked = asked(op)?;
@@ -67,36 +65,23 @@ fn explained(
     ledger: &mut Ledger,
 ) -> Result<(), String> {
     for (offset, message) in messages {
-        match log.sends.get(*message) {
+        let send = log.sends.get(*message).copied();
+        let (name, why) = match send {
             Some(send) if send.status() == Status::Fail => {
-                blame(ledger, "aborted-read", key, [op, *send], || {
-                    format!(
-                        "{} shows {message} at offset {offset} of {key}, but the send of it ({}) failed",
-                        op.id(),
-                        send.id()
-                    )
-                });
+                ("aborted-read", format!("the send of it ({}) failed", send.id()))
             }
-            Some(send) if send.inv_rank() < op.res_rank() => {}
-            Some(send) => blame(ledger, "invented-value", key, [op, *send], || {
-                format!(
-                    "{} shows {message} at offset {offset} of {key}, but ended before the send of it ({}) began",
-                    op.id(),
-                    send.id()
-                )
-            }),
-            None => {
-                if let Some(twin) = twin(message).filter(|twin| log.sends.contains_key(twin)) {
-                    return Err(misread(op, message, &twin));
-                }
-                blame(ledger, "invented-value", key, [op], || {
-                    format!(
-                        "{} shows {message} at offset {offset} of {key}, but no operation sends it there",
-                        op.id()
-                    )
-                });
+            Some(send) if send.inv_rank() < op.res_rank() => continue,
+            Some(send) => {
+                ("invented-value", format!("ended before the send of it ({}) began", send.id()))
             }
-        }
+            None => match twin(message).filter(|twin| log.sends.contains_key(twin)) {
+                Some(twin) => return Err(misread(op, message, &twin)),
+                None => ("invented-value", "no operation sends it there".to_owned()),
+            },
+        };
+        blame(ledger, name, key, [op].into_iter().chain(send), || {
+            format!("{} shows {message} at offset {offset} of {key}, but {why}", op.id())
+        });
     }
     Ok(())
 }

@@ -6,13 +6,14 @@
 //! terms that one client observes never decrease; if reads are promised to be linearizable, this
 //! also holds for consecutive observations of different clients.
 
-use std::borrow::Cow;
-
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, Objects, SPELL};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::numbering::stored;
+use danso_checkers_common::objects::{Object, judge_each, who};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Process, Value};
 use rustc_hash::FxHashMap;
+
+use super::Greatest;
 
 #[cfg(test)]
 mod tests;
@@ -54,7 +55,17 @@ impl Checker for Leader {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        KNOWN.check(history, fit, || self.account(history, limits))
+        let ledger = judge_each(
+            history,
+            KNOWN.names,
+            "there is no operation of an election",
+            &mut |object, ledger| self.judge(object, limits, ledger),
+        );
+        let finding = ledger.finding(self.name(), |ledger| {
+            let [seen, terms] = ["observations", "terms"].map(|name| ledger.figure(name));
+            format!("{seen} observations of {terms} terms name one leader each")
+        });
+        KNOWN.check(history, fit, || finding)
     }
 }
 
@@ -78,33 +89,6 @@ fn fit(op: Op<'_>) -> Fit {
     }
 }
 
-impl Leader {
-    fn account(self, history: &History, limits: &Limits) -> Finding {
-        let name = self.name();
-        let objects = match Objects::new(history, &["campaign", "leader"]) {
-            Ok(objects) => objects,
-            Err(reason) => return Finding::unknown(name, reason),
-        };
-        let mut ledger = Ledger::default();
-        if objects.all.is_empty() {
-            ledger.doubt(|| "there is no operation of an election".to_owned());
-        }
-        for object in &objects.all {
-            if self.judge(history, object, limits, &mut ledger).is_none() {
-                ledger.doubt(|| "stopped before every operation was looked at".to_owned());
-                break;
-            }
-        }
-        ledger.finding(name, |ledger| {
-            format!(
-                "{} observations of {} terms name one leader each",
-                ledger.figure("observations"),
-                ledger.figure("terms")
-            )
-        })
-    }
-}
-
 /// An answer that names the leader of a term.
 #[derive(Clone, Copy)]
 struct Observation<'h> {
@@ -115,57 +99,46 @@ struct Observation<'h> {
 
 impl<'h> Observation<'h> {
     fn parse(op: Op<'h>) -> Option<Observation<'h>> {
-        // A map is always borrowed.
-        let Cow::Borrowed(ret) = op.ret()? else { return None };
+        let ret = stored(op.ret()?)?;
         let (term, leader) = (ret.get("term")?.int()?, ret.get("leader")?);
         (!leader.is_nil()).then_some(Observation { op, term, leader })
     }
 
     /// `p3's leader (#17) names n2 in term 4`.
     fn says(&self) -> String {
-        let (process, f, id) = (self.op.process(), self.op.f(), self.op.id());
-        format!("{process}'s {f} ({id}) names {} in term {}", self.leader, self.term)
+        format!("{} names {} in term {}", who(self.op), self.leader, self.term)
     }
 }
 
 impl Leader {
-    /// Judges one election; `None` if the checker was stopped.
+    /// Judges one election.
     fn judge(
         self,
-        history: &History,
-        object: &Object,
+        object: &Object<'_>,
         limits: &Limits,
         ledger: &mut Ledger,
-    ) -> Option<()> {
-        let ops = object.rows.iter().map(|row| history.row(*row as usize));
-        let seen: Vec<Observation<'_>> = ops.filter_map(Observation::parse).collect();
-        let of = object.of(history);
+    ) -> Result<(), String> {
+        let seen: Vec<Observation<'_>> = object.ops().filter_map(Observation::parse).collect();
+        let of = object.of();
         ledger.count("observations", seen.len() as u64);
         if seen.is_empty() {
             ledger.doubt(|| format!("no operation names a leader{of}"));
         }
         let contradicts = |now: Observation<'_>, before: Observation<'_>, why: &str| {
             let because = format!("{}, but {}{of}{why}", now.says(), before.says());
-            anomaly(object.named(history), [now.op, before.op], because)
+            object.anomaly([now.op, before.op], because)
         };
         let mut leaders = FxHashMap::<i64, Observation<'_>>::default();
         let mut latest = FxHashMap::<Process, Observation<'_>>::default();
-        let mut ended = seen.clone();
-        ended.sort_by_key(|observation| observation.op.res_rank());
-        let mut ended = ended.into_iter().peekable();
-        // Of the observations that had ended, one with the greatest term.
-        let mut greatest: Option<Observation<'_>> = None;
+        let mut greatest = Greatest::new(seen.iter().map(|seen| (seen.op, seen.term)).collect());
         for (i, now) in seen.iter().copied().enumerate() {
-            if i % SPELL == 0 && limits.stop.is_tripped() {
-                return None;
-            }
+            in_time(i, limits)?;
             let first = *leaders.entry(now.term).or_insert(now);
             if first.leader != now.leader {
                 ledger.anomaly("two-leaders", || contradicts(now, first, ""));
             }
-            while let Some(before) = ended.next_if(|o| o.op.res_rank() < now.op.inv_rank()) {
-                greatest = greatest.filter(|most| most.term >= before.term).or(Some(before));
-            }
+            let greatest = greatest.before(now.op).filter(|(_, term)| *term > now.term);
+            let greatest = greatest.and_then(|(op, _)| Observation::parse(op));
             // A client's own observations never overlap.
             let own = latest.get(&now.op.process()).copied();
             let mut promised = own.into_iter().chain(greatest.filter(|_| self.linearizable));
@@ -178,6 +151,6 @@ impl Leader {
             }
         }
         ledger.count("terms", leaders.len() as u64);
-        Some(())
+        Ok(())
     }
 }

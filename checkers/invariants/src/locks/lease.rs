@@ -17,10 +17,12 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, Objects, SPELL};
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::objects::{Object, judge_each, who};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
+
+use super::Greatest;
 
 #[cfg(test)]
 mod tests;
@@ -62,7 +64,22 @@ impl Checker for LeaseLock {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        KNOWN.check(history, fit, || self.account(history, limits))
+        let mut locks = 0;
+        let ledger = judge_each(
+            history,
+            KNOWN.names,
+            "there is no operation of a lock",
+            &mut |object, ledger| {
+                locks += 1;
+                Book { object, lease: self.lease }.judge(limits, ledger)
+            },
+        );
+        let finding = ledger.finding(self.name(), |ledger| {
+            let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
+            let [acquired, accepted] = ["acquired", "accepted"].map(|name| ledger.figure(name));
+            format!("{acquired} acquisitions{on} never had two holders, and the {accepted} accepted writes never had a smaller token than one before")
+        });
+        KNOWN.check(history, fit, || finding)
     }
 }
 
@@ -92,36 +109,6 @@ fn granted(op: Op<'_>) -> Option<Cow<'_, Value>> {
     op.ret().filter(|ret| ret.bool() != Some(false))
 }
 
-impl LeaseLock {
-    fn account(&self, history: &History, limits: &Limits) -> Finding {
-        let name = self.name();
-        let objects = match Objects::new(history, &["acquire", "release", "write", "read"]) {
-            Ok(objects) => objects,
-            Err(reason) => return Finding::unknown(name, reason),
-        };
-        let mut ledger = Ledger::default();
-        if objects.all.is_empty() {
-            ledger.doubt(|| "there is no operation of a lock".to_owned());
-        }
-        for object in &objects.all {
-            let book = Book { history, object, lease: self.lease };
-            if book.judge(limits, &mut ledger).is_none() {
-                ledger.doubt(|| "stopped before every operation was looked at".to_owned());
-                break;
-            }
-        }
-        let locks = objects.all.len();
-        ledger.finding(name, |ledger| {
-            let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
-            format!(
-                "{} acquisitions{on} never had two holders, and the {} accepted writes never had a smaller token than one before",
-                ledger.figure("acquired"),
-                ledger.figure("accepted")
-            )
-        })
-    }
-}
-
 /// One acquisition.
 #[derive(Clone, Copy)]
 struct Hold<'h> {
@@ -135,8 +122,7 @@ struct Hold<'h> {
 
 /// One lock and the resource it guards.
 struct Book<'b, 'h> {
-    history: &'h History,
-    object: &'b Object,
+    object: &'b Object<'h>,
     lease: u64,
 }
 
@@ -151,16 +137,12 @@ fn fenced(value: &Value) -> Option<i64> {
 }
 
 impl<'h> Book<'_, 'h> {
-    fn ops(&self) -> impl Iterator<Item = Op<'h>> + '_ {
-        self.object.rows.iter().map(|row| self.history.row(*row as usize))
-    }
-
-    /// Judges one lock; `None` if the checker was stopped.
-    fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Option<()> {
+    /// Judges one lock.
+    fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
         let mut holds = self.holds(limits)?;
         ledger.count("acquired", holds.len() as u64);
         if holds.is_empty() {
-            let of = self.object.of(self.history);
+            let of = self.object.of();
             ledger.doubt(|| format!("no acquire{of} ever succeeded"));
         }
         self.tokens(&holds, ledger);
@@ -170,14 +152,12 @@ impl<'h> Book<'_, 'h> {
     }
 
     /// The acquisitions, sorted by invocation, each with its release.
-    fn holds(&self, limits: &Limits) -> Option<Vec<Hold<'h>>> {
+    fn holds(&self, limits: &Limits) -> Result<Vec<Hold<'h>>, String> {
         let mut holds: Vec<Hold<'h>> = Vec::new();
         let mut by_token = FxHashMap::<i64, usize>::default();
         let mut by_process = FxHashMap::<Process, usize>::default();
-        for (i, op) in self.ops().enumerate() {
-            if i % SPELL == 0 && limits.stop.is_tripped() {
-                return None;
-            }
+        for (i, op) in self.object.ops().enumerate() {
+            in_time(i, limits)?;
             match (op.f(), granted(op)) {
                 ("acquire", Some(ret)) => {
                     let (token, begun) = (token(&ret), op.inv_time());
@@ -207,51 +187,43 @@ impl<'h> Book<'_, 'h> {
                 _ => {}
             }
         }
-        Some(holds)
+        Ok(holds)
     }
 
     /// Checks the tokens of acquisitions, which must be sorted by invocation.
     fn tokens(&self, holds: &[Hold<'h>], ledger: &mut Ledger) {
         let mut given = FxHashMap::<i64, Op<'h>>::default();
-        let mut ended: Vec<(Op<'h>, i64)> =
-            holds.iter().filter_map(|hold| Some((hold.acquire, hold.token?))).collect();
-        ended.sort_by_key(|(op, _)| op.res_rank());
-        let mut ended = ended.into_iter().peekable();
-        // The greatest token of the acquisitions that had ended.
-        let mut greatest: Option<(Op<'h>, i64)> = None;
-        for hold in holds {
-            let (acquire, Some(token)) = (hold.acquire, hold.token) else { continue };
-            while let Some(before) = ended.next_if(|(op, _)| op.res_rank() < acquire.inv_rank()) {
-                greatest = greatest.filter(|(_, most)| *most >= before.1).or(Some(before));
-            }
-            if let Some(first) = given.insert(token, acquire) {
-                self.regression(ledger, [acquire, first], || {
+        let tokens = holds.iter().filter_map(|hold| Some((hold.acquire, hold.token?)));
+        let mut greatest = Greatest::new(tokens.clone().collect());
+        for (acquire, token) in tokens {
+            let greater = greatest.before(acquire).filter(|(_, most)| *most >= token);
+            let (other, because) = match (given.insert(token, acquire), greater) {
+                (Some(first), _) => (
+                    first,
                     format!(
                         "token {token} was given twice, to {} and to {}",
                         who(first),
                         who(acquire)
+                    ),
+                ),
+                (None, Some((before, most))) => {
+                    let (now, earlier) = (who(acquire), who(before));
+                    (
+                        before,
+                        format!(
+                            "{now} got token {token}, but {earlier} had got {most} before that began"
+                        ),
                     )
-                });
-            } else if let Some((before, most)) = greatest.filter(|(_, most)| *most >= token) {
-                self.regression(ledger, [acquire, before], || {
-                    format!(
-                        "{} got token {token}, but {} had got {most} before that began",
-                        who(acquire),
-                        who(before)
-                    )
-                });
-            }
+                }
+                (None, None) => continue,
+            };
+            ledger.anomaly("token-regression", || self.anomaly(&[acquire, other], because));
         }
-    }
-
-    fn regression(&self, ledger: &mut Ledger, ops: [Op<'h>; 2], because: impl FnOnce() -> String) {
-        ledger.anomaly("token-regression", || self.anomaly(&ops, because()));
     }
 
     fn anomaly(&self, ops: &[Op<'h>], because: String) -> Anomaly {
         let explain = ops.iter().map(|op| self.line(*op)).collect();
-        let key = self.object.named(self.history);
-        Anomaly { explain, ..anomaly(key, ops.iter().copied(), because) }
+        Anomaly { explain, ..self.object.anomaly(ops.iter().copied(), because) }
     }
 
     /// The interval of an operation as text.
@@ -278,7 +250,7 @@ impl<'h> Book<'_, 'h> {
                         0 => String::new(),
                         _ => format!(", whose lease lasts until {} at least", other.over),
                     };
-                    let lock = self.object.of(self.history);
+                    let lock = self.object.of();
                     let because = format!(
                         "{} acquired the lock{lock} at {since} while {} held it since {}{lease}",
                         who(hold.acquire),
@@ -295,17 +267,14 @@ impl<'h> Book<'_, 'h> {
         }
     }
 
-    /// Judges the writes that the guarded resource accepted, and its reads. `None` if the checker
-    /// was stopped.
-    fn resource(&self, limits: &Limits, ledger: &mut Ledger) -> Option<()> {
-        // Accepted writes and reads that show a token, sorted by completion below.
+    /// Judges the writes that the guarded resource accepted, and its reads.
+    fn resource(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
+        // Accepted writes and reads that show a token.
         let mut ended: Vec<(Op<'h>, i64)> = Vec::new();
         // For each written value, the latest end of a write of it that may have happened.
         let mut written = BTreeMap::<u32, u32>::new();
-        for (i, op) in self.ops().enumerate() {
-            if i % SPELL == 0 && limits.stop.is_tripped() {
-                return None;
-            }
+        for (i, op) in self.object.ops().enumerate() {
+            in_time(i, limits)?;
             let seen = match (op.f(), granted(op)) {
                 ("write", None) if op.is_ok() || op.status() == Status::Fail => {
                     ledger.count("refused", 1);
@@ -323,30 +292,17 @@ impl<'h> Book<'_, 'h> {
             };
             ended.extend(seen.map(|token| (op, token)));
         }
-        let mut begun = ended.clone();
-        begun.sort_by_key(|(op, _)| op.inv_rank());
-        ended.sort_by_key(|(op, _)| op.res_rank());
-        let mut ended = ended.into_iter().peekable();
-        let mut greatest: Option<(Op<'h>, i64)> = None;
-        for (op, token) in begun {
-            while let Some(before) = ended.next_if(|(end, _)| end.res_rank() < op.inv_rank()) {
-                greatest = greatest.filter(|(_, most)| *most >= before.1).or(Some(before));
-            }
-            let Some((before, most)) = greatest.filter(|(_, most)| *most > token) else { continue };
-            let shown = if before.f() == "read" { "read" } else { "accepted" };
-            if op.f() == "write" {
-                ledger.anomaly("stale-holder-accepted", || {
-                    let because = format!(
-                        "{} with token {token} was accepted, but token {most} had been {shown} ({}) before it began",
-                        who(op),
-                        before.id()
-                    );
-                    self.anomaly(&[op, before], because)
-                });
+        let mut greatest = Greatest::new(ended.clone());
+        ended.sort_by_key(|(op, _)| op.inv_rank());
+        for (op, token) in ended {
+            let Some((before, most)) = greatest.before(op).filter(|(_, most)| *most > token) else {
                 continue;
-            }
+            };
+            let shown = if before.f() == "read" { "read" } else { "accepted" };
+
             // The value shown may be old, or may have been written since.
             let (name, why) = match op.ret_id().and_then(|id| written.get(&id)) {
+                _ if op.f() == "write" => ("stale-holder-accepted", ""),
                 Some(ended) if *ended < before.inv_rank() => {
                     ("stale-read", "every write of what it shows had ended before that")
                 }
@@ -357,15 +313,18 @@ impl<'h> Book<'_, 'h> {
                 None => ("stale-holder-accepted", "no write of what it shows succeeded"),
             };
             ledger.anomaly(name, || {
-                let because = format!(
-                    "{} shows token {token}, but token {most} had been {shown} ({}) before it began: {why}",
+                let (who, but) = (
                     who(op),
-                    before.id()
+                    format!("but token {most} had been {shown} ({}) before it began", before.id()),
                 );
+                let because = match op.f() {
+                    "write" => format!("{who} with token {token} was accepted, {but}"),
+                    _ => format!("{who} shows token {token}, {but}: {why}"),
+                };
                 self.anomaly(&[op, before], because)
             });
         }
-        Some(())
+        Ok(())
     }
 }
 
@@ -376,9 +335,4 @@ fn one_client(a: Op<'_>, b: Op<'_>) -> bool {
         (Some(a), Some(b)) => a == b,
         _ => a.process() == b.process(),
     }
-}
-
-/// An operation as text: `p4's acquire (#812)`.
-fn who(op: Op<'_>) -> String {
-    format!("{}'s {} ({})", op.process(), op.f(), op.id())
 }

@@ -9,9 +9,9 @@ use danso_vocab::certificate::{Certifier, Claim, Core, Proof, Rejected};
 use danso_vocab::{Anomaly, History, Limits, Model, Op};
 
 use super::judge::Ruling;
-use super::machine::Machine;
+
 use super::object::{Item, Object};
-use super::violation::{minimal, prober::Prober};
+use super::violation::{Whole, minimal, prober::Prober};
 use super::{Decider, Linearizable, split};
 use crate::verify::{Part, RemovalRules, refute, verify};
 
@@ -38,13 +38,13 @@ impl Certifier for Decider {
     }
 
     fn prove(&self, history: &History, limits: &Limits) -> Result<Proof, String> {
-        let objects = split(history, &self.model)?;
-        if objects.rows.is_empty() {
+        let objects = split(history, &*self.model)?;
+        if objects.is_empty() {
             return Err("there is no operation, so there is nothing to prove".to_owned());
         }
         let judge = self.judge(limits, 1, true);
         let (mut orders, mut undecided) = (Vec::new(), None);
-        for rows in objects.rows {
+        for rows in objects.into_iter().map(|object| object.rows) {
             let mut ruling = judge.object(history, &rows).ruling;
             if let Ruling::Linearizable(None) = ruling {
                 // Some procedures prove that there is a linearization without constructing it.
@@ -56,12 +56,12 @@ impl Certifier for Decider {
                     orders.push(order.iter().map(|row| history.row(*row as usize).id()).collect());
                 }
                 Ruling::Linearizable(None) => {
-                    undecided.get_or_insert("no linearization could be put down".to_owned());
+                    undecided.get_or_insert("no linearization could be constructed".to_owned());
                 }
                 // Another object may be refuted.
                 Ruling::Undecided(why) => _ = undecided.get_or_insert(why),
-                Ruling::Violated { anomaly, .. } => {
-                    match self.refuted(history, &rows, &anomaly, limits) {
+                Ruling::Violated(violation) => {
+                    match self.refuted(history, &rows, &violation.anomaly, limits) {
                         Ok(proof) => return Ok(proof),
                         Err(why) => _ = undecided.get_or_insert(why),
                     }
@@ -75,13 +75,13 @@ impl Certifier for Decider {
     }
 
     fn verify(&self, history: &History, proof: &Proof) -> Result<Claim, Rejected> {
-        verify(&self.model, history, proof)
+        verify(&*self.model, history, proof)
     }
 }
 
 impl Decider {
     fn checked(&self, history: &History, proof: Proof) -> Result<Proof, String> {
-        match verify(&self.model, history, &proof) {
+        match verify(&*self.model, history, &proof) {
             Ok(_) => Ok(proof),
             Err(Rejected::TooLarge(why)) => Err(why),
             Err(Rejected::Wrong(why)) => {
@@ -106,17 +106,17 @@ impl Decider {
         if let Some(proof) = proof {
             return self.checked(history, proof);
         }
-        let object = Object::new(history, rows, &self.model)
+        let object = Object::new(history, rows, &*self.model)
             .map_err(|op| format!("the model `{}` does not know {op}", self.model.name()))?;
-        let mut machine = Machine::new(&self.model, &object.classes);
+        let whole = Whole { model: &*self.model, history, rows, chosen: false };
         let budget = self.judge(limits, 1, true).budget();
         let of_anomaly = |item: &&Item| item.must() && anomaly.ops.contains(&object.op(item).id());
         let guess = object.items.iter().filter(of_anomaly).map(|item| item.res).max().unwrap_or(0);
-        let mut prober = Prober::new(&object, &mut machine, &budget, 0);
+        let mut prober = Prober::new(whole, &object, budget);
         let prefix = prober.shortest_bad_prefix(guess);
         let last = prefix.iter().filter(|item| item.must()).max_by_key(|item| item.res);
         let last = *last.ok_or("nothing was refuted")?;
-        let core = minimal(&self.model, &mut prober, prefix, last.row, &[]);
+        let core = minimal(&mut prober, prefix, last.row, &[]);
         let ops: Vec<Op<'_>> = core.iter().map(|item| object.op(item)).collect();
         let proof = self.core(history, rows, &ops, object.op(&last), limits);
         self.checked(history, proof.ok_or("the refutation is too large to check")?)
@@ -135,12 +135,12 @@ impl Decider {
         let op = |row: &u32| history.row(*row as usize);
         let ops = rows.iter().map(op).filter(|op| op.status() != danso_vocab::Status::Fail);
         let about: Vec<u32> = named.iter().map(|op| op.row() as u32).collect();
-        let rules = RemovalRules::new(&self.model, ops, &about, upto.res_rank());
+        let rules = RemovalRules::new(&*self.model, ops, &about, upto.res_rank());
         let mut kept = rules.marked(&about);
         rules.complete(&mut kept);
         let refuted = |kept: &[bool]| {
             let rows = rules.rows(kept);
-            refute(&Part::of(&self.model, rows.iter().map(op), upto.res_rank())).is_ok()
+            refute(&Part::of(&*self.model, rows.iter().map(op), upto.res_rank())).is_ok()
         };
         if !refuted(&kept) {
             return None;

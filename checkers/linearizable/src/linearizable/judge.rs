@@ -1,7 +1,7 @@
 //! [`Judge`]: decides one object at a time.
 
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::{Anomaly, History, Limits, Model, Op, OpId};
+use danso_vocab::{History, Limits, Op, OpId, Value};
 
 use super::erased::Erased;
 use super::machine::Machine;
@@ -10,8 +10,9 @@ use super::parts;
 use super::polynomial::{How, Part, Polynomial, Refuted, Stopped, Unfit};
 use super::portfolio::{decide, patience};
 use super::reduce::{Reductions, reduce};
-use super::search::{Bound, Budget, Outcome, Searched};
+use super::search::{Bound, Budget, Outcome, Problem, Searched};
 use super::timeline::{End, Timeline};
+use super::violation::prober::Prober;
 use super::violation::{Violation, Whole, explain, explain_known, explain_unwritten};
 use super::witness::replays;
 use super::{Algorithm, impossible, unwritten};
@@ -63,11 +64,7 @@ pub(super) struct Judged {
 pub(super) enum Ruling {
     /// Rows in order, if requested or cheap.
     Linearizable(Option<Vec<u32>>),
-    Violated {
-        /// The rank of the event that completes the violation.
-        at: u32,
-        anomaly: Anomaly,
-    },
+    Violated(Violation),
     Undecided(String),
 }
 
@@ -115,14 +112,7 @@ impl Judge<'_> {
                 Err(Refuted(hint)) => self.explained(procedure.as_ref(), history, rows, &hint),
                 Err(Stopped) => Ruling::Undecided("time was up".to_owned()),
             };
-            return Ok(Judged {
-                ruling,
-                by: procedure.name(),
-                ops: rows.len() as u64,
-                visited: 0,
-                concurrency: 0,
-                bytes: 0,
-            });
+            return Ok(Judged::new(procedure.name(), rows.len() as u64, ruling));
         }
         Err(unfit)
     }
@@ -131,12 +121,10 @@ impl Judge<'_> {
         if replays(history, rows, &order, self.model) {
             return Ruling::Linearizable(Some(order));
         }
-        match Object::new(history, rows, self.model) {
-            Ok(object) => {
-                Ruling::Undecided(defect(&object, "a linearization that does not replay"))
-            }
-            Err(op) => self.unknown(op).ruling,
+        if let Err(op) = Object::new(history, rows, self.model) {
+            return self.unknown(op).ruling;
         }
+        defect(history, rows, "a linearization that does not replay")
     }
 
     /// Explains why an object is not linearizable, given operations that conflict according to this
@@ -153,7 +141,7 @@ impl Judge<'_> {
             match Object::new(history, rows, self.model)
                 .map(|object| self.impossible(&object, rows))
             {
-                Ok(Some(ruling)) => return ruling,
+                Ok(Some(violation)) => return Ruling::Violated(violation),
                 Ok(None) => {}
                 Err(op) => return self.unknown(op).ruling,
             }
@@ -175,27 +163,24 @@ impl Judge<'_> {
             Ok(object) => object,
             Err(op) => return self.unknown(op).ruling,
         };
-        if let Some(ruling) = self.impossible(&object, whole.rows) {
-            return ruling;
+        if let Some(violation) = self.impossible(&object, whole.rows) {
+            return Ruling::Violated(violation);
         }
-        let (mut machine, budget) = (Machine::new(self.model, &object.classes), self.budget());
+        let prober = || Prober::new(*whole, &object, self.budget());
         let item = |row: &u32| {
             object.items.iter().find(|item| !object.register && item.row == *row).copied()
         };
         let blamed = item(&hint[0]);
         // The procedure may blame any of the first ones.
         let mut first = hint.iter().take(BLAMED).filter_map(item);
-        let known = first.find_map(|x| explain_known(whole, &object, &mut machine, &budget, x));
+        let known = first.find_map(|x| explain_known(&mut prober(), x));
         if known.is_none() && !object.register && chosen.len() > MANY {
             let fewer = self.fewer(procedure, whole.history, hint);
             if fewer.len() < chosen.len() {
                 return self.conflict(procedure, whole, &fewer);
             }
         }
-        match known.or_else(|| explain(whole, &object, &mut machine, &budget, 0, blamed)) {
-            Some(Violation { anomaly, at }) => Ruling::Violated { at, anomaly },
-            None => Ruling::Undecided(defect(&object, "a refutation that does not hold up")),
-        }
+        Ruling::refuted(whole, known.or_else(|| explain(&mut prober(), blamed)))
     }
 
     /// As few of these operations as possible that the procedure still refutes, the first one first
@@ -227,7 +212,7 @@ impl Judge<'_> {
     fn compared(&self, fast: Judged, search: Judged) -> Judged {
         let word = |judged: &Judged| match judged.ruling {
             Ruling::Linearizable(_) => "valid",
-            Ruling::Violated { .. } => "invalid",
+            Ruling::Violated(_) => "invalid",
             Ruling::Undecided(_) => "unknown",
         };
         match (word(&fast), word(&search)) {
@@ -250,14 +235,12 @@ impl Judge<'_> {
         let objects: Vec<Result<Object<'_>, Op<'_>>> = parts.iter().map(object).collect();
         // Checks that need no search come first: the search of another part may never end.
         if self.reductions.impossible {
-            let known = objects.iter().zip(&parts).filter_map(|(object, rows)| {
-                let ruling = self.impossible(object.as_ref().ok()?, rows)?;
-                Some((if let Ruling::Violated { at, .. } = ruling { at } else { 0 }, ruling))
-            });
-            if let Some((_, ruling)) = known.min_by_key(|(at, _)| *at) {
-                let items = objects.iter().flatten().map(|object| object.items.len() as u64);
-                let ops = items.sum();
-                return Judged { ruling, by: "search", ops, ..Judged::undecided(String::new()) };
+            let known = objects.iter().zip(&parts);
+            let known =
+                known.filter_map(|(object, rows)| self.impossible(object.as_ref().ok()?, rows));
+            if let Some(violation) = known.min_by_key(|violation| violation.at) {
+                let ops = objects.iter().flatten().map(|object| object.items.len() as u64);
+                return Judged::new("search", ops.sum(), Ruling::Violated(violation));
             }
         }
         let mut judged = objects.iter().zip(&parts).map(|(object, rows)| match object {
@@ -269,31 +252,24 @@ impl Judge<'_> {
         {
             return judged;
         }
-        let mut whole = Judged { by: "search", ..Judged::undecided(String::new()) };
+        let mut whole = Judged::new("search", 0, Ruling::Linearizable(None));
         let mut orders = Vec::with_capacity(parts.len());
-        let (mut violated, mut undecided) = (None::<(u32, Anomaly)>, None);
         for judged in judged {
             whole.ops += judged.ops;
             whole.visited += judged.visited;
             whole.concurrency = whole.concurrency.max(judged.concurrency);
             whole.bytes = whole.bytes.max(judged.bytes);
-            match judged.ruling {
-                Ruling::Linearizable(order) => orders.extend(order),
-                Ruling::Violated { at, anomaly } => {
-                    if violated.as_ref().is_none_or(|(first, _)| at < *first) {
-                        violated = Some((at, anomaly));
-                    }
-                }
-                Ruling::Undecided(reason) => undecided = undecided.or(Some(reason)),
+            // The first violation in time counts, or else the first part that is undecided.
+            match (&whole.ruling, judged.ruling) {
+                (_, Ruling::Linearizable(order)) => orders.extend(order),
+                (Ruling::Violated(first), Ruling::Violated(next)) if first.at <= next.at => {}
+                (Ruling::Violated(_) | Ruling::Undecided(_), Ruling::Undecided(_)) => {}
+                (_, ruling) => whole.ruling = ruling,
             }
         }
-        whole.ruling = match (violated, undecided) {
-            (Some((at, anomaly)), _) => Ruling::Violated { at, anomaly },
-            (None, Some(reason)) => Ruling::Undecided(reason),
-            (None, None) => Ruling::Linearizable(
-                (orders.len() == parts.len()).then(|| parts::merge(history, &orders)),
-            ),
-        };
+        if orders.len() == parts.len() {
+            whole.ruling = Ruling::Linearizable(Some(parts::merge(history, &orders)));
+        }
         whole
     }
 
@@ -320,16 +296,13 @@ impl Judge<'_> {
         let line = Timeline::new(object, &items, self.reductions.pools);
         let budget = self.budget();
         let alone = self.spare.then(|| patience(&line));
-        let (model, reductions) = (self.model, self.reductions);
-        let searched = decide(alone, model, object, &line, &mut machine, reductions, &budget);
+        let (model, problem) =
+            (self.model, Problem { object, line: &line, reductions: self.reductions });
+        let searched = decide(alone, model, problem, &mut machine, &budget);
         let ruling = match &searched.outcome {
             Outcome::Linearizable(order) => {
-                let order: Vec<u32> = order.iter().map(|i| items[*i as usize].row).collect();
-                if replays(object.history, rows, &order, self.model) {
-                    Ruling::Linearizable(Some(order))
-                } else {
-                    Ruling::Undecided(defect(object, "a linearization that does not replay"))
-                }
+                let order = order.iter().map(|i| items[*i as usize].row).collect();
+                self.replayed(object.history, rows, order)
             }
             Outcome::Refuted => {
                 let guess = match line.event_at(searched.furthest) {
@@ -337,42 +310,27 @@ impl Judge<'_> {
                     _ => None,
                 };
                 let whole = Whole { model, history: object.history, rows, chosen: false };
-                let visited = searched.visited;
-                match explain(&whole, object, &mut machine, &budget, visited, guess) {
-                    Some(Violation { anomaly, at }) => Ruling::Violated { at, anomaly },
-                    None => Ruling::Undecided(defect(object, "a refutation that does not hold up")),
-                }
+                let mut prober =
+                    Prober::new(whole, object, budget).after(machine, searched.visited);
+                Ruling::refuted(&whole, explain(&mut prober, guess))
             }
             Outcome::OutOf(bound) => {
                 Ruling::Undecided(self.gave_up(object, &line, &items, &searched, *bound))
             }
         };
-        Judged {
-            ruling,
-            by: "search",
-            ops: object.items.len() as u64,
-            visited: searched.visited,
-            concurrency: line.slots as u64,
-            bytes: searched.bytes,
-        }
+        let (visited, concurrency, bytes) = (searched.visited, line.slots as u64, searched.bytes);
+        Judged { ruling, by: "search", ops: object.items.len() as u64, visited, concurrency, bytes }
     }
 
     /// The violation by an operation that no order can explain, if there is one.
-    fn impossible(&self, object: &Object<'_>, rows: &[u32]) -> Option<Ruling> {
-        let stuck = impossible::find(object);
-        let read = unwritten::find(object, self.model);
-        if stuck.is_none() && read.is_none() {
-            return None;
+    fn impossible(&self, object: &Object<'_>, rows: &[u32]) -> Option<Violation> {
+        let whole = Whole { model: self.model, history: object.history, rows, chosen: false };
+        let prober = || Prober::new(whole, object, self.budget());
+        if let Some(stuck) = impossible::find(object) {
+            return explain_known(&mut prober(), stuck);
         }
-        let whole = &Whole { model: self.model, history: object.history, rows, chosen: false };
-        let mut machine = Machine::new(self.model, &object.classes);
-        let (machine, budget) = (&mut machine, self.budget());
-        let found = match (stuck, read) {
-            (Some(stuck), _) => explain_known(whole, object, machine, &budget, stuck),
-            (None, Some(read)) => explain_unwritten(whole, object, machine, &budget, &read),
-            (None, None) => None,
-        };
-        found.map(|Violation { anomaly, at }| Ruling::Violated { at, anomaly })
+        let read = unwritten::find(object, self.model)?;
+        explain_unwritten(&mut prober(), &read)
     }
 
     fn gave_up(
@@ -403,30 +361,38 @@ impl Judge<'_> {
         };
         format!(
             "{}linearizable up to operation {next} ({done} of {all}), then {limit}",
-            prefix(object)
+            prefix(object.key.as_ref())
         )
     }
 }
 
 impl Judged {
+    fn new(by: &'static str, ops: u64, ruling: Ruling) -> Judged {
+        Judged { ruling, by, ops, visited: 0, concurrency: 0, bytes: 0 }
+    }
+
     fn undecided(reason: String) -> Judged {
-        Judged {
-            ruling: Ruling::Undecided(reason),
-            by: "none",
-            ops: 0,
-            visited: 0,
-            concurrency: 0,
-            bytes: 0,
-        }
+        Judged::new("none", 0, Ruling::Undecided(reason))
     }
 }
 
-fn defect(object: &Object<'_>, what: &str) -> String {
-    format!("{}danso found {what}: this is a defect of danso, please report it", prefix(object))
+impl Ruling {
+    /// For an object that was refuted, with the explanation if that was confirmed.
+    fn refuted(whole: &Whole<'_, '_>, violation: Option<Violation>) -> Ruling {
+        let defect = || defect(whole.history, whole.rows, "a refutation that does not hold up");
+        violation.map_or_else(defect, Ruling::Violated)
+    }
 }
 
-fn prefix(object: &Object<'_>) -> String {
-    object.key.as_ref().map_or(String::new(), |key| format!("key {key}: "))
+fn defect(history: &History, rows: &[u32], what: &str) -> Ruling {
+    let key = prefix(rows.first().and_then(|row| history.row(*row as usize).key()).as_deref());
+    Ruling::Undecided(format!(
+        "{key}danso found {what}: this is a defect of danso, please report it"
+    ))
+}
+
+fn prefix(key: Option<&Value>) -> String {
+    key.map_or(String::new(), |key| format!("key {key}: "))
 }
 
 /// Formats a number of bytes for people.

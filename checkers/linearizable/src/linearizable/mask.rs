@@ -22,59 +22,37 @@ pub(super) trait Mask: Clone + Eq + Hash + Send {
     }
 }
 
-impl Mask for u64 {
-    fn empty(slots: usize) -> Self {
-        debug_assert!(slots <= 64);
-        0
-    }
+macro_rules! words {
+    ($($word:ty),*) => {$(
+        impl Mask for $word {
+            fn empty(slots: usize) -> Self {
+                debug_assert!(slots <= Self::BITS as usize);
+                0
+            }
 
-    fn has(&self, slot: u32) -> bool {
-        self >> slot & 1 == 1
-    }
+            fn has(&self, slot: u32) -> bool {
+                self >> slot & 1 == 1
+            }
 
-    fn put(&mut self, slot: u32) {
-        *self |= 1 << slot;
-    }
+            fn put(&mut self, slot: u32) {
+                *self |= 1 << slot;
+            }
 
-    fn take(&mut self, slot: u32) {
-        *self &= !(1 << slot);
-    }
+            fn take(&mut self, slot: u32) {
+                *self &= !(1 << slot);
+            }
 
-    fn without(&self, other: &Self) -> Self {
-        self & !other
-    }
+            fn without(&self, other: &Self) -> Self {
+                self & !other
+            }
 
-    fn covers(&self, other: &Self) -> bool {
-        other & !self == 0
-    }
+            fn covers(&self, other: &Self) -> bool {
+                other & !self == 0
+            }
+        }
+    )*};
 }
-
-impl Mask for u128 {
-    fn empty(slots: usize) -> Self {
-        debug_assert!(slots <= 128);
-        0
-    }
-
-    fn has(&self, slot: u32) -> bool {
-        self >> slot & 1 == 1
-    }
-
-    fn put(&mut self, slot: u32) {
-        *self |= 1 << slot;
-    }
-
-    fn take(&mut self, slot: u32) {
-        *self &= !(1 << slot);
-    }
-
-    fn without(&self, other: &Self) -> Self {
-        self & !other
-    }
-
-    fn covers(&self, other: &Self) -> bool {
-        other & !self == 0
-    }
-}
+words!(u64, u128);
 
 /// Any number of slots.
 #[derive(Clone, PartialEq, Eq, Hash)]

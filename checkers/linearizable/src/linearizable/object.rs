@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::hash_map::Entry;
 
+use danso_checkers_common::numbering::Values;
 use danso_vocab::{History, Model, Op, Parts, RegisterAccess, Ret, Status, Unit, Value};
 use rustc_hash::FxHashMap;
 
@@ -63,7 +64,7 @@ pub(super) struct Object<'h> {
     pub(super) key: Option<Value>,
     pub(super) classes: Vec<Class<'h>>,
     /// The values the classes touch.
-    pub(super) values: Vec<Value>,
+    pub(super) values: Values,
     /// By invocation.
     pub(super) items: Vec<Item>,
     /// Every class has an `access`, to the same part.
@@ -91,7 +92,7 @@ impl<'h> Object<'h> {
             history,
             key: rows.first().and_then(|row| history.row(*row as usize).key()?.into_owned().into()),
             classes: Vec::new(),
-            values: Vec::new(),
+            values: Values::default(),
             items: Vec::with_capacity(rows.len()),
             register: true,
             initial: None,
@@ -99,7 +100,7 @@ impl<'h> Object<'h> {
         };
         let by_process = model.by_process();
         let mut known = FxHashMap::default();
-        let mut ids = Ids::default();
+
         for &row in rows {
             let op = history.row(row as usize);
             if op.status() == Status::Fail || op.status() == Status::Info && model.is_read(op.f()) {
@@ -113,7 +114,7 @@ impl<'h> Object<'h> {
                     if model.changes_init(op.f(), &arg, Ret::Unknown).is_none() {
                         return Err(op);
                     }
-                    object.classes.push(classify(op, arg, model, &mut ids));
+                    object.classes.push(classify(op, arg, model, &mut object.values));
                     new.insert(object.classes.len() as u32 - 1)
                 }
             };
@@ -122,7 +123,7 @@ impl<'h> Object<'h> {
                 object.items.push(item(op, class));
             }
         }
-        object.values = ids.values;
+
         object.initial = object.classes.iter().find_map(|class| initial(class, model));
         object.register = object.classes.iter().all(|class| class.access.is_some())
             && is_one_part(object.classes.iter().map(|it| model.parts(it.f, &it.arg, it.ret())));
@@ -142,6 +143,16 @@ impl<'h> Object<'h> {
     /// An item's access to the register.
     pub(super) fn access(&self, item: &Item) -> Option<Access> {
         self.class(item).access
+    }
+
+    /// The value that an item needs to find in the register.
+    pub(super) fn needs(&self, item: &Item) -> Option<u32> {
+        self.access(item)?.needs()
+    }
+
+    /// The value that an item leaves there.
+    pub(super) fn leaves(&self, item: &Item) -> Option<u32> {
+        self.access(item)?.leaves()
     }
 }
 
@@ -168,7 +179,7 @@ fn initial(class: &Class<'_>, model: &Erased) -> Option<u32> {
 }
 
 /// The argument in the form the model takes.
-pub(super) fn argument<M: Model>(op: Op<'_>, model: &M) -> Value {
+pub(super) fn argument<M: Model + ?Sized>(op: Op<'_>, model: &M) -> Value {
     let arg = op.arg().into_owned();
     if model.by_process() {
         Value::List(vec![Value::Int(i64::from(op.process().0)), arg])
@@ -177,29 +188,10 @@ pub(super) fn argument<M: Model>(op: Op<'_>, model: &M) -> Value {
     }
 }
 
-/// Values, numbered.
-#[derive(Default)]
-struct Ids {
-    values: Vec<Value>,
-    known: FxHashMap<Value, u32>,
-}
-
-impl Ids {
-    fn value(&mut self, value: &Value) -> u32 {
-        if let Some(id) = self.known.get(value) {
-            return *id;
-        }
-        let id = self.values.len() as u32;
-        self.values.push(value.clone());
-        self.known.insert(value.clone(), id);
-        id
-    }
-}
-
-fn classify<'h>(op: Op<'h>, arg: Value, model: &Erased, ids: &mut Ids) -> Class<'h> {
+fn classify<'h>(op: Op<'h>, arg: Value, model: &Erased, ids: &mut Values) -> Class<'h> {
     let ret = op.ret().map(Cow::into_owned);
     let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
-    let access = model.access(op.f(), &arg, saw).map(|it| it.numbered(|v| ids.value(v)));
+    let access = model.access(op.f(), &arg, saw).map(|it| it.numbered(|v| ids.id(v)));
     let seen = matches!(access, Some(Access::Reads(_) | Access::Misses(_)));
     let observer = seen || model.is_read(op.f()) || model.unit(op.f(), &arg, saw) == Unit::Observer;
     Class { f: op.f(), arg, ret, observer, access }

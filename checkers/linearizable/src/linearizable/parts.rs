@@ -6,15 +6,17 @@
 
 use std::borrow::Cow;
 
-use danso_vocab::{History, Model, Parts, Ret, Status, Value};
+use danso_checkers_common::numbering::Values;
+use danso_vocab::{History, Parts, Ret, Status};
 use rustc_hash::FxHashMap;
 
+use super::erased::Erased;
 use super::object::argument;
 
 /// The rows of each independent part, by first appearance; one part with all rows if it cannot be
 /// split.
-pub(super) fn split<M: Model>(history: &History, rows: &[u32], model: &M) -> Vec<Vec<u32>> {
-    let mut ids: FxHashMap<Value, u32> = FxHashMap::default();
+pub(super) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<u32>> {
+    let mut ids = Values::default();
     let mut forest = Forest::default();
     let mut of_row = Vec::with_capacity(rows.len());
     let mut known = FxHashMap::default();
@@ -28,19 +30,12 @@ pub(super) fn split<M: Model>(history: &History, rows: &[u32], model: &M) -> Vec
                 let (arg, ret) = (argument(op, model), op.ret().map(Cow::into_owned));
                 let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
                 let Parts::Of(parts) = model.parts(op.f(), &arg, saw) else { return None };
-                let mut parts = parts.into_iter().map(|part| match ids.get(part) {
-                    Some(id) => *id,
-                    None => {
-                        let id = forest.plant();
-                        ids.insert(part.clone(), id);
-                        id
-                    }
-                });
+                let mut parts = parts.into_iter().map(|part| ids.id(part));
                 let first = parts.next()?;
                 // Failed operations did not take effect and tie nothing together.
-                let happened = op.status() != Status::Fail;
-                let rest: Vec<u32> = parts.filter(|_| happened).collect();
-                rest.into_iter().for_each(|other| forest.join(first, other));
+                parts
+                    .filter(|_| op.status() != Status::Fail)
+                    .for_each(|other| forest.join(first, other));
                 Some(first)
             });
         match group {
@@ -77,21 +72,16 @@ pub(super) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
     timed.into_iter().map(|(_, _, row)| row).collect()
 }
 
-/// Union-find.
+/// Union-find. Each node is on its own at first.
 #[derive(Default)]
 pub(super) struct Forest {
     parent: Vec<u32>,
 }
 
 impl Forest {
-    /// Adds a node of its own.
-    pub(super) fn plant(&mut self) -> u32 {
-        self.parent.push(self.parent.len() as u32);
-        self.parent.len() as u32 - 1
-    }
-
-    /// The node that stands for all that are joined with this one.
+    /// The node that represents all that are joined with this one.
     pub(super) fn root(&mut self, mut node: u32) -> u32 {
+        self.parent.extend(self.parent.len() as u32..=node);
         while self.parent[node as usize] != node {
             let parent = self.parent[node as usize];
             self.parent[node as usize] = self.parent[parent as usize];

@@ -10,9 +10,9 @@ use danso_vocab::Stop;
 
 use super::erased::Erased;
 use super::machine::Machine;
-use super::object::Object;
-use super::reduce::Reductions;
-use super::search::{Bound, Budget, Outcome, Searched, frontier, search};
+
+use super::search::Engine::{BreadthFirst, DepthFirst};
+use super::search::{Bound, Budget, Outcome, Problem, Searched};
 use super::timeline::Timeline;
 
 /// The minimum number of configurations that the depth-first search visits alone: a fraction of a
@@ -27,23 +27,21 @@ pub(super) fn patience(line: &Timeline) -> u64 {
     ALONE.max(ALONE_EACH * u64::from(line.len()))
 }
 
-/// Looks for a linearization of `line`, on two threads after `alone` configurations were visited,
+/// Looks for a linearization, on two threads after `alone` configurations were visited,
 /// if that is given.
 pub(super) fn decide(
     alone: Option<u64>,
     model: &Erased,
-    object: &Object<'_>,
-    line: &Timeline,
+    problem: Problem<'_>,
     machine: &mut Machine<'_>,
-    reductions: Reductions,
     budget: &Budget,
 ) -> Searched {
     let states = alone.unwrap_or(u64::MAX).min(budget.states);
-    let first = search(object, line, machine, reductions, &Budget { states, ..budget.clone() });
+    let first = problem.search(DepthFirst, machine, &Budget { states, ..budget.clone() });
     let mut next = match first.outcome {
-        Outcome::OutOf(Bound::Memory) => frontier(object, line, machine, reductions, budget),
+        Outcome::OutOf(Bound::Memory) => problem.search(BreadthFirst, machine, budget),
         Outcome::OutOf(Bound::States) if states < budget.states => {
-            race(model, object, line, machine, reductions, budget)
+            race(model, problem, machine, budget)
         }
         _ => return first,
     };
@@ -57,29 +55,26 @@ pub(super) fn decide(
 /// less that matters.
 fn race(
     model: &Erased,
-    object: &Object<'_>,
-    line: &Timeline,
+    problem: Problem<'_>,
     machine: &mut Machine<'_>,
-    reductions: Reductions,
     budget: &Budget,
 ) -> Searched {
     let share = |quarters: u64, stop: &Stop| Budget {
-        states: budget.states,
         memory: budget.memory / 4 * quarters,
         stop: stop.clone(),
-        progress: budget.progress.clone(),
+        ..budget.clone()
     };
     let (depth, breadth) = (budget.stop.child(), budget.stop.child());
     let (by_depth, by_breadth) = std::thread::scope(|scope| {
         let wide = scope.spawn(|| {
-            let mut machine = Machine::new(model, &object.classes);
-            let searched = frontier(object, line, &mut machine, reductions, &share(1, &breadth));
+            let mut machine = Machine::new(model, &problem.object.classes);
+            let searched = problem.search(BreadthFirst, &mut machine, &share(1, &breadth));
             if decided(&searched) {
                 depth.trip();
             }
             searched
         });
-        let deep = search(object, line, machine, reductions, &share(3, &depth));
+        let deep = problem.search(DepthFirst, machine, &share(3, &depth));
         if decided(&deep) {
             breadth.trip();
         }

@@ -111,7 +111,7 @@ pub(super) fn with_evidence(object: &Object<'_>, items: &[Item]) -> Vec<Item> {
 fn evidence(object: &Object<'_>, items: &mut [Item], applies: impl Fn(&Item) -> bool) {
     let mut establishers = vec![Establisher::None; object.values.len()];
     for (i, item) in items.iter().enumerate() {
-        if let Some(value) = object.access(item).and_then(Access::leaves) {
+        if let Some(value) = object.leaves(item) {
             let who = &mut establishers[value as usize];
             *who = match *who {
                 Establisher::None => Establisher::One(i),
@@ -130,7 +130,7 @@ fn evidence(object: &Object<'_>, items: &mut [Item], applies: impl Fn(&Item) -> 
     let mut todo: Vec<usize> = events(items).filter(|(_, end)| *end).map(|(i, _)| i).collect();
     todo.reverse();
     while let Some(i) = todo.pop() {
-        let Some(value) = object.access(&items[i]).and_then(Access::needs) else { continue };
+        let Some(value) = object.needs(&items[i]) else { continue };
         let Establisher::One(w) = establishers[value as usize] else { continue };
         // Just before the event that completes the other operation; that event may itself be such a
         // deadline.
@@ -180,7 +180,7 @@ fn unobserved(object: &Object<'_>, items: &mut Vec<Item>) {
         }
         let before = items.len();
         items.retain(|item| {
-            let value = object.access(item).and_then(Access::leaves);
+            let value = object.leaves(item);
             let Some(value) = value.filter(|_| !item.must()) else { return true };
             let missed = if first.1 == value as usize { second } else { first.0 };
             needed[value as usize] > item.inv || missed > item.inv

@@ -28,7 +28,7 @@ use danso_vocab::{Progress, Stop};
 
 use super::demand::Demand;
 use super::machine::Machine;
-use super::mask::Mask;
+use super::mask::{Mask, Wide};
 use super::object::{Class, Object};
 use super::reduce::Reductions;
 use super::timeline::{Cursor, End, Timeline};
@@ -36,9 +36,7 @@ use dead::Dead;
 use moves::Candidate;
 use pending::Pending;
 use turns::Turns;
-
-pub(super) use frontier::frontier;
-pub(super) use used::Used;
+use used::Used;
 
 /// The number of configurations that fail before the candidates are first tried in another order;
 /// more for a longer timeline. Each order is very slow on some histories; trying all in turn, with
@@ -93,21 +91,29 @@ pub(super) struct Searched {
     pub(super) bytes: u64,
 }
 
-/// Looks for a linearization of `line`.
-pub(super) fn search(
-    object: &Object<'_>,
-    line: &Timeline,
-    machine: &mut Machine<'_>,
-    reductions: Reductions,
-    budget: &Budget,
-) -> Searched {
-    match line.slots {
-        0..=64 => Search::<u64>::new(object, line, machine, reductions).run(budget, Search::dive),
-        65..=128 => {
-            Search::<u128>::new(object, line, machine, reductions).run(budget, Search::dive)
+/// What a search decides: whether `line` has a linearization.
+#[derive(Clone, Copy)]
+pub(super) struct Problem<'p> {
+    pub(super) object: &'p Object<'p>,
+    pub(super) line: &'p Timeline,
+    pub(super) reductions: Reductions,
+}
+
+/// The order in which configurations are visited.
+#[derive(Clone, Copy)]
+pub(super) enum Engine {
+    DepthFirst,
+    BreadthFirst,
+}
+
+impl Problem<'_> {
+    /// Looks for a linearization.
+    pub(super) fn search(self, by: Engine, machine: &mut Machine<'_>, budget: &Budget) -> Searched {
+        match self.line.slots {
+            0..=64 => Search::<u64>::new(self, machine).run(by, budget),
+            65..=128 => Search::<u128>::new(self, machine).run(by, budget),
+            _ => Search::<Wide>::new(self, machine).run(by, budget),
         }
-        _ => Search::<super::mask::Wide>::new(object, line, machine, reductions)
-            .run(budget, Search::dive),
     }
 }
 
@@ -201,19 +207,16 @@ struct Search<'s, 'a, M> {
 }
 
 impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
-    fn new(
-        object: &'s Object<'s>,
-        line: &'s Timeline,
-        machine: &'s mut Machine<'a>,
-        reductions: Reductions,
-    ) -> Self {
+    fn new(problem: Problem<'s>, machine: &'s mut Machine<'a>) -> Self {
+        let Problem { object, line, reductions } = problem;
+        let prunes = reductions.suppliers || reductions.blind || reductions.purpose;
         let unknown: usize = line.pools.iter().map(|pool| pool.items.len()).sum();
         Search {
             line,
             classes: &object.classes,
             machine,
             reductions,
-            demand: prune::demand(object, line, reductions),
+            demand: if prunes { Demand::new(object, line) } else { None },
             held: vec![object.initial],
             cursor: Cursor::new(line),
             used: Used::new(),
@@ -236,13 +239,8 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
 
     /// Decides, first with unlimited use of the operations of unknown outcome if that may help: a
     /// history without a linearization even then has none at all. If a linearization is found that
-    /// uses some of them too often, uses are counted from then on. `explore` runs until this number
-    /// of configurations have failed, and returns `None` if that decided nothing.
-    fn run(
-        mut self,
-        budget: &Budget,
-        explore: fn(&mut Self, &Budget, u64) -> Option<Outcome>,
-    ) -> Searched {
+    /// uses some of them too often, uses are counted from then on.
+    fn run(mut self, engine: Engine, budget: &Budget) -> Searched {
         let pools = !self.line.pools.is_empty();
         self.counted = !(self.reductions.relax && self.demand.is_some() && pools);
         let (least, share) = if pools { (RELAXED, 16) } else { (PATIENCE, 2) };
@@ -252,7 +250,11 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             // Only if dead configurations are remembered, none is explored again.
             let steps_back = pools && self.counted && self.reductions.memo;
             let failed = self.failed + if steps_back { turns.patience() } else { patience };
-            match explore(&mut self, budget, failed) {
+            let outcome = match engine {
+                Engine::DepthFirst => self.dive(budget, failed),
+                Engine::BreadthFirst => Some(self.sweep(budget)),
+            };
+            match outcome {
                 None if steps_back => {
                     self.preference = turns.next();
                     self.step_back(&turns);
@@ -312,7 +314,7 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         }
     }
 
-    /// Depth first.
+    /// Depth first, until this number of configurations have failed; `None` if that decided nothing.
     fn dive(&mut self, budget: &Budget, failed: u64) -> Option<Outcome> {
         if self.stack.is_empty() {
             let place = Place { event: 0, state: Machine::INIT, mask: M::empty(self.line.slots) };

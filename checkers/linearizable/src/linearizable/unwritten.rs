@@ -6,7 +6,7 @@
 //! over the operations finds the first such operation, in time linear in the values they read and
 //! write.
 
-use danso_vocab::{Model, Value};
+use danso_vocab::Value;
 use rustc_hash::FxHashMap;
 
 use super::erased::Erased;

@@ -24,14 +24,14 @@ mod sets;
 mod unwritten;
 mod words;
 
-use danso_checkers_common::brief::brief;
+use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::{Anomaly, History, Model, Op, RegisterAccess, Ret, Status, Value};
+use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
 use super::erased::Erased;
-use super::machine::Machine;
+
 use super::object::{Access, Item, Object};
-use super::search::Budget;
+
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
 use orders::Orders;
@@ -101,31 +101,24 @@ pub(super) struct Violation {
 
 /// Explains why an object, or operations chosen from it, are not linearizable. `None` if the
 /// refutation cannot be confirmed.
-pub(super) fn explain(
-    whole: &Whole<'_, '_>,
-    object: &Object<'_>,
-    machine: &mut Machine<'_>,
-    budget: &Budget,
-    visited: u64,
-    guess: Option<Item>,
-) -> Option<Violation> {
-    let mut prober = Prober::new(object, machine, budget, visited);
+pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Violation> {
+    let Prober { whole, object, .. } = *prober;
     if prober.contradicted() {
         return None;
     }
     // A pattern needs no search, and where the search got stuck is a good guess.
     let guess = guess.filter(|item| object.op(item).is_ok());
-    if let Some(violation) = guess.and_then(|stuck| known(whole, &mut prober, &stuck)) {
+    if let Some(violation) = guess.and_then(|stuck| known(prober, &stuck)) {
         return Some(violation);
     }
     let prefix = prober.shortest_bad_prefix(guess.map_or(0, |stuck| stuck.res));
     let stuck = *prefix.iter().filter(|item| item.must()).max_by_key(|item| item.res)?;
-    if let Some(violation) = known(whole, &mut prober, &stuck) {
+    if let Some(violation) = known(prober, &stuck) {
         return Some(violation);
     }
-    let mut core = minimal(whole.model, &mut prober, prefix.clone(), stuck.row, &[]);
+    let mut core = minimal(prober, prefix.clone(), stuck.row, &[]);
     if whole.is_set() && object.register {
-        core = elements::completed(&mut prober, &prefix, core, stuck.row);
+        core = elements::completed(prober, &prefix, core, stuck.row);
     }
     if core.len() <= SMALL && prober.plainly_refuted(&core) == Some(false) {
         return None;
@@ -138,8 +131,8 @@ pub(super) fn explain(
             let here = core.binary_search_by_key(&item.row, |other| other.row).is_ok();
             item.row == stuck.row || item.res < stuck.inv && here || object.class(item).observer
         });
-    let orders = Orders::new(object, prober.machine, &core, None);
-    let pattern = match pattern::find_in(whole, object, &core, &stuck) {
+    let orders = Orders::new(object, &mut prober.machine, &core, None);
+    let pattern = match pattern::find_in(&whole, object, &core, &stuck) {
         Some(pattern) => Pattern { explain: Vec::new(), ..pattern },
         None => match object.access(&stuck) {
             Some(Access::Misses(_)) => Pattern::new("wrong-refusal", vec![stuck.row], None),
@@ -155,61 +148,40 @@ pub(super) fn explain(
 
 /// Explains a known anomaly that `stuck` completes. `None` if there is none, or it cannot be
 /// confirmed.
-pub(super) fn explain_known(
-    whole: &Whole<'_, '_>,
-    object: &Object<'_>,
-    machine: &mut Machine<'_>,
-    budget: &Budget,
-    stuck: Item,
-) -> Option<Violation> {
-    let mut prober = Prober::new(object, machine, budget, 0);
-    if !object.op(&stuck).is_ok() || prober.contradicted() {
+pub(super) fn explain_known(prober: &mut Prober<'_>, stuck: Item) -> Option<Violation> {
+    if !prober.object.op(&stuck).is_ok() || prober.contradicted() {
         return None;
     }
-    known(whole, &mut prober, &stuck)
+    known(prober, &stuck)
 }
 
 /// Explains an operation that read a value no operation had written. `None` if that cannot be
 /// confirmed.
-pub(super) fn explain_unwritten(
-    whole: &Whole<'_, '_>,
-    object: &Object<'_>,
-    machine: &mut Machine<'_>,
-    budget: &Budget,
-    found: &Unwritten,
-) -> Option<Violation> {
+pub(super) fn explain_unwritten(prober: &mut Prober<'_>, found: &Unwritten) -> Option<Violation> {
+    let Prober { whole, object, .. } = *prober;
     // The object may lack the operation that wrote it, if a procedure chose its operations.
     let first = found.later.map_or(History::NEVER, |later| object.op(&later).inv_rank());
     let earlier = |op: Op<'_>| {
         let other = op.row() as u32 != found.item.row;
         other && op.status() != Status::Fail && op.inv_rank() < first
     };
-    let mut prober = Prober::new(object, machine, budget, 0);
+
     if whole.writer(&found.value, earlier).is_some() || prober.contradicted() {
         return None;
     }
     let wording = Wording::of_model(whole.model.name());
-    let pattern = unwritten::unwritten(whole, object, found, &wording);
-    shown(whole, &mut prober, &found.item, pattern)
+    let pattern = unwritten::unwritten(&whole, object, found, &wording);
+    shown(prober, &found.item, pattern)
 }
 
 /// A known anomaly that `stuck` completes, unless the operations that show it are linearizable.
-fn known(
-    whole: &Whole<'_, '_>,
-    prober: &mut Prober<'_, '_, '_, '_>,
-    stuck: &Item,
-) -> Option<Violation> {
-    let pattern = pattern::find(whole, prober.object, stuck)?;
-    shown(whole, prober, stuck, pattern)
+fn known(prober: &mut Prober<'_>, stuck: &Item) -> Option<Violation> {
+    let pattern = pattern::find(&prober.whole, prober.object, stuck)?;
+    shown(prober, stuck, pattern)
 }
 
-fn shown(
-    whole: &Whole<'_, '_>,
-    prober: &mut Prober<'_, '_, '_, '_>,
-    stuck: &Item,
-    mut pattern: Pattern,
-) -> Option<Violation> {
-    let object = prober.object;
+fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<Violation> {
+    let Prober { whole, object, .. } = *prober;
     let mut core = items_of(object, &pattern.rows);
     if core.len() <= SMALL && prober.plainly_refuted(&core) == Some(false) {
         return None;
@@ -220,7 +192,7 @@ fn shown(
             Some(core) => core,
             None => {
                 let before = until(&object.items, stuck.res);
-                let core = minimal(whole.model, prober, before.clone(), stuck.row, &pattern.rows);
+                let core = minimal(prober, before.clone(), stuck.row, &pattern.rows);
                 elements::completed(prober, &before, core, stuck.row)
             }
         };
@@ -230,7 +202,7 @@ fn shown(
         }
         let stays = |row: &u32| core.iter().any(|item| item.row == *row);
         if !stays(&pattern.rows[1]) {
-            pattern = pattern::find_in(whole, object, &core, stuck)?;
+            pattern = pattern::find_in(&whole, object, &core, stuck)?;
         }
         pattern.rows.retain(stays);
     }
@@ -240,7 +212,7 @@ fn shown(
     let is_part = whole.is_set() && !object.register && core.len() > 1;
     let orders = match is_part {
         true => Orders::default(),
-        false => Orders::new(object, prober.machine, &core, only),
+        false => Orders::new(object, &mut prober.machine, &core, only),
     };
     let because = || unexplained(object, &core, stuck, None);
     let anomaly = anomaly(object, &orders, &core, pattern, because);
@@ -250,8 +222,7 @@ fn shown(
 /// As few of these items as possible that are refuted as well, with the row `keep`. The rows
 /// `first` and those that they require are tried first, if there are any.
 pub(super) fn minimal(
-    model: &Erased,
-    prober: &mut Prober<'_, '_, '_, '_>,
+    prober: &mut Prober<'_>,
     items: Vec<Item>,
     keep: u32,
     first: &[u32],
@@ -259,7 +230,8 @@ pub(super) fn minimal(
     let object = prober.object;
     let ops: Vec<Op<'_>> = items.iter().map(|item| object.op(item)).collect();
     let ends = items.iter().filter(|item| item.must()).map(|item| object.op(item).res_rank());
-    let rules = RemovalRules::new(model, ops, &[keep], ends.max().unwrap_or(History::NEVER));
+    let rules =
+        RemovalRules::new(prober.whole.model, ops, &[keep], ends.max().unwrap_or(History::NEVER));
     let left = |kept: &[bool]| -> Vec<Item> {
         let mut rows = rules.rows(kept).into_iter().peekable();
         let stays = |item: &&Item| rows.next_if_eq(&item.row).is_some();
@@ -272,7 +244,7 @@ pub(super) fn minimal(
     let mut some = rules.marked(first);
     rules.complete(&mut some);
     let start = if !first.is_empty() && prober.refuted(&left(&some)) { some } else { all };
-    let stop = prober.stop();
+    let stop = prober.budget.stop.clone();
     let kept = minimize(&rules, start, &stop, |kept| {
         let items = left(kept);
         items.iter().any(|item| item.row == keep) && prober.refuted(&items)
@@ -339,11 +311,7 @@ fn unexplained(object: &Object<'_>, core: &[Item], stuck: &Item, states: Option<
     match core.len() {
         1 => format!("{who} cannot have ended by {answer}{possible}"),
         2..=4 if !object.register => {
-            let others: Vec<String> = others.map(|item| words::whose(object, item)).collect();
-            let others = match others.split_last() {
-                Some((last, some @ [_, ..])) => format!("{} and {last}", some.join(", ")),
-                _ => others.concat(),
-            };
+            let others = joined(others.map(|item| words::whose(object, item)), "and");
             format!("no order with {others} explains {who} {answer}{possible}")
         }
         n => format!("no order of these {n} operations explains {who} {answer}{possible}"),

@@ -1,7 +1,7 @@
 //! Replays a linearization: short, slow and independent of the search, so that the search need not
 //! be trusted when it accepts a history.
 
-use danso_vocab::{History, Model, Op, Ret, Status};
+use danso_vocab::{History, Op, Ret, Status};
 
 use super::erased::Erased;
 use super::object::argument;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{DataFlow, Model, ParamError, ParamSpec, Params, Ret, Unit, Value};
 
+use super::multi_register::name as account;
 use crate::linearizable;
 use crate::linearizable::Linearizability;
 
@@ -73,9 +74,7 @@ impl Bank {
         next.retain(|_, balance| *balance != 0);
         Some(next)
     }
-}
 
-impl Bank {
     /// What must have been written for these balances to be read: money only moves.
     fn read_flow(&self, saw: &Balances, all: bool) -> Vec<Value> {
         let total = |all: &Balances| all.values().map(|balance| i128::from(*balance)).sum::<i128>();
@@ -117,22 +116,10 @@ impl Transfer<'_> {
     }
 }
 
-fn account(value: &Value) -> Option<Cow<'_, str>> {
-    match value {
-        Value::Str(name) => Some(name.as_str().into()),
-        Value::Int(name) => Some(name.to_string().into()),
-        _ => None,
-    }
-}
-
 /// The balances of a map, if they are numbers.
 fn balances(map: &BTreeMap<String, Value>) -> Option<Balances> {
     let all = map.iter().map(|(name, balance)| Some((name.clone(), balance.int()?)));
-    let all: Option<Balances> = all.collect();
-    all.map(|mut all| {
-        all.retain(|_, balance| *balance != 0);
-        all
-    })
+    all.filter(|entry| entry.as_ref().is_none_or(|(_, balance)| *balance != 0)).collect()
 }
 
 impl Model for Bank {

@@ -3,7 +3,7 @@
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{AnyOf, DataFlow, Model, Nondeterministic, Ret, Unit, Value};
 
-use super::words::{Word, copied, data_flow, listed, possible, unit};
+use super::words::{self, Word, container_model};
 use crate::linearizable;
 use crate::linearizable::{Linearizability, polynomial};
 
@@ -37,13 +37,18 @@ pub struct FifoQueue;
 
 impl FifoQueue {
     /// What an operation does.
-    pub(crate) fn word(f: &str) -> Option<Word> {
+    pub(crate) fn word(self, f: &str) -> Option<Word> {
         match f {
             "enqueue" | "enq" => Some(Word::Insert),
             "dequeue" | "deq" => Some(Word::Remove),
             "peek" | "front" => Some(Word::Peek),
             _ => None,
         }
+    }
+
+    /// The element that leaves next.
+    fn foremost(self, state: &[Value]) -> Option<&Value> {
+        state.first()
     }
 
     /// What a possible operation does to the elements.
@@ -56,47 +61,7 @@ impl FifoQueue {
     }
 }
 
-impl Model for FifoQueue {
-    type State = Vec<Value>;
-
-    fn name(&self) -> &'static str {
-        "fifo-queue"
-    }
-
-    fn init(&self) -> Vec<Value> {
-        Vec::new()
-    }
-
-    fn step(&self, state: &Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<Value>> {
-        let word = FifoQueue::word(f)?;
-        possible(word, state.first(), arg, ret).then(|| {
-            let mut next = copied(state);
-            self.change(&mut next, word, arg);
-            next
-        })
-    }
-
-    fn step_in_place(&self, state: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
-        let word = FifoQueue::word(f).filter(|word| possible(*word, state.first(), arg, ret));
-        word.map(|word| self.change(state, word, arg)).is_some()
-    }
-
-    fn is_read(&self, f: &str) -> bool {
-        FifoQueue::word(f) == Some(Word::Peek)
-    }
-
-    fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
-        unit(FifoQueue::word(f), arg, ret)
-    }
-
-    fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
-        data_flow(FifoQueue::word(f), arg, ret)
-    }
-
-    fn describe(&self, state: &Vec<Value>) -> String {
-        listed(state)
-    }
-}
+container_model!(FifoQueue, "fifo-queue");
 
 /// A [`FifoQueue`] with one more operation, `drain`: it removes some of the oldest elements and
 /// returns them as a list, oldest first. A drain of unknown result may have taken any number.
@@ -140,7 +105,7 @@ impl Nondeterministic for DrainedQueue {
     }
 
     fn describe(&self, state: &Vec<Value>) -> String {
-        listed(state)
+        words::listed(state)
     }
 }
 

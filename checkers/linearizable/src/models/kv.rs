@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers_common::spec::{INITIAL, Spec};
 use danso_vocab::{Access, DataFlow, Model, Parts, Ret, Value};
 
+use super::register::swapped;
 use crate::linearizable;
 use crate::linearizable::Linearizability;
 
@@ -40,19 +41,6 @@ impl Kv {
     /// A key that does not exist initially; a missing key reads as `missing`.
     pub fn new(missing: Value) -> Self {
         Kv { missing }
-    }
-
-    /// The access of `f(arg)`, if it does not depend on the previous value except by comparing it.
-    fn touch<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<Access<'a>> {
-        match (f, ret) {
-            ("get" | "read", Ret::Saw(value)) => Some(Access::Reads(value)),
-            ("put" | "write", _) => Some(Access::Writes(arg)),
-            ("delete", _) if self.missing == *NIL => Some(Access::Writes(NIL)),
-            ("delete", _) if self.missing == *EMPTY => Some(Access::Writes(EMPTY)),
-            ("cas", Ret::Saw(no)) if refused(no) => Some(Access::Misses(arg.pair()?.0)),
-            ("cas", _) => arg.pair().map(|(old, new)| Access::Swaps { old, new }),
-            _ => None,
-        }
     }
 }
 
@@ -98,14 +86,7 @@ impl Model for Kv {
                 (Value::Str(text), Value::Str(more)) => Some([text.as_str(), more].concat().into()),
                 _ => None,
             },
-            ("cas", ret) => {
-                let (old, new) = arg.pair()?;
-                match ret {
-                    Ret::Saw(no) if refused(no) => (state != old).then(|| state.clone()),
-                    Ret::Saw(_) => (state == old).then(|| new.clone()),
-                    Ret::Unknown => Some(if state == old { new } else { state }.clone()),
-                }
-            }
+            ("cas", ret) => swapped(state, arg.pair()?, ret, refused),
             _ => None,
         }
     }
@@ -117,7 +98,15 @@ impl Model for Kv {
     // With `append` present a state is more than the last value written, so `overwrites` does not
     // apply; the checker uses `access` only if every operation has one.
     fn access<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<Access<'a>> {
-        self.touch(f, arg, ret)
+        match (f, ret) {
+            ("get" | "read", Ret::Saw(value)) => Some(Access::Reads(value)),
+            ("put" | "write", _) => Some(Access::Writes(arg)),
+            ("delete", _) if self.missing == *NIL => Some(Access::Writes(NIL)),
+            ("delete", _) if self.missing == *EMPTY => Some(Access::Writes(EMPTY)),
+            ("cas", Ret::Saw(no)) if refused(no) => Some(Access::Misses(arg.pair()?.0)),
+            ("cas", _) => arg.pair().map(|(old, new)| Access::Swaps { old, new }),
+            _ => None,
+        }
     }
 
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {

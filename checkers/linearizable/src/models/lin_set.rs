@@ -65,26 +65,14 @@ impl Model for LinSet {
         BTreeSet::new()
     }
 
-    fn step(
-        &self,
-        state: &BTreeSet<Value>,
-        f: &str,
-        arg: &Value,
-        ret: Ret<'_>,
-    ) -> Option<BTreeSet<Value>> {
+    fn step(&self, state: &Self::State, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Self::State> {
         let word = LinSet::word(f).filter(|word| possible(*word, state, arg, ret))?;
         let mut next = state.clone();
         change(&mut next, word, arg);
         Some(next)
     }
 
-    fn step_in_place(
-        &self,
-        state: &mut BTreeSet<Value>,
-        f: &str,
-        arg: &Value,
-        ret: Ret<'_>,
-    ) -> bool {
+    fn step_in_place(&self, state: &mut Self::State, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
         let word = LinSet::word(f).filter(|word| possible(*word, state, arg, ret));
         word.map(|word| change(state, word, arg)).is_some()
     }
@@ -96,10 +84,7 @@ impl Model for LinSet {
     /// Each element is a register that holds the element or, if it is not in the set, `nil`.
     fn access<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<Access<'a>> {
         const OUT: &Value = &Value::Nil;
-        let saw = match ret {
-            Ret::Saw(ret) => ret.bool(),
-            Ret::Unknown => None,
-        };
+        let saw = if let Ret::Saw(ret) = ret { ret.bool() } else { None };
         Some(match (LinSet::word(f).filter(|_| !arg.is_nil())?, saw) {
             (SetWord::Add, Some(true)) => Access::Swaps { old: OUT, new: arg },
             (SetWord::Remove, Some(true)) => Access::Swaps { old: arg, new: OUT },
@@ -148,10 +133,7 @@ impl Model for LinSet {
 /// Whether an operation can have this result.
 fn possible(word: SetWord, state: &BTreeSet<Value>, arg: &Value, ret: Ret<'_>) -> bool {
     let is_in = state.contains(arg);
-    let saw = match ret {
-        Ret::Saw(ret) => ret.bool(),
-        Ret::Unknown => None,
-    };
+    let saw = if let Ret::Saw(ret) = ret { ret.bool() } else { None };
     match (word, ret) {
         (SetWord::Read, Ret::Unknown) => arg.is_nil(),
         (SetWord::Read, Ret::Saw(ret)) if ret.is_nil() => arg.is_nil() && state.is_empty(),

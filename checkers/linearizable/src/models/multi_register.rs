@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::spec::{INITIAL, Spec};
-use danso_vocab::{DataFlow, Model, Parts, Ret, Value};
+use danso_vocab::{DataFlow, Model, Parts, Ret, Unit, Value};
 
 use crate::linearizable;
 use crate::linearizable::Linearizability;
@@ -88,9 +88,7 @@ impl MultiRegister {
         let right = saw.iter().all(|(name, value)| self.holds(state, name, value));
         (all && right).then(|| state.clone())
     }
-}
 
-impl MultiRegister {
     /// What must have been written for a register to hold this value; `None` if it is the initial
     /// one.
     fn read_flow(&self, name: &str, value: &Value) -> Option<Cow<'static, Value>> {
@@ -142,8 +140,8 @@ fn micro(step: &Value) -> Option<(&str, &Value, &Value)> {
     }
 }
 
-/// A register's name.
-fn name(register: &Value) -> Option<Cow<'_, str>> {
+/// The name of a register or an account.
+pub(super) fn name(register: &Value) -> Option<Cow<'_, str>> {
     match register {
         Value::Str(name) => Some(name.as_str().into()),
         Value::Int(name) => Some(name.to_string().into()),
@@ -199,14 +197,10 @@ impl Model for MultiRegister {
         parts.collect::<Option<Vec<_>>>().map_or(Parts::All, Parts::Of)
     }
 
-    fn unit<'a>(&self, f: &str, arg: &'a Value, _: Ret<'a>) -> danso_vocab::Unit<'a> {
+    fn unit<'a>(&self, f: &str, arg: &'a Value, _: Ret<'a>) -> Unit<'a> {
         let reads = |step: &Value| matches!(micro(step), Some(("read" | "r", ..)));
         let only_reads = f == "txn" && arg.list().is_some_and(|steps| steps.iter().all(reads));
-        if only_reads || self.is_read(f) {
-            danso_vocab::Unit::Observer
-        } else {
-            danso_vocab::Unit::Fixed
-        }
+        if only_reads || self.is_read(f) { Unit::Observer } else { Unit::Fixed }
     }
 
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {

@@ -1,10 +1,10 @@
 //! A queue whose element with the highest priority leaves first.
 
 use danso_checkers_common::spec::{Made, Spec};
-use danso_vocab::{DataFlow, Model, Ret, Unit, Value};
+use danso_vocab::{DataFlow, Ret, Unit, Value};
 
 use super::with;
-use super::words::{Word, copied, data_flow, listed, possible, unit};
+use super::words::{self, Word, container_model};
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `priority-queue`.
@@ -97,48 +97,7 @@ impl PriorityQueue {
     }
 }
 
-impl Model for PriorityQueue {
-    /// In ascending order.
-    type State = Vec<Value>;
-
-    fn name(&self) -> &'static str {
-        "priority-queue"
-    }
-
-    fn init(&self) -> Vec<Value> {
-        Vec::new()
-    }
-
-    fn step(&self, state: &Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<Value>> {
-        let word = self.word(f)?;
-        possible(word, self.foremost(state), arg, ret).then(|| {
-            let mut next = copied(state);
-            self.change(&mut next, word, arg);
-            next
-        })
-    }
-
-    fn step_in_place(&self, state: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
-        let word = self.word(f).filter(|word| possible(*word, self.foremost(state), arg, ret));
-        word.map(|word| self.change(state, word, arg)).is_some()
-    }
-
-    fn is_read(&self, f: &str) -> bool {
-        self.word(f) == Some(Word::Peek)
-    }
-
-    fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
-        unit(self.word(f), arg, ret)
-    }
-
-    fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
-        data_flow(self.word(f), arg, ret)
-    }
-
-    fn describe(&self, state: &Vec<Value>) -> String {
-        listed(state)
-    }
-}
+container_model!(PriorityQueue, "priority-queue");
 
 #[cfg(test)]
 mod tests {

@@ -76,12 +76,7 @@ impl Model for Register {
     }
 
     fn step(&self, state: &Value, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Value> {
-        match (f, ret) {
-            ("read", Ret::Saw(value)) => (state == plain(value)).then(|| state.clone()),
-            ("read", Ret::Unknown) => Some(state.clone()),
-            ("write", _) => versioned(arg).is_none().then(|| arg.clone()),
-            _ => None,
-        }
+        matches!(f, "read" | "write").then(|| CasRegister::default().step(state, f, arg, ret))?
     }
 
     fn is_read(&self, f: &str) -> bool {
@@ -131,6 +126,19 @@ pub fn swap(arg: &Value) -> Option<(&Value, &Value)> {
     arg.pair().filter(|(old, new)| versioned(old).is_none() && versioned(new).is_none())
 }
 
+/// The value after a compare-and-set, if it can have this result.
+pub(super) fn swapped(
+    state: &Value,
+    (old, new): (&Value, &Value),
+    ret: Ret<'_>,
+    refused: fn(&Value) -> bool,
+) -> Option<Value> {
+    match ret {
+        Ret::Saw(ret) if refused(ret) == (state == old) => None,
+        _ => Some(if state == old { new } else { state }.clone()),
+    }
+}
+
 impl Model for CasRegister {
     type State = Value;
 
@@ -148,14 +156,7 @@ impl Model for CasRegister {
             ("read", Ret::Unknown) => Some(state.clone()),
             ("write", _) => versioned(arg).is_none().then(|| arg.clone()),
             ("delete", _) => Some(Value::Nil),
-            ("cas", ret) => {
-                let (old, new) = swap(arg)?;
-                match ret {
-                    Ret::Saw(ret) if refused(ret) => (state != old).then(|| state.clone()),
-                    Ret::Saw(_) => (state == old).then(|| new.clone()),
-                    Ret::Unknown => Some(if state == old { new } else { state }.clone()),
-                }
-            }
+            ("cas", ret) => swapped(state, swap(arg)?, ret, refused),
             _ => None,
         }
     }
@@ -175,13 +176,8 @@ impl Model for CasRegister {
     fn access<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<Access<'a>> {
         match (f, ret) {
             ("read", Ret::Saw(value)) => Some(Access::Reads(plain(value))),
-            ("cas", ret) => {
-                let (old, new) = swap(arg)?;
-                match ret {
-                    Ret::Saw(ret) if refused(ret) => Some(Access::Misses(old)),
-                    _ => Some(Access::Swaps { old, new }),
-                }
-            }
+            ("cas", Ret::Saw(ret)) if refused(ret) => Some(Access::Misses(swap(arg)?.0)),
+            ("cas", _) => swap(arg).map(|(old, new)| Access::Swaps { old, new }),
             _ => self.overwrites(f, arg).map(Access::Writes),
         }
     }

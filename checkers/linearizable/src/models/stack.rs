@@ -1,9 +1,9 @@
 //! Last in, first out.
 
 use danso_checkers_common::spec::Spec;
-use danso_vocab::{DataFlow, Model, Ret, Unit, Value};
+use danso_vocab::{DataFlow, Ret, Unit, Value};
 
-use super::words::{Word, copied, data_flow, listed, possible, unit};
+use super::words::{self, Word, container_model};
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `stack`.
@@ -28,13 +28,18 @@ pub struct Stack;
 
 impl Stack {
     /// What an operation does.
-    pub(crate) fn word(f: &str) -> Option<Word> {
+    pub(crate) fn word(self, f: &str) -> Option<Word> {
         match f {
             "push" => Some(Word::Insert),
             "pop" => Some(Word::Remove),
             "peek" | "top" => Some(Word::Peek),
             _ => None,
         }
+    }
+
+    /// The element that leaves next.
+    fn foremost(self, state: &[Value]) -> Option<&Value> {
+        state.last()
     }
 
     /// What a possible operation does to the elements.
@@ -47,47 +52,7 @@ impl Stack {
     }
 }
 
-impl Model for Stack {
-    type State = Vec<Value>;
-
-    fn name(&self) -> &'static str {
-        "stack"
-    }
-
-    fn init(&self) -> Vec<Value> {
-        Vec::new()
-    }
-
-    fn step(&self, state: &Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<Value>> {
-        let word = Stack::word(f)?;
-        possible(word, state.last(), arg, ret).then(|| {
-            let mut next = copied(state);
-            self.change(&mut next, word, arg);
-            next
-        })
-    }
-
-    fn step_in_place(&self, state: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
-        let word = Stack::word(f).filter(|word| possible(*word, state.last(), arg, ret));
-        word.map(|word| self.change(state, word, arg)).is_some()
-    }
-
-    fn is_read(&self, f: &str) -> bool {
-        Stack::word(f) == Some(Word::Peek)
-    }
-
-    fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
-        unit(Stack::word(f), arg, ret)
-    }
-
-    fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
-        data_flow(Stack::word(f), arg, ret)
-    }
-
-    fn describe(&self, state: &Vec<Value>) -> String {
-        listed(state)
-    }
-}
+container_model!(Stack, "stack");
 
 #[cfg(test)]
 mod tests {

@@ -14,7 +14,7 @@ pub(crate) enum Word {
 }
 
 /// Whether a result means that the container is empty.
-pub(crate) fn nothing(ret: &Value) -> bool {
+pub fn nothing(ret: &Value) -> bool {
     ret.is_nil() || ret.str() == Some("empty")
 }
 
@@ -34,13 +34,6 @@ pub(super) fn possible(word: Word, next: Option<&Value>, arg: &Value, ret: Ret<'
             (None, Ret::Saw(ret)) => nothing(ret),
             (Some(next), Ret::Saw(ret)) => next == ret,
         }
-}
-
-/// A copy of a container's elements, to be changed by one operation.
-pub(super) fn copied(elements: &[Value]) -> Vec<Value> {
-    let mut copy = Vec::with_capacity(elements.len() + 1);
-    copy.extend_from_slice(elements);
-    copy
 }
 
 /// What may be removed from a history together with an operation of a container: an element with
@@ -74,3 +67,53 @@ pub(crate) fn listed(elements: &[Value]) -> String {
     let words: Vec<String> = elements.iter().map(Value::to_string).collect();
     format!("[{}]", words.join(" "))
 }
+
+/// Implements [`Model`](danso_vocab::Model) for a container with the methods `word`, `foremost`
+/// and `change`. Its state is the list of its elements.
+macro_rules! container_model {
+    ($container:ty, $name:literal) => {
+        impl danso_vocab::Model for $container {
+            type State = Vec<Value>;
+
+            fn name(&self) -> &'static str {
+                $name
+            }
+
+            fn init(&self) -> Vec<Value> {
+                Vec::new()
+            }
+
+            fn step(&self, now: &Vec<Value>, f: &str, arg: &Value, ret: Ret) -> Option<Vec<Value>> {
+                let word = self.word(f)?;
+                words::possible(word, self.foremost(now), arg, ret).then(|| {
+                    let mut next = Vec::with_capacity(now.len() + 1);
+                    next.extend_from_slice(now);
+                    self.change(&mut next, word, arg);
+                    next
+                })
+            }
+
+            fn step_in_place(&self, now: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret) -> bool {
+                let possible = |word: &Word| words::possible(*word, self.foremost(now), arg, ret);
+                self.word(f).filter(possible).map(|word| self.change(now, word, arg)).is_some()
+            }
+
+            fn is_read(&self, f: &str) -> bool {
+                self.word(f) == Some(Word::Peek)
+            }
+
+            fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
+                words::unit(self.word(f), arg, ret)
+            }
+
+            fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
+                words::data_flow(self.word(f), arg, ret)
+            }
+
+            fn describe(&self, state: &Vec<Value>) -> String {
+                words::listed(state)
+            }
+        }
+    };
+}
+pub(super) use container_model;

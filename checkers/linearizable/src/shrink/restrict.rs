@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use danso_vocab::{Anomaly, Call, Event, History, HistoryBuilder, OpId, Outcome, Status, Time};
+use danso_vocab::{Anomaly, Call, Event, History, HistoryBuilder, Op, OpId, Outcome, Status, Time};
 
 /// Some operations of a history.
 #[derive(Clone, Debug)]
@@ -89,26 +89,18 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
 fn same_order(whole: &History, rows: &[u32], upto: u32, part: &History) -> bool {
     let mut rows = rows.to_vec();
     rows.sort_unstable();
-    let order = |history: &History, row: &dyn Fn(usize) -> usize| {
+    let order = |ops: &mut dyn Iterator<Item = Op<'_>>, upto: u32| {
         let mut ranks = Vec::with_capacity(2 * rows.len());
-        for at in 0..rows.len() {
-            let op = history.row(row(at));
-            ranks.push((op.inv_rank(), at, false));
-            ranks.push((op.res_rank(), at, true));
+        for (op, at) in ops.zip(0_u32..) {
+            ranks.push((op.inv_rank(), at << 1));
+            ranks.extend(
+                (op.res_rank() != History::NEVER && op.res_rank() <= upto)
+                    .then_some((op.res_rank(), at << 1 | 1)),
+            );
         }
-        ranks.retain(|(rank, _, end)| *rank != History::NEVER && !(*end && *rank > upto));
         ranks.sort_unstable();
-        ranks.into_iter().map(|(_, at, end)| (at, end)).collect::<Vec<_>>()
+        ranks.into_iter().map(|(_, event)| event).collect::<Vec<_>>()
     };
-    let of_part = {
-        let mut ranks = Vec::with_capacity(2 * rows.len());
-        for op in part.ops() {
-            ranks.push((op.inv_rank(), op.row(), false));
-            ranks.push((op.res_rank(), op.row(), true));
-        }
-        ranks.retain(|(rank, _, _)| *rank != History::NEVER);
-        ranks.sort_unstable();
-        ranks.into_iter().map(|(_, at, end)| (at, end)).collect::<Vec<_>>()
-    };
-    order(whole, &|at| rows[at] as usize) == of_part
+    order(&mut rows.iter().map(|row| whole.row(*row as usize)), upto)
+        == order(&mut part.ops(), History::NEVER)
 }

@@ -26,9 +26,8 @@
 //! - **Everything else** (counters, locks): observers may go, every change stays; but see
 //!   [`RemovalRules::new`] for independent parts and for later events.
 
-use std::collections::hash_map::Entry;
-
 use danso_checkers_common::minimize::Removal;
+use danso_checkers_common::numbering::Values;
 use danso_vocab::{DataFlow, History, Model, Op, Parts, RegisterAccess, Status, Unit, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -119,7 +118,7 @@ impl RemovalRules {
     /// parts of it that the operations in the rows `about` touch, and only at events up to the rank
     /// `upto`, since a linearization begins with a linearization of these. Operations that were
     /// open at that point may not have taken effect.
-    pub(crate) fn new<'h, M: Model>(
+    pub(crate) fn new<'h, M: Model + ?Sized>(
         model: &M,
         ops: impl IntoIterator<Item = Op<'h>>,
         about: &[u32],
@@ -127,7 +126,7 @@ impl RemovalRules {
     ) -> RemovalRules {
         let ops = ops.into_iter().filter(|op| op.inv_rank() <= upto);
         let ops = of_parts(model, ops.map(|op| Held::new(model, op)).collect(), about);
-        let mut ids = Ids::default();
+        let mut ids = Values::default();
         let idle = |held: &Held<'_>| {
             let op = held.op;
             op.status() == Status::Fail || op.status() == Status::Info && model.is_read(op.f())
@@ -155,9 +154,9 @@ impl RemovalRules {
             let does = match (kind, held.access(model)) {
                 _ if idle(held) => Does::Nothing,
                 (Kind::Register, Some(access)) => {
-                    Does::Accesses(access.numbered(|value: &Value| ids.of(value)))
+                    Does::Accesses(access.numbered(|value: &Value| ids.id(value)))
                 }
-                (_, access) if is_set => match element(model, held).map(|part| ids.of(part)) {
+                (_, access) if is_set => match element(model, held).map(|part| ids.id(part)) {
                     Some(element) if access.is_some_and(|it| it.leaves().is_some()) => {
                         Does::Puts(element)
                     }
@@ -178,7 +177,7 @@ impl RemovalRules {
         let mut lists = Vec::new();
         for (i, held) in ops.iter().enumerate().filter(|(_, held)| is_set && !idle(held)) {
             let list = listed(model, held).unwrap_or_default();
-            lists.push((i, list.iter().map(|value| ids.of(value)).collect()));
+            lists.push((i, list.iter().map(|value| ids.id(value)).collect()));
         }
         RemovalRules { acts, kind, upto, initial, sources: false, unwritten, lists }
     }
@@ -389,25 +388,8 @@ impl RemovalRules {
     }
 }
 
-/// Numbers for values and elements.
-#[derive(Default)]
-struct Ids(FxHashMap<Value, u32>);
-
-impl Ids {
-    fn of(&mut self, value: &Value) -> u32 {
-        let next = self.0.len() as u32;
-        match self.0.get(value) {
-            Some(id) => *id,
-            None => *match self.0.entry(value.clone()) {
-                Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(next),
-            },
-        }
-    }
-}
-
 /// The part of the object that an operation accesses, if it accesses one part, as a register.
-fn element<'a, M: Model>(model: &M, held: &'a Held<'_>) -> Option<&'a Value> {
+fn element<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a Value> {
     held.access(model)?;
     match held.parts(model) {
         Parts::Of(parts) => <[&Value; 1]>::try_from(parts).ok().map(|[part]| part),
@@ -416,7 +398,7 @@ fn element<'a, M: Model>(model: &M, held: &'a Held<'_>) -> Option<&'a Value> {
 }
 
 /// The elements that an operation saw, if it returned a list of them.
-fn listed<'a, M: Model>(model: &M, held: &'a Held<'_>) -> Option<&'a [Value]> {
+fn listed<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a [Value]> {
     let ret = held.ret.as_deref()?;
     let list = if ret.is_nil() { &[] } else { ret.list()? };
     let flow = model.data_flow(held.op.f(), &held.arg, held.saw())?;
@@ -424,13 +406,13 @@ fn listed<'a, M: Model>(model: &M, held: &'a Held<'_>) -> Option<&'a [Value]> {
 }
 
 /// The operation's effect on the elements of a container.
-fn unit<M: Model>(model: &M, held: &Held<'_>, ids: &mut Ids) -> Does {
+fn unit<M: Model + ?Sized>(model: &M, held: &Held<'_>, ids: &mut Values) -> Does {
     let op = held.op;
     match model.unit(op.f(), &held.arg, held.saw()) {
         Unit::Of(element) if nothing(element) => Does::Lacks,
-        Unit::Of(element) if model.is_read(op.f()) => Does::Peeks(ids.of(element)),
-        Unit::Of(element) if *element == *held.arg => Does::Puts(ids.of(element)),
-        Unit::Of(element) => Does::Takes(ids.of(element)),
+        Unit::Of(element) if model.is_read(op.f()) => Does::Peeks(ids.id(element)),
+        Unit::Of(element) if *element == *held.arg => Does::Puts(ids.id(element)),
+        Unit::Of(element) => Does::Takes(ids.id(element)),
         Unit::Observer if !op.is_ok() => Does::Nothing,
         Unit::Observer if held.ret.as_deref().is_some_and(nothing) => Does::Lacks,
         Unit::Observer => Does::Sees,
@@ -439,14 +421,14 @@ fn unit<M: Model>(model: &M, held: &Held<'_>, ids: &mut Ids) -> Does {
 }
 
 /// The initial value of a register, if this operation reveals it.
-fn initial<M: Model>(model: &M, held: &Held<'_>, does: Does) -> Option<u32> {
+fn initial<M: Model + ?Sized>(model: &M, held: &Held<'_>, does: Does) -> Option<u32> {
     let value = does.needs()?;
     held.ret.as_deref()?;
     held.step(model, &model.init()).map(|_| value)
 }
 
 /// The positions of operations that read a value which no other operation had written.
-fn unwritten<M: Model>(model: &M, ops: &[Held<'_>], acts: &[Act]) -> Vec<usize> {
+fn unwritten<M: Model + ?Sized>(model: &M, ops: &[Held<'_>], acts: &[Act]) -> Vec<usize> {
     let mut flows: Vec<DataFlow<'_>> = Vec::with_capacity(ops.len());
     for (held, act) in ops.iter().zip(acts) {
         flows.push(match model.data_flow(held.op.f(), &held.arg, held.saw()) {
@@ -475,7 +457,11 @@ fn unwritten<M: Model>(model: &M, ops: &[Held<'_>], acts: &[Act]) -> Vec<usize> 
 
 /// Those of `ops` that touch the same independent parts as the operations `about`, or parts tied to
 /// them; all of them if any operation touches the object as a whole.
-fn of_parts<'h, M: Model>(model: &M, mut ops: Vec<Held<'h>>, about: &[u32]) -> Vec<Held<'h>> {
+fn of_parts<'h, M: Model + ?Sized>(
+    model: &M,
+    mut ops: Vec<Held<'h>>,
+    about: &[u32],
+) -> Vec<Held<'h>> {
     let mut parts_of = Vec::with_capacity(ops.len());
     for held in &ops {
         let Parts::Of(parts) = held.parts(model) else { return ops };

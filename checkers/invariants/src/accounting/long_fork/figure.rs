@@ -1,7 +1,8 @@
 //! Draws a long fork as a cycle: each reader comes after one write and before the other.
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::figure::{Edge, Figure, Graph, Vertex};
+use danso_checkers_common::figure::{edge, vertex};
+use danso_vocab::figure::{Figure, Graph};
 use danso_vocab::{Op, Value};
 
 /// A write and its key.
@@ -12,20 +13,8 @@ pub(super) struct Write<'h> {
 
 /// `a` saw the write `x` and not `y`, `b` saw `y` and not `x`.
 pub(super) fn cycle(a: Op<'_>, b: Op<'_>, x: &Write<'_>, y: &Write<'_>) -> Figure {
-    let vertex = |words: String, op: Op<'_>| Vertex {
-        words,
-        place: Some(op.process().to_string()),
-        op: Some(op.id()),
-    };
-    let write = |write: &Write<'_>| vertex(brief(format_args!("write of {}", write.key)), write.op);
-    let read = |op: Op<'_>| vertex("read".to_owned(), op);
-    let edge = |from: u32, to: u32, kind: &'static str, words: String| Edge {
-        from,
-        to,
-        kind: kind.into(),
-        words,
-        guilty: true,
-    };
+    let write = |write: &Write<'_>| vertex(write.op, brief(format_args!("write of {}", write.key)));
+    let read = |op| vertex(op, "read".to_owned());
     let sees = |op: Op<'_>, write: &Write<'_>| brief(format_args!("{} saw {}", op.id(), write.key));
     let misses = |op: Op<'_>, write: &Write<'_>| {
         format!("{} did not see {}, which is written once", op.id(), brief(write.key))
@@ -33,10 +22,10 @@ pub(super) fn cycle(a: Op<'_>, b: Op<'_>, x: &Write<'_>, y: &Write<'_>) -> Figur
     Figure::Graph(Graph {
         vertices: vec![write(x), read(a), write(y), read(b)],
         edges: vec![
-            edge(0, 1, "wr", sees(a, x)),
-            edge(1, 2, "rw", misses(a, y)),
-            edge(2, 3, "wr", sees(b, y)),
-            edge(3, 0, "rw", misses(b, x)),
+            edge(0, 1, "wr", sees(a, x), true),
+            edge(1, 2, "rw", misses(a, y), true),
+            edge(2, 3, "wr", sees(b, y), true),
+            edge(3, 0, "rw", misses(b, x), true),
         ],
     })
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{Ledger, anomaly};
-use danso_checkers_common::objects::{Object, SPELL, when};
-use danso_vocab::{Anomaly, History, Limits, Op, OpId};
+use danso_checkers_common::brief::joined;
+use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::objects::{Object, when};
+use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
-use super::super::elements::{Bits, Element, Elements, Speaker, shown};
+use super::super::elements::{Bits, Element, Elements, shown};
 use super::words;
 
 /// Maximum number of adds shown with a loss.
@@ -34,7 +35,7 @@ pub(in crate::accounting) struct Finals<'h> {
     /// Whether they began after the last acknowledged add had ended.
     quiet: bool,
     /// Nodes without a successful read after the last acknowledged add, and the last attempt.
-    silent: Vec<(Speaker, OpId)>,
+    silent: BTreeMap<NodeId, OpId>,
 }
 
 /// Whether the final reads of one node, or of the set as a whole, show an element.
@@ -59,39 +60,32 @@ impl<'h> Finals<'h> {
         let answered = reads.clone().filter(|read| shown(*read).is_some());
         let quiet = answered.clone().any(|read| is_quiet(&read));
         // While adds are in progress nodes may differ, so only the last read of all counts.
-        let speaker = |read: Op<'_>| if quiet { Speaker::new(read) } else { Speaker::Set };
+        let source = |read: Op<'_>| read.node().filter(|_| quiet);
         // The latest invocation of a read of each node; for the whole set, that of any read.
-        let mut latest = BTreeMap::<Speaker, u32>::new();
+        let mut latest = BTreeMap::<Option<NodeId>, u32>::new();
         for read in answered.clone().filter(|read| !quiet || is_quiet(read)) {
-            for speaker in [Speaker::Set, speaker(read)] {
-                let begun = latest.entry(speaker).or_default();
+            for source in [None, source(read)] {
+                let begun = latest.entry(source).or_default();
                 *begun = read.inv_rank().max(*begun);
             }
         }
         let is_last = |read: &Op<'_>| {
             (!quiet || is_quiet(read))
-                && latest.get(&speaker(*read)).is_some_and(|begun| *begun < read.res_rank())
+                && latest.get(&source(*read)).is_some_and(|begun| *begun < read.res_rank())
         };
         let mut finals: Vec<Op<'h>> = answered.filter(is_last).collect();
         finals.sort_by_key(|read| read.row());
-        let mut groups = BTreeMap::<Speaker, Vec<usize>>::new();
+        let mut groups = BTreeMap::<Option<NodeId>, Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {
-            groups.entry(speaker(*read)).or_default().push(place);
+            groups.entry(source(*read)).or_default().push(place);
         }
-        let mut silent = BTreeMap::<Speaker, OpId>::new();
-        for read in reads.filter(|read| is_quiet(read) && shown(*read).is_none()) {
-            if read.node().is_some() && !groups.contains_key(&Speaker::new(read)) {
-                silent.insert(Speaker::new(read), read.id());
-            }
-        }
+        let failed = reads.filter(|read| is_quiet(read) && shown(*read).is_none());
+        let mut silent = BTreeMap::new();
+        silent.extend(failed.filter_map(|read| Some((read.node()?, read.id()))));
+        silent.retain(|node, _| !groups.contains_key(&Some(*node)));
         let all = finals.into_iter().map(|read| Final { read, shows: Bits::default(), size: 0 });
-        Finals {
-            all: all.collect(),
-            groups: groups.into_values().collect(),
-            any: Bits::default(),
-            quiet,
-            silent: silent.into_iter().collect(),
-        }
+        let groups = groups.into_values().collect();
+        Finals { all: all.collect(), groups, any: Bits::default(), quiet, silent }
     }
 
     /// Records that a read, which may be a final one, shows an element.
@@ -107,14 +101,13 @@ impl<'h> Finals<'h> {
     /// Reports the elements that final reads lack; returns those that were reported as lost.
     pub(super) fn judge(
         &self,
-        history: &History,
-        object: &Object,
+        object: &Object<'_>,
         elements: &Elements<'_>,
         limits: &Limits,
         ledger: &mut Ledger,
-    ) -> Bits {
+    ) -> Result<Bits, String> {
         let mut reported = Bits::default();
-        let of = object.of(history);
+        let of = object.of();
         ledger.count("final-reads", self.all.len() as u64);
         let recovered =
             elements.iter().filter(|(number, e)| e.is_unknown() && self.any.has(*number));
@@ -126,8 +119,7 @@ impl<'h> Finals<'h> {
         } else if elements.acknowledged == 0 {
             ledger.doubt(|| format!("no add{of} was acknowledged, so nothing could be lost"));
         }
-        for (speaker, read) in &self.silent {
-            let Speaker::Node(node) = speaker else { continue };
+        for (node, read) in &self.silent {
             ledger.doubt(|| {
                 format!("no final read of {node}{of} succeeded ({read} is the last that was tried)")
             });
@@ -138,10 +130,7 @@ impl<'h> Finals<'h> {
         let mut apart = BTreeMap::<Vec<usize>, Vec<u32>>::new();
         let mut differs = None;
         for (number, element) in elements.iter() {
-            if (number as usize).is_multiple_of(SPELL) && limits.stop.is_tripped() {
-                ledger.doubt(|| "stopped before every final read was judged".to_owned());
-                break;
-            }
+            in_time(number as usize, limits)?;
             let lacking = |since: u32| {
                 let sights = self.groups.iter().map(move |group| self.sight(group, since, number));
                 sights.enumerate().filter(|(_, sight)| *sight != Sight::Fine)
@@ -171,15 +160,15 @@ impl<'h> Finals<'h> {
             }
         }
         for (places, numbers) in &lost {
-            self.loss(history, object, elements, places, numbers, ledger);
+            self.loss(object, elements, places, numbers, ledger);
         }
         for (places, numbers) in &apart {
-            self.divergence(history, object, elements, places, numbers, ledger);
+            self.divergence(object, elements, places, numbers, ledger);
         }
         if let Some((group, number, element)) = differs {
             ledger.doubt(|| self.unsure(&of, elements, &self.groups[group], number, element));
         }
-        reported
+        Ok(reported)
     }
 
     /// Whether these reads show an element that was present from the rank `since` on.
@@ -194,13 +183,7 @@ impl<'h> Finals<'h> {
     }
 
     /// Adds a doubt if elements were acknowledged after the last read had begun.
-    pub(super) fn unread(
-        &self,
-        history: &History,
-        object: &Object,
-        elements: &Elements<'_>,
-        ledger: &mut Ledger,
-    ) {
+    pub(super) fn unread(&self, object: &Object<'_>, elements: &Elements<'_>, ledger: &mut Ledger) {
         let Some(last) = self.all.last().filter(|_| !self.quiet) else { return };
         let later = |rank: u32| rank != History::NEVER && rank > last.read.inv_rank();
         let unread: Vec<u32> = elements
@@ -210,13 +193,8 @@ impl<'h> Finals<'h> {
             .collect();
         if !unread.is_empty() {
             ledger.doubt(|| {
-                format!(
-                    "the last read{} ({}) began before {} elements were acknowledged, and no read shows them: {}",
-                    object.of(history),
-                    last.read.id(),
-                    unread.len(),
-                    words(elements, &unread)
-                )
+                let (of, id, count, all) = (object.of(), last.read.id(), unread.len(), words(elements, &unread));
+format!("the last read{of} ({id}) began before {count} elements were acknowledged, and no read shows them: {all}")
             });
         }
     }
@@ -224,8 +202,7 @@ impl<'h> Finals<'h> {
     /// Reports acknowledged elements that exactly these final reads lack.
     fn loss(
         &self,
-        history: &History,
-        object: &Object,
+        object: &Object<'_>,
         elements: &Elements<'_>,
         places: &[usize],
         lost: &[u32],
@@ -235,7 +212,7 @@ impl<'h> Finals<'h> {
         let Some(first) = adds().next() else { return };
         ledger.count("lost", lost.len() as u64);
         ledger.anomaly("lost-element", || {
-            let acknowledged = when(history, "at", first.res_time().unwrap_or_default());
+            let acknowledged = when(object.history, "at", first.res_time().unwrap_or_default());
             let others = match lost.len() {
                 1 => String::new(),
                 n => format!(
@@ -246,11 +223,12 @@ impl<'h> Finals<'h> {
                 ),
             };
             let reads = || places.iter().map(|place| self.all[*place].read);
-            let of = object.of(history);
+            let of = object.of();
             let missing = match (places.len(), places.len() == self.all.len()) {
                 (1, _) => {
-                    let begun =
-                        reads().next().map(|read| when(history, "begun at", read.inv_time()));
+                    let begun = reads()
+                        .next()
+                        .map(|read| when(object.history, "begun at", read.inv_time()));
                     let begun = begun.unwrap_or_default();
                     format!("the final read{of}{} does not show it", names(reads(), &begun))
                 }
@@ -268,7 +246,7 @@ impl<'h> Finals<'h> {
                 first.id(),
             );
             let ops = reads().chain(adds().take(ADDS));
-            Anomaly { explain: also.collect(), ..anomaly(object.named(history), ops, because) }
+            Anomaly { explain: also.collect(), ..object.anomaly(ops, because) }
         });
     }
 
@@ -276,8 +254,7 @@ impl<'h> Finals<'h> {
     /// present before these reads began.
     fn divergence(
         &self,
-        history: &History,
-        object: &Object,
+        object: &Object<'_>,
         elements: &Elements<'_>,
         places: &[usize],
         lacks: &[u32],
@@ -289,7 +266,7 @@ impl<'h> Finals<'h> {
         ledger.anomaly("divergence", || {
             let because = format!(
                 "the final reads{} differ: that{} shows {} elements and lacks {}, that{} shows {} elements, with {}",
-                object.of(history),
+                object.of(),
                 names(std::iter::once(last.read), ""),
                 last.size,
                 words(elements, lacks),
@@ -298,7 +275,7 @@ impl<'h> Finals<'h> {
                 words(elements, &lacks[..1]),
             );
             let reads = places.iter().map(|place| self.all[*place].read).chain([other.read]);
-            anomaly(object.named(history), reads, because)
+            object.anomaly( reads, because)
         });
     }
 
@@ -334,11 +311,7 @@ fn names<'h>(reads: impl Iterator<Item = Op<'h>> + Clone, note: &str) -> String 
             nodes.push(node);
         }
     }
-    let of = match nodes.split_last() {
-        Some((last, [])) => format!(" of {last}"),
-        Some((last, rest)) => format!(" of {} and {last}", rest.join(", ")),
-        None => String::new(),
-    };
+    let of = if nodes.is_empty() { String::new() } else { format!(" of {}", joined(nodes, "and")) };
     format!("{of}{}{note}", ids(reads))
 }
 

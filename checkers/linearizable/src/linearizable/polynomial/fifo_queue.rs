@@ -42,7 +42,7 @@ impl Discipline for FifoQueue {
     }
 
     fn word(&self, f: &str) -> Option<Word> {
-        Model::word(f)
+        Model.word(f)
     }
 
     fn counts_crashed(&self, container: &Container) -> bool {

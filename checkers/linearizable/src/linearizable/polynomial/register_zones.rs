@@ -61,7 +61,7 @@ impl Polynomial for RegisterZones {
 /// The operations on the values in conflict, and on all values that compare-and-sets join to them.
 fn in_conflict(of: &Alphabet, part: &Part<'_>, chains: &Chains, conflict: &Conflict) -> NoOrder {
     let mut joined = Forest::default();
-    chains.slots.iter().for_each(|_| _ = joined.plant());
+
     for (value, slot) in (0..).zip(&chains.slots).filter(|(_, slot)| slot.old != NONE) {
         joined.join(value, slot.old);
     }

@@ -40,7 +40,7 @@ impl Discipline for Stack {
     }
 
     fn word(&self, f: &str) -> Option<Word> {
-        Model::word(f)
+        Model.word(f)
     }
 
     fn solve(&self, _: &History, stack: &mut Container, how: &How) -> Decision {

@@ -14,46 +14,17 @@
 
 use std::collections::BTreeMap;
 
-use super::super::mask::{Mask, Wide};
+use super::super::mask::Mask;
 use super::layer::Layer;
 use super::trails::Trails;
-use super::{
-    Budget, Config, Machine, Object, Outcome, Place, Preference, Reductions, Search, Searched,
-    Timeline, Used,
-};
-
-/// Looks for a linearization of `line`, breadth first.
-pub(in super::super) fn frontier(
-    object: &Object<'_>,
-    line: &Timeline,
-    machine: &mut Machine<'_>,
-    reductions: Reductions,
-    budget: &Budget,
-) -> Searched {
-    match line.slots {
-        0..=64 => sweep::<u64>(object, line, machine, reductions, budget),
-        65..=128 => sweep::<u128>(object, line, machine, reductions, budget),
-        _ => sweep::<Wide>(object, line, machine, reductions, budget),
-    }
-}
-
-fn sweep<M: Mask>(
-    object: &Object<'_>,
-    line: &Timeline,
-    machine: &mut Machine<'_>,
-    reductions: Reductions,
-    budget: &Budget,
-) -> Searched {
-    let search = Search::<M>::new(object, line, machine, reductions);
-    search.run(budget, |search, budget, _| Some(search.sweep(budget)))
-}
+use super::{Budget, Config, Machine, Outcome, Place, Preference, Search, Used};
 
 /// The configurations reached and not yet passed, by event.
 type Layers<M> = BTreeMap<u32, Layer<M>>;
 
 impl<M: Mask> Search<'_, '_, M> {
     /// Breadth first.
-    fn sweep(&mut self, budget: &Budget) -> Outcome {
+    pub(super) fn sweep(&mut self, budget: &Budget) -> Outcome {
         let (mut layers, mut trails) = (Layers::new(), Trails::default());
         let place = Place { event: 0, state: Machine::INIT, mask: M::empty(self.line.slots) };
         let mut first = Config { place, used: Used::NONE };

@@ -10,7 +10,7 @@ use super::used::Used;
 /// dominates: of two with the same state and the same mutators linearized, the one that has more
 /// observers linearized and has used fewer operations can do everything that the other can, since
 /// it skips the observers and does not need the unused operations.
-pub(in super::super) struct Layer<M> {
+pub(super) struct Layer<M> {
     /// The slots of observers.
     observers: M,
     entries: Vec<Entry<M>>,
@@ -31,17 +31,12 @@ const NONE: u32 = u32::MAX;
 
 impl<M: Mask> Layer<M> {
     /// An empty layer, where these slots belong to observers.
-    pub(in super::super) fn new(observers: M) -> Layer<M> {
+    pub(super) fn new(observers: M) -> Layer<M> {
         Layer { observers, entries: Vec::new(), last: FxHashMap::default(), next: 0 }
     }
 
     /// Whether it contains the configuration or one that dominates it.
-    pub(in super::super) fn covers(
-        &self,
-        config: &Config<M>,
-        used: &Used,
-        dominance: bool,
-    ) -> bool {
+    pub(super) fn covers(&self, config: &Config<M>, used: &Used, dominance: bool) -> bool {
         let mut at = self.last.get(&self.core(config)).copied().unwrap_or(NONE);
         while at != NONE {
             let entry = &self.entries[at as usize];
@@ -55,7 +50,7 @@ impl<M: Mask> Layer<M> {
 
     /// Adds a configuration that the layer does not cover. Returns the trails of the replaced
     /// configurations that were not taken yet.
-    pub(in super::super) fn add(
+    pub(super) fn add(
         &mut self,
         config: Config<M>,
         trail: u32,
@@ -81,7 +76,7 @@ impl<M: Mask> Layer<M> {
     }
 
     /// Takes the next configuration, with its trail.
-    pub(in super::super) fn take(&mut self) -> Option<(Config<M>, u32)> {
+    pub(super) fn take(&mut self) -> Option<(Config<M>, u32)> {
         while let Some(entry) = self.entries.get(self.next) {
             self.next += 1;
             if !entry.dropped {
@@ -92,7 +87,7 @@ impl<M: Mask> Layer<M> {
     }
 
     /// Bytes held.
-    pub(in super::super) fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         let heap = self.observers.heap();
         self.entries.capacity() * size_of::<Entry<M>>()
             + self.last.capacity() * (size_of::<((u32, M), u32)>() + 1)

@@ -3,20 +3,10 @@
 
 use super::super::demand::Demand;
 use super::super::mask::Mask;
-use super::super::object::{Access, Object};
-use super::super::reduce::Reductions;
-use super::super::timeline::{Open, Timeline};
-use super::{Candidate, Config, Search};
+use super::super::object::Access;
 
-/// The demand for values, if the object is a register and a reduction uses it.
-pub(super) fn demand(
-    object: &Object<'_>,
-    line: &Timeline,
-    reductions: Reductions,
-) -> Option<Demand> {
-    let asked = reductions.suppliers || reductions.blind || reductions.purpose;
-    if asked { Demand::new(object, line) } else { None }
-}
+use super::super::timeline::Open;
+use super::{Candidate, Config, Search};
 
 impl<M: Mask> Search<'_, '_, M> {
     /// Whether linearizing the candidate replaces a value that another operation still needs and

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 /// Multisets of pools, interned so that a configuration holds one number.
-pub(in super::super) struct Used {
+pub(super) struct Used {
     /// By id: the pools, ascending, each repeated as often as it was used.
     sets: Vec<Box<[u32]>>,
     /// By id: one bit for each pool that is in it, the pools mapped to 64 bits in rotation.
@@ -16,9 +16,9 @@ pub(in super::super) struct Used {
 
 impl Used {
     /// The empty multiset.
-    pub(in super::super) const NONE: u32 = 0;
+    pub(super) const NONE: u32 = 0;
 
-    pub(in super::super) fn new() -> Used {
+    pub(super) fn new() -> Used {
         Used {
             sets: vec![Box::default()],
             bits: vec![0],
@@ -29,7 +29,7 @@ impl Used {
     }
 
     /// The number of times `pool` is in the multiset `id`.
-    pub(in super::super) fn of(&self, id: u32, pool: u32) -> u32 {
+    pub(super) fn of(&self, id: u32, pool: u32) -> u32 {
         if self.bits(id) >> (pool % 64) & 1 == 0 {
             return 0;
         }
@@ -39,7 +39,7 @@ impl Used {
     }
 
     /// The multiset `id` with one more of `pool`.
-    pub(in super::super) fn one_more(&mut self, id: u32, pool: u32) -> u32 {
+    pub(super) fn one_more(&mut self, id: u32, pool: u32) -> u32 {
         if let Some(next) = self.next.get(&(id, pool)) {
             return *next;
         }
@@ -64,12 +64,12 @@ impl Used {
     }
 
     /// The pools that are in the multiset, one bit each; pools share bits in rotation.
-    pub(in super::super) fn bits(&self, id: u32) -> u64 {
+    pub(super) fn bits(&self, id: u32) -> u64 {
         self.bits[id as usize]
     }
 
     /// The part of the multiset `id` that consists of the pools with these bits.
-    pub(in super::super) fn only(&mut self, id: u32, bits: u64) -> u32 {
+    pub(super) fn only(&mut self, id: u32, bits: u64) -> u32 {
         if self.bits(id) & !bits == 0 {
             return id;
         }
@@ -79,7 +79,7 @@ impl Used {
     }
 
     /// Whether `b` contains every pool of `a` at least as often as `a`.
-    pub(in super::super) fn is_within(&self, a: u32, b: u32) -> bool {
+    pub(super) fn is_within(&self, a: u32, b: u32) -> bool {
         if a == b || a == Used::NONE {
             return true;
         }
@@ -94,7 +94,7 @@ impl Used {
     }
 
     /// Bytes held.
-    pub(in super::super) fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.bytes + self.next.capacity() * 14
     }
 }

@@ -7,13 +7,13 @@ use super::fuzz::{env, reductions, shape, show};
 use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
 use super::{Reductions, call, ok, oracle};
-use crate::linearizable::erased::Erased;
+use crate::linearizable::erased::Boxed;
 use crate::linearizable::linearizable;
 use crate::linearizable::machine::Machine;
 use crate::linearizable::object::Object;
 use crate::linearizable::portfolio::decide;
 use crate::linearizable::reduce::reduce;
-use crate::linearizable::search::{Bound, Budget, Outcome, Searched, frontier, search};
+use crate::linearizable::search::{Bound, Budget, Engine, Outcome, Problem, Searched};
 use crate::linearizable::split;
 use crate::linearizable::timeline::Timeline;
 use crate::linearizable::witness::replays;
@@ -26,16 +26,20 @@ fn sweep<M: Model + Clone + 'static>(
     reductions: Reductions,
     limits: &Limits,
 ) -> Vec<Searched> {
-    let model = &Erased::new(model.clone());
+    let model = &Boxed(model.clone());
     let mut all = Vec::new();
-    for rows in split(history, model).unwrap().rows {
+    for rows in split(history, model).unwrap().into_iter().map(|object| object.rows) {
         let object = Object::new(history, &rows, model).unwrap();
         let mut machine = Machine::new(model, &object.classes);
         let items = reduce(&object, &object.items, reductions);
         let line = Timeline::new(&object, &items, reductions.pools);
         let Limits { states, memory, stop, progress, .. } = limits.clone();
         let budget = Budget { states, memory, stop, progress };
-        let searched = frontier(&object, &line, &mut machine, reductions, &budget);
+        let searched = Problem { object: &object, line: &line, reductions }.search(
+            Engine::BreadthFirst,
+            &mut machine,
+            &budget,
+        );
         if let Outcome::Linearizable(order) = &searched.outcome {
             let order: Vec<u32> = order.iter().map(|i| items[*i as usize].row).collect();
             assert!(replays(history, &rows, &order, model), "{}", show(history));
@@ -122,7 +126,7 @@ fn counters() {
 /// The verdict does not depend on which engine answers first.
 #[test]
 fn portfolio() {
-    let queue = Erased::new(Queue);
+    let queue = Boxed(Queue);
     let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("portfolio");
     for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
         let shape = Shape { keys: 0, ..many_unknowns(&mut rng) };
@@ -135,7 +139,13 @@ fn portfolio() {
         let progress = danso_vocab::Progress::default();
         let budget = Budget { states: u64::MAX, memory: 1 << 30, stop: Stop::new(), progress };
         let all = Reductions::ALL;
-        let raced = decide(Some(1), &queue, &object, &line, &mut machine, all, &budget);
+        let raced = decide(
+            Some(1),
+            &queue,
+            Problem { object: &object, line: &line, reductions: all },
+            &mut machine,
+            &budget,
+        );
         let valid = oracle::linearizable(&Queue, &history);
         assert_eq!(raced.outcome != Outcome::Refuted, valid, "case {case}\n{}", show(&history));
         assert!(!matches!(raced.outcome, Outcome::OutOf(_)));
@@ -156,13 +166,17 @@ fn reads_amid_additions(adds: u32, reads: u32) -> History {
 /// The same search depth first.
 fn dive<M: Model + Clone + 'static>(model: &M, history: &History, memory: u64) -> Searched {
     let rows: Vec<u32> = (0..history.len() as u32).collect();
-    let model = Erased::new(model.clone());
+    let model = Boxed(model.clone());
     let object = Object::new(history, &rows, &model).unwrap();
     let mut machine = Machine::new(&model, &object.classes);
     let line = Timeline::new(&object, &object.items, true);
     let progress = danso_vocab::Progress::default();
     let budget = Budget { states: u64::MAX, memory, stop: Stop::new(), progress };
-    search(&object, &line, &mut machine, Reductions::ALL, &budget)
+    Problem { object: &object, line: &line, reductions: Reductions::ALL }.search(
+        Engine::DepthFirst,
+        &mut machine,
+        &budget,
+    )
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //! of them needs a value that none of the others wrote.
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::figure::{Edge, Figure, Graph, Vertex};
+use danso_checkers_common::figure::{self, edge};
+use danso_vocab::figure::{Figure, Graph, Vertex};
 use danso_vocab::{Op, Value};
 
 use super::super::object::{Item, Object};
@@ -92,9 +93,5 @@ fn vertex(op: Op<'_>) -> Vertex {
         (arg, None) if arg.is_nil() => op.f().to_owned(),
         (arg, _) => brief(format_args!("{} {arg}", op.f())),
     };
-    Vertex { words, place: Some(op.process().to_string()), op: Some(op.id()) }
-}
-
-fn edge(from: u32, to: u32, kind: &'static str, words: String, guilty: bool) -> Edge {
-    Edge { from, to, kind: kind.into(), words, guilty }
+    figure::vertex(op, words)
 }

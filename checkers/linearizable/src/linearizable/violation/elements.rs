@@ -4,7 +4,7 @@
 //! it: one found the element there, which had been added, and the other did not, so it had been
 //! removed again. With these changes each of the two is possible, but not both.
 
-use super::super::object::{Access, Item};
+use super::super::object::Item;
 use super::items_of;
 use super::prober::Prober;
 
@@ -13,21 +13,17 @@ const TRIED: usize = 8;
 
 /// *x*, the operation in the row `other` that contradicts it, and the fewest changes with which each
 /// of the two is possible without the other one. `None` if it takes more than two.
-pub(super) fn shown(
-    prober: &mut Prober<'_, '_, '_, '_>,
-    x: &Item,
-    other: u32,
-) -> Option<Vec<Item>> {
+pub(super) fn shown(prober: &mut Prober<'_>, x: &Item, other: u32) -> Option<Vec<Item>> {
     let object = prober.object;
     let changes = |row: u32| -> Vec<Option<u32>> {
         let item = items_of(object, &[row]);
-        let needed = item.first().and_then(|item| object.access(item)).and_then(Access::needs);
+        let needed = item.first().and_then(|item| object.needs(item));
         let leaves = |item: &&Item| {
             item.inv < x.res
                 && item.row != x.row
                 && item.row != other
                 && needed.is_some()
-                && object.access(item).and_then(Access::leaves) == needed
+                && object.leaves(item) == needed
         };
         let latest = object.items.iter().rev().filter(leaves).take(TRIED);
         std::iter::once(None).chain(latest.map(|item| Some(item.row))).collect()
@@ -57,12 +53,12 @@ pub(super) fn shown(
 /// `x` included. The core alone proves the anomaly, but an observation may be in it only because it
 /// shows that a change outside had been undone.
 pub(super) fn completed(
-    prober: &mut Prober<'_, '_, '_, '_>,
+    prober: &mut Prober<'_>,
     all: &[Item],
     mut core: Vec<Item>,
     x: u32,
 ) -> Vec<Item> {
-    let leaves = |item: &Item| prober.object.access(item).and_then(Access::leaves);
+    let leaves = |item: &Item| prober.object.leaves(item);
     let changes: Vec<(Item, Option<u32>)> = all.iter().map(|item| (*item, leaves(item))).collect();
     let changes = || changes.iter().rev().filter(|(_, value)| value.is_some());
     let mut idle = idle_in(prober, &core, x);
@@ -93,7 +89,7 @@ pub(super) fn completed(
 }
 
 /// The number of observations without which these operations are refuted as well.
-fn idle_in(prober: &mut Prober<'_, '_, '_, '_>, items: &[Item], x: u32) -> usize {
+fn idle_in(prober: &mut Prober<'_>, items: &[Item], x: u32) -> usize {
     let classes = &prober.object.classes;
     let observes = |item: &&Item| item.row == x || classes[item.class as usize].observer;
     let observations = items.iter().filter(observes);

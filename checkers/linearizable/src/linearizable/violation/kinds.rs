@@ -15,7 +15,7 @@
 //!
 //! `numbers.rs` and `locks.rs` have those of the other objects.
 
-use danso_vocab::{Model, Op, Status, Value};
+use danso_vocab::{Op, Status, Value};
 
 use super::super::object::{Class, Item, Object};
 use super::pattern::Pattern;

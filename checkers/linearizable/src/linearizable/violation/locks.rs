@@ -9,7 +9,7 @@
 //! | `refused-while-held-by-itself` | the owner of a reentrant lock could not acquire it again |
 //! | `release-without-hold` | a release succeeded although its client held nothing |
 
-use danso_vocab::{Model, Op, Value};
+use danso_vocab::{Op, Value};
 
 use super::super::object::Item;
 use super::kinds::Case;

@@ -12,7 +12,7 @@
 //! | | `thin-air` | the same, whatever the others did |
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::{Model, Op, Status, Value};
+use danso_vocab::{Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::Item;

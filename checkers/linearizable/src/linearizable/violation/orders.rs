@@ -1,6 +1,6 @@
 //! [`Orders`]: the possible orders of a few operations, each as long as possible.
 
-use danso_checkers_common::brief::brief;
+use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::OpId;
 use danso_vocab::figure::{Figure, Order, OrderStep};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -59,14 +59,8 @@ impl Orders {
         if items.len() > 32 {
             return Orders::default();
         }
-        let mut walk = Walk {
-            object,
-            machine,
-            items,
-            steps: 0,
-            seen: FxHashSet::default(),
-            found: Vec::new(),
-        };
+        let (seen, found) = (FxHashSet::default(), Vec::new());
+        let mut walk = Walk { object, machine, items, steps: 0, seen, found };
         walk.go(0, Machine::INIT, &mut Vec::new());
         let mut found = walk.found;
         found.retain(|stuck| only.is_none_or(|row| stuck.row == row));
@@ -104,12 +98,7 @@ impl Orders {
                 states.push(state);
             }
         }
-        match states.as_slice() {
-            [] => None,
-            [one] => Some((*one).to_owned()),
-            [some @ .., last] if some.len() < 5 => Some(format!("{} or {last}", some.join(", "))),
-            _ => None,
-        }
+        (1..=5).contains(&states.len()).then(|| joined(states, "or"))
     }
 
     /// One line per order. The common prefix is printed once.

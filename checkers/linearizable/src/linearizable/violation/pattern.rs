@@ -27,7 +27,7 @@
 
 mod origins;
 
-use danso_vocab::{Figure, Model, Value};
+use danso_vocab::{Figure, Value};
 
 use super::super::object::{Access, Item, Object};
 use super::super::reduce::with_evidence;
@@ -116,9 +116,7 @@ impl<'c, 'h> Case<'c, 'h> {
     ) -> Option<Case<'c, 'h>> {
         let value = object.access(stuck)?.needs()?;
         let x = *object.items.iter().find(|item| item.row == stuck.row)?;
-        let leaves = |item: &&Item| {
-            object.access(item).and_then(Access::leaves) == Some(value) && item.row != x.row
-        };
+        let leaves = |item: &&Item| object.leaves(item) == Some(value) && item.row != x.row;
         let all: Vec<Item> = items.iter().filter(leaves).copied().collect();
         let hopeless = |writer: &Item| refuted && !object.op(writer).is_ok();
         let writers = all.iter().filter(|item| item.inv < x.res && !hopeless(item));
@@ -129,7 +127,7 @@ impl<'c, 'h> Case<'c, 'h> {
     }
 
     fn v(&self) -> &Value {
-        &self.object.values[self.value as usize]
+        self.object.values.get(self.value)
     }
 
     fn did(&self) -> String {
@@ -221,12 +219,8 @@ impl<'c, 'h> Case<'c, 'h> {
     /// value did not return, the later of the two gives more information.
     fn replaced(&self) -> Option<Pattern> {
         let known = |item: &&Item| self.ended(item, &self.x) && self.all_before(item);
-        let replaces = |item: &&Item| {
-            self.object.access(item).and_then(Access::leaves).is_some_and(|v| v != self.value)
-        };
-        let sees = |item: &&Item| {
-            self.object.access(item).and_then(Access::needs).is_some_and(|v| v != self.value)
-        };
+        let replaces = |item: &&Item| self.object.leaves(item).is_some_and(|v| v != self.value);
+        let sees = |item: &&Item| self.object.needs(item).is_some_and(|v| v != self.value);
         let known = || self.items.iter().filter(known);
         let write = known().filter(replaces).max_by_key(|item| item.inv);
         let read = known().filter(sees).max_by_key(|item| item.inv);
@@ -250,15 +244,12 @@ impl<'c, 'h> Case<'c, 'h> {
     }
 
     fn by_write(&self, m: &Item) -> Option<Pattern> {
-        let new = self.object.access(m).and_then(Access::leaves).unwrap_or(self.value);
-        let saw_new = |item: &&Item| {
-            item.must()
-                && item.res > m.inv
-                && self.object.access(item).and_then(Access::needs) == Some(new)
-        };
+        let new = self.object.leaves(m).unwrap_or(self.value);
+        let saw_new =
+            |item: &&Item| item.must() && item.res > m.inv && self.object.needs(item) == Some(new);
         let saw = || self.items.iter().filter(saw_new);
         let seen = saw().find(|item| self.ended(item, &self.x));
-        let (v, u) = (self.v(), &self.object.values[new as usize]);
+        let (v, u) = (self.v(), self.object.values.get(new));
         let (did, whose) = (self.did(), whose(self.object, m));
         let before = before(self.object, m, &self.x);
         let plain =
@@ -280,8 +271,8 @@ impl<'c, 'h> Case<'c, 'h> {
     }
 
     fn by_read(&self, z: &Item) -> Option<Pattern> {
-        let new = self.object.access(z).and_then(Access::needs).unwrap_or(self.value);
-        let (v, u) = (self.v(), &self.object.values[new as usize]);
+        let new = self.object.needs(z).unwrap_or(self.value);
+        let (v, u) = (self.v(), self.object.values.get(new));
         let (did, whose) = (self.did(), whose(self.object, z));
         let before = before(self.object, z, &self.x);
         let seen = match self.element {

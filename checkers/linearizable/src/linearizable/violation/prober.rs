@@ -1,12 +1,14 @@
 //! [`Prober`]: checks whether parts of an object are also refuted.
 
-use danso_vocab::Stop;
-
 use super::super::machine::Machine;
 use super::super::object::{Item, NEVER, Object};
 use super::super::reduce::{Reductions, reduce};
-use super::super::search::{Budget, Outcome, search};
+use super::super::search::{Budget, Engine, Outcome, Problem};
 use super::super::timeline::Timeline;
+use super::Whole;
+
+/// The number of configurations that all searches for one explanation may visit, at least.
+const STATES: u64 = 1_000_000;
 
 /// The number of configurations that a search of a few operations without reductions may visit.
 const PLAIN: u64 = 200_000;
@@ -20,39 +22,29 @@ const AGAIN_BYTES: u64 = 16 << 20;
 
 /// Searches parts of an object, within a budget. A part that is not refuted within it counts as not
 /// refuted: that can only make an anomaly larger.
-pub(in crate::linearizable) struct Prober<'o, 'h, 'm, 'a> {
-    pub(in crate::linearizable) object: &'o Object<'h>,
-    pub(super) machine: &'m mut Machine<'a>,
-    budget: Budget,
+pub(in crate::linearizable) struct Prober<'p> {
+    pub(super) whole: Whole<'p, 'p>,
+    pub(super) object: &'p Object<'p>,
+    pub(super) machine: Machine<'p>,
+    pub(super) budget: Budget,
     /// The number of configurations that may still be visited.
     left: u64,
 }
 
-impl<'o, 'h, 'm, 'a> Prober<'o, 'h, 'm, 'a> {
-    /// A prober with a budget of a few times the cost of the search that refuted the object.
-    pub(in crate::linearizable) fn new(
-        object: &'o Object<'h>,
-        machine: &'m mut Machine<'a>,
-        budget: &Budget,
-        visited: u64,
-    ) -> Self {
-        let left = visited.saturating_mul(10).saturating_add(1_000_000);
-        Prober { object, machine, budget: budget.clone(), left }
+impl<'p> Prober<'p> {
+    pub(crate) fn new(whole: Whole<'p, 'p>, object: &'p Object<'p>, budget: Budget) -> Self {
+        let machine = Machine::new(whole.model, &object.classes);
+        Prober { whole, object, machine, budget, left: STATES }
     }
 
-    /// Whether the budget is used up.
-    pub(in crate::linearizable) fn spent(&self) -> bool {
-        self.left == 0 || self.budget.stop.is_tripped()
-    }
-
-    /// The flag that ends all searches.
-    pub(in crate::linearizable) fn stop(&self) -> Stop {
-        self.budget.stop.clone()
+    /// Continues with the states of the search that refuted the object, and a few times its cost.
+    pub(crate) fn after(self, machine: Machine<'p>, visited: u64) -> Self {
+        Prober { machine, left: visited.saturating_mul(10).saturating_add(STATES), ..self }
     }
 
     /// Whether these items are certainly not linearizable.
-    pub(in crate::linearizable) fn refuted(&mut self, items: &[Item]) -> bool {
-        if self.spent() {
+    pub(crate) fn refuted(&mut self, items: &[Item]) -> bool {
+        if self.left == 0 || self.budget.stop.is_tripped() {
             return false;
         }
         let (outcome, visited) = self.ask(items, Reductions::ALL, self.left, u64::MAX);
@@ -102,13 +94,14 @@ impl<'o, 'h, 'm, 'a> Prober<'o, 'h, 'm, 'a> {
         let states = self.budget.states.min(states / wide);
         let memory = self.budget.memory.min(memory);
         let budget = Budget { states, memory, ..self.budget.clone() };
-        let searched = search(self.object, &line, self.machine, reductions, &budget);
+        let problem = Problem { object: self.object, line: &line, reductions };
+        let searched = problem.search(Engine::DepthFirst, &mut self.machine, &budget);
         (searched.outcome, searched.visited)
     }
 
     /// The items up to the first response at which they are refuted; those open there may not have
     /// taken effect, but if they did, then with the result they had. `stuck_at` is a good guess.
-    pub(in crate::linearizable) fn shortest_bad_prefix(&mut self, stuck_at: u64) -> Vec<Item> {
+    pub(crate) fn shortest_bad_prefix(&mut self, stuck_at: u64) -> Vec<Item> {
         let all = self.object.items.clone();
         let mut ends: Vec<u64> = all.iter().filter(|i| i.must()).map(|i| i.res).collect();
         ends.sort_unstable();

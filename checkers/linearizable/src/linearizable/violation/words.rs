@@ -26,11 +26,11 @@ fn say(object: &Object<'_>, item: &Item, keyed: bool) -> String {
         Some(Access::Writes(_)) if op.arg().is_nil() && f != "write" => {
             format!("{process}'s {f}{} ({id})", of("of"))
         }
-        Some(Access::Writes(value)) if object.values[value as usize] == *op.arg() => {
+        Some(Access::Writes(value)) if *object.values.get(value) == *op.arg() => {
             format!("{process}'s {f} of {}{} ({id})", op.arg(), of("to"))
         }
         Some(Access::Swaps { old, new }) if op.arg().pair().is_some() => {
-            let (old, new) = (&object.values[old as usize], &object.values[new as usize]);
+            let (old, new) = (object.values.get(old), object.values.get(new));
             format!("{process}'s {f}{} from {old} to {new} ({id})", of("of"))
         }
         _ if op.arg().is_nil() => format!("{process}'s {f}{} ({id})", of("of")),
@@ -43,7 +43,7 @@ pub(super) fn answered(object: &Object<'_>, item: &Item) -> String {
     match (object.access(item), object.op(item).ret()) {
         (Some(Access::Misses(_)), _) => "was refused".to_owned(),
         (Some(Access::Reads(_)), Some(ret)) if ret.bool().is_some() => format!("returned {ret}"),
-        (Some(Access::Reads(value)), _) => format!("returned {}", object.values[value as usize]),
+        (Some(Access::Reads(value)), _) => format!("returned {}", *object.values.get(value)),
         (Some(_), _) | (None, None) => "succeeded".to_owned(),
         (None, Some(ret)) => format!("returned {}", brief(ret)),
     }

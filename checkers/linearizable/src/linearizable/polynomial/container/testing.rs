@@ -190,8 +190,9 @@ pub(in super::super) fn units(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
 }
 
 fn word(f: &str) -> Option<crate::models::words::Word> {
-    crate::models::FifoQueue::word(f)
-        .or(crate::models::Stack::word(f))
+    crate::models::FifoQueue
+        .word(f)
+        .or(crate::models::Stack.word(f))
         .or(crate::models::PriorityQueue::min().word(f))
         .or(crate::models::Bag::word(f))
 }

@@ -1,6 +1,6 @@
 //! Where the values of a register came from, and which later operations saw them.
 
-use super::super::super::object::{Access, Item, NEVER};
+use super::super::super::object::{Item, NEVER};
 use super::Case;
 
 impl Case<'_, '_> {
@@ -11,11 +11,9 @@ impl Case<'_, '_> {
         let mut proof: Vec<Item> = Vec::new();
         let mut last = *writer;
         while !self.ended(&last, than) {
-            let value = self.object.access(&last).and_then(Access::leaves)?;
+            let value = self.object.leaves(&last)?;
             let needs = |item: &&Item| {
-                item.must()
-                    && item.res < than.inv
-                    && self.object.access(item).and_then(Access::needs) == Some(value)
+                item.must() && item.res < than.inv && self.object.needs(item) == Some(value)
             };
             last = *self.items.iter().filter(needs).min_by_key(|item| item.res)?;
             if last.row == writer.row || proof.iter().any(|item| item.row == last.row) {
@@ -30,9 +28,7 @@ impl Case<'_, '_> {
     /// that prove that this one took effect.
     pub(super) fn origin(&self, value: u32, than: &Item) -> Vec<u32> {
         let leaves = |item: &&Item| {
-            item.row != self.x.row
-                && item.inv < than.res
-                && self.object.access(item).and_then(Access::leaves) == Some(value)
+            item.row != self.x.row && item.inv < than.res && self.object.leaves(item) == Some(value)
         };
         let key = |item: &&Item| if item.res == NEVER { (0, item.inv) } else { (1, item.res) };
         let Some(writer) = self.items.iter().filter(leaves).max_by_key(key) else {
@@ -40,9 +36,7 @@ impl Case<'_, '_> {
         };
         let mut rows = vec![writer.row];
         if !self.object.op(writer).is_ok() {
-            let needs = |item: &&Item| {
-                item.must() && self.object.access(item).and_then(Access::needs) == Some(value)
-            };
+            let needs = |item: &&Item| item.must() && self.object.needs(item) == Some(value);
             rows.extend(self.items.iter().filter(needs).min_by_key(|i| i.res).map(|i| i.row));
         }
         rows
@@ -67,7 +61,7 @@ impl Case<'_, '_> {
             item.must()
                 && item.inv > self.x.res
                 && item.res < until
-                && self.object.access(item).and_then(Access::needs) == Some(value)
+                && self.object.needs(item) == Some(value)
         };
         self.items.iter().filter(needs).collect()
     }
