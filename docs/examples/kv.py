@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A small replicated key-value store, as somebody might write it who has never heard of danso.
+"""A small replicated key-value store, written without any knowledge of danso.
 
 kv.py ADDRESS PEER,PEER: the lowest address is the primary. The others pass everything on to it;
 with READS=local in the environment they answer reads from their own copy. Some answers are 500,

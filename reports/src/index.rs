@@ -91,7 +91,7 @@ fn head(suite: &Suite) -> Markup {
         State::Ended => None,
         State::CutShort(why) => Some(format!("It was cut short: {}", inert::clip(why, 400))),
         State::Running => {
-            Some("It was under way when this was written, or it was killed.".to_owned())
+            Some("It was still running when this was written, or it was killed.".to_owned())
         }
     };
     let facts = [

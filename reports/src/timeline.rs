@@ -77,7 +77,7 @@ fn caption(selection: &Selection<'_>) -> String {
     );
     if selection.left_out > 0 {
         out.push_str(&format!(
-            " Between them {} are left out, where a dotted line says so.",
+            " Between them {} are left out, at the dotted line.",
             label::number(selection.left_out as u64)
         ));
     }

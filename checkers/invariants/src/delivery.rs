@@ -37,7 +37,7 @@ use accounts::Accounts;
 /// The checker `total-queue`.
 pub const TOTAL_QUEUE: Spec<dyn Checker> = Spec {
     name: "total-queue",
-    about: "enqueue value, dequeue -> any or nil, drain -> list: what goes in comes out, in any order",
+    about: "enqueue value, dequeue -> any or nil, drain -> list: every message is delivered, in any order",
     params: &[
         ParamSpec {
             name: "guarantee",
@@ -240,9 +240,9 @@ impl Delivery {
             }
         };
         let what = match self.guarantee {
-            Guarantee::AtMostOnce => format!("none of {sent} came twice"),
-            Guarantee::AtLeastOnce => format!("all {sent} came out"),
-            Guarantee::ExactlyOnce => format!("all {sent} came out exactly once"),
+            Guarantee::AtMostOnce => format!("none of {sent} was delivered twice"),
+            Guarantee::AtLeastOnce => format!("all {sent} were delivered"),
+            Guarantee::ExactlyOnce => format!("all {sent} were delivered exactly once"),
         };
         let order = match self.order {
             Order::Any => "",

@@ -138,17 +138,17 @@ impl Checker for Eventual {
     fn decides(&self) -> &'static str {
         match self.object {
             Object::Register => {
-                "once writes stop, all replicas come to hold the same value, one that was written"
+                "once writes stop, all replicas converge to the same value, one that was written"
             }
             Object::LastWriteRegister => {
-                "once writes stop, all replicas come to hold the value written last"
+                "once writes stop, all replicas converge to the value written last"
             }
             Object::GCounter | Object::PnCounter => {
-                "once additions stop, all replicas come to hold their sum"
+                "once additions stop, all replicas converge to their sum"
             }
-            Object::GSet => "once additions stop, all replicas come to hold all that was added",
+            Object::GSet => "once additions stop, all replicas converge to all that was added",
             Object::OrSet => {
-                "once updates stop, all replicas come to hold what was added and not removed since"
+                "once updates stop, all replicas converge to what was added and not removed since"
             }
         }
     }

@@ -73,7 +73,7 @@ const BATCH: usize = 4_096;
 /// The checker `saga-orders`.
 pub const SAGA_ORDERS: Spec<dyn Checker> = Spec {
     name: "saga-orders",
-    about: "order, journal, state: every order is done as a whole or undone as a whole",
+    about: "order, journal, state: every order is completed or compensated as a whole",
     params: &[ParamSpec {
         name: "recovery",
         about: "how long a saga may stay open after the reads of the final journals began",
@@ -97,7 +97,7 @@ impl Checker for Sagas {
     }
 
     fn decides(&self) -> &'static str {
-        "every saga is done as a whole or undone as a whole, each step once and in order"
+        "every saga is completed or compensated as a whole, each step once and in order"
     }
 
     fn anomalies(&self) -> &'static [&'static str] {
@@ -106,7 +106,10 @@ impl Checker for Sagas {
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         if let Some(flaw) = self.definition.flaw() {
-            return Finding::unknown(self.name(), format!("the saga makes no sense: {flaw}"));
+            return Finding::unknown(
+                self.name(),
+                format!("the definition of the saga is invalid: {flaw}"),
+            );
         }
         let names = [&*self.definition.begin, "journal", "state"];
         let known = Known { names: &names, certain: &["journal-rewritten"], before: &[] };
@@ -163,11 +166,12 @@ impl Sagas {
         } else if figures.committed + figures.aborted == 0 || settled == 0 {
             Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")
         } else {
-            let none = if figures.compensations == 0 { ", so undoing was not tested" } else { "" };
+            let none =
+                if figures.compensations == 0 { ", so compensation was not tested" } else { "" };
             Finding::valid(
                 name,
                 format!(
-                    "{} sagas committed and {} were undone, with {} compensations{none}",
+                    "{} sagas committed and {} were compensated, with {} compensations{none}",
                     figures.committed, figures.aborted, figures.compensations
                 ),
             )

@@ -32,7 +32,7 @@ const NAME: &str = "list-append";
 /// The checker `list-append`.
 pub const LIST_APPEND: Spec<dyn Checker> = Spec {
     name: NAME,
-    about: "txn [[append k v] [r k nil] …]: transactions on lists keep to their isolation level",
+    about: "txn [[append k v] [r k nil] …]: transactions on lists satisfy their isolation level",
     params: levels::PARAMS,
     make: |params| ListAppend::make(params, Assumptions::default()),
 };

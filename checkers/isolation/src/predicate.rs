@@ -39,7 +39,7 @@ const NAME: &str = "closed-predicate";
 /// The checker `closed-predicate`.
 pub const CLOSED_PREDICATE: Spec<dyn Checker> = Spec {
     name: NAME,
-    about: "txn [[insert k v] [rp [= v] nil] …]: searches for rows keep to their isolation level",
+    about: "txn [[insert k v] [rp [= v] nil] …]: searches for rows satisfy their isolation level",
     params: levels::PARAMS,
     make: |params| ClosedPredicate::make(params, Assumptions::default()),
 };

@@ -47,7 +47,7 @@ const PARAMS: &[ParamSpec] = &{
 /// The checker `rw-register`.
 pub const RW_REGISTER: Spec<dyn Checker> = Spec {
     name: NAME,
-    about: "txn [[w k v] [r k nil] …]: transactions on registers keep to their isolation level",
+    about: "txn [[w k v] [r k nil] …]: transactions on registers satisfy their isolation level",
     params: PARAMS,
     make: |params| {
         let assumptions = Assumptions {

@@ -403,5 +403,5 @@ fn left_out(history: &History, model: &Erased) -> String {
     }
     let ignored = history.counts().into_iter().filter(|(f, _)| model.ignores(f));
     let what: Vec<String> = ignored.map(|(f, n)| format!("{} {f}", n.total())).collect();
-    format!("; left out, being none of its operations: {}", what.join(", "))
+    format!("; left out, because the model has no such operations: {}", what.join(", "))
 }

@@ -132,7 +132,7 @@ fn smallest(
         Search { history, checker, limits, anomaly: first, removal_rules, sound, tried: 0 };
     let why = || {
         let name = &first.name;
-        format!("the operations of its object by themselves do not show the same {name}")
+        format!("the operations of its object alone do not show the same {name}")
     };
     let start = search.beginning().ok_or_else(|| Refusal::Whole(why()))?;
     Ok(search.minimize(start))

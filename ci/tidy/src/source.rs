@@ -22,6 +22,17 @@ pub struct Piece {
     pub text: String,
 }
 
+/// A source file without the module of tests at its end. A module of tests in another file is
+/// usually declared at the beginning, and ends nothing.
+pub fn product(source: &str) -> &str {
+    let mut marks = source.match_indices("#[cfg(test)]\n");
+    let end = marks.find(|(at, mark)| {
+        let line = source[at + mark.len()..].lines().next().unwrap_or_default();
+        line.contains("mod ") && line.ends_with('{')
+    });
+    end.map_or(source, |(at, _)| &source[..at])
+}
+
 /// Splits a source file. Block comments count as code: the project has none.
 pub fn pieces(source: &str) -> Vec<Piece> {
     let mut pieces = Vec::new();
@@ -94,6 +105,13 @@ pub fn pieces(source: &str) -> Vec<Piece> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_module_of_tests_ends_the_product() {
+        let before = "#[cfg(test)]\nmod tests;\n#[cfg(test)]\nfn a() {\n}\nfn b() {}\n";
+        assert_eq!(product(before), before);
+        assert_eq!(product(&format!("{before}#[cfg(test)]\nmod more {{\n}}\n")), before);
+    }
 
     #[test]
     fn strings_comments_and_code_are_separated() {

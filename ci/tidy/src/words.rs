@@ -20,8 +20,21 @@ pub const BANNED: &[(&str, &str)] = &[
     ("hurts", "injects faults into"),
 ];
 
-/// The banned words in a text, each once per occurrence. Identifiers count word by word.
-pub fn banned(text: &str) -> Vec<&'static str> {
+/// More words that texts for users do not contain.
+pub const BANNED_IN_TEXTS: &[(&str, &str)] = &[
+    ("anybody", "any client, any node"),
+    ("everybody", "all clients, anyone"),
+    ("heard", "received"),
+    ("hears", "receives"),
+    ("hurt", "inject faults into"),
+    ("undone", "compensated, reverted"),
+    ("wants", "needs, must be"),
+    ("under way", "running, in progress"),
+    ("for ever", "permanently"),
+];
+
+/// The words of this list in a text, each once per occurrence. Identifiers count word by word.
+pub fn banned(list: &[(&'static str, &str)], text: &str) -> Vec<&'static str> {
     // The name of the unit, in its stored form.
     if text == "bit" {
         return Vec::new();
@@ -40,7 +53,7 @@ pub fn banned(text: &str) -> Vec<&'static str> {
     }
     let line = format!(" {} ", words.join(" "));
     let mut found = Vec::new();
-    for (banned, _) in BANNED {
+    for (banned, _) in list {
         let allowed = |at: usize| {
             let before = line[..at].trim_end();
             match *banned {
@@ -66,6 +79,7 @@ mod tests {
 
     #[test]
     fn banned_words_are_found_in_text_and_names() {
+        let banned = |text| banned(BANNED, text);
         assert_eq!(banned("4 of 4 faults bit; nobody was told."), ["told", "nobody", "bit"]);
         assert_eq!(banned("fn told_by(x: ToldBy)"), ["told", "told"]);
         assert_eq!(banned("`x` is no node; there is no node; it is no longer one"), ["is no"]);

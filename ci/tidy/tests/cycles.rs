@@ -40,8 +40,7 @@ fn collect(folder: &Path, parent: &[String], texts: &mut BTreeMap<Vec<String>, S
             collect(&path, &module, texts);
         } else if path.extension().is_some_and(|ending| ending == "rs") {
             let text = std::fs::read_to_string(&path).unwrap();
-            let product = text.split("#[cfg(test)]\nmod tests").next().unwrap().to_owned();
-            texts.insert(module, product);
+            texts.insert(module, danso_tidy::source::product(&text).to_owned());
         }
     }
 }

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use danso_tidy::source::{Kind, pieces};
-use danso_tidy::words::{BANNED, banned};
+use danso_tidy::source::{Kind, pieces, product};
+use danso_tidy::words::{BANNED, BANNED_IN_TEXTS, banned};
 
 /// The number of banned words left in texts for users, and in names and comments. These numbers may
 /// only decrease: lower them when you remove some.
@@ -32,7 +32,11 @@ fn files(extension: &str) -> Vec<(String, String)> {
 
 /// Fails if there are more than allowed, and lists them.
 fn at_most(allowed: usize, found: &[String]) {
-    let instead: Vec<_> = BANNED.iter().map(|(word, other)| format!("{word}: {other}")).collect();
+    let instead: Vec<_> = BANNED
+        .iter()
+        .chain(BANNED_IN_TEXTS)
+        .map(|(word, other)| format!("{word}: {other}"))
+        .collect();
     let (all, count) = (found.join("\n"), found.len());
     assert!(
         count <= allowed,
@@ -55,17 +59,19 @@ fn without_names(text: &str) -> String {
 
 #[test]
 fn texts_for_users_have_no_more_banned_words() {
-    let mut found = Vec::new();
-    for (name, text) in files("md") {
-        for (i, line) in text.lines().enumerate() {
+    let (mut found, list) = (Vec::new(), [BANNED, BANNED_IN_TEXTS].concat());
+    let banned = |text: &str| banned(&list, text);
+    // Users read and copy test files, so their comments count.
+    for (name, text) in [files("md"), files("toml")].concat() {
+        let counts = |(_, line): &(usize, &str)| name.ends_with(".md") || line.starts_with('#');
+        for (i, line) in text.lines().enumerate().filter(counts) {
             found.extend(banned(line).into_iter().map(|word| format!("{name}:{}: {word}", i + 1)));
         }
     }
     let is_test =
         |name: &str| name.contains("test") || name.contains("/benches/") || name.starts_with("ci/");
     for (name, text) in files("rs").iter().filter(|(name, _)| !is_test(name)) {
-        let product = text.split("#[cfg(test)]").next().unwrap();
-        for piece in pieces(product).iter().filter(|piece| piece.kind == Kind::Text) {
+        for piece in pieces(product(text)).iter().filter(|piece| piece.kind == Kind::Text) {
             let words = banned(&without_names(&piece.text)).into_iter();
             found.extend(words.map(|word| format!("{name}:{}: {word}", piece.line)));
         }
@@ -78,7 +84,7 @@ fn names_and_comments_have_no_more_banned_words() {
     let mut found = Vec::new();
     for (name, text) in files("rs").iter().filter(|(name, _)| !name.starts_with("ci/tidy")) {
         for piece in pieces(text).iter().filter(|piece| piece.kind != Kind::Text) {
-            let words = banned(&piece.text).into_iter();
+            let words = banned(BANNED, &piece.text).into_iter();
             found.extend(words.map(|word| format!("{name}:{}: {word}", piece.line)));
         }
     }

@@ -209,7 +209,7 @@ fn only_the_command_line_prints() {
         {
             continue;
         }
-        let before_tests = text.split("#[cfg(test)]").next().unwrap_or_default();
+        let before_tests = danso_tidy::source::product(&text);
         for macro_name in ["println!(", "eprintln!(", "print!("] {
             assert!(!before_tests.contains(macro_name), "{} prints", relative.display());
         }

@@ -75,7 +75,7 @@ async fn serve(site: Site) -> anyhow::Result<()> {
     println!("serving {} at http://{address}/", site.folder.display());
     if !site.host.is_loopback() {
         eprintln!(
-            "warning: everybody who can reach {address} can read every run in this folder; there is no password"
+            "warning: anyone who can reach {address} can read every run in this folder; there is no password"
         );
     }
     println!("Ctrl-C ends it");

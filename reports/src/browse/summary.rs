@@ -60,7 +60,7 @@ impl Run {
     #[must_use]
     pub fn unfinished(self, is_running: bool, lasted: Option<Duration>) -> Run {
         let (state, reason) = match is_running {
-            true => (State::Running, "It is under way."),
+            true => (State::Running, "It is still running."),
             false => (State::Dead, "It ended without a verdict: its controller is gone."),
         };
         Run { state, reason: reason.to_owned(), lasted, ..self }

@@ -30,7 +30,7 @@ function tooltip() {
   };
 }
 
-/** A remark that goes away by itself. */
+/** A remark that disappears automatically. */
 function passingHint() {
   const box = el("p", { class: "hint", hidden: true });
   let timer = 0;

@@ -96,7 +96,8 @@ pub(crate) fn build(
 ) -> Result<(Arc<dyn ClientProtocol>, Option<String>), Mistake> {
     let known = || CLIENTS.iter().map(|row| row.name).collect::<Vec<_>>().join(", ");
     let Some(table) = settings.get("client").and_then(Value::map) else {
-        let why = format!("[client] is missing: how to speak to it; kind is one of {}", known());
+        let why =
+            format!("[client] is missing: it describes the protocol; kind is one of {}", known());
         return Err(Mistake::new(why));
     };
     let mut table = table.clone();

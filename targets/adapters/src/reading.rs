@@ -97,11 +97,11 @@ fn step(text: &str) -> Result<Step, String> {
         "at" => pointer(arg).map(Step::At),
         "at-least" => match arg.parse() {
             Ok(least) => Ok(Step::AtLeast(least)),
-            Err(_) => Err("`at-least` wants an integer".to_owned()),
+            Err(_) => Err("`at-least` needs an integer".to_owned()),
         },
         "require" => {
             let both = arg.split_once(char::is_whitespace);
-            let (path, wanted) = both.ok_or("`require` wants a pointer and a value")?;
+            let (path, wanted) = both.ok_or("`require` needs a pointer and a value")?;
             Ok(Step::Require(pointer(path)?, literal(wanted.trim())))
         }
         "split" if !arg.is_empty() => Ok(Step::Split(arg.to_owned())),

@@ -40,7 +40,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [BugSpec {
     },
 }.means(Bug::TombstoneLost), BugSpec {
     name: "no-gossip-after-heal",
-    about: "a peer that was unreachable for `suspect-ms` is excluded from gossip for ever",
+    about: "a peer that was unreachable for `suspect-ms` is excluded from gossip permanently",
     mode: SETS,
 }.means(Bug::NoGossipAfterHeal)];
 

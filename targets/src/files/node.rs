@@ -115,7 +115,7 @@ impl FileNode {
             return self.ask(now, Step::Look(ticket, file(&request)), ask);
         }
         if records(&request.body).is_none() {
-            let wrong = Response::bad("the body wants integers, as in {\"records\":[1,2]}");
+            let wrong = Response::bad("the body needs integers, as in {\"records\":[1,2]}");
             return self.answers.push((ticket, wrong));
         }
         let open = names(Method::Post, Some("open"));

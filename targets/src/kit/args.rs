@@ -34,7 +34,7 @@ impl NodeArgs {
                 .iter()
                 .find(|f| **f == arg)
                 .ok_or_else(|| names::unknown("flag", &arg, &FLAGS))?;
-            let value = args.next().ok_or_else(|| format!("{flag} wants a value"))?;
+            let value = args.next().ok_or_else(|| format!("{flag} needs a value"))?;
             match flag {
                 "--option" => options.extend([options::parse(&value)?]),
                 "--bug" => options.extend([("bug".to_owned(), Value::from(value))]),
@@ -44,7 +44,7 @@ impl NodeArgs {
         let mut want = |flag: &str| {
             given.remove(flag).ok_or_else(|| {
                 format!(
-                    "{flag} is missing: `danso node {target}` wants --id, --listen, --peers, --data and --seed"
+                    "{flag} is missing: `danso node {target}` needs --id, --listen, --peers, --data and --seed"
                 )
             })
         };

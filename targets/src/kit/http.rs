@@ -47,7 +47,7 @@ impl Request {
     /// The response that names the missing field.
     pub(crate) fn field(&self, name: &str) -> Result<&Value, Response> {
         self.body.get(name).ok_or_else(|| {
-            Response::bad(format!("the body wants `{name}`, as in {{\"{name}\":1}}"))
+            Response::bad(format!("the body needs `{name}`, as in {{\"{name}\":1}}"))
         })
     }
 

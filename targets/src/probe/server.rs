@@ -71,7 +71,7 @@ impl Options {
         }
         let mut peers = Vec::new();
         for peer in get("peers")?.split(',').filter(|p| !p.is_empty()) {
-            let (id, at) = peer.split_once('=').ok_or("probe: --peers wants n2=ADDRESS,…")?;
+            let (id, at) = peer.split_once('=').ok_or("probe: --peers needs n2=ADDRESS,…")?;
             peers.push((id.parse()?, parsed("peers", at)?));
         }
         Ok(Options {

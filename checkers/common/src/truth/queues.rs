@@ -70,7 +70,7 @@ fn in_order(s: &Said<'_>) -> bool {
 /// Explanations of anomalies of queues.
 pub const QUEUES: &[Claim] = &[
     Claim {
-        words: "{value} came out of {seen}, but no operation had sent it",
+        words: "{value} was returned by {seen}, but no operation had sent it",
         holds: |s| {
             let seen = s.op("seen");
             let had = |op: &Op<'_>| !is_refused(op) && !precedes(&seen, op);
@@ -78,7 +78,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} came out of {seen}, but {sent}, which was to send it, failed",
+        words: "{value} was returned by {seen}, but {sent}, which was to send it, failed",
         holds: |s| {
             let seen = s.op("seen");
             let early = sends(s).into_iter().filter(|op| op.inv_rank() < seen.res_rank());
@@ -88,7 +88,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} came out of {seen}, which ended before the first operation that may have sent it began ({sent})",
+        words: "{value} was returned by {seen}, which ended before the first operation that may have sent it began ({sent})",
         holds: |s| {
             let seen = s.op("seen");
             let mut sent = sends(s).into_iter().filter(|op| !is_refused(op));
@@ -158,7 +158,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{b} came out of {ob} before {a} did, of {oa}, although {a2} had been sent by {sa} before {b2} was by {sb}",
+        words: "{b} was delivered by {ob} before {a} was by {oa}, although {a2} had been sent by {sa} before {b2} was by {sb}",
         holds: |s| {
             let (a, b) = (s.op("oa"), s.op("ob"));
             came(&a, s.text("a")) && came(&b, s.text("b")) && precedes(&b, &a) && in_order(s)

@@ -143,7 +143,7 @@ fn overtaken(earlier: &Passage, later: &Passage, accounts: &Accounts<'_>, ledger
             format!("{} lists {b} before {a}", time(later.take.row))
         } else {
             format!(
-                "{b} came out of {} before {a} did, of {}",
+                "{b} was delivered by {} before {a} was by {}",
                 time(later.take.row),
                 time(earlier.take.row)
             )

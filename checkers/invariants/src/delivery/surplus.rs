@@ -141,7 +141,7 @@ impl Message<'_, '_> {
         };
         let rows = [seen].into_iter().chain(other).collect();
         enter(name, self.accounts, ledger, || {
-            (format!("{value} came out of {seen_at}, {why}"), rows)
+            (format!("{value} was returned by {seen_at}, {why}"), rows)
         });
         true
     }

@@ -32,7 +32,7 @@ fn number(params: &Params) -> Result<Value, ParamError> {
 /// The checker `eventual-register`.
 pub const EVENTUAL_REGISTER: Spec<dyn Checker> = Spec {
     name: "eventual-register",
-    about: "read, write, cas at several replicas, which must come to agree on a written value",
+    about: "read, write, cas at several replicas, which must eventually agree on a written value",
     params: &[INITIAL, REPLICAS, GRACE],
     make: |params| checker(Object::Register, params.get("initial").clone(), params),
 };
@@ -48,7 +48,7 @@ pub const LAST_WRITE_REGISTER: Spec<dyn Checker> = Spec {
 /// The checker `g-counter`.
 pub const G_COUNTER: Spec<dyn Checker> = Spec {
     name: "g-counter",
-    about: "add, read at several replicas, which must come to agree on the sum; only growing",
+    about: "add, read at several replicas, which must eventually agree on the sum; only growing",
     params: &[INITIAL_NUMBER, REPLICAS, GRACE],
     make: |params| checker(Object::GCounter, number(params)?, params),
 };
@@ -56,7 +56,7 @@ pub const G_COUNTER: Spec<dyn Checker> = Spec {
 /// The checker `pn-counter`.
 pub const PN_COUNTER: Spec<dyn Checker> = Spec {
     name: "pn-counter",
-    about: "add, read at several replicas, which must come to agree on the sum; up and down",
+    about: "add, read at several replicas, which must eventually agree on the sum; up and down",
     params: &[INITIAL_NUMBER, REPLICAS, GRACE],
     make: |params| checker(Object::PnCounter, number(params)?, params),
 };
@@ -64,7 +64,7 @@ pub const PN_COUNTER: Spec<dyn Checker> = Spec {
 /// The checker `g-set`.
 pub const G_SET: Spec<dyn Checker> = Spec {
     name: "g-set",
-    about: "add, read at several replicas, which must come to agree on all that was added",
+    about: "add, read at several replicas, which must eventually agree on all that was added",
     params: &[REPLICAS, GRACE],
     make: |params| checker(Object::GSet, Value::Nil, params),
 };
@@ -72,7 +72,7 @@ pub const G_SET: Spec<dyn Checker> = Spec {
 /// The checker `or-set`.
 pub const OR_SET: Spec<dyn Checker> = Spec {
     name: "or-set",
-    about: "add, remove, read at several replicas, which must come to agree; additions win",
+    about: "add, remove, read at several replicas, which must eventually agree; additions win",
     params: &[REPLICAS, GRACE],
     make: |params| checker(Object::OrSet, Value::Nil, params),
 };

@@ -75,10 +75,10 @@ impl Case {
         if act == Act::Idle {
             return;
         }
-        let undone = self.has[Act::Compensate as usize] | self.has[Act::Null as usize];
+        let compensated = self.has[Act::Compensate as usize] | self.has[Act::Null as usize];
         let seen = self.has[kind] & bit != 0;
         match act {
-            Act::Apply if undone & bit != 0 => {
+            Act::Apply if compensated & bit != 0 => {
                 self.late |= bit;
                 self.too_late[i] = at.min(self.too_late[i]);
             }
@@ -100,7 +100,7 @@ impl Case {
     }
 
     /// Steps that were compensated by a compensation that was not a no-op.
-    pub(super) fn undone(&self) -> u32 {
+    pub(super) fn compensated(&self) -> u32 {
         self.has[Act::Compensate as usize]
     }
 

@@ -311,11 +311,11 @@ impl<'h> Evidence<'h> {
                 Kind::Decide(false) => What::Abort,
                 Kind::End(true) => What::Committed,
                 Kind::End(false) => What::Aborted,
-                Kind::Done(undone) => {
+                Kind::Done(compensated) => {
                     let step = definition.steps.iter().position(|s| Some(&*s.name) == entry.step);
                     let step =
                         step.ok_or_else(|| place("its step is none of the saga's".into()))?;
-                    What::Done(step as u8, undone)
+                    What::Done(step as u8, compensated)
                 }
                 Kind::Idle => What::Idle,
                 kind => return Err(place(format!("a decider writes no {kind:?}"))),
@@ -333,11 +333,11 @@ impl<'h> Evidence<'h> {
             self.rewritten.push((service.to_owned(), at, one, other));
         }
         if let Some(at) = pages.gap {
-            self.missing.push(format!("nobody read position {at} of the journal of {service}"));
+            self.missing.push(format!("no client read position {at} of the journal of {service}"));
         } else if pages.entries.is_empty() && pages.end.is_none() {
-            self.missing.push(format!("nobody read the journal of {service}"));
+            self.missing.push(format!("no client read the journal of {service}"));
         } else if pages.end.is_none() {
-            self.missing.push(format!("nobody read the journal of {service} to its end"));
+            self.missing.push(format!("no client read the journal of {service} to its end"));
         }
     }
 }

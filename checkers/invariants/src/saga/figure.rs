@@ -9,7 +9,7 @@ use super::picture::{Happening, Picture};
 use super::precedence::Event;
 
 /// The violation to highlight in a picture.
-pub(super) enum Guilt {
+pub(super) enum Highlight {
     /// No single edge.
     None,
     /// The shortest cycle.
@@ -40,17 +40,17 @@ pub(super) struct Missing {
 
 impl Picture {
     /// The graph to draw; `None` if it is empty.
-    pub(super) fn figure(&self, guilt: &Guilt) -> Option<Figure> {
+    pub(super) fn figure(&self, guilt: &Highlight) -> Option<Figure> {
         let guilty = match guilt {
-            Guilt::None | Guilt::Missing(_) => Vec::new(),
-            Guilt::Cycle => self.cycle_edges(),
-            Guilt::Against(first, second) => {
+            Highlight::None | Highlight::Missing(_) => Vec::new(),
+            Highlight::Cycle => self.cycle_edges(),
+            Highlight::Against(first, second) => {
                 let demanded = self.edge(*first, *second, false);
                 self.way(*second, *first).into_iter().chain(demanded).collect()
             }
-            Guilt::Came(first, second) => self.way(*first, *second),
+            Highlight::Came(first, second) => self.way(*first, *second),
             // The edge that leads to the repetition, which was added last.
-            Guilt::Again(..) => self.graph.edge_indices().next_back().into_iter().collect(),
+            Highlight::Again(..) => self.graph.edge_indices().next_back().into_iter().collect(),
         };
         let vertices = self.graph.node_weights().map(|happening| Vertex {
             words: happening.words.clone(),
@@ -68,7 +68,7 @@ impl Picture {
         if graph.vertices.is_empty() {
             return None;
         }
-        if let Guilt::Missing(missing) = guilt {
+        if let Highlight::Missing(missing) = guilt {
             self.add(missing, &mut graph);
         }
         Some(Figure::Graph(graph))

@@ -74,7 +74,7 @@ fn tell(
         rows.dedup();
         let because = format!(
             "{step} of saga {} used {object} while saga {} had changed it, and that change was \
-             taken back later",
+             compensated later",
             saga(reader),
             saga(writer)
         );

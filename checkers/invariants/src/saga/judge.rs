@@ -9,7 +9,7 @@ use danso_vocab::{History, Op};
 use super::case::{Case, steps};
 use super::definition::{Definition, StepKind};
 use super::evidence::{Act, Evidence, NONE};
-use super::figure::{Guilt, Missing};
+use super::figure::{Highlight, Missing};
 use super::precedence::Event;
 use super::tally::Tally;
 use super::windows::Windows;
@@ -85,7 +85,7 @@ impl<'a, 'h> Judge<'a, 'h> {
         let past_pivot = case.applied() & self.pivots != 0;
         let committed = case.commits() || order.committed;
         let aborted = case.aborts() || order.aborted;
-        self.figures.compensations += u64::from(case.undone().count_ones());
+        self.figures.compensations += u64::from(case.compensated().count_ones());
         self.figures.null_compensations += u64::from(case.has[Act::Null as usize].count_ones());
         self.figures.committed += u64::from(committed);
         self.figures.aborted += u64::from(aborted && !committed);
@@ -95,10 +95,10 @@ impl<'a, 'h> Judge<'a, 'h> {
         if committed && aborted {
             self.split(&case, tally);
         }
-        if (committed || past_pivot) && case.undone() != 0 {
-            for i in steps(case.undone()) {
+        if (committed || past_pivot) && case.compensated() != 0 {
+            for i in steps(case.compensated()) {
                 let t = format!(
-                    "{} was undone in saga {}, which {}",
+                    "{} was compensated in saga {}, which {}",
                     self.name(i),
                     self.saga(&case),
                     if committed {
@@ -110,9 +110,9 @@ impl<'a, 'h> Judge<'a, 'h> {
                 self.tell(tally, "compensated-after-commit", &case, t);
             }
         }
-        for i in steps(case.undone() & !case.applied()) {
+        for i in steps(case.compensated() & !case.applied()) {
             let t = format!(
-                "{} was undone in saga {}, but it had never been done",
+                "{} was compensated in saga {}, but it had never been applied",
                 self.name(i),
                 self.saga(&case)
             );
@@ -148,8 +148,10 @@ impl<'a, 'h> Judge<'a, 'h> {
             }
         };
         type Make = fn(u8) -> Event;
-        let kinds: [(Act, &str, Make); 2] =
-            [(Act::Apply, "done", Event::Apply), (Act::Compensate, "undone", Event::Compensate)];
+        let kinds: [(Act, &str, Make); 2] = [
+            (Act::Apply, "applied", Event::Apply),
+            (Act::Compensate, "compensated", Event::Compensate),
+        ];
         for (act, word, event) in kinds {
             for i in steps(case.twice[act as usize]) {
                 let again = case.again[act as usize][i];
@@ -163,23 +165,25 @@ impl<'a, 'h> Judge<'a, 'h> {
                     keys(i, act)
                 );
                 let event = event(i as u8);
-                let guilt = Guilt::Again(self.again(event, i, again), event);
+                let guilt = Highlight::Again(self.again(event, i, again), event);
                 self.blame(tally, "double-effect", case, t, &guilt);
             }
         }
         for i in steps(case.late) {
             let t = format!(
-                "{} was done in saga {} after it had been undone there: position {} of the journal \
+                "{} was applied in saga {} after it had been compensated there: position {} of the journal \
                  of {}",
                 self.name(i),
                 self.saga(case),
                 self.position(i, case.too_late[i]),
                 self.definition.steps[i].service
             );
-            let (done, undone) = (Event::Apply(i as u8), self.compensation(case, i));
+            let (done, compensated) = (Event::Apply(i as u8), self.compensation(case, i));
             let guilt = match case.too_late[i] {
-                at if at == case.first[Act::Apply as usize][i] => Guilt::Came(undone, done),
-                at => Guilt::Again(self.again(done, i, at), undone),
+                at if at == case.first[Act::Apply as usize][i] => {
+                    Highlight::Came(compensated, done)
+                }
+                at => Highlight::Again(self.again(done, i, at), compensated),
             };
             self.blame(tally, "orphan-step", case, t, &guilt);
         }
@@ -189,10 +193,10 @@ impl<'a, 'h> Judge<'a, 'h> {
         let order = self.evidence.orders[case.saga];
         let mut says = Vec::new();
         if order.committed {
-            says.push("a client heard that it committed".to_owned());
+            says.push("a client was answered that it committed".to_owned());
         }
         if order.aborted {
-            says.push("a client heard that nothing of it remains".to_owned());
+            says.push("a client was answered that it aborted".to_owned());
         }
         let at = |at: u32, what: &str| format!("{} {what} (record {at})", self.definition.decider);
         let records = [
@@ -219,12 +223,12 @@ impl<'a, 'h> Judge<'a, 'h> {
                 self.definition.steps[i].service,
                 self.name(i)
             );
-            let guilt = Guilt::Missing(Missing {
+            let guilt = Highlight::Missing(Missing {
                 words: self.name(i).to_owned(),
                 place: self.definition.steps[i].service.to_string(),
                 after: Vec::new(),
                 before: vec![Event::Commit],
-                why: "what commits has all its steps",
+                why: "a committed saga has all its steps",
             });
             self.blame(tally, "lost-step", case, t, &guilt);
         }
@@ -232,14 +236,14 @@ impl<'a, 'h> Judge<'a, 'h> {
 
     /// S1: the saga aborted, but a step was not compensated.
     fn missing_compensations(&mut self, case: &Case, tally: &mut Tally) {
-        let missing = case.applied() & !case.undone() & !case.late;
+        let missing = case.applied() & !case.compensated() & !case.late;
         let (settled, late) = self.split_settled(case, missing);
         self.figures.unsettled += u64::from(late != 0);
         for i in steps(settled) {
             let null = case.first[Act::Null as usize][i];
             let why = match null {
-                NONE => "was never undone",
-                _ => "was not undone: its compensation did nothing",
+                NONE => "was never compensated",
+                _ => "was not compensated: its compensation had no effect",
             };
             let t = format!(
                 "saga {} {}, but its {} {why}",
@@ -247,12 +251,12 @@ impl<'a, 'h> Judge<'a, 'h> {
                 self.aborted_by(case),
                 self.name(i)
             );
-            let guilt = Guilt::Missing(Missing {
+            let guilt = Highlight::Missing(Missing {
                 words: self.words(Event::Compensate(i as u8)),
                 place: self.definition.steps[i].service.to_string(),
                 after: vec![Event::Abort, Event::Apply(i as u8)],
                 before: Vec::new(),
-                why: "what aborts is undone",
+                why: "an aborted saga is compensated",
             });
             self.blame(tally, "missing-compensation", case, t, &guilt);
         }
@@ -263,7 +267,7 @@ impl<'a, 'h> Judge<'a, 'h> {
         for j in steps(case.applied()) {
             for i in steps(self.needs[j] & !case.applied()).filter(|i| self.settled(case, *i)) {
                 let t = format!(
-                    "{} was done in saga {} without {}, which it needs",
+                    "{} was applied in saga {} without {}, which it needs",
                     self.name(j),
                     self.saga(case),
                     self.name(i)
@@ -278,7 +282,7 @@ impl<'a, 'h> Judge<'a, 'h> {
     fn incomplete(&mut self, case: &Case, tally: &mut Tally) {
         let decisions = &self.evidence.decisions;
         let order = self.evidence.orders[case.saga];
-        let (applied, open) = (case.applied(), case.applied() & !case.undone());
+        let (applied, open) = (case.applied(), case.applied() & !case.compensated());
         if decisions.asked {
             let Some(end) = decisions.end else { return };
             let end = self.row(end);
@@ -320,7 +324,7 @@ impl<'a, 'h> Judge<'a, 'h> {
             let (name, why) = match order.row {
                 NONE => ("orphan-step", "has effects without an order"),
                 _ if order.aborted => return, // already reported if any effect remains
-                _ if partial => ("incomplete-saga", "is neither done nor undone"),
+                _ if partial => ("incomplete-saga", "is neither completed nor compensated"),
                 _ => ("orphan-step", "has effects"),
             };
             let t = format!(
@@ -348,7 +352,7 @@ impl<'a, 'h> Judge<'a, 'h> {
         let asked = ends.min().flatten();
         if seen.zip(asked).is_some_and(|(s, a)| s + self.definition.recovery <= a) {
             let t = format!(
-                "saga {} is neither done nor undone {} after that was first seen ({})",
+                "saga {} is neither completed nor compensated {} after that was first seen ({})",
                 self.saga(case),
                 danso_vocab::time::human(self.definition.recovery),
                 self.progress(case)
@@ -384,7 +388,7 @@ impl<'a, 'h> Judge<'a, 'h> {
             return true;
         }
         // A client may receive the answer before the last compensation.
-        let heard = answer.filter(|_| order.aborted).and_then(Op::res_time);
-        heard.is_some_and(|known| known + self.definition.recovery <= read.inv_time())
+        let answered = answer.filter(|_| order.aborted).and_then(Op::res_time);
+        answered.is_some_and(|known| known + self.definition.recovery <= read.inv_time())
     }
 }

@@ -254,7 +254,7 @@ fn totals(
     }
     let t = format!(
         "{} holds {holds} in all as {} read, but sagas that had committed ordered {least}, and the \
-         {under_way} others that may have been under way explain at most {} more",
+         {under_way} others that may have been in progress explain at most {} more",
         step.service,
         op.id(),
         most - least

@@ -26,10 +26,11 @@ impl Windows {
         for saga in 0..evidence.sagas.len() as u32 {
             let effects = effects.of(saga);
             for record in records.of(saga) {
-                let What::Done(step, undone) = evidence.decisions.what[*record as usize] else {
+                let What::Done(step, compensated) = evidence.decisions.what[*record as usize]
+                else {
                     continue;
                 };
-                if let Some(at) = confirmed(&evidence.effects, effects, step, undone) {
+                if let Some(at) = confirmed(&evidence.effects, effects, step, compensated) {
                     high[at] = high[at].min(*record);
                 }
             }
@@ -52,10 +53,10 @@ impl Windows {
 
 /// The effect that must have happened before the decider's `done` record: the first of its kind. If
 /// there are several repetitions, it is unknown which one the record confirms.
-fn confirmed(all: &Effects<'_>, effects: &[u32], step: u8, undone: bool) -> Option<usize> {
+fn confirmed(all: &Effects<'_>, effects: &[u32], step: u8, compensated: bool) -> Option<usize> {
     let fits = |act: Act| match act {
-        Act::Apply => !undone,
-        Act::Compensate | Act::Null => undone,
+        Act::Apply => !compensated,
+        Act::Compensate | Act::Null => compensated,
         Act::Idle => false,
     };
     let at = effects.iter().map(|at| *at as usize);

@@ -27,7 +27,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   danso serve                         the runs in danso-runs, at http://127.0.0.1:8428/
   danso serve artefacts --port 0      another folder, any free port
-  danso serve --host 0.0.0.0          for everybody who can reach this machine";
+  danso serve --host 0.0.0.0          for anyone who can reach this machine";
 
 /// Serves until it is stopped.
 pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {

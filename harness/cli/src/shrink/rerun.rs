@@ -315,7 +315,7 @@ fn heading(
     ));
     lines.push(match rate {
         Some(rate) => format!("It then recurred in {rate}."),
-        None => "Interrupted before anybody counted how often it recurs.".to_owned(),
+        None => "Interrupted before its recurrences were counted.".to_owned(),
     });
     lines
 }

@@ -113,7 +113,7 @@ pub(super) struct Exclude {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "faults wants kinds, as in \"partition,kill\", or a list of such texts"
+    expecting = "faults must be kinds, as in \"partition,kill\", or a list of such texts"
 )]
 pub(super) enum Faults {
     One(String),
@@ -122,7 +122,7 @@ pub(super) enum Faults {
 
 /// `3` seeds to draw, or `[1, 2, 3]`.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(untagged, expecting = "seeds wants how many, as in 3, or which, as in [1, 2, 3]")]
+#[serde(untagged, expecting = "seeds must be a number, as in 3, or a list, as in [1, 2, 3]")]
 pub(super) enum Seeds {
     Count(u32),
     List(Vec<u64>),
@@ -140,7 +140,7 @@ pub(super) struct Expect {
 
 /// A name, or a list of them.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(untagged, expecting = "anomaly wants a name or a list of names")]
+#[serde(untagged, expecting = "anomaly must be a name or a list of names")]
 pub(super) enum OneOrMore {
     One(String),
     More(Vec<String>),

@@ -9,7 +9,7 @@ use crate::launch::Ended;
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].
 #[derive(Clone, Debug)]
-#[must_use = "nobody has looked at the verdict yet"]
+#[must_use = "the verdict has not been checked yet"]
 pub struct Report {
     name: String,
     seed: u64,

@@ -124,7 +124,7 @@ fn fix() -> String {
     match scope.unwrap_or_default().trim() {
         "2" => "set kernel.yama.ptrace_scope to 1 or give danso CAP_SYS_PTRACE".to_owned(),
         "3" => "boot with kernel.yama.ptrace_scope below 3".to_owned(),
-        _ => "allow ptrace of own children (a container wants --cap-add SYS_PTRACE, or a seccomp profile that allows ptrace)".to_owned(),
+        _ => "allow ptrace of own children (a container needs --cap-add SYS_PTRACE, or a seccomp profile that allows ptrace)".to_owned(),
     }
 }
 

@@ -102,7 +102,7 @@ pub(super) static SLOW: Nemesis = Nemesis {
             let jitter = args.time("jitter", |_| by / 2)?;
             if by.is_zero() || by + jitter > LONGEST {
                 return Err(format!(
-                    "by and jitter must add up to more than 0 and at most {LONGEST:?}: a node that dies waits for its disk"
+                    "by and jitter must add up to more than 0 and at most {LONGEST:?}: a node that is killed waits for its disk"
                 ));
             }
             let harm = Harm::Slow(by.saturating_sub(jitter), by + jitter);

@@ -159,7 +159,7 @@ impl Failure {
                 "run as root, or give the capability CAP_SETGID (a container: --cap-add SETGID)"
             }
             Failure(Step::Table, _) => {
-                "load the packet filter: `sudo modprobe nf_tables`; tables that die with their \
+                "load the packet filter: `sudo modprobe nf_tables`; tables that end with their \
                  owner need Linux 5.12"
             }
             Failure(Step::Rule, _) => {

@@ -291,7 +291,7 @@ impl Session {
     async fn cas(&mut self, path: &str, arg: &Value) -> io::Result<Outcome> {
         let mismatch = || Ok(Outcome::Fail("mismatch".into()));
         let Some((old, new)) = arg.pair() else {
-            return Ok(Outcome::Fail(format!("cas wants [old, new], not {arg}").into()));
+            return Ok(Outcome::Fail(format!("cas needs [old, new], not {arg}").into()));
         };
         let found = match self.get(path).await? {
             Ok(found) => found,

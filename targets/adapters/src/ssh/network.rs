@@ -79,7 +79,7 @@ impl HostNetwork {
         };
         let Link { from, to } = link;
         if from == to || !known(from) || !known(to) {
-            return Err(NetworkError(format!("there is no link from {from} to {to} to hurt")));
+            return Err(NetworkError(format!("there is no link from {from} to {to}")));
         }
         if let Some(ability) = policy.needs().find(|a| !Backend::Hosts.can(*a)) {
             return Err(NetworkError(format!("the network `hosts` cannot do `{ability}`")));

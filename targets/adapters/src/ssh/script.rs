@@ -305,7 +305,7 @@ pub(super) fn act(act: Act) -> String {
 
 /// Fails with the name of a missing requirement if nodes cannot run there.
 pub(super) const CAN_RUN: &str = r#"
-[ "$(uname -s)" = Linux ] || { echo "it runs $(uname -s), and this wants Linux"; exit 1; }
+[ "$(uname -s)" = Linux ] || { echo "it runs $(uname -s), but danso needs Linux"; exit 1; }
 for c in setsid grep sed env sort mkdir cat sleep head; do
   command -v $c >/dev/null || { echo "it has no \`$c\`"; exit 1; }
 done

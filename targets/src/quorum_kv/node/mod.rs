@@ -189,7 +189,7 @@ impl Node for QuorumKv {
         if alive >= want.min(self.all.len()) {
             return Ok(());
         }
-        Err(format!("only {alive} nodes are heard of, and a quorum is {want}"))
+        Err(format!("only {alive} nodes are reachable, and a quorum is {want}"))
     }
 
     fn compact(&self) -> Vec<Record> {

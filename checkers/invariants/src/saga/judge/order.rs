@@ -2,7 +2,7 @@
 
 use super::super::case::{Case, steps};
 use super::super::evidence::{Act, NONE};
-use super::super::figure::Guilt;
+use super::super::figure::Highlight;
 use super::super::precedence::{Edge, Event};
 use super::super::tally::Tally;
 use super::Judge;
@@ -23,7 +23,7 @@ impl Judge<'_, '_> {
             reported = true;
             let (a, b) = (self.words(first.event), self.words(second.event));
             let t = format!("saga {}: {b} came before {a}", self.saga(case));
-            let guilt = Guilt::Against(first.event, second.event);
+            let guilt = Highlight::Against(first.event, second.event);
             self.blame(tally, anomaly(why, first.event), case, t, &guilt);
         }
         // Requested after the decision to abort: a message in flight cannot explain that.
@@ -39,7 +39,7 @@ impl Judge<'_, '_> {
                     self.definition.decider,
                     case.abort
                 );
-                let guilt = Guilt::Came(Event::Abort, Event::Apply(i as u8));
+                let guilt = Highlight::Came(Event::Abort, Event::Apply(i as u8));
                 self.blame(tally, "orphan-step", case, t, &guilt);
             }
         }
@@ -57,7 +57,7 @@ impl Judge<'_, '_> {
                 self.saga(case),
                 words.join(", ")
             );
-            self.blame(tally, name, case, t, &Guilt::Cycle);
+            self.blame(tally, name, case, t, &Highlight::Cycle);
         }
     }
 }

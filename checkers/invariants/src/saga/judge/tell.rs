@@ -4,7 +4,7 @@ use danso_vocab::{Anomaly, Op, OpId, Value};
 
 use super::super::case::{Case, steps};
 use super::super::evidence::{Act, NONE};
-use super::super::figure::Guilt;
+use super::super::figure::Highlight;
 use super::super::picture::{Happening, Picture};
 use super::super::precedence::{Event, Precedence};
 use super::super::tally::Tally;
@@ -12,7 +12,7 @@ use super::Judge;
 
 impl<'h> Judge<'_, 'h> {
     pub(super) fn tell(&self, tally: &mut Tally, name: &'static str, case: &Case, because: String) {
-        self.blame(tally, name, case, because, &Guilt::None);
+        self.blame(tally, name, case, because, &Highlight::None);
     }
 
     /// Reports an anomaly with the violation highlighted in its picture.
@@ -22,11 +22,11 @@ impl<'h> Judge<'_, 'h> {
         name: &'static str,
         case: &Case,
         because: String,
-        guilt: &Guilt,
+        guilt: &Highlight,
     ) {
         tally.add(name, || {
             let mut picture = self.picture(case, &self.precedence(case));
-            if let Guilt::Again(again, after) = guilt {
+            if let Highlight::Again(again, after) = guilt {
                 picture.again(again, *after);
             }
             Anomaly {
@@ -81,7 +81,7 @@ impl<'h> Judge<'_, 'h> {
             Event::Apply(i) => self.name(i.into()).to_owned(),
             Event::Compensate(i) => self.definition.steps[usize::from(i)].undo.to_string(),
             Event::Null(i) => {
-                format!("{} (nothing to undo)", self.definition.steps[usize::from(i)].undo)
+                format!("{} (nothing to compensate)", self.definition.steps[usize::from(i)].undo)
             }
             Event::Begin => "begin".to_owned(),
             Event::Commit => "decide commit".to_owned(),
@@ -114,7 +114,7 @@ impl<'h> Judge<'_, 'h> {
         let decider = &self.definition.decider;
         match (case.end_committed.min(case.commit), self.evidence.orders[case.saga]) {
             (_, order) if order.committed => {
-                format!("committed (as {} heard)", self.row(order.row).id())
+                format!("committed (as {} returned)", self.row(order.row).id())
             }
             (at, _) => format!("committed (record {at} of {decider})"),
         }
@@ -123,7 +123,7 @@ impl<'h> Judge<'_, 'h> {
     pub(super) fn aborted_by(&self, case: &Case) -> String {
         let decider = &self.definition.decider;
         match (case.abort.min(case.end_aborted), self.evidence.orders[case.saga]) {
-            (NONE, order) => format!("was taken back (as {} heard)", self.row(order.row).id()),
+            (NONE, order) => format!("aborted (as {} returned)", self.row(order.row).id()),
             (at, _) => format!("aborted (record {at} of {decider})"),
         }
     }
@@ -131,9 +131,9 @@ impl<'h> Judge<'_, 'h> {
     pub(super) fn progress(&self, case: &Case) -> String {
         let list = |mask: u32| steps(mask).map(|i| self.name(i)).collect::<Vec<_>>().join(", ");
         let done = if case.applied() == 0 { "nothing".to_owned() } else { list(case.applied()) };
-        match case.undone() {
-            0 => format!("{done} done, nothing undone"),
-            undone => format!("{done} done, {} undone", list(undone)),
+        match case.compensated() {
+            0 => format!("{done} applied, nothing compensated"),
+            compensated => format!("{done} applied, {} compensated", list(compensated)),
         }
     }
 

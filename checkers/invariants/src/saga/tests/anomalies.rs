@@ -28,7 +28,7 @@ fn shows(story: Story, names: &[&str]) {
 fn a_sound_business_is_valid() {
     let finding = business().finding();
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
-    assert_eq!(finding.reason, "2 sagas committed and 2 were undone, with 2 compensations");
+    assert_eq!(finding.reason, "2 sagas committed and 2 were compensated, with 2 compensations");
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn double_effect() {
     let because = &shown(&finding, "double-effect").because;
     assert_eq!(
         because,
-        "charge was undone twice in saga s2: positions 2 and 4 of the journal of payment, both \
+        "charge was compensated twice in saga s2: positions 2 and 4 of the journal of payment, both \
          with the idempotency key s2/charge/undo"
     );
 }

@@ -93,7 +93,7 @@ fn each_repetition_is_reported_with_its_own_place() {
         "{reported:?}"
     );
     assert!(
-        reported[1].contains("undone twice") && reported[1].contains("positions 2 and 3"),
+        reported[1].contains("compensated twice") && reported[1].contains("positions 2 and 3"),
         "{reported:?}"
     );
 }

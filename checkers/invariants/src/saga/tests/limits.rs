@@ -39,7 +39,7 @@ fn a_journal_not_read_is_unknown_but_hides_no_anomaly() {
     let story = Story::default().committed("s1").aborted("s2", 1);
     let finding = check(&history(&story, "shipping"));
     assert_eq!(finding.verdict, Verdict::Unknown);
-    assert_eq!(finding.reason, "nobody read the journal of shipping");
+    assert_eq!(finding.reason, "no client read the journal of shipping");
     let finding = check(&history(&story.effect(1, "s1", "apply"), "shipping"));
     assert_eq!(finding.verdict, Verdict::Invalid);
 }

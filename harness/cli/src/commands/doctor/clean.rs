@@ -38,7 +38,7 @@ pub(super) fn clean(out: &Path) -> anyhow::Result<Exit> {
                     remains.log.undone(fault).map_err(|e| usage(format!("{shown}: {e}")))?;
                 }
                 Err(error) => {
-                    println!("{shown}: {what} is not undone: {error}");
+                    println!("{shown}: {what} was not reverted: {error}");
                     failed += 1;
                 }
             }

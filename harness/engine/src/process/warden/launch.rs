@@ -75,7 +75,7 @@ pub(super) fn launch(order: &Order, sender: &EventSender) -> Result<Launched, Fa
             let mut words = Vec::new();
             File::from(reason)
                 .read_to_end(&mut words)
-                .map_err(Failure::during("hear of the node"))?;
+                .map_err(Failure::during("watch the node"))?;
             if !words.is_empty() {
                 let unclear = |e| Failure::during("start the node")(io::Error::from(e));
                 return Err(serde_json::from_slice(&words).map_err(unclear)?);

@@ -58,7 +58,7 @@ impl Remark {
                 "operations of a process that had an `info` were given to a new process: the unknown operation stays open, real-time order is untouched, and only checks of sessions see one session as two"
             }
             Remark::Second => {
-                "operations begun while their process had one open were given to a new process, and the open one left unknown for ever, its end taken to be missing: that allows more orders and forbids none, so it may hide an anomaly but cannot invent one"
+                "operations begun while their process had one open were given to a new process, and the open one left with an unknown outcome, its end taken to be missing: that allows more orders and forbids none, so it may hide an anomaly but cannot invent one"
             }
             Remark::Late => {
                 "ends of operations that had ended as `info` were dropped: the operation stays unknown, which allows more orders and forbids none, so it may hide an anomaly but cannot invent one"

@@ -26,7 +26,7 @@ pub(super) struct OpTable {
 
 /// One statement, or those of a transaction.
 #[derive(Debug, Deserialize)]
-#[serde(untagged, expecting = "send wants a statement, or a list of them: a transaction")]
+#[serde(untagged, expecting = "send must be a statement, or a list of them for a transaction")]
 enum Send {
     One(String),
     Several(Vec<String>),
@@ -144,7 +144,7 @@ impl Take {
                 let mut map = BTreeMap::new();
                 for row in rows {
                     let [name, value] = row.as_slice() else {
-                        let why = format!("a map wants rows of two columns, not of {}", row.len());
+                        let why = format!("a map needs rows of two columns, not of {}", row.len());
                         return Err(Unread::Nonsense(why));
                     };
                     map.insert(plain(name), value.clone());

@@ -40,13 +40,13 @@ impl Flags {
                 command = args.collect();
                 break;
             }
-            let value = args.next().ok_or_else(|| format!("{flag} wants a value"))?;
+            let value = args.next().ok_or_else(|| format!("{flag} needs a value"))?;
             given.insert(flag, value);
         }
         let mut want = |flag: &str| {
             given.remove(flag).ok_or_else(|| {
                 format!(
-                    "{flag} is missing: `danso node maelstrom` wants --name, --nodes, --listen, \
+                    "{flag} is missing: `danso node maelstrom` needs --name, --nodes, --listen, \
                      --peers, --carry and the program behind --"
                 )
             })
