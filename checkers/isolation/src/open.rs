@@ -18,6 +18,7 @@ mod tests;
 mod timeline;
 
 use danso_vocab::Limits;
+use danso_vocab::lean::SortOn;
 
 use super::classes::{Bound, Class, Cycle, Order, classify};
 use super::cycles::Path;
@@ -237,7 +238,7 @@ impl Open {
         let bounds: Vec<Bound> = cycles.iter().map(|cycle| cycle.bound).collect();
         let is_implied = |by: Bound| bounds.iter().any(|other| by != *other && by.covers(*other));
         cycles.retain(|cycle| !is_implied(cycle.bound));
-        cycles.sort_by_key(|cycle| cycle.bound);
+        cycles.sort_on(|cycle| cycle.bound);
         Ok(Judged { cycles, in_any_order, undecided, graph })
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, Finding, IsolationLevels, Name};
 
 use super::faults::{Fault, FaultKind};
@@ -84,7 +85,7 @@ impl<'r> Report<'r> {
         checker: &'static str,
         standing: Result<Standing, String>,
     ) -> (Finding, Option<IsolationLevels>) {
-        self.shown.sort_by_key(|anomaly| severity(&anomaly.name));
+        self.shown.sort_on(|anomaly| severity(&anomaly.name));
         let counts = self.found.iter().filter(|(name, _)| self.requirement.prohibits(name));
         let counts: Vec<String> = counts.map(|(name, count)| format!("{count} {name}")).collect();
         let left_out = self.requirement.left_out(self.found.keys().copied());

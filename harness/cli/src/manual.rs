@@ -2,6 +2,7 @@
 
 mod render;
 
+use danso_vocab::lean::SortOn;
 use include_dir::{Dir, include_dir};
 
 pub(crate) use self::render::render;
@@ -31,7 +32,7 @@ pub(crate) fn pages() -> Vec<Page> {
             Some(Page { topic: file.path().file_stem()?.to_str()?, title, text })
         })
         .collect();
-    pages.sort_by_key(|page| page.topic);
+    pages.sort_on(|page| page.topic);
     pages
 }
 

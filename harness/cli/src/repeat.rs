@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Plan, Results};
 
 use crate::child::{self, Ended, Order};
@@ -33,7 +34,7 @@ impl Attempt {
 /// The names of all anomalies.
 pub(crate) fn anomalies(results: &Results) -> BTreeSet<String> {
     let found = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    found.map(|anomaly| anomaly.name.to_string()).collect()
+    found.map(|anomaly| anomaly.name.to_string()).into_tree()
 }
 
 /// How to repeat.

@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Schedule};
 use futures_util::future::join_all;
 
@@ -95,6 +96,6 @@ impl Cluster {
         let opened = join_all(opening.collect::<Vec<_>>()).await.into_iter();
         opened
             .map(|done| done.unwrap_or_else(|e| Err(format!("its thread is lost: {e}"))))
-            .collect()
+            .try_into_tree()
     }
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo};
 use futures_util::future::join_all;
 use tokio::sync::watch;
@@ -416,7 +417,7 @@ impl Controller {
         while let Some(worker) = working.join_next().await {
             done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
         }
-        done.sort_by_key(Worker::index);
+        done.sort_on(Worker::index);
         Ok(done)
     }
 

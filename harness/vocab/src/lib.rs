@@ -26,6 +26,8 @@ pub mod figure;
 pub mod generator;
 pub mod history;
 pub mod isolation;
+#[doc(hidden)]
+pub mod lean;
 pub mod live;
 pub mod model;
 pub mod plan;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Op, Status};
 
 use crate::Record;
@@ -49,7 +50,7 @@ pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
     if total <= most {
         return Choice { rows: (0..total as u32).collect(), rule: None };
     }
-    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(most).collect();
+    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(most).into_tree();
     let mut kept = vec![false; total];
     named.iter().for_each(|row| kept[*row] = true);
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Op, OpId, Status, Time};
 use serde::Serialize;
 
@@ -167,7 +168,7 @@ fn columns<'h>(
     const NAMES: [&str; 11] =
         ["row", "index", "time", "took", "close", "process", "node", "kind", "key", "arg", "ret"];
     let history = record.history;
-    let named: BTreeSet<OpId> = choice::named(record).map(Op::id).collect();
+    let named: BTreeSet<OpId> = choice::named(record).map(Op::id).into_tree();
     let mut columns: [Column; 11] = Default::default();
     let (mut last_row, mut last_index, mut last_time) = (-1, 0, 0);
     for row in rows {
@@ -195,7 +196,7 @@ fn columns<'h>(
         ret_.push(ret);
         (last_row, last_index, last_time) = (i64::from(*row), index, time);
     }
-    NAMES.into_iter().zip(columns.iter().map(Column::text)).collect()
+    NAMES.into_iter().zip(columns.iter().map(Column::text)).into_tree()
 }
 
 /// The duration of an operation, plus one; 0 if it is unknown. A completion before the invocation,

@@ -4,6 +4,7 @@ mod card;
 
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, Name, Value, Verdict};
 use maud::{Markup, html};
 
@@ -129,7 +130,7 @@ fn to_card(record: &Record<'_>, found: &Found<'_>, has_card: bool, words: &str) 
 
 /// Whether keys distinguish the anomalies.
 fn keys_differ(found: &[Found<'_>]) -> bool {
-    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect();
+    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).into_tree();
     keys.len() == found.len()
 }
 

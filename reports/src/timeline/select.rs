@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, Op, Process, Status, Value};
 
 /// The maximum number of operations in one timeline.
@@ -124,8 +126,8 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
         left.min(right)
     };
     let mut rest: Vec<usize> = (from..to).filter(|p| own.binary_search(p).is_err()).collect();
-    rest.sort_by_key(|p| (distance(*p), *p));
-    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect();
+    rest.sort_on(|p| (distance(*p), *p));
+    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).into_tree();
     for p in rest {
         let process = near[p].process();
         if shown.len() < most && (lanes.len() < MOST_LANES || lanes.contains(&process)) {

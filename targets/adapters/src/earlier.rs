@@ -17,6 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::event::note;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Value};
 
 /// The range of integer keys in each run.
@@ -87,7 +88,7 @@ impl Earlier {
             }
             Some(Value::List(_)) => {
                 let elements = answers.iter().filter_map(Value::list).flatten().cloned();
-                let elements: BTreeSet<_> = elements.collect();
+                let elements: BTreeSet<_> = elements.into_tree();
                 if !elements.is_empty() {
                     let greatest = elements.iter().filter_map(Value::int).max().unwrap_or(-1);
                     // A round number is easier to recognize.
@@ -200,7 +201,7 @@ fn keys_of(f: &str, value: Value, change: &dyn Fn(Value) -> Value) -> Value {
                 Value::Str(key) => key,
                 other => other.to_string(),
             };
-            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).collect())
+            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).into_tree())
         }
         // [key …]
         ("list-committed-offsets", Value::List(keys)) => {
@@ -244,7 +245,7 @@ fn plain(value: Value, prefix: &str) -> Value {
         Value::Map(all) => Value::Map(
             all.into_iter()
                 .map(|(key, value)| (key.replace(prefix, ""), plain(value, prefix)))
-                .collect(),
+                .into_tree(),
         ),
         value => value,
     }

@@ -13,6 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::{Deserialize, Serialize};
 
@@ -106,7 +107,7 @@ impl Node for Replica {
             match record {
                 Record::Join(key, State(state)) => drop(replica.join(now, &key, &state)),
                 Record::Forget(key, tags) => {
-                    let tags = tags.into_iter().map(|(node, number)| Tag(node, number)).collect();
+                    let tags = tags.into_iter().map(|(node, number)| Tag(node, number)).into_tree();
                     replica.forget(&key, &tags);
                 }
                 Record::Tags(given) => replica.tags = replica.tags.max(given),
@@ -281,8 +282,8 @@ impl Replica {
     /// This replica's states of all keys whose digests differ from these.
     fn differing(&self, digests: &[(Key, u64)]) -> Vec<(Key, State)> {
         let theirs: BTreeMap<&Key, u64> =
-            digests.iter().map(|(key, digest)| (key, *digest)).collect();
-        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).collect();
+            digests.iter().map(|(key, digest)| (key, *digest)).into_tree();
+        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).into_tree();
         let state = |key: &Key| {
             let ours = self.objects.get(key).cloned().unwrap_or_else(|| Object::empty(key));
             (theirs.get(key) != Some(&ours.digest())).then(|| (key.clone(), State(ours)))

@@ -3,6 +3,7 @@
 use std::hash::{Hash, Hasher};
 
 use danso_vocab::Value;
+
 use serde::{Deserialize, Serialize};
 
 use super::counter::Counter;
@@ -72,6 +73,7 @@ impl Hasher for Fnv {
 pub(super) mod pairs {
     use std::collections::BTreeMap;
 
+    use danso_vocab::lean::IntoTree;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     pub(in crate::crdt) fn serialize<S: Serializer>(
@@ -84,6 +86,6 @@ pub(super) mod pairs {
     pub(in crate::crdt) fn deserialize<'de, D: Deserializer<'de>>(
         from: D,
     ) -> Result<BTreeMap<u16, u64>, D::Error> {
-        Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_iter().collect())
+        Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_tree())
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::codec::json;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +33,7 @@ pub(super) struct Set {
 impl Set {
     /// A delta state: joining it to this state adds `element` under a new tag.
     pub(super) fn add(element: &Value, tag: Tag) -> Set {
-        let elements = [(json::to_string(element), [tag].into())].into();
+        let elements = [(json::to_string(element), [tag].into_tree())].into_tree();
         Set { elements, removed: BTreeSet::new() }
     }
 

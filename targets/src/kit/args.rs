@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 
 use super::options;
@@ -88,5 +89,5 @@ fn parse_peers(text: &str) -> Result<BTreeMap<NodeId, SocketAddr>, String> {
             .ok_or_else(|| format!("`{part}` in --peers is not a peer: write ID=IP:PORT"))?;
         Ok((node_id(id)?, address(at)?))
     });
-    pairs.collect()
+    pairs.try_into_tree()
 }

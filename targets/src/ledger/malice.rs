@@ -5,6 +5,7 @@
 //! It signs everything with its own key. Clients do not sign their requests, so it could also spend
 //! coins that no client wants to spend, but it does not.
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::Serialize;
 
@@ -53,7 +54,7 @@ impl Malice {
         };
         let names = ["equivocated", "replayed", "withheld"];
         let counts = names.into_iter().zip(self.counts);
-        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect();
+        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).into_tree();
         *self = Malice { act, ..Malice::new(self.rng.clone()) };
         Some(Response::ok(Value::Map(counts)))
     }

@@ -1,6 +1,7 @@
 //! The state machine: all partitions of all topics.
 
 use danso_vocab::Value;
+use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::partition::{Message, Partition, Verdict};
@@ -135,7 +136,8 @@ impl Machine for Broker {
             }
             Query::Topic { topic } => {
                 let partitions = self.topics.get(topic).into_iter().flatten();
-                let described = partitions.map(|(name, p)| (name.clone(), p.describe())).collect();
+                let described =
+                    partitions.map(|(name, p)| (name.clone(), p.describe())).into_tree();
                 let topic = Value::from_entries([("partitions", Value::Map(described))]);
                 Reply::Described { topic }
             }

@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 
 use danso_vocab::Value;
+use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Bug, Rules};
@@ -253,7 +254,7 @@ impl Partition {
                 ("deliveries", int(group.deliveries)),
             ])
         };
-        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect();
+        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).into_tree();
         Value::from_entries([
             ("first", int(self.first)),
             ("end", int(self.end())),

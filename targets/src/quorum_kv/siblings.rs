@@ -8,6 +8,7 @@
 //! not come with the version.
 
 use danso_vocab::Value;
+use danso_vocab::lean::SortOn;
 use serde::{Deserialize, Serialize};
 
 use super::state::Origin;
@@ -98,7 +99,7 @@ impl Siblings {
         self.seen.merge(context);
         self.seen.raise(actor, dot.count);
         self.versions.push(Version { dot, value });
-        self.versions.sort_by_key(|v| v.dot);
+        self.versions.sort_on(|v| v.dot);
     }
 
     /// Merges another replica's siblings; returns true if that changed anything.
@@ -111,7 +112,7 @@ impl Siblings {
         let new: Vec<Version> = new.cloned().collect();
         let came = !new.is_empty();
         self.versions.extend(new);
-        self.versions.sort_by_key(|v| v.dot);
+        self.versions.sort_on(|v| v.dot);
         self.seen.merge(&other.seen) | gone | came
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
@@ -134,7 +135,7 @@ impl kit::Node for ShardKv {
         Value::from_entries([
             ("id", self.id.to_string().into()),
             ("role", role.into()),
-            ("shards", Value::Map(shards.collect())),
+            ("shards", Value::Map(shards.into_tree())),
             ("transactions", Value::Int(self.coordinator.len() as i64)),
         ])
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::accounts;
@@ -82,7 +83,7 @@ impl Coordinator {
         for record in records {
             match record {
                 Record::Commit { id, participants } => {
-                    let participants = participants.into_iter().map(NodeId).collect();
+                    let participants = participants.into_iter().map(NodeId).into_tree();
                     decided.insert(id, Decision { participants, repeat_at: now });
                 }
                 Record::End { id } => drop(decided.remove(&id)),
@@ -190,7 +191,7 @@ impl Coordinator {
     /// the decision, and only then sends it.
     fn commit(&mut self, now: u64, id: TxId) {
         let Some(attempt) = self.attempts.remove(&id) else { return };
-        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect();
+        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().into_tree();
         let answer = match attempt.transaction.wish {
             Wish::Read => {
                 let balances = attempt.balances.iter().map(|(a, b)| (a.to_string(), (*b).into()));
@@ -198,10 +199,10 @@ impl Coordinator {
                 // and abort are equivalent, and the decision need not be remembered (Mohan et al.
                 // §3.1).
                 self.tell(&participants, id, true);
-                Response::ok(Value::Map(balances.collect()))
+                Response::ok(Value::Map(balances.into_tree()))
             }
             Wish::Transfer { .. } => {
-                let numbers = participants.iter().map(|n| n.0).collect();
+                let numbers = participants.iter().map(|n| n.0).into_tree();
                 self.record(Record::Commit { id, participants: numbers });
                 self.ready.notices.push(format!("committed {}.{}", id.0, id.1));
                 self.tell(&participants, id, true);
@@ -217,7 +218,7 @@ impl Coordinator {
     /// confirm it.
     fn abort(&mut self, id: TxId) -> Option<Transaction> {
         let attempt = self.attempts.remove(&id)?;
-        let participants = attempt.parts.keys().copied().collect();
+        let participants = attempt.parts.keys().copied().into_tree();
         self.tell(&participants, id, false);
         Some(attempt.transaction)
     }
@@ -293,7 +294,7 @@ impl Coordinator {
         }
         let commit = |(id, decision): (&TxId, &Decision)| Record::Commit {
             id: *id,
-            participants: decision.participants.iter().map(|n| n.0).collect(),
+            participants: decision.participants.iter().map(|n| n.0).into_tree(),
         };
         self.decided.iter().map(commit).collect()
     }

@@ -20,6 +20,7 @@ use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, when};
 use danso_vocab::event::note;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -43,7 +44,7 @@ impl Bank {
     pub fn starting(balances: &Value) -> Bank {
         let Some(map) = balances.map() else { return Bank::new() };
         let total = map.values().map(|balance| balance.int().map(i128::from)).sum();
-        Bank { total, accounts: Some(map.keys().cloned().collect()), overdrawn: false }
+        Bank { total, accounts: Some(map.keys().cloned().into_tree()), overdrawn: false }
     }
 
     /// The same bank, in which accounts may be overdrawn.
@@ -225,7 +226,7 @@ impl Bank {
         let most = sightings.iter().filter(|(_, count)| **count > snapshots / 2);
         let accounts = match &self.accounts {
             Some(accounts) => accounts.clone(),
-            None => most.map(|(account, _)| account.clone()).collect(),
+            None => most.map(|(account, _)| account.clone()).into_tree(),
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };

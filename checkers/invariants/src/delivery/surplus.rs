@@ -3,6 +3,7 @@
 
 use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::objects::{misread, twin};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Limits, Status, Value};
 
 use super::accounts::{Accounts, How, NONE, Take, paired};
@@ -205,7 +206,7 @@ impl Message<'_, '_> {
             && placed().nth(self.sent().count()).is_some()
         {
             let mut copies: Vec<&Take> = placed().collect();
-            copies.sort_by_key(|take| take.offset);
+            copies.sort_on(|take| take.offset);
             copies.dedup_by_key(|take| take.offset);
             if copies.len() > self.sent().count() {
                 let offsets: Vec<String> = copies.iter().map(|t| t.offset.to_string()).collect();
@@ -218,7 +219,7 @@ impl Message<'_, '_> {
     fn duplicate<'t>(&self, takes: impl Iterator<Item = &'t Take>, why: &str, ledger: &mut Ledger) {
         enter("duplicate-delivery", self.accounts, ledger, || {
             let mut rows: Vec<u32> = takes.map(|take| take.row).collect();
-            rows.sort_by_key(|row| std::cmp::Reverse(self.end(*row)));
+            rows.sort_on(|row| std::cmp::Reverse(self.end(*row)));
             let sent: Vec<u32> = self.sent().collect();
             let got: Vec<String> = rows.iter().rev().map(|row| self.at(*row)).collect();
             let because = format!(

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use danso_vocab::event::note;
+use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{History, Op, OpId, Process, Time};
 use rustc_hash::FxHashMap;
@@ -106,7 +107,7 @@ pub(super) fn finals<'k, 'h>(
         }
     }
     let mut finals: Finals<'k, 'h> = last.into_iter().collect();
-    finals.sort_unstable_by_key(|(who, _)| *who);
+    finals.sort_on(|(who, _)| *who);
     if !key.updates.iter().any(|op| lives(*op)) {
         return finals;
     }

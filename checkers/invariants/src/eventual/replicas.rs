@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_checkers_common::brief::joined;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{History, NodeId, Op};
 
 /// The number of a replica in its history.
@@ -22,7 +23,7 @@ impl Replicas {
     /// The replicas of this history; at least `count`, if that is given.
     pub(super) fn new(history: &History, count: Option<u16>) -> Replicas {
         let mut nodes: BTreeSet<u16> =
-            history.ops().filter_map(|op| op.node()).map(|n| n.0).collect();
+            history.ops().filter_map(|op| op.node()).map(|n| n.0).into_tree();
         if nodes.is_empty() {
             return Replicas::Unnamed(usize::from(count.unwrap_or(0)).max(2));
         }

@@ -1,6 +1,7 @@
 //! Committed offsets.
 
 use danso_checkers_common::ledger::Ledger;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;
 
@@ -19,7 +20,7 @@ pub(super) fn judge(history: &History, logs: &Logs<'_>, ledger: &mut Ledger) -> 
     let mut tried = FxHashMap::<String, Vec<(u32, i64)>>::default();
     let commits = history.ops().filter(|op| op.f() == "commit-offsets");
     let mut commits: Vec<_> = commits.filter(|op| op.status() != Status::Fail).collect();
-    commits.sort_unstable_by_key(|op| op.inv_rank());
+    commits.sort_on(|op| op.inv_rank());
     for op in commits {
         let arg = op.arg();
         for (key, offset) in offsets(&arg).ok_or_else(|| strange(op))? {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -202,5 +203,5 @@ impl<'h> Log<'h> {
 pub(super) fn asked(op: Op<'_>) -> Result<BTreeMap<String, i64>, String> {
     let arg = op.arg();
     let asked = offsets(&arg).ok_or_else(|| strange(op))?;
-    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).collect())
+    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).into_tree())
 }

@@ -2,6 +2,7 @@
 
 use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::objects::{misread, twin};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -148,7 +149,7 @@ fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
         .filter(|(offset, _)| log.known.get(offset).is_none_or(|entry| !entry.lost))
         .collect();
-    unseen.sort_unstable_by_key(|(offset, send)| (*offset, send.row()));
+    unseen.sort_on(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
     for (offset, send) in unseen {
         match nothing {

@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use danso_checkers_common::known::{Fit, Known};
 use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::objects::{Object, judge_each, who};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -146,7 +147,7 @@ impl<'h> Book<'_, 'h> {
             ledger.doubt(|| format!("no acquire{of} ever succeeded"));
         }
         self.tokens(&holds, ledger);
-        holds.sort_by_key(|hold| hold.acquire.res_rank());
+        holds.sort_on(|hold| hold.acquire.res_rank());
         self.overlaps(&holds, ledger);
         self.resource(limits, ledger)
     }
@@ -293,7 +294,7 @@ impl<'h> Book<'_, 'h> {
             ended.extend(seen.map(|token| (op, token)));
         }
         let mut greatest = Greatest::new(ended.clone());
-        ended.sort_by_key(|(op, _)| op.inv_rank());
+        ended.sort_on(|(op, _)| op.inv_rank());
         for (op, token) in ended {
             let Some((before, most)) = greatest.before(op).filter(|(_, most)| *most > token) else {
                 continue;

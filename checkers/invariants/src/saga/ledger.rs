@@ -11,6 +11,8 @@
 use std::collections::BTreeSet;
 
 use danso_checkers_common::rows::Rows;
+use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, OpId, Value};
 
 use super::definition::{Definition, Ledger, SagaStep};
@@ -44,7 +46,7 @@ fn objects<'v>(state: &'v Value, ledger: &'v Ledger) -> BTreeSet<&'v str> {
         let keys = value.map().map(|m| m.keys().map(String::as_str));
         keys.into_iter().flatten().chain(value.int().map(|_| ""))
     });
-    names.collect()
+    names.into_tree()
 }
 
 /// Checks all states and effects. O(n + s·o) for n effects and s states of o objects.
@@ -124,7 +126,7 @@ fn follows(
 ) {
     let Some(ledger) = &step.ledger else { return };
     let includes = |s: &&State<'_>| s.value.get("journal").and_then(Value::int).unwrap_or(-1);
-    states.sort_by_key(includes);
+    states.sort_on(includes);
     let mut net = vec![0_i64; evidence.objects.len()];
     let (mut at, effects) = (journal.range.start, &evidence.effects);
     for state in states.iter() {

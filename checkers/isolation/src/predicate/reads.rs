@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::objects::{misread, twin};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Limits, Status};
 
 use super::rows::{Rows, Step};
@@ -225,7 +226,7 @@ impl<'r, 'h> Reads<'r, 'h> {
                     let rank = writer.map_or(0, |w| self.rows.txns[w as usize].op.inv_rank() + 1);
                     if rank <= end { rank } else { 0 }
                 };
-                places.sort_by_key(|place| std::cmp::Reverse(begun(place)));
+                places.sort_on(|place| std::cmp::Reverse(begun(place)));
                 self.choices.push(Choice { read: read(places[0]), places });
             }
         }

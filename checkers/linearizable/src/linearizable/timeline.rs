@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+use danso_vocab::lean::SortOn;
+
 use super::object::{Item, Object};
 
 /// The invocations and completions of these items in order: the position of the item, and whether
@@ -12,7 +14,7 @@ pub(super) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
     let mut begun: Vec<usize> = Vec::new();
     if !items.is_sorted_by_key(|item| item.inv) {
         begun.extend(0..items.len());
-        begun.sort_unstable_by_key(|at| items[*at].inv);
+        begun.sort_on(|at| items[*at].inv);
     }
     let mut open = BinaryHeap::new();
     let mut next = 0;

@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use clap::CommandFactory;
 use console::Term;
+use danso_vocab::lean::SortOn;
 use danso_vocab::suggest::similar;
 
 use crate::cli::Cli;
@@ -89,7 +90,7 @@ fn about(word: &str) -> Vec<String> {
     let found = |headings| {
         let counted = pages().into_iter().map(|page| (count(&page, headings), page.topic));
         let mut found: Vec<_> = counted.filter(|(count, _)| *count > 0).collect();
-        found.sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), *topic));
+        found.sort_on(|(count, topic)| (std::cmp::Reverse(*count), *topic));
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));

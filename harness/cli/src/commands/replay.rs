@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_engine::progress::Interrupt;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Plan, Results, Timestamp, codec};
 use serde_json::json;
 
@@ -172,7 +173,7 @@ fn line(attempt: &Attempt, times: u32) -> String {
 fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Rate> {
     let of = decided(attempts).count() as u32;
     let mut rates: BTreeMap<_, _> =
-        wanted.iter().map(|name| (name.clone(), Rate { found: 0, of })).collect();
+        wanted.iter().map(|name| (name.clone(), Rate { found: 0, of })).into_tree();
     for name in decided(attempts).flat_map(Attempt::anomalies) {
         rates.entry(name).or_insert(Rate { found: 0, of }).found += 1;
     }
@@ -221,7 +222,7 @@ fn as_json(attempts: &[Attempt], rates: &BTreeMap<String, Rate>, out: &Path) -> 
             "said": if word.is_none() { Some(&ended.said) } else { None },
         })
     };
-    let rates: BTreeMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).collect();
+    let rates: BTreeMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).into_tree();
     json!({
         "format": 1,
         "plan": out.join("plan.json"),

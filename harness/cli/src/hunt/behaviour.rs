@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{History, Note, Status, Time};
 
 use super::faults::{Combination, Window, recovery, windows};
@@ -53,7 +54,7 @@ impl Observed {
         let texts = events.of_logs(logs);
         let behaviours = events.seen;
         let recovery = recovery(history, &windows);
-        let combinations = windows.into_iter().map(|window| (window.kind, window.role)).collect();
+        let combinations = windows.into_iter().map(|window| (window.kind, window.role)).into_tree();
         Observed { behaviours, combinations, texts, recovery }
     }
 }
@@ -130,7 +131,7 @@ impl Events<'_> {
             (*median * TIMES_AS_LONG).max(SLOW)
         };
         let some = latencies.into_iter().filter(|(_, all)| !all.is_empty());
-        let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect();
+        let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).into_tree();
         for op in history.ops() {
             let Some(time) = op.res_time() else { continue };
             match (op.status(), op.reason()) {
@@ -179,7 +180,7 @@ impl Events<'_> {
             }
         }
         let lines = counts.keys().filter(|line| rare(line));
-        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).collect();
+        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).into_tree();
         texts.into_iter().take(TEXTS).map(str::to_owned).collect()
     }
 }

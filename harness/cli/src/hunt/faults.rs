@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{FaultId, History, NodeId, Time, Value};
 
 /// A shorter one can have other causes.
@@ -88,7 +89,7 @@ pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
     }
     begun.retain(|id, _| effective.contains(id));
     let mut windows: Vec<_> = begun.into_values().collect();
-    windows.sort_by_key(|window| window.start);
+    windows.sort_on(|window| window.start);
     windows
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;
@@ -25,7 +26,7 @@ const BESIDE_SEARCH: Duration = Duration::from_secs(600);
 /// values are; a node can crash for different reasons.
 pub(super) fn identities(results: &Results) -> BTreeSet<String> {
     let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    all.map(identity).collect()
+    all.map(identity).into_tree()
 }
 
 fn identity(anomaly: &Anomaly) -> String {

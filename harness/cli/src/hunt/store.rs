@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_vocab::codec;
 use danso_vocab::codec::FORMAT;
+use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Kept};
@@ -113,7 +114,7 @@ impl Store {
         let combinations = faults.map(|f| Ok(((f.kind, role(&f.role)?), f.lifetimes)));
         Ok(Corpus {
             behaviours: stored.behaviours,
-            combinations: combinations.collect::<anyhow::Result<_>>()?,
+            combinations: combinations.try_into_tree()?,
             kept,
             lifetimes: stored.lifetimes,
         })

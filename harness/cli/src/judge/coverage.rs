@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
 
@@ -82,7 +83,7 @@ fn too_few(history: &History, plan: &Plan) -> Option<String> {
 /// Nodes of unknown state, because the connection to their host was lost.
 fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
     let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::remote::NODE_LOST);
-    let nodes: BTreeSet<_> = lost.flat_map(|(_, _, n)| &n.nodes).collect();
+    let nodes: BTreeSet<_> = lost.flat_map(|(_, _, n)| &n.nodes).into_tree();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Op;
+use danso_vocab::lean::SortOn;
 
 /// The number of different errors that are quoted.
 const QUOTED: usize = 3;
@@ -17,7 +18,7 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
         *counts.entry(reason).or_default() += 1;
     }
     let mut errors: Vec<_> = counts.into_iter().collect();
-    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    errors.sort_on(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();
     }

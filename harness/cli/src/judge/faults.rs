@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Start, Time, Value,
@@ -80,7 +81,7 @@ fn gone(history: &History, node: NodeId, time: Time) -> Option<String> {
 /// is complete, and the first node it affects may have terminated by then.
 fn begun(history: &History) -> BTreeMap<FaultId, Time> {
     let injections = history.notes().filter(|(_, _, n)| n.f != note::HEAL);
-    injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?))).collect()
+    injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?))).into_tree()
 }
 
 /// The time of a note minus the duration of the injection it records.
@@ -166,7 +167,7 @@ pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
     let effective = || faults.iter().filter(|other| other.bit);
-    let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
+    let kinds: BTreeSet<_> = effective().map(|other| &other.kind).into_tree();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }
 
@@ -182,7 +183,7 @@ pub(super) fn without_effect(plan: &Plan, faults: &[FaultReport]) -> Vec<String>
             Start::OnLog { text, .. } => Some((injection.fault.kind.clone(), text.clone())),
         }
     };
-    let effective: BTreeSet<_> = faults.iter().filter(|f| f.bit).filter_map(trigger).collect();
+    let effective: BTreeSet<_> = faults.iter().filter(|f| f.bit).filter_map(trigger).into_tree();
     let without = faults.iter().filter(|f| {
         let open = f.start.is_some() && f.stop.is_none();
         let excused = trigger(f).is_some_and(|t| effective.contains(&t)) || masked(f, faults);

@@ -14,6 +14,7 @@ use danso_reports::browse::{
     Tail,
 };
 use danso_vocab::Results;
+use danso_vocab::lean::IntoTree;
 use tokio::sync::Semaphore;
 
 use super::files;
@@ -149,7 +150,7 @@ async fn list(State(app): Shared, RawQuery(query): RawQuery) -> Answer {
         choice.page = choice.page.clamp(1, pages);
         let names = |of: fn(&Run) -> &str| -> Vec<&str> {
             let names: std::collections::BTreeSet<&str> =
-                all.runs.iter().map(|run| of(run)).collect();
+                all.runs.iter().map(|run| of(run)).into_tree();
             names.into_iter().filter(|name| !name.is_empty()).collect()
         };
         let shown = found.chunks(PAGE).nth(choice.page - 1).unwrap_or_default();

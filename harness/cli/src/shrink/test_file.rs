@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
@@ -153,7 +154,7 @@ fn said(plan: &Plan) -> Said {
     }
     let given = |map: &BTreeMap<String, Value>| -> BTreeMap<String, Value> {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
-        some.map(|(name, value)| (name.clone(), value.clone())).collect()
+        some.map(|(name, value)| (name.clone(), value.clone())).into_tree()
     };
     said.params = given(&plan.workload.params);
     let load = &plan.load;

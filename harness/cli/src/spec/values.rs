@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_adapters::Mistake;
 use danso_vocab::Value;
+use danso_vocab::lean::IntoTree;
 
 /// All entries of a table.
 ///
@@ -13,7 +14,7 @@ pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Mis
     let value = |(name, value): (&String, _)| {
         Ok((name.clone(), value_of(value).map_err(|mistake| mistake.at(name))?))
     };
-    table.iter().map(value).collect()
+    table.iter().map(value).try_into_tree()
 }
 
 /// A single one.

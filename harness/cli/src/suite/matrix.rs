@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::Plan;
+use danso_vocab::lean::IntoTree;
 
 use super::cases::{Case, drawn_seed};
 use super::file::{Entry, Faults, Read, Seeds, Settings};
@@ -275,7 +276,7 @@ impl Reader<'_> {
         let path = ["test", self.number, "hunt"];
         let hunt = hunt.map(|text| self.read.duration(&path, text)).transpose()?;
         let injections = plan.schedule.injections.iter();
-        let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
+        let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).into_tree();
         let faults = match &args.faults {
             Some(given) => given.replace(',', "+").replace(' ', ""),
             None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::OnceLock;
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::IntoTree;
 use nix::unistd::Pid;
 
 use super::inside::{self, Reading, Seen};
@@ -40,7 +41,7 @@ impl Clocks {
             let named = |e| io::Error::other(format!("{}: {e}", path.display()));
             clock.map(|c| (*node, c)).map_err(named)
         };
-        let clocks = nodes.iter().map(clock).collect::<io::Result<_>>()?;
+        let clocks = nodes.iter().map(clock).try_into_tree()?;
         let library = matches!(way, Way::Preloaded).then(|| Library::write(site.root()));
         Ok(Clocks { clocks, library: library.transpose()?, remote: OnceLock::new() })
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
@@ -219,7 +220,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
                 return Err("links needs at least one link [\"n1\", \"n2\"]".to_owned());
             }
             let ends = links.iter().flat_map(|l| [l.from, l.to]);
-            let touched: BTreeSet<_> = ends.filter_map(node_of).collect();
+            let touched: BTreeSet<_> = ends.filter_map(node_of).into_tree();
             (Nodes::These(touched.into_iter().collect()), Cut::Links(links))
         }
         other => {

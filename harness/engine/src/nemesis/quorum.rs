@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::Impairs;
@@ -19,7 +20,7 @@ pub(super) fn left<'a>(
     nodes: &[NodeId],
     faults: impl Iterator<Item = (&'a Fault, Impairs)>,
 ) -> bool {
-    let (mut up, mut unknown) = (nodes.iter().copied().collect::<BTreeSet<_>>(), 0);
+    let (mut up, mut unknown) = (nodes.iter().copied().into_tree::<BTreeSet<_>>(), 0);
     let mut links = BTreeSet::new();
     for (fault, impairs) in faults {
         match (impairs, &fault.nodes) {

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::lean::IntoTree;
+
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
 /// The maximum number of nodes in one network: one byte of the address identifies the party.
@@ -33,7 +35,7 @@ impl Roster {
             parties.push(Party::Node(*node));
         }
         parties.extend([Party::Clients, Party::Control]);
-        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).collect();
+        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).into_tree();
         if index.len() != parties.len() {
             return Err(NetworkError("a node is named twice; each has its own number".to_owned()));
         }

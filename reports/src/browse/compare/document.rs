@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_vocab::Time;
+use danso_vocab::lean::IntoTree;
 use serde_json::{Map, Value, json};
 
 use super::{Comparison, QUANTILES, Side, rows, settings};
@@ -73,7 +74,7 @@ fn availability(measured: &Availability) -> Value {
             "start_ns": fault.window.start.0,
             "stop_ns": fault.window.stop.0,
             "summary": fault.sentence,
-            "nodes": nodes.collect::<Map<_, _>>(),
+            "nodes": nodes.into_tree::<Map<_, _>>(),
         })
     });
     json!({

@@ -38,6 +38,7 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
@@ -133,7 +134,7 @@ impl Amqp {
                 vhost: table.vhost.unwrap_or_else(|| "/".to_owned()),
             },
             tls: table.tls.connector(&own(settings).0)?,
-            queues: Queues::new(arguments.collect())?,
+            queues: Queues::new(arguments.into_tree())?,
             taken: Taken::default(),
             patience: time(table.patience, "2s", "patience")?,
             quiet: time(table.quiet, "8s", "quiet")?,

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
@@ -118,11 +119,12 @@ impl Commands {
             return Err(Mistake::new("the program is missing").at("command"));
         }
         let program = program::resolve(&words.remove(0), &dir);
-        let env = table.env.iter().map(|(name, text)| Ok((name.clone(), fill(text, "env")?)));
+        let env =
+            table.env.iter().map(|(name, text)| fill(text, "env").map(|it| (name.clone(), it)));
         Ok(Commands(Arc::new(Shared {
             program,
             args: words,
-            env: env.collect::<Result<_, Mistake>>()?,
+            env: env.try_into_tree()?,
             dir,
             port: table.port,
             deaths: Mutex::default(),
@@ -337,7 +339,7 @@ fn question(number: i64, call: &Call, place: &Place, port: Option<u16>) -> Strin
         ("process", i64::from(place.process.0).into()),
         ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
         ("address", home.map_or(Value::Nil, |h| h.address(port).into())),
-        ("addresses", Value::Map(addresses.collect())),
+        ("addresses", Value::Map(addresses.into_tree())),
         ("f", call.f.to_string().into()),
         ("key", call.key.clone().unwrap_or_default()),
         ("value", call.arg.clone()),

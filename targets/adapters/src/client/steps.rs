@@ -13,6 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -55,7 +56,7 @@ pub(super) fn ops<T: StepTable, S>(
         tables.insert(f, (several, steps.map_err(|m| m.at(f).at("ops"))?));
     }
     let steps = tables.values().flat_map(|(_, steps)| steps);
-    let saved = steps.flat_map(|step| step.saves().keys().cloned()).collect();
+    let saved = steps.flat_map(|step| step.saves().keys().cloned()).into_tree();
     let mut ops = BTreeMap::new();
     for (f, (several, tables)) in tables {
         let mut steps = Vec::new();

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -116,7 +117,7 @@ impl Op {
             }
             answers.push((beginning.clone(), None));
         }
-        answers.sort_by_key(|(beginning, _)| std::cmp::Reverse(beginning.len()));
+        answers.sort_on(|(beginning, _)| std::cmp::Reverse(beginning.len()));
         Ok(Op { send, answers })
     }
 

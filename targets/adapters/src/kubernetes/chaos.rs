@@ -8,6 +8,7 @@ use danso_engine::capabilities::Unavailable;
 use danso_engine::nemesis::DISK_ERRORS;
 use danso_engine::network::{Block, Link, Party, Policy};
 use danso_engine::platform::PlatformFault;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{NodeId, Value};
 use nix::libc;
@@ -233,7 +234,7 @@ fn io(kind: &str, args: &Args, place: &Place) -> Result<Json, String> {
     // Files of a read-only disk can be opened, but an error would prevent that.
     let known = METHODS.iter().filter(|(op, _)| asked.contains(op));
     let known = known.filter(|(op, _)| kind != "read-only" || *op != "open");
-    let methods: BTreeSet<_> = known.flat_map(|(_, methods)| *methods).collect();
+    let methods: BTreeSet<&&str> = known.flat_map(|(_, methods)| *methods).into_tree();
     let files = match args.get("files") {
         Some(Value::List(files)) => files.first().and_then(Value::str),
         file => file.and_then(Value::str),

@@ -11,6 +11,7 @@ use danso_engine::capabilities::Unavailable;
 use danso_engine::network::{Link, Policy};
 use danso_engine::platform::{InForce, NodeChange, NodeObserver, Platform, PlatformFault};
 use danso_engine::target::Fut;
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use serde_json::Value as Json;
@@ -226,7 +227,7 @@ impl Pods {
         let specs = chaos::specs(fault, &place)?;
         let first = self.created.fetch_add(specs.len() as u64, Ordering::Relaxed);
         let stops = fault.kind == "stop";
-        let nodes: BTreeSet<NodeId> = fault.nodes.iter().copied().collect();
+        let nodes: BTreeSet<NodeId> = fault.nodes.iter().copied().into_tree();
         let ended = |by: i32| {
             for node in nodes.iter().filter(|_| stops) {
                 observed.with(*node, |node| {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Value};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
@@ -151,7 +153,7 @@ impl Selection {
         let list = access.ask(Verb::Get, &path, None).await?;
         let mut pods: Vec<Json> = items(&list, "/items").to_vec();
         pods.retain(|pod| self.has(pod));
-        pods.sort_by_key(|pod| order(text(pod, "/metadata/name")));
+        pods.sort_on(|pod| order(text(pod, "/metadata/name")));
         Ok((pods, text(&list, "/metadata/resourceVersion").to_owned()))
     }
 }
@@ -208,14 +210,14 @@ pub(super) struct Nodes {
 impl Nodes {
     /// The nodes that these pods are, in this order.
     pub(super) fn new(pods: Vec<Pod>) -> Nodes {
-        let known = pods.iter().map(|pod| (pod.name.clone(), pod.clone())).collect();
+        let known = pods.iter().map(|pod| (pod.name.clone(), pod.clone())).into_tree();
         let node = |pod: Pod| Node { up: pod.runs, pod, ..Node::default() };
         Nodes { known, all: pods.into_iter().map(node).collect() }
     }
 
     /// Replaces all that is known of the pods.
     pub(super) fn list(&mut self, pods: Vec<Pod>) -> Vec<(NodeId, Turn)> {
-        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).collect();
+        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).into_tree();
         self.update()
     }
 

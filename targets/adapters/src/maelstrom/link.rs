@@ -16,6 +16,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_vocab::lean::IntoTree;
 use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};
@@ -97,7 +98,7 @@ impl Links {
             }
             (name.clone(), Link { messages, at: *at, flow })
         };
-        Links { links: peers.iter().map(link).collect() }
+        Links { links: peers.iter().map(link).into_tree() }
     }
 
     /// Whether there is a node of this name.

@@ -1,5 +1,6 @@
 //! [`Shape`]: the neighbours of each node, which it receives once.
 
+use danso_vocab::lean::IntoTree;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 
@@ -41,7 +42,7 @@ impl Shape {
             (0..count).filter(near).map(|other| names[other].as_str()).collect()
         };
         let all: Map<String, Json> =
-            (0..count).map(|me| (names[me].clone(), of(me).into())).collect();
+            (0..count).map(|me| (names[me].clone(), of(me).into())).into_tree();
         Json::Object(all)
     }
 }

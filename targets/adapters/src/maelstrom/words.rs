@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Value};
 
 use super::{errors, logs};
@@ -83,7 +84,7 @@ impl Words {
         let key = || call.key.clone().unwrap_or_default();
         let say = |kind: &str, fields: &[(&str, Value)]| {
             let mut body: Body =
-                fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
+                fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).into_tree();
             body.insert("type".to_owned(), kind.into());
             Ok(body)
         };

@@ -12,6 +12,7 @@ use danso_engine::network::{
 };
 use danso_engine::remote::Remote;
 use danso_vocab::NodeId;
+use danso_vocab::lean::IntoTree;
 use tokio::runtime::Handle;
 
 use super::machines::Machines;
@@ -191,7 +192,7 @@ impl Network for HostNetwork {
             Party::Node(node) => Some(node),
             _ => None,
         });
-        let nodes: BTreeSet<_> = nodes.collect();
+        let nodes: BTreeSet<_> = nodes.into_tree();
         // A host without rules has no counters.
         let state = lock(&self.state);
         let nodes = nodes.into_iter().filter(|node| state.changed.contains_key(node));

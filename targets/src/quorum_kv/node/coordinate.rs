@@ -19,6 +19,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 
 use super::{MS, QuorumKv};
@@ -247,7 +248,7 @@ impl QuorumKv {
             }
             (Wants::Get, Some(state)) => {
                 let same = found.iter().filter(|(_, s)| s.as_ref() == Some(&state));
-                let done = same.map(|(node, _)| *node).collect();
+                let done = same.map(|(node, _)| *node).into_tree();
                 if self.settings.bug == Some(Bug::NoReadRepair) {
                     self.answer(op, state.shown());
                     op.deadline = 0;

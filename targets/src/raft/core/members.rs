@@ -19,6 +19,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::IntoTree;
 
 use super::{Bug, Content, Data, Position, Raft, Role};
 
@@ -85,7 +86,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if nodes.is_empty() {
             return Err(Unchanged::LastMember);
         }
-        let content = Content::Members(nodes.iter().map(|n| n.0).collect());
+        let content = Content::Members(nodes.iter().map(|n| n.0).into_tree());
         let index = self.log.append(self.term, content);
         self.members = Members { nodes, at: index };
         self.follow_members(now);
@@ -123,13 +124,13 @@ impl<C: Data, S: Data> Raft<C, S> {
             Content::Members(nodes) => Some((e.index, nodes)),
             _ => None,
         });
-        let named = |nodes: &BTreeSet<u16>| nodes.iter().map(|n| NodeId(*n)).collect();
+        let named = |nodes: &BTreeSet<u16>| nodes.iter().map(|n| NodeId(*n)).into_tree();
         match (entry, &self.snapshot) {
             (Some((at, nodes)), _) => Members { nodes: named(nodes), at },
             (None, Some(snapshot)) => Members { nodes: named(&snapshot.members), at: 0 },
             (None, None) => {
                 let peers = self.config.peers.iter().copied();
-                Members { nodes: peers.chain([self.config.id]).collect(), at: 0 }
+                Members { nodes: peers.chain([self.config.id]).into_tree(), at: 0 }
             }
         }
     }

@@ -15,6 +15,8 @@
 
 use std::collections::VecDeque;
 
+use danso_vocab::lean::IntoTree;
+
 use super::replication::Leading;
 use super::{Bug, Data, Raft, Role};
 use crate::kit::Now;
@@ -61,7 +63,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if self.role != Role::Leader {
             return false;
         }
-        let alone = self.is_settled() && self.is_majority(&[self.config.id].into());
+        let alone = self.is_settled() && self.is_majority(&[self.config.id].into_tree());
         if self.config.bug == Some(Bug::StaleRead) || alone {
             self.reads.confirmed.push((id, self.commit));
         } else {

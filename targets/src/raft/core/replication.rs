@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::IntoTree;
 
 use super::members::Members;
 use super::message::{Append, Appended, Fit, Install, Message};
@@ -195,7 +196,7 @@ impl<C: Data, S: Data> Raft<C, S> {
                 _ => continue,
             }
             if let Content::Members(nodes) = &entry.content {
-                let nodes = nodes.iter().map(|n| NodeId(*n)).collect();
+                let nodes = nodes.iter().map(|n| NodeId(*n)).into_tree();
                 self.members = Members { nodes, at: entry.index };
             }
             self.log.push(entry.clone());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use danso_checkers_common::brief::joined;
 use danso_checkers_common::ledger::{Ledger, in_time};
 use danso_checkers_common::objects::{Object, when};
+use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
 use super::super::elements::{Bits, Element, Elements, shown};
@@ -74,7 +75,7 @@ impl<'h> Finals<'h> {
                 && latest.get(&source(*read)).is_some_and(|begun| *begun < read.res_rank())
         };
         let mut finals: Vec<Op<'h>> = answered.filter(is_last).collect();
-        finals.sort_by_key(|read| read.row());
+        finals.sort_on(|read| read.row());
         let mut groups = BTreeMap::<Option<NodeId>, Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {
             groups.entry(source(*read)).or_default().push(place);

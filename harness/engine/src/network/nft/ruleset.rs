@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::{Mutex, PoisonError};
 
+use danso_vocab::lean::IntoTree;
 use nix::errno::Errno;
 
 use super::message::{ELEMENT, Messages, Verb, find};
@@ -156,7 +157,7 @@ impl Ruleset {
             m.number(4, TWICE_TYPE);
             m.number(5, 8);
         });
-        let groups: BTreeSet<_> = ways.iter().flat_map(|w| [w.from.group, w.to.group]).collect();
+        let groups: BTreeSet<_> = ways.iter().flat_map(|w| [w.from.group, w.to.group]).into_tree();
         for group in groups {
             self.element(batch, SAME, [group.to_ne_bytes(); 2], |_| {});
         }

@@ -4,6 +4,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use danso_vocab::lean::SortOn;
+
 use super::Controller;
 
 /// The version of the kernel's interface.
@@ -77,7 +79,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<Home> {
             }
         }
     }
-    homes.sort_by_key(|h| h.version == Version::V2);
+    homes.sort_on(|h| h.version == Version::V2);
     homes
 }
 

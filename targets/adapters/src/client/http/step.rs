@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::lean::IntoTree;
 use danso_vocab::{Outcome, Value};
 use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request};
@@ -129,7 +130,9 @@ impl Step {
         let ok = match &table.ok {
             Some(ok) => statuses(ok).map_err(|m| m.at("ok"))?,
             // Only the saved values of the response are used.
-            None if !table.save.is_empty() => statuses(&[("200".into(), "nil".into())].into())?,
+            None if !table.save.is_empty() => {
+                statuses(&[("200".into(), "nil".into())].into_tree())?
+            }
             None => return Err(Mistake::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };
         if let Some(both) = table.fail.iter().find(|status| ok.contains_key(status)) {

@@ -6,6 +6,7 @@ use super::cell::brief;
 use super::row::{Fault, NONE, OPEN, Row};
 use super::store::{Store, lent};
 use crate::history::{Begin, End};
+use crate::lean::SortOn;
 use crate::{History, HistoryBuilder, IllFormed, Process, Status, Time};
 
 /// An event: its time, and its place among those of the same time.
@@ -25,7 +26,7 @@ fn parts((time, code): Event) -> (u64, usize, bool) {
 /// Makes a history of all rows.
 pub(super) fn arrange(store: &mut Store, notices: &mut Vec<String>) -> Result<History, Fault> {
     let mut notes = std::mem::take(&mut store.notes);
-    notes.sort_by_key(|(time, _)| *time);
+    notes.sort_on(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
     let store = &*store;
     let rows = &store.rows;

@@ -9,6 +9,7 @@ use super::collect::{Collector, Problem};
 use super::column::{Column, Name};
 use crate::codec::ReadError;
 use crate::codec::history::source::Source;
+use crate::lean::SortOn;
 
 /// Rows above the header, such as titles.
 const ABOVE: usize = 30;
@@ -34,7 +35,7 @@ impl Layout {
                     break;
                 }
                 let mut known: Vec<Column> = row.iter().filter_map(column).collect();
-                known.sort_unstable_by_key(|column| *column as usize);
+                known.sort_on(|column| *column as usize);
                 known.dedup();
                 if known.len() > best.map_or(2, |(count, _)| count) {
                     best = Some((known.len(), Layout { delimiter, above }));
