@@ -143,7 +143,7 @@ impl CheckerSpec {
     /// If it is not a value of such an object.
     pub fn starting(&self, initial: Value) -> Made {
         let name = self.initial().map(|param| param.name.to_owned());
-        self.checker(&name.map(|name| (name, initial)).into_iter().into_tree())
+        self.checker(&name.map(|name| (name, initial)).into_tree())
     }
 
     /// The parameter for the object's initial value, which `--initial` sets.

@@ -234,7 +234,7 @@ fn undisturbed(record: &Record<'_>, faults: &[InForce<'_>]) -> Vec<Span> {
 /// All nodes of the cluster, as far as they are known.
 fn members(record: &Record<'_>) -> BTreeSet<NodeId> {
     match record.plan {
-        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().into_tree(),
+        Some(plan) => NodeId::all(plan.target.nodes()).into_tree(),
         None => record.history.ops().filter_map(Op::node).into_tree(),
     }
 }

@@ -14,12 +14,12 @@
 //! **How.** Procedures that need no search run first ([`polynomial`]): they decide objects whose
 //! values are unique or whose changes have a known order, in linear or nearly linear time, and
 //! reject histories they cannot decide. Then an object is split into its independent parts
-//! (`parts.rs`), and two passes look for an operation that no order can explain: one that read a
+//! (`object/parts.rs`), and two passes look for an operation that no order can explain: one that read a
 //! value no operation had written (`unwritten.rs`), or a register's value that was already
 //! overwritten (`impossible.rs`). The search decides what is left.
 //!
 //! **The search.** Depth-first search over configurations in normal form with exact memory of dead
-//! ones (`search.rs`), after and with reductions that provably keep the verdict (`reduce.rs`). With
+//! ones (`search.rs`), after and with reductions that provably keep the verdict (`search/reduce.rs`). With
 //! *n* operations, at most *c* of them open at once and *s* states reachable per set of linearized
 //! operations, it visits at most *n*·2^*c*·*s* configurations, each in O(*c*²): linear in *n* for
 //! bounded concurrency, exponential in *c* at worst (the problem is NP-complete). Operations of
@@ -27,7 +27,7 @@
 //! those whose effect no operation can have observed are dropped, those whose effect some operation
 //! must have observed get a deadline, and the search begins without counting them. Where no value
 //! is written twice it is close to linear. Where it runs out of memory, or takes long and a thread
-//! is free, a breadth-first engine takes over or joins (`portfolio.rs`).
+//! is free, a breadth-first engine takes over or joins (`search/portfolio.rs`).
 //!
 
 //! **Trust.** A linearization is replayed against the model and real time before the history is
@@ -36,21 +36,13 @@
 //! these disagree, the answer is `unknown`, with that reason.
 
 mod certify;
-mod demand;
-mod erased;
 mod impossible;
 mod judge;
 #[doc(hidden)]
 pub mod live;
-mod machine;
-mod mask;
 mod object;
-mod parts;
 pub mod polynomial;
-mod portfolio;
-mod reduce;
 mod search;
-mod timeline;
 mod unwritten;
 mod violation;
 mod witness;
@@ -69,10 +61,10 @@ use danso_vocab::lean::SortOn;
 use danso_vocab::{Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
 
 pub use crate::verify::RemovalRules;
-use erased::{Boxed, Erased};
 use judge::{Judge, Judged, Ruling};
+use object::erased::{Boxed, Erased};
 use polynomial::Polynomial;
-use reduce::Reductions;
+use search::reduce::Reductions;
 use violation::Violation;
 
 /// The name of this checker in findings.

@@ -193,6 +193,7 @@ fn is_register<'o, 'h: 'o, M: Model + ?Sized>(
 
 /// The remaining operations of one object, by invocation. Every method removes operations such that
 /// a linearization of the previous ones yields one of the remaining ones.
+#[cfg_attr(test, derive(Clone))]
 pub(crate) struct Part<'h, 'm, M: ?Sized> {
     model: &'m M,
     pub(crate) ops: Vec<Held<'h>>,

@@ -42,7 +42,7 @@ struct Node<'r> {
 
 fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
     let planned = record.plan.map_or(0, |plan| plan.target.nodes());
-    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_iter().into_tree();
+    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_tree();
     let mut notes: BTreeMap<NodeId, Vec<(Time, &Note)>> = BTreeMap::new();
     for (_, time, what) in record.history.notes() {
         for id in &what.nodes {

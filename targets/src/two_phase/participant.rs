@@ -60,7 +60,7 @@ impl Participant {
     fn remember(&mut self, record: Record, now: u64) {
         match record {
             Record::State { balances, low, finished } => {
-                self.balances = balances.into_iter().into_tree();
+                self.balances = balances.into_tree();
                 (self.low, self.finished) = (low, finished);
                 self.prepared.clear();
             }

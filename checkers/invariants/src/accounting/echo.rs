@@ -77,6 +77,6 @@ mod tests {
         assert_eq!(verdict(Outcome::Ok("b".into())), Verdict::Invalid);
         assert_eq!(verdict(Outcome::Ok(Value::Nil)), Verdict::Invalid);
         assert_eq!(verdict(Outcome::Ok(["a"].into())), Verdict::Invalid);
-        assert_eq!(verdict(Outcome::Info("timeout".into())), Verdict::Valid);
+        assert_eq!(verdict(Outcome::Info("timeout".into())), Verdict::Unknown);
     }
 }

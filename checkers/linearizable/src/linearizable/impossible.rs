@@ -7,8 +7,8 @@
 //! most invalid histories.
 
 use super::object::{Access, Item, Object};
-use super::reduce::with_evidence;
-use super::timeline::events;
+use super::search::reduce::with_evidence;
+use super::search::timeline::events;
 
 /// The first operation, by response, that no order can explain, if there is one.
 pub(super) fn find(object: &Object<'_>) -> Option<Item> {

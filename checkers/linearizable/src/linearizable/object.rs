@@ -3,6 +3,9 @@
 //! A history splits by key, because linearizability is local (Herlihy and Wing 1990): a history
 //! is linearizable exactly if its restriction to each object is.
 
+pub(super) mod erased;
+pub(super) mod parts;
+
 use std::borrow::Cow;
 use std::collections::hash_map::Entry;
 
@@ -10,7 +13,7 @@ use danso_checkers_common::numbering::Values;
 use danso_vocab::{History, Model, Op, Parts, RegisterAccess, Ret, Status, Unit, Value};
 use rustc_hash::FxHashMap;
 
-use super::erased::Erased;
+use erased::Erased;
 
 /// Stamps are twice the event rank, so that a deadline fits between two events.
 pub(super) const NEVER: u64 = u64::MAX;

@@ -13,11 +13,17 @@
 //! depends on nothing else, so dead configurations are stored exactly by these four.
 
 mod dead;
+mod demand;
 mod frontier;
 mod layer;
+pub(super) mod machine;
+mod mask;
 mod moves;
 mod pending;
+pub(super) mod portfolio;
 mod prune;
+pub(super) mod reduce;
+pub(super) mod timeline;
 mod trails;
 mod turns;
 mod used;
@@ -26,15 +32,15 @@ use std::cell::Cell;
 
 use danso_vocab::{Progress, Stop};
 
-use super::demand::Demand;
-use super::machine::Machine;
-use super::mask::{Mask, Wide};
 use super::object::{Class, Object};
-use super::reduce::Reductions;
-use super::timeline::{Cursor, End, Timeline};
 use dead::Dead;
+use demand::Demand;
+use machine::Machine;
+use mask::{Mask, Wide};
 use moves::Candidate;
 use pending::Pending;
+use reduce::Reductions;
+use timeline::{Cursor, End, Timeline};
 use turns::Turns;
 use used::Used;
 

@@ -9,7 +9,7 @@
 use danso_vocab::Value;
 use rustc_hash::FxHashMap;
 
-use super::erased::Erased;
+use super::object::erased::Erased;
 use super::object::{Item, Object};
 
 /// An operation that read a value which no operation had written.

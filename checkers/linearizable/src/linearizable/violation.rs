@@ -28,7 +28,7 @@ use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
-use super::erased::Erased;
+use super::object::erased::Erased;
 
 use super::object::{Access, Item, Object};
 

@@ -3,8 +3,8 @@
 
 use danso_vocab::{History, Op, Ret, Status};
 
-use super::erased::Erased;
 use super::object::argument;
+use super::object::erased::Erased;
 use super::{AT_ONCE, fetch};
 
 /// How far apart neighbours of an order usually are in the history, at most.

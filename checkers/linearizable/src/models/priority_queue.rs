@@ -101,6 +101,8 @@ container_model!(PriorityQueue, "priority-queue");
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::Model;
+
     use super::*;
 
     #[test]

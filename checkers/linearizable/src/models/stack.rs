@@ -56,6 +56,8 @@ container_model!(Stack, "stack");
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::Model;
+
     use super::*;
 
     #[test]

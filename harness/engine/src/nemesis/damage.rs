@@ -184,7 +184,7 @@ fn damage(
             let mut words: Vec<_> = done.iter().map(summary).collect();
             words.extend(refused(&cluster, &nodes));
             if repair {
-                let mut done: BTreeMap<_, _> = done.into_iter().into_tree();
+                let mut done: BTreeMap<_, _> = done.into_tree();
                 let back = |node, data: PathBuf| {
                     let Done { flips, .. } = done.remove(&node).unwrap_or_default();
                     move || offline::flip_back(&data, &flips)

@@ -247,7 +247,7 @@ impl Open {
     async fn galera(&mut self) -> Result<Option<(String, u64)>, Trouble> {
         let sql = "SHOW GLOBAL STATUS WHERE Variable_name IN (\
             'wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed')";
-        let status: BTreeMap<_, _> = self.show(sql).await?.into_iter().into_tree();
+        let status: BTreeMap<_, _> = self.show(sql).await?.into_tree();
         let get = |name: &str| status.get(name).map(String::as_str).unwrap_or_default();
         let number = get("wsrep_last_committed").parse().ok();
         let number = number.filter(|_| get("wsrep_ready") == "ON");

@@ -74,7 +74,7 @@ impl QuorumKv {
         theirs: Vec<(String, u64)>,
     ) {
         let mine = self.leaf(range, leaf);
-        let theirs: BTreeMap<String, u64> = theirs.into_iter().into_tree();
+        let theirs: BTreeMap<String, u64> = theirs.into_tree();
         let wanted = theirs.iter().filter(|(key, digest)| mine.get(*key) != Some(*digest));
         let keys: Vec<String> = wanted.map(|(key, _)| key.clone()).collect();
         if !keys.is_empty() {

@@ -16,7 +16,7 @@ use danso_vocab::Value;
 
 use super::register_acts::{Alphabet, Reader};
 use super::{Decision, How, NONE, NoOrder, Part, Polynomial, Refuted};
-use crate::linearizable::parts::Forest;
+use crate::linearizable::object::parts::Forest;
 
 use chains::{Chains, Conflict};
 

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::mask::Mask;
+use super::mask::Mask;
 use super::used::Used;
 use super::{Config, Place};
 

@@ -14,8 +14,8 @@
 
 use std::collections::BTreeMap;
 
-use super::super::mask::Mask;
 use super::layer::Layer;
+use super::mask::Mask;
 use super::trails::Trails;
 use super::{Budget, Config, Machine, Outcome, Place, Preference, Search, Used};
 

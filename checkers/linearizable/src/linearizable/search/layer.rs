@@ -2,8 +2,8 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::mask::Mask;
 use super::Config;
+use super::mask::Mask;
 use super::used::Used;
 
 /// The configurations at one event, each once. With dominance, only those that no other one

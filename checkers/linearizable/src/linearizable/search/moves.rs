@@ -1,8 +1,8 @@
 //! The moves from a configuration, the most promising first.
 
-use super::super::mask::Mask;
 use super::super::object::Access;
-use super::super::timeline::Open;
+use super::mask::Mask;
+use super::timeline::Open;
 use super::{Config, Preference, Search};
 
 /// One move: linearize this item.

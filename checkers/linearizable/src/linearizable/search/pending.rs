@@ -13,7 +13,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::mask::Mask;
+use super::mask::Mask;
 use super::{Config, Place};
 
 pub(super) struct Pending<M> {

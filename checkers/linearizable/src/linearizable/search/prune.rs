@@ -1,11 +1,11 @@
 //! Pruning for registers: knowledge about values rules out configurations before they are explored.
 //! Both rules are about later operations, so that they only cost a look at the open ones.
 
-use super::super::demand::Demand;
-use super::super::mask::Mask;
 use super::super::object::Access;
+use super::demand::Demand;
+use super::mask::Mask;
 
-use super::super::timeline::Open;
+use super::timeline::Open;
 use super::{Candidate, Config, Search};
 
 impl<M: Mask> Search<'_, '_, M> {

@@ -6,8 +6,8 @@ use danso_vocab::figure::{Figure, Order, OrderStep};
 use danso_vocab::lean::SortOn;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::machine::Machine;
 use super::super::object::{Item, Object};
+use super::super::search::machine::Machine;
 
 /// The number of orders shown.
 const SHOWN: usize = 8;

@@ -30,7 +30,7 @@ mod origins;
 use danso_vocab::{Figure, Value};
 
 use super::super::object::{Access, Item, Object};
-use super::super::reduce::with_evidence;
+use super::super::search::reduce::with_evidence;
 use super::super::unwritten::{Unwritten, Wording};
 use super::cycle::{self, Writer};
 use super::unwritten::unwritten;

@@ -1,10 +1,10 @@
 //! [`Prober`]: checks whether parts of an object are also refuted.
 
-use super::super::machine::Machine;
 use super::super::object::{Item, NEVER, Object};
-use super::super::reduce::{Reductions, reduce};
+use super::super::search::machine::Machine;
+use super::super::search::reduce::{Reductions, reduce};
+use super::super::search::timeline::Timeline;
 use super::super::search::{Budget, Engine, Outcome, Problem};
-use super::super::timeline::Timeline;
 use super::Whole;
 
 /// The number of configurations that all searches for one explanation may visit, at least.

@@ -71,8 +71,7 @@ impl Queues {
             add("x-overflow", "reject-publish");
         }
         let kind = self.arguments.get_key_value("x-queue-type");
-        let arguments =
-            kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().into_tree();
+        let arguments = kind.map(|(name, kind)| (name.clone(), kind.clone())).into_tree();
         (queue, Some(Declared { name: dead, arguments }))
     }
 

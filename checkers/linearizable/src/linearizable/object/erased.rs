@@ -11,17 +11,17 @@ use std::sync::Arc;
 
 use danso_vocab::{Access, DataFlow, Model, Op, Parts, Ret, Unit, Value};
 
-use super::machine::{Stepper, Typed};
-use super::object::{Class, argument};
+use super::super::search::machine::{Stepper, Typed};
+use super::{Class, argument};
 
 /// A model of any type.
-pub(super) type Erased = dyn AnyModel;
+pub(crate) type Erased = dyn AnyModel;
 
 /// A model whose states are behind pointers.
-pub(super) struct Boxed<M>(pub(super) M);
+pub(crate) struct Boxed<M>(pub(crate) M);
 
 /// [`Model`] without its type of states.
-pub(super) trait AnyModel: Model<State = State> {
+pub(crate) trait AnyModel: Model<State = State> {
     /// The model's transitions over numbered states and classes.
     fn stepper<'a>(&'a self, classes: &'a [Class<'a>]) -> Box<dyn Stepper + 'a>;
 
@@ -120,7 +120,7 @@ impl<M: Model + 'static> AnyModel for Boxed<M> {
 
 /// A state of a model of any type.
 #[derive(Clone, Debug)]
-pub(super) struct State(Arc<dyn AnyState>);
+pub(crate) struct State(Arc<dyn AnyState>);
 
 impl State {
     /// The state, cast to the state type of this model. A state is never passed to another model.
@@ -129,7 +129,7 @@ impl State {
     }
 }
 
-pub(super) trait AnyState: Any + Debug + Send + Sync {
+pub(crate) trait AnyState: Any + Debug + Send + Sync {
     fn equals(&self, other: &dyn AnyState) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
 }
@@ -145,7 +145,7 @@ impl<S: Any + Eq + Hash + Debug + Send + Sync> AnyState for S {
 }
 
 /// Bytes of memory that a state owns: about three for each byte that distinguishes it from others.
-pub(super) fn owned(state: &dyn AnyState) -> usize {
+pub(crate) fn owned(state: &dyn AnyState) -> usize {
     struct Length(usize);
 
     impl Hasher for Length {

@@ -8,12 +8,12 @@
 
 use danso_vocab::Stop;
 
-use super::erased::Erased;
+use super::super::object::erased::Erased;
 use super::machine::Machine;
 
-use super::search::Engine::{BreadthFirst, DepthFirst};
-use super::search::{Bound, Budget, Outcome, Problem, Searched};
+use super::Engine::{BreadthFirst, DepthFirst};
 use super::timeline::Timeline;
+use super::{Bound, Budget, Outcome, Problem, Searched};
 
 /// The minimum number of configurations that the depth-first search visits alone: a fraction of a
 /// second.
@@ -23,13 +23,13 @@ const ALONE: u64 = 200_000;
 const ALONE_EACH: u64 = 4;
 
 /// The number of configurations that the depth-first search may visit alone.
-pub(super) fn patience(line: &Timeline) -> u64 {
+pub(crate) fn patience(line: &Timeline) -> u64 {
     ALONE.max(ALONE_EACH * u64::from(line.len()))
 }
 
 /// Looks for a linearization, on two threads after `alone` configurations were visited,
 /// if that is given.
-pub(super) fn decide(
+pub(crate) fn decide(
     alone: Option<u64>,
     model: &Erased,
     problem: Problem<'_>,

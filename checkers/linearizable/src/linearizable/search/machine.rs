@@ -5,8 +5,8 @@ use danso_vocab::Model;
 use danso_vocab::history::Interner;
 use rustc_hash::FxHashMap;
 
-use super::erased::{Erased, owned};
-use super::object::Class;
+use super::super::object::Class;
+use super::super::object::erased::{Erased, owned};
 
 /// Marks a transition that does not exist.
 const ILLEGAL: u32 = u32::MAX;
@@ -15,7 +15,7 @@ const ILLEGAL: u32 = u32::MAX;
 const CACHE: usize = 1 << 20;
 
 /// The model's side, behind a pointer so that the search is compiled once and not per model.
-pub(super) trait Stepper: Send {
+pub(crate) trait Stepper: Send {
     fn step(&mut self, state: u32, class: u32) -> u32;
     fn describe(&self, state: u32) -> String;
     fn bytes(&self) -> usize;
@@ -28,7 +28,7 @@ const SMALL: (u32, u32) = (64, 1024);
 const UNASKED: u32 = u32::MAX - 1;
 
 /// A model over interned states and operation classes.
-pub(super) struct Machine<'a> {
+pub(crate) struct Machine<'a> {
     stepper: Box<dyn Stepper + 'a>,
     /// The transitions of the first states, state by state, if there are few classes.
     table: Vec<u32>,
@@ -39,9 +39,9 @@ pub(super) struct Machine<'a> {
 
 impl<'a> Machine<'a> {
     /// State 0 is the initial one.
-    pub(super) const INIT: u32 = 0;
+    pub(crate) const INIT: u32 = 0;
 
-    pub(super) fn new(model: &'a Erased, classes: &'a [Class<'a>]) -> Machine<'a> {
+    pub(crate) fn new(model: &'a Erased, classes: &'a [Class<'a>]) -> Machine<'a> {
         let small = classes.len() as u32 <= SMALL.1;
         Machine {
             table: Vec::new(),
@@ -52,7 +52,7 @@ impl<'a> Machine<'a> {
     }
 
     /// The state after an operation of `class` in `state`, if that is possible.
-    pub(super) fn step(&mut self, state: u32, class: u32) -> Option<u32> {
+    pub(crate) fn step(&mut self, state: u32, class: u32) -> Option<u32> {
         if state < SMALL.0 && class < self.classes && self.classes != u32::MAX {
             let at = (state * self.classes + class) as usize;
             if at >= self.table.len() {
@@ -80,18 +80,18 @@ impl<'a> Machine<'a> {
     }
 
     /// The state as text.
-    pub(super) fn describe(&self, state: u32) -> String {
+    pub(crate) fn describe(&self, state: u32) -> String {
         self.stepper.describe(state)
     }
 
     /// Bytes held.
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.stepper.bytes() + self.cache.capacity() * 18 + self.table.capacity() * 4
     }
 }
 
 /// The transitions of one model.
-pub(super) struct Typed<'a, M: Model> {
+pub(crate) struct Typed<'a, M: Model> {
     model: &'a M,
     classes: &'a [Class<'a>],
     states: Interner<M::State>,
@@ -101,7 +101,7 @@ pub(super) struct Typed<'a, M: Model> {
 
 impl<'a, M: Model> Typed<'a, M> {
     /// State 0 is the initial one.
-    pub(super) fn new(model: &'a M, classes: &'a [Class<'a>]) -> Typed<'a, M> {
+    pub(crate) fn new(model: &'a M, classes: &'a [Class<'a>]) -> Typed<'a, M> {
         let mut states = Interner::default();
         states.intern(model.init());
         Typed { model, classes, states, owned: 0 }

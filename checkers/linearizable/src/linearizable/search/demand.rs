@@ -1,6 +1,6 @@
 //! [`Demand`]: which values of a register are still needed, and which can still be written.
 
-use super::object::{Access, Object};
+use super::super::object::{Access, Object};
 use super::timeline::{End, Timeline};
 
 /// For each value, the last event at which an operation that must be linearized is invoked and

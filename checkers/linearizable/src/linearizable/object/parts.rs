@@ -11,12 +11,12 @@ use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Parts, Ret, Status};
 use rustc_hash::FxHashMap;
 
+use super::argument;
 use super::erased::Erased;
-use super::object::argument;
 
 /// The rows of each independent part, by first appearance; one part with all rows if it cannot be
 /// split.
-pub(super) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<u32>> {
+pub(crate) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<u32>> {
     let mut ids = Values::default();
     let mut forest = Forest::default();
     let mut of_row = Vec::with_capacity(rows.len());
@@ -59,7 +59,7 @@ pub(super) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<
 
 /// Merges the linearizations of independent parts into one: every operation takes effect at the
 /// earliest instant that the order of its part allows. Takes and returns rows.
-pub(super) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
+pub(crate) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
     let mut timed = Vec::with_capacity(orders.iter().map(Vec::len).sum());
     for (part, order) in orders.iter().enumerate() {
         let mut instant = 0;
@@ -75,13 +75,13 @@ pub(super) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
 
 /// Union-find. Each node is on its own at first.
 #[derive(Default)]
-pub(super) struct Forest {
+pub(crate) struct Forest {
     parent: Vec<u32>,
 }
 
 impl Forest {
     /// The node that represents all that are joined with this one.
-    pub(super) fn root(&mut self, mut node: u32) -> u32 {
+    pub(crate) fn root(&mut self, mut node: u32) -> u32 {
         self.parent.extend(self.parent.len() as u32..=node);
         while self.parent[node as usize] != node {
             let parent = self.parent[node as usize];
@@ -91,7 +91,7 @@ impl Forest {
         node
     }
 
-    pub(super) fn join(&mut self, a: u32, b: u32) {
+    pub(crate) fn join(&mut self, a: u32, b: u32) {
         let (a, b) = (self.root(a), self.root(b));
         self.parent[a.max(b) as usize] = a.min(b);
     }

@@ -5,11 +5,11 @@ use std::collections::{BinaryHeap, VecDeque};
 
 use danso_vocab::lean::SortOn;
 
-use super::object::{Item, Object};
+use super::super::object::{Item, Object};
 
 /// The invocations and completions of these items in order: the position of the item, and whether
 /// it is the completion.
-pub(super) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
+pub(crate) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
     // They are in order of invocation, unless that is the order in which a coarse clock saw them.
     let mut begun: Vec<usize> = Vec::new();
     if !items.is_sorted_by_key(|item| item.inv) {
@@ -37,7 +37,7 @@ pub(super) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
 
 /// The events of one object. Operations that may never be linearized have no events: they are
 /// grouped into [`Pool`]s.
-pub(super) struct Timeline {
+pub(crate) struct Timeline {
     /// Item << 1 | whether it is the response.
     events: Vec<u32>,
     /// By item: its slot, unique among the operations open at the same time.
@@ -47,24 +47,24 @@ pub(super) struct Timeline {
     /// By item: the event of its response.
     end: Vec<u32>,
     /// The number of slots: the greatest number of operations open at once.
-    pub(super) slots: usize,
+    pub(crate) slots: usize,
     /// The operations that may or may not take effect.
-    pub(super) pools: Vec<Pool>,
+    pub(crate) pools: Vec<Pool>,
 }
 
 /// Interchangeable operations that may be linearized at any time after their invocation, or never.
-pub(super) struct Pool {
+pub(crate) struct Pool {
     /// The class they share.
-    pub(super) class: u32,
+    pub(crate) class: u32,
     /// The items, by invocation.
-    pub(super) items: Vec<u32>,
+    pub(crate) items: Vec<u32>,
     /// By item: the event before which it was invoked.
     since: Vec<u32>,
 }
 
 impl Pool {
     /// The item to use at `event` after `used` others.
-    pub(super) fn next(&self, used: u32, event: u32) -> Option<u32> {
+    pub(crate) fn next(&self, used: u32, event: u32) -> Option<u32> {
         let used = used as usize;
         (*self.since.get(used)? <= event).then(|| self.items[used])
     }
@@ -72,7 +72,7 @@ impl Pool {
 
 /// An event: its item, and whether it is the invocation or the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
+pub(crate) enum End {
     Invocation(u32),
     Response(u32),
 }
@@ -80,7 +80,7 @@ pub(super) enum End {
 impl Timeline {
     /// The timeline of these items of `object`. With `merge`, operations that may never take effect
     /// and that the model cannot tell apart share a pool.
-    pub(super) fn new(object: &Object<'_>, items: &[Item], merge: bool) -> Timeline {
+    pub(crate) fn new(object: &Object<'_>, items: &[Item], merge: bool) -> Timeline {
         let mut line = Timeline {
             events: Vec::with_capacity(2 * items.len()),
             slot: vec![u32::MAX; items.len()],
@@ -128,7 +128,7 @@ impl Timeline {
 
     /// The same order with the operations of each pool used in turn; `None` if a pool has too few
     /// of them, or one begins too late.
-    pub(super) fn each_once(&self, order: &[u32]) -> Option<Vec<u32>> {
+    pub(crate) fn each_once(&self, order: &[u32]) -> Option<Vec<u32>> {
         let mut pool_of = vec![None; self.class.len()];
         for (p, pool) in self.pools.iter().enumerate() {
             pool.items.iter().for_each(|item| pool_of[*item as usize] = Some(p));
@@ -154,29 +154,29 @@ impl Timeline {
     }
 
     /// The number of events.
-    pub(super) fn len(&self) -> u32 {
+    pub(crate) fn len(&self) -> u32 {
         self.events.len() as u32
     }
 
     /// The event at `at`, if there is one.
-    pub(super) fn event_at(&self, at: u32) -> Option<End> {
+    pub(crate) fn event_at(&self, at: u32) -> Option<End> {
         (at < self.len()).then(|| self.event(at))
     }
 
     /// The event at `at`.
-    pub(super) fn event(&self, at: u32) -> End {
+    pub(crate) fn event(&self, at: u32) -> End {
         let event = self.events[at as usize];
         let item = event >> 1;
         if event & 1 == 0 { End::Invocation(item) } else { End::Response(item) }
     }
 
     /// The class of an item.
-    pub(super) fn class(&self, item: u32) -> u32 {
+    pub(crate) fn class(&self, item: u32) -> u32 {
         self.class[item as usize]
     }
 
     /// The slot of an item.
-    pub(super) fn slot(&self, item: u32) -> u32 {
+    pub(crate) fn slot(&self, item: u32) -> u32 {
         self.slot[item as usize]
     }
 
@@ -188,30 +188,30 @@ impl Timeline {
 
 /// An operation that must be linearized, invoked before the cursor and not responded before it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Open {
-    pub(super) item: u32,
-    pub(super) class: u32,
-    pub(super) slot: u32,
+pub(crate) struct Open {
+    pub(crate) item: u32,
+    pub(crate) class: u32,
+    pub(crate) slot: u32,
     end: u32,
 }
 
 /// A position on a timeline and the operations open there, earliest deadline first. Moving costs
 /// time proportional to the distance, so that a depth-first search needs no copies of the list.
-pub(super) struct Cursor<'t> {
+pub(crate) struct Cursor<'t> {
     line: &'t Timeline,
     /// The next event.
-    pub(super) at: u32,
+    pub(crate) at: u32,
     /// The open operations, by response.
-    pub(super) open: VecDeque<Open>,
+    pub(crate) open: VecDeque<Open>,
 }
 
 impl<'t> Cursor<'t> {
-    pub(super) fn new(line: &'t Timeline) -> Cursor<'t> {
+    pub(crate) fn new(line: &'t Timeline) -> Cursor<'t> {
         Cursor { line, at: 0, open: VecDeque::new() }
     }
 
     /// Moves to an event, in either direction.
-    pub(super) fn seek(&mut self, at: u32) {
+    pub(crate) fn seek(&mut self, at: u32) {
         while self.at < at {
             self.forward();
         }
@@ -221,7 +221,7 @@ impl<'t> Cursor<'t> {
     }
 
     /// Moves past the next event.
-    pub(super) fn forward(&mut self) {
+    pub(crate) fn forward(&mut self) {
         match self.line.event(self.at) {
             End::Invocation(item) => self.insert(self.line.entry(item)),
             End::Response(item) => {

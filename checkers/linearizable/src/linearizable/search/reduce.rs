@@ -1,47 +1,47 @@
 //! [`Reductions`]: techniques that make the search small, each provably without effect on the
 //! verdict.
 
-use super::object::{Access, Item, Object};
+use super::super::object::{Access, Item, Object};
 use super::timeline::events;
 
 /// Which reductions to use. Tests compare every combination with an oracle; the product searches
 /// with all of them, and confirms refutations with fewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Reductions {
+pub(crate) struct Reductions {
     /// Linearize an observer as soon as it is possible. Moving it there changes no state and
     /// frees an obligation.
-    pub(super) eager_observers: bool,
+    pub(crate) eager_observers: bool,
     /// Of open operations the model cannot tell apart, try only the one with the earliest
     /// deadline: if another is used first, exchange the two.
-    pub(super) twins: bool,
+    pub(crate) twins: bool,
     /// Leave out operations of unknown outcome whose effect no operation could have observed.
-    pub(super) unobserved: bool,
+    pub(crate) unobserved: bool,
     /// Count used operations of unknown outcome by class instead of naming them.
-    pub(super) pools: bool,
+    pub(crate) pools: bool,
     /// Give an operation of unknown outcome a deadline where another operation proves that it took
     /// effect.
-    pub(super) evidence: bool,
+    pub(crate) evidence: bool,
     /// Never replace a register's value that an operation still needs and none can write again.
-    pub(super) suppliers: bool,
+    pub(crate) suppliers: bool,
     /// Linearize a write that no operation can observe any more just before the next write, and try
     /// it separately only when it must respond.
-    pub(super) blind: bool,
+    pub(crate) blind: bool,
     /// Use an operation of unknown outcome only if an invoked operation may observe its effect.
-    pub(super) purpose: bool,
+    pub(crate) purpose: bool,
     /// Treat a configuration as dead if one that used fewer operations and is otherwise the same is
     /// dead.
-    pub(super) dominance: bool,
+    pub(crate) dominance: bool,
     /// Decide first with unlimited use of operations of unknown outcome.
-    pub(super) relax: bool,
+    pub(crate) relax: bool,
     /// Before searching, look for an operation that no order can explain.
-    pub(super) impossible: bool,
+    pub(crate) impossible: bool,
     /// Remember dead configurations.
-    pub(super) memo: bool,
+    pub(crate) memo: bool,
 }
 
 impl Reductions {
     /// All of them.
-    pub(super) const ALL: Reductions = Reductions {
+    pub(crate) const ALL: Reductions = Reductions {
         eager_observers: true,
         twins: true,
         unobserved: true,
@@ -58,7 +58,7 @@ impl Reductions {
 
     /// Only reductions that do not reason about values, and a memory: slower, and nearly
     /// independent of the rest, so that each can check the other.
-    pub(super) const CLASSIC: Reductions = Reductions {
+    pub(crate) const CLASSIC: Reductions = Reductions {
         eager_observers: true,
         twins: true,
         pools: true,
@@ -67,7 +67,7 @@ impl Reductions {
     };
 
     /// None of them: the plain search.
-    pub(super) const NONE: Reductions = Reductions {
+    pub(crate) const NONE: Reductions = Reductions {
         eager_observers: false,
         twins: false,
         unobserved: false,
@@ -85,7 +85,7 @@ impl Reductions {
 
 /// The items that remain to be linearized, with deadlines, after the reductions that need no
 /// search.
-pub(super) fn reduce(object: &Object<'_>, items: &[Item], reductions: Reductions) -> Vec<Item> {
+pub(crate) fn reduce(object: &Object<'_>, items: &[Item], reductions: Reductions) -> Vec<Item> {
     let mut items = items.to_vec();
     if object.register && reductions.evidence {
         // Operations that completed respond soon enough: an earlier deadline saves no search.
@@ -98,7 +98,7 @@ pub(super) fn reduce(object: &Object<'_>, items: &[Item], reductions: Reductions
 }
 
 /// These items of a register, each with the earliest deadline that another one proves.
-pub(super) fn with_evidence(object: &Object<'_>, items: &[Item]) -> Vec<Item> {
+pub(crate) fn with_evidence(object: &Object<'_>, items: &[Item]) -> Vec<Item> {
     let mut items = items.to_vec();
     if object.register {
         evidence(object, &mut items, |_| true);
