@@ -111,7 +111,7 @@ impl Store {
             Role::of_word(word).ok_or_else(|| wrong(&index, format!("unknown role `{word}`")))
         };
         let faults = stored.faults.into_iter();
-        let combinations = faults.map(|f| Ok(((f.kind, role(&f.role)?), f.lifetimes)));
+        let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.lifetimes)));
         Ok(Corpus {
             behaviours: stored.behaviours,
             combinations: combinations.try_into_tree()?,

@@ -83,7 +83,7 @@ fn too_few(history: &History, plan: &Plan) -> Option<String> {
 /// Nodes of unknown state, because the connection to their host was lost.
 fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
     let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::remote::NODE_LOST);
-    let nodes: BTreeSet<_> = lost.flat_map(|(_, _, n)| &n.nodes).into_tree();
+    let nodes: BTreeSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| &n.nodes).into_tree();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
 }
 
