@@ -287,7 +287,7 @@ fn limits_are_kept() {
     let stopped = Limits::default();
     stopped.stop.trip();
     let checker = eventual(Object::Register, Value::Nil);
-    assert_unknown(&checker.check(&history(), &stopped), "out of time");
+    assert_unknown(&checker.check(&history(), &stopped), "the time was up");
     let tight = Limits { memory: 100, ..Limits::default() };
     assert_unknown(&checker.check(&history(), &tight), "more than the limit");
 }

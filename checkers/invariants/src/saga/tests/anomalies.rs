@@ -50,7 +50,7 @@ fn a_compensation_that_did_nothing_is_missing_too() {
     let finding = story.finding();
     shows(story, &["missing-compensation"]);
     let because = &shown(&finding, "missing-compensation").because;
-    assert!(because.ends_with("its compensation did nothing"), "{because}");
+    assert!(because.ends_with("its compensation had no effect"), "{because}");
 }
 
 #[test]
@@ -282,8 +282,8 @@ fn dirty_reads_are_figures_unless_isolation_is_declared() {
     let finding = story.finding_by(isolated);
     assert_eq!(
         shown(&finding, "dirty-read").because,
-        "reserve of saga s2 used widget-1 while saga s1 had changed it, and that change was taken \
-         back later"
+        "reserve of saga s2 used widget-1 while saga s1 had changed it, and that change was \
+         compensated later"
     );
 }
 

@@ -89,7 +89,7 @@ fn each_repetition_is_reported_with_its_own_place() {
     let reported: Vec<_> = reported.map(|a| a.because.as_str()).collect();
     assert_eq!(reported.len(), 2, "{finding:#?}");
     assert!(
-        reported[0].contains("done twice") && reported[0].contains("positions 0 and 1"),
+        reported[0].contains("applied twice") && reported[0].contains("positions 0 and 1"),
         "{reported:?}"
     );
     assert!(

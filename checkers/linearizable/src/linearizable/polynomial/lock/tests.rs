@@ -174,7 +174,7 @@ fn a_release_that_is_open_may_have_been_done() {
 #[test]
 fn who_releases_anothers_lock_is_unfit_or_wrong() {
     let h = history(vec![(0, "acquire", NIL), (0, "ok", NIL), (1, "release", NIL), (1, "ok", NIL)]);
-    assert!(name(Lock::mutex(), &h).starts_with("unfit: #2 p1 release -> nil gives back"));
+    assert!(name(Lock::mutex(), &h).starts_with("unfit: #2 p1 release -> nil releases what"));
     assert_eq!(name(Lock::reentrant(), &h), "release-without-hold");
     assert_eq!(name(Lock::owned(), &h), "release-without-hold");
 }
