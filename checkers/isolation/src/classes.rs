@@ -1,4 +1,4 @@
-//! [`classify`]: which classes of cycles a dependency graph contains, each with a shortest one.
+//! `classify`: which classes of cycles a dependency graph contains, each with a shortest one.
 //!
 //! | class | its edges |
 //! | --- | --- |

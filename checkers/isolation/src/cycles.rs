@@ -1,7 +1,7 @@
 //! Walks through a [`Graph`]: strongly connected components and shortest paths.
 //!
 //! Some classes of cycles restrict which edges may follow each other. Such a restriction is a
-//! [`Rule`]: an automaton with a few layers. A state is a node together with a layer, so that paths
+//! `Rule`: an automaton with a few layers. A state is a node together with a layer, so that paths
 //! and components of states need no algorithms of their own.
 
 use super::graph::{Edges, Graph, Kinds};

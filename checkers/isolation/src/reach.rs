@@ -1,8 +1,8 @@
-//! [`connected`]: whether one of many pairs of nodes is connected by a path.
+//! `connected`: whether one of many pairs of nodes is connected by a path.
 //!
 //! Nodes are numbered in topological order, early transactions first. A path between two nodes uses
 //! only nodes between them in this order, which are few since dependencies rarely reach far back in
-//! time. One pass over such a range answers [`PAIRS`] questions at once: each node has a set of the
+//! time. One pass over such a range answers `PAIRS` questions at once: each node has a set of the
 //! starting points that reach it.
 
 use std::cmp::Reverse;

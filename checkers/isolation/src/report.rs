@@ -1,4 +1,4 @@
-//! [`Report`]: from anomalies and levels to a finding.
+//! `Report`: from anomalies and levels to a finding.
 
 use std::collections::BTreeMap;
 
