@@ -21,7 +21,7 @@ pub const BAG: Spec<dyn Linearizability> = Spec {
 /// | `add v` (`insert`, `put`, `enqueue`) | anything but `false` |
 /// | `remove` (`take`, `poll`, `dequeue`) | any element, removed; `nil` or `empty` if there is none |
 ///
-/// Elements are anything but `nil` and `empty`. Wrap it in [`AnyOf`](danso_vocab::AnyOf) to get a
+/// Elements are anything but `nil` and `empty`. Wrap it in [`AnyOf`] to get a
 /// model: a removal of unknown result may have taken any element.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bag;

@@ -67,7 +67,7 @@ container_model!(FifoQueue, "fifo-queue");
 /// returns them as a list, oldest first. A drain of unknown result may have taken any number.
 ///
 /// Here a drain is one atomic step. If the client really dequeues in a loop while others do too,
-/// record the dequeues. Wrap it in [`AnyOf`](danso_vocab::AnyOf) to get a model.
+/// record the dequeues. Wrap it in [`AnyOf`] to get a model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DrainedQueue;
 
