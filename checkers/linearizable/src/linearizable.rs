@@ -19,7 +19,7 @@
 //! overwritten (`impossible.rs`). The search decides what is left.
 //!
 //! **The search.** Depth-first search over configurations in normal form with exact memory of dead
-//! ones (`search.rs`), after and with reductions that provably keep the verdict (`search/reduce.rs`). With
+//! ones, after and with reductions that provably keep the verdict (`search/reduce.rs`). With
 //! *n* operations, at most *c* of them open at once and *s* states reachable per set of linearized
 //! operations, it visits at most *n*·2^*c*·*s* configurations, each in O(*c*²): linear in *n* for
 //! bounded concurrency, exponential in *c* at worst (the problem is NP-complete). Operations of

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use danso_invariants::eventual::{Object, eventual};
 use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{
@@ -18,7 +19,6 @@ use danso_vocab::{
 use super::levels::{self, AGEING, Answer, Level};
 use super::subject::Subject;
 use super::words::as_register;
-use danso_invariants::eventual::{Object, eventual};
 
 pub(super) const LEVEL: Level = Level {
     name: "bounded-staleness",

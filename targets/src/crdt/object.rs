@@ -3,7 +3,6 @@
 use std::hash::{Hash, Hasher};
 
 use danso_vocab::Value;
-
 use serde::{Deserialize, Serialize};
 
 use super::counter::Counter;

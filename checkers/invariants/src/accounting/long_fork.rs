@@ -282,8 +282,12 @@ impl<'h> Forks<'h> {
                 let write = |at: usize| Some(Write { key: group.keys[at], op: group.writes[at]? });
                 let (a, b) = (self.history.row(a as usize), self.history.row(b as usize));
                 ledger.anomaly("long-fork", || {
-                    let (one, other) = (who(a), who(b));
-let because = format!("{one} sees the write of {x} but not that of {y}, {other} that of {y} but not that of {x}");
+                    let because = format!(
+                        "{} sees the write of {x} but not that of {y}, \
+                         {} that of {y} but not that of {x}",
+                        who(a),
+                        who(b)
+                    );
                     let writes = write(at_x).zip(write(at_y));
                     let figure = writes.map(|(x, y)| figure::cycle(a, b, &x, &y));
                     Anomaly { figure, ..anomaly(None, [a, b], because) }

@@ -49,7 +49,10 @@ fn early(key: &Key<'_>, initial: i64, reported: &mut FxHashSet<i64>, report: &mu
         }
         report.anomaly("wrong-sum", key, || {
             let (who, sum) = (who(read.op, key), read.state);
-let because = format!("{who} returned {sum}, but the additions that had begun by then make a sum from {low} to {high}");
+            let because = format!(
+                "{who} returned {sum}, but the additions that had begun by then make a sum from \
+                 {low} to {high}"
+            );
             (vec![read.op.id()], because, Vec::new())
         });
     }

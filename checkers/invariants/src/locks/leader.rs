@@ -55,12 +55,10 @@ impl Checker for Leader {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let ledger = judge_each(
-            history,
-            KNOWN.names,
-            "there is no operation of an election",
-            &mut |object, ledger| self.judge(object, limits, ledger),
-        );
+        let nothing = "there is no operation of an election";
+        let ledger = judge_each(history, KNOWN.names, nothing, &mut |object, ledger| {
+            self.judge(object, limits, ledger)
+        });
         let finding = ledger.finding(self.name(), |ledger| {
             let [seen, terms] = ["observations", "terms"].map(|name| ledger.figure(name));
             format!("{seen} observations of {terms} terms name one leader each")

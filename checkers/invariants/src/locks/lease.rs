@@ -66,19 +66,18 @@ impl Checker for LeaseLock {
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let mut locks = 0;
-        let ledger = judge_each(
-            history,
-            KNOWN.names,
-            "there is no operation of a lock",
-            &mut |object, ledger| {
-                locks += 1;
-                Book { object, lease: self.lease }.judge(limits, ledger)
-            },
-        );
+        let nothing = "there is no operation of a lock";
+        let ledger = judge_each(history, KNOWN.names, nothing, &mut |object, ledger| {
+            locks += 1;
+            Book { object, lease: self.lease }.judge(limits, ledger)
+        });
         let finding = ledger.finding(self.name(), |ledger| {
             let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
             let [acquired, accepted] = ["acquired", "accepted"].map(|name| ledger.figure(name));
-            format!("{acquired} acquisitions{on} never had two holders, and the {accepted} accepted writes never had a smaller token than one before")
+            format!(
+                "{acquired} acquisitions{on} never had two holders, and the {accepted} accepted \
+                 writes never had a smaller token than one before"
+            )
         });
         KNOWN.check(history, fit, || finding)
     }
@@ -198,27 +197,18 @@ impl<'h> Book<'_, 'h> {
         let mut greatest = Greatest::new(tokens.clone().collect());
         for (acquire, token) in tokens {
             let greater = greatest.before(acquire).filter(|(_, most)| *most >= token);
-            let (other, because) = match (given.insert(token, acquire), greater) {
-                (Some(first), _) => (
-                    first,
-                    format!(
-                        "token {token} was given twice, to {} and to {}",
-                        who(first),
-                        who(acquire)
+            let twice = given.insert(token, acquire).map(|first| (first, token));
+            let Some((other, most)) = twice.or(greater) else { continue };
+            ledger.anomaly("token-regression", || {
+                let (now, before) = (who(acquire), who(other));
+                let because = match twice {
+                    Some(_) => format!("token {token} was given twice, to {before} and to {now}"),
+                    None => format!(
+                        "{now} got token {token}, but {before} had got {most} before that began"
                     ),
-                ),
-                (None, Some((before, most))) => {
-                    let (now, earlier) = (who(acquire), who(before));
-                    (
-                        before,
-                        format!(
-                            "{now} got token {token}, but {earlier} had got {most} before that began"
-                        ),
-                    )
-                }
-                (None, None) => continue,
-            };
-            ledger.anomaly("token-regression", || self.anomaly(&[acquire, other], because));
+                };
+                self.anomaly(&[acquire, other], because)
+            });
         }
     }
 
@@ -314,10 +304,8 @@ impl<'h> Book<'_, 'h> {
                 None => ("stale-holder-accepted", "no write of what it shows succeeded"),
             };
             ledger.anomaly(name, || {
-                let (who, but) = (
-                    who(op),
-                    format!("but token {most} had been {shown} ({}) before it began", before.id()),
-                );
+                let (who, id) = (who(op), before.id());
+                let but = format!("but token {most} had been {shown} ({id}) before it began");
                 let because = match op.f() {
                     "write" => format!("{who} with token {token} was accepted, {but}"),
                     _ => format!("{who} shows token {token}, {but}: {why}"),

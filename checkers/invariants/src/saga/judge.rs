@@ -171,8 +171,8 @@ impl<'a, 'h> Judge<'a, 'h> {
         }
         for i in steps(case.late) {
             let t = format!(
-                "{} was applied in saga {} after it had been compensated there: position {} of the journal \
-                 of {}",
+                "{} was applied in saga {} after it had been compensated there: position {} of \
+                 the journal of {}",
                 self.name(i),
                 self.saga(case),
                 self.position(i, case.too_late[i]),

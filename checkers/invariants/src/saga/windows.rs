@@ -9,8 +9,9 @@
 //! make that exact: any chain of events that leaves a journal passes through the decider's records
 //! and returns from a later one, so no further passes are needed.
 
-use super::evidence::{Act, Effects, Evidence, NONE, What};
 use danso_checkers_common::rows::Rows;
+
+use super::evidence::{Act, Effects, Evidence, NONE, What};
 
 /// The windows of all effects.
 pub(super) struct Windows {

@@ -7,13 +7,13 @@
 //! changed. On histories of a strictly serializable store this finds such an order with few wrong
 //! choices; on others it continues where there is none. The order is verified later.
 
+use danso_checkers_common::rows::Rows;
+use danso_vocab::lean::SortOn;
 use rustc_hash::FxHashSet;
 
 use super::accesses::Accesses;
 use super::precedence::Precedence;
 use super::{NONE, Registers};
-use danso_checkers_common::rows::Rows;
-use danso_vocab::lean::SortOn;
 
 /// Wrong choices after which a transaction runs although it cannot.
 const TRIES: usize = 1_000;

@@ -9,7 +9,6 @@ use danso_vocab::certificate::{Certifier, Claim, Core, Proof, Rejected};
 use danso_vocab::{Anomaly, History, Limits, Model, Op};
 
 use super::judge::Ruling;
-
 use super::object::{Item, Object};
 use super::violation::{Whole, minimal, prober::Prober};
 use super::{Decider, Linearizable, split};

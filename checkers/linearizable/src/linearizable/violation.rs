@@ -29,9 +29,7 @@ use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
 use super::object::erased::Erased;
-
 use super::object::{Access, Item, Object};
-
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
 use orders::Orders;

@@ -1,8 +1,9 @@
 //! One value with reads, writes and compare-and-sets.
 
-use crate::linearizable::Linearizability;
 use danso_checkers_common::spec::{INITIAL, Spec};
 use danso_vocab::{Access, Model, Ret, Value};
+
+use crate::linearizable::Linearizability;
 
 /// The checker `register`.
 pub const REGISTER: Spec<dyn Linearizability> = Spec {

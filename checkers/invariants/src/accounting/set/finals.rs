@@ -194,8 +194,12 @@ impl<'h> Finals<'h> {
             .collect();
         if !unread.is_empty() {
             ledger.doubt(|| {
-                let (of, id, count, all) = (object.of(), last.read.id(), unread.len(), words(elements, &unread));
-format!("the last read{of} ({id}) began before {count} elements were acknowledged, and no read shows them: {all}")
+                let (of, id, count) = (object.of(), last.read.id(), unread.len());
+                format!(
+                    "the last read{of} ({id}) began before {count} elements were acknowledged, \
+                     and no read shows them: {}",
+                    words(elements, &unread)
+                )
             });
         }
     }

@@ -1,7 +1,7 @@
 //! An orchestrator and three services that lose, repeat and reorder messages, with planted bugs.
 //!
 //! Ground truth is what the simulation did: a planted bug that left a trace must be reported by
-//! name, and nothing may be reported if no bug left one (ALGORITHMS, section 6.5).
+//! name, and nothing may be reported if no bug left one.
 
 use std::collections::BTreeSet;
 

@@ -8,7 +8,8 @@
 //! so an element before it is certainly inside; and it blocks no operation that could have taken
 //! effect there.
 //!
-//! Polls of unknown result are taken into account only as described for [`decide`](super::container::decide).
+//! Polls of unknown result are taken into account only as described for
+//! [`decide`](super::container::decide).
 
 mod schedule;
 #[cfg(test)]

@@ -17,7 +17,6 @@ use danso_vocab::Value;
 use super::register_acts::{Alphabet, Reader};
 use super::{Decision, How, NONE, NoOrder, Part, Polynomial, Refuted};
 use crate::linearizable::object::parts::Forest;
-
 use chains::{Chains, Conflict};
 
 /// Decides a register (`read`, `write`, and with [`RegisterZones::cas_register`] also `cas` and

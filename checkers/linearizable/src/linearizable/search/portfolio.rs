@@ -9,9 +9,8 @@
 use danso_vocab::Stop;
 
 use super::super::object::erased::Erased;
-use super::machine::Machine;
-
 use super::Engine::{BreadthFirst, DepthFirst};
+use super::machine::Machine;
 use super::timeline::Timeline;
 use super::{Bound, Budget, Outcome, Problem, Searched};
 

@@ -4,7 +4,6 @@
 use super::super::object::Access;
 use super::demand::Demand;
 use super::mask::Mask;
-
 use super::timeline::Open;
 use super::{Candidate, Config, Search};
 

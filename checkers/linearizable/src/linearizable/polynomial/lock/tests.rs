@@ -13,7 +13,6 @@ use super::{Kind, Lock};
 use crate::linearizable;
 use crate::linearizable::tests::clients::{self, show};
 use crate::linearizable::tests::truth;
-
 use crate::models::{FencedMutex, Mutex, OwnedMutex, ReentrantMutex, RwLock, Semaphore};
 
 /// The results for many histories.
