@@ -75,7 +75,8 @@ const MATRIX: &[&[Row]] = &[
         row("disk-error", "nodes = 'n1', op = 'fsync'"),
         row("disk-full", "nodes = 'n1'"),
         row("read-only", "nodes = 'n1'"),
-        row("memory", "nodes = 'n1'"),
+        // Half of what a node uses may all be page cache, which it does not miss.
+        row("memory", "nodes = 'n1', most = 1"),
         row("limit-file-size", "nodes = 'n1', most = 10"),
     ],
     &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
