@@ -146,6 +146,11 @@ fn postgres_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let (here, script) = (dir.path().display(), project().join("targets/external/postgres"));
+    // The password of `secured`, hashed in 16 rounds. An unoptimised client on a busy machine cannot
+    // compute the usual 4096 within the time that a login may take.
+    let hashed = "SCRAM-SHA-256$16:ZGFuc28tdGVzdC1zYWx0IQ==\
+        $a/zcXurU1NQkvllAgoXWSjeQDDMrwfYbQBe7VDF/yh0=:xTCpP3zJI/g+f6/6r9jEFJe/Njxut1vYlUhYyr8lqEo="
+        .replace('$', r"\\$");
     let target = format!(
         r#"
         user = "postgres"
@@ -159,7 +164,7 @@ fn postgres_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
                 -c ssl_cert_file={{data}}/cert.pem -c ssl_key_file={{data}}/key.pem''']
         ready = "run pg_isready -q -h {{ip}} -p {{port}}"
         stop = {{ signal = "SIGINT", grace = "3s" }}
-        setup = ["psql -h {{ip}} -U postgres -c \"CREATE ROLE app LOGIN SUPERUSER PASSWORD '$DANSO_TEST_PASSWORD'\""]
+        setup = ["psql -h {{ip}} -U postgres -c \"CREATE ROLE app LOGIN SUPERUSER PASSWORD '{hashed}'\""]
         "#,
         script.display()
     );
