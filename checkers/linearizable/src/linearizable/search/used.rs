@@ -2,14 +2,17 @@
 
 use rustc_hash::FxHashMap;
 
+/// Pools in ascending order, each with the number of its uses.
+type Counts = Box<[(u32, u32)]>;
+
 /// Multisets of pools, interned so that a configuration holds one number.
 pub(super) struct Used {
-    /// By id: the pools, ascending, each repeated as often as it was used.
-    sets: Vec<Box<[u32]>>,
+    /// By id.
+    sets: Vec<Counts>,
     /// By id: one bit for each pool that is in it, the pools mapped to 64 bits in rotation.
     /// Distinguishes most multisets without reading them.
     bits: Vec<u64>,
-    ids: FxHashMap<Box<[u32]>, u32>,
+    ids: FxHashMap<Counts, u32>,
     next: FxHashMap<(u32, u32), u32>,
     bytes: usize,
 }
@@ -34,8 +37,7 @@ impl Used {
             return 0;
         }
         let set = &self.sets[id as usize];
-        let from = set.partition_point(|p| *p < pool);
-        set[from..].iter().take_while(|p| **p == pool).count() as u32
+        set.binary_search_by_key(&pool, |(pool, _)| *pool).map_or(0, |at| set[at].1)
     }
 
     /// The multiset `id` with one more of `pool`.
@@ -44,20 +46,23 @@ impl Used {
             return *next;
         }
         let mut set = self.sets[id as usize].to_vec();
-        set.insert(set.partition_point(|p| *p <= pool), pool);
+        match set.binary_search_by_key(&pool, |(pool, _)| *pool) {
+            Ok(at) => set[at].1 += 1,
+            Err(at) => set.insert(at, (pool, 1)),
+        }
         let next = self.intern(set.into());
         self.next.insert((id, pool), next);
         next
     }
 
-    fn intern(&mut self, set: Box<[u32]>) -> u32 {
+    fn intern(&mut self, set: Counts) -> u32 {
         if let Some(id) = self.ids.get(&set) {
             return *id;
         }
         let id = self.sets.len() as u32;
         // Stored twice, with two headers and a table entry.
         self.bytes += 2 * size_of_val(&*set) + 72;
-        self.bits.push(set.iter().fold(0, |bits, pool| bits | 1 << (pool % 64)));
+        self.bits.push(set.iter().fold(0, |bits, (pool, _)| bits | 1 << (pool % 64)));
         self.sets.push(set.clone());
         self.ids.insert(set, id);
         id
@@ -74,7 +79,7 @@ impl Used {
             return id;
         }
         let pools = self.sets[id as usize].iter().copied();
-        let part = pools.filter(|pool| bits >> (pool % 64) & 1 == 1).collect();
+        let part = pools.filter(|(pool, _)| bits >> (pool % 64) & 1 == 1).collect();
         self.intern(part)
     }
 
@@ -89,8 +94,10 @@ impl Used {
         let (a, b) = (&self.sets[a as usize], &self.sets[b as usize]);
         // Both ascend, so the first greater pool ends the search.
         let mut more = b.iter();
-        let has = |pool: &u32| more.find(|other| *other >= pool) == Some(pool);
-        a.len() < b.len() && a.iter().all(has)
+        a.iter().all(|(pool, uses)| {
+            let other = more.find(|(other, _)| other >= pool);
+            other.is_some_and(|(other, more)| other == pool && more >= uses)
+        })
     }
 
     /// Bytes held.
