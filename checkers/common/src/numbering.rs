@@ -163,16 +163,22 @@ impl<T: Copy> Sparse<T> {
     }
 
     /// The entry of a key.
-    #[inline]
+    #[inline(always)]
     pub fn at(&mut self, key: u32) -> &mut T {
-        let place = key as usize;
-        if place >= self.near.len() {
-            if place >= self.limit {
-                return self.far.entry(key).or_insert(self.blank);
-            }
-            let len = (place + 1).max(self.near.len() * 2).min(self.limit);
-            self.near.resize(len, self.blank);
+        if (key as usize) < self.near.len() {
+            &mut self.near[key as usize]
+        } else {
+            self.beyond(key)
         }
+    }
+
+    fn beyond(&mut self, key: u32) -> &mut T {
+        let place = key as usize;
+        if place >= self.limit {
+            return self.far.entry(key).or_insert(self.blank);
+        }
+        let len = (place + 1).max(self.near.len() * 2).min(self.limit);
+        self.near.resize(len, self.blank);
         &mut self.near[place]
     }
 }

@@ -54,11 +54,12 @@ pub fn objects<'h>(
     let (mut places, mut without_key) = (Ids::new(history.len()), NONE);
     let (mut all, mut keyed, mut bare) = (Vec::new(), None, None);
     for op in history.ops().filter(|op| known[usize::from(op.f_id())]) {
-        if op.status() != Status::Fail {
-            let which = if op.key_id().is_some() { &mut keyed } else { &mut bare };
-            which.get_or_insert(op);
+        let key = op.key_id();
+        let first = if key.is_some() { &mut keyed } else { &mut bare };
+        if first.is_none() && op.status() != Status::Fail {
+            *first = Some(op);
         }
-        let place = op.key_id().map_or(&mut without_key, |key| places.at(key));
+        let place = key.map_or(&mut without_key, |key| places.at(key));
         if *place == NONE {
             *place = all.len() as u32;
             all.push(Object { history, rows: Vec::new() });

@@ -370,19 +370,6 @@ impl Decider {
     }
 }
 
-/// The number of rows that [`fetch`] reads at once.
-const AT_ONCE: usize = 64;
-
-/// Reads rows that are needed next. In a long history the operations of one object are far from each
-/// other, and reading them one at a time would take the sum of all delays of the memory.
-fn fetch(history: &History, rows: &[u32]) {
-    let parts = rows.iter().map(|row| {
-        let op = history.row(*row as usize);
-        op.inv_rank() ^ u32::from(op.f_id())
-    });
-    std::hint::black_box(parts.fold(0, |all, part| all ^ part));
-}
-
 /// The objects of a history. Failed operations are kept: a read of a value they would have written
 /// has its own anomaly name.
 fn split<'h>(history: &'h History, model: &Erased) -> Result<Vec<Object<'h>>, String> {

@@ -21,6 +21,7 @@ pub(crate) mod ints;
 mod open_ops;
 mod order;
 mod plain;
+mod prefetch;
 mod rearrange;
 mod row;
 mod ties;

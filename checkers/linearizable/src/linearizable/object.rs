@@ -104,13 +104,11 @@ impl<'h> Object<'h> {
         let by_process = model.by_process();
         let mut known = FxHashMap::default();
 
-        for &row in rows {
-            let op = history.row(row as usize);
+        for op in history.ops_in(rows) {
             if op.status() == Status::Fail || op.status() == Status::Info && model.is_read(op.f()) {
                 continue;
             }
-            let process = by_process.then(|| op.process());
-            let class = *match known.entry((op.f_id(), op.arg_id(), op.ret_id(), process)) {
+            let class = *match known.entry(signature(op, by_process)) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
                     let arg = argument(op, model);
@@ -157,6 +155,15 @@ impl<'h> Object<'h> {
     pub(super) fn leaves(&self, item: &Item) -> Option<u32> {
         self.access(item)?.leaves()
     }
+}
+
+/// Everything that a model sees of an operation, as one number because that is hashed fastest.
+#[inline(always)]
+fn signature(op: Op<'_>, by_process: bool) -> u128 {
+    let process = if by_process { op.process().0 } else { 0 };
+    let kind = u32::from(op.f_id()) << 8 | op.status() as u32;
+    let parts = [kind, process, op.arg_id(), op.ret_id().unwrap_or(0)];
+    parts.into_iter().fold(0, |all, part| all << 32 | u128::from(part))
 }
 
 fn item(op: Op<'_>, class: u32) -> Item {

@@ -52,6 +52,7 @@ impl PlainValues {
     ///
     /// # Panics
     /// If `id` does not come from this table.
+    #[inline]
     pub(super) fn get(&self, id: u32) -> Cow<'_, Value> {
         match id.checked_sub(INLINE) {
             Some(int) => Cow::Owned(Value::Int(i64::from(int))),

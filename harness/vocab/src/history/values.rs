@@ -85,6 +85,7 @@ impl Values {
     ///
     /// # Panics
     /// If `id` does not come from this table.
+    #[inline]
     pub(crate) fn get(&self, id: u32) -> Cow<'_, Value> {
         match number(id) {
             Some(number) => Cow::Borrowed(self.transactions.get(number, &self.plain)),

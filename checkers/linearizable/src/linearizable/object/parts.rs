@@ -11,8 +11,8 @@ use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Parts, Ret, Status};
 use rustc_hash::FxHashMap;
 
-use super::argument;
 use super::erased::Erased;
+use super::{argument, signature};
 
 /// The rows of each independent part, by first appearance; one part with all rows if it cannot be
 /// split.
@@ -22,23 +22,19 @@ pub(crate) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<
     let mut of_row = Vec::with_capacity(rows.len());
     let mut known = FxHashMap::default();
     let by_process = model.by_process();
-    for &row in rows {
-        let op = history.row(row as usize);
-        let process = by_process.then(|| op.process());
-        let group = *known
-            .entry((op.f_id(), op.arg_id(), op.ret_id(), process, op.status() == Status::Fail))
-            .or_insert_with(|| {
-                let (arg, ret) = (argument(op, model), op.ret().map(Cow::into_owned));
-                let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
-                let Parts::Of(parts) = model.parts(op.f(), &arg, saw) else { return None };
-                let mut parts = parts.into_iter().map(|part| ids.id(part));
-                let first = parts.next()?;
-                // Failed operations did not take effect and tie nothing together.
-                parts
-                    .filter(|_| op.status() != Status::Fail)
-                    .for_each(|other| forest.join(first, other));
-                Some(first)
-            });
+    for op in history.ops_in(rows) {
+        let group = *known.entry(signature(op, by_process)).or_insert_with(|| {
+            let (arg, ret) = (argument(op, model), op.ret().map(Cow::into_owned));
+            let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
+            let Parts::Of(parts) = model.parts(op.f(), &arg, saw) else { return None };
+            let mut parts = parts.into_iter().map(|part| ids.id(part));
+            let first = parts.next()?;
+            // Failed operations did not take effect and tie nothing together.
+            parts
+                .filter(|_| op.status() != Status::Fail)
+                .for_each(|other| forest.join(first, other));
+            Some(first)
+        });
         match group {
             Some(group) => of_row.push(group),
             None if op.status() == Status::Fail => of_row.push(u32::MAX),

@@ -24,7 +24,6 @@ use super::super::ranks::{begins, by_rank, ends};
 use super::super::register_acts::{Alphabet, INITIAL, Reader};
 use super::super::{How, NONE, NoOrder, Part, Unfit};
 use crate::linearizable::object::Access;
-use crate::linearizable::{AT_ONCE, fetch};
 
 pub(super) const NEVER: u32 = History::NEVER;
 
@@ -139,15 +138,12 @@ impl Chains {
         chains.slots.reserve(part.rows.len() / 2);
         chains.slots.push(Slot { exists: true, ..Slot::EMPTY });
         chains.reads.reserve(if how.witness { part.rows.len() } else { 0 });
-        for (i, &row) in part.rows.iter().enumerate() {
+        for (i, op) in part.history.ops_in(part.rows).enumerate() {
             how.poll(i)?;
-            if i % AT_ONCE == 0 {
-                fetch(part.history, &part.rows[i..part.rows.len().min(i + AT_ONCE)]);
-            }
             if how.witness {
                 chains.reads.push(NONE);
             }
-            let op = part.op(row);
+            let row = op.row() as u32;
             let access = reader.access(op)?;
             if reader.numbers.len() > chains.slots.len() {
                 chains.slots.resize(reader.numbers.len(), Slot::EMPTY);
