@@ -32,15 +32,15 @@ use std::cell::Cell;
 
 use danso_vocab::{Progress, Stop};
 
-use super::object::{Class, Object};
+use super::object::Object;
 use dead::Dead;
 use demand::Demand;
 use machine::Machine;
 use mask::{Mask, Wide};
-use moves::Candidate;
+use moves::{Candidate, Rank};
 use pending::Pending;
 use reduce::Reductions;
-use timeline::{Cursor, End, Timeline};
+use timeline::{Cursor, End, Open, Timeline};
 use turns::Turns;
 use used::Used;
 
@@ -160,7 +160,7 @@ struct Frame<M> {
     config: Config<M>,
     /// The order of its candidates, and the one to try next.
     preference: Preference,
-    next: u32,
+    next: Rank,
     /// The pool that is tried last.
     last: Option<u32>,
     /// The length of the linearization here.
@@ -178,7 +178,6 @@ struct Frame<M> {
 
 struct Search<'s, 'a, M> {
     line: &'s Timeline,
-    classes: &'s [Class<'s>],
     machine: &'s mut Machine<'a>,
     reductions: Reductions,
     /// The demand for a register's values; `None` if the object is not a register.
@@ -208,6 +207,8 @@ struct Search<'s, 'a, M> {
     failed: u64,
     /// [`Frame::lacked`] of the configuration on top.
     lacked: Cell<u64>,
+    /// Memory that [`Search::candidate`] uses again.
+    ranks: Vec<Rank>,
     /// Bytes held by the breadth-first engine.
     layers: usize,
 }
@@ -219,7 +220,6 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         let unknown: usize = line.pools.iter().map(|pool| pool.items.len()).sum();
         Search {
             line,
-            classes: &object.classes,
             machine,
             reductions,
             demand: if prunes { Demand::new(object, line) } else { None },
@@ -239,6 +239,7 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             counted: true,
             failed: 0,
             lacked: Cell::new(0),
+            ranks: Vec::new(),
             layers: 0,
         }
     }
@@ -391,9 +392,8 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         let changed = config.place.state != candidate.state;
         config.place.state = candidate.state;
         if self.reductions.eager_observers && changed {
-            for open in &self.cursor.open {
-                if !config.place.mask.has(open.slot)
-                    && self.classes[open.class as usize].observer
+            for open in self.cursor.open() {
+                if open.observer & !config.place.mask.has(open.slot)
                     && self.machine.step(config.place.state, open.class).is_some()
                 {
                     config.place.mask.put(open.slot);
@@ -408,17 +408,17 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         while self.cursor.at < self.line.len() {
             match self.line.event(self.cursor.at) {
                 End::Invocation(item) => {
-                    let class = self.line.class(item);
+                    let Open { class, observer, slot, .. } = self.line.entry(item);
                     if self.reductions.eager_observers
-                        && self.classes[class as usize].observer
+                        && observer
                         && self.machine.step(config.place.state, class).is_some()
                     {
-                        config.place.mask.put(self.line.slot(item));
+                        config.place.mask.put(slot);
                         self.trail.push(item);
                     }
                 }
                 End::Response(item) => {
-                    let slot = self.line.slot(item);
+                    let slot = self.line.entry(item).slot;
                     if !config.place.mask.has(slot) {
                         break;
                     }

@@ -1,7 +1,7 @@
 //! [`Demand`]: which values of a register are still needed, and which can still be written.
 
 use super::super::object::{Access, Object};
-use super::timeline::{End, Timeline};
+use super::timeline::Timeline;
 
 /// For each value, the last event at which an operation that must be linearized is invoked and
 /// needs or leaves the value, and the pools that do.
@@ -16,6 +16,8 @@ pub(super) struct Demand {
     supplied_by: Vec<Vec<u32>>,
     /// The same for operations that need any value but one.
     missed_until: u32,
+    /// The least of `needed_until` among the values that are written.
+    all_needed_until: u32,
 }
 
 impl Demand {
@@ -31,20 +33,23 @@ impl Demand {
             needed_by: vec![Vec::new(); values],
             supplied_by: vec![Vec::new(); values],
             missed_until: 0,
+            all_needed_until: 0,
         };
-        for at in 0..line.len() {
-            let End::Invocation(item) = line.event(at) else { continue };
-            let touch = demand.touch(line.class(item));
+        for (touch, &until) in demand.touch.iter().zip(&line.invoked_until) {
+            let extend = |known: &mut u32| *known = until.max(*known);
             if let Some(value) = touch.needs() {
-                demand.needed_until[value as usize] = at + 1;
+                extend(&mut demand.needed_until[value as usize]);
             }
             if let Some(value) = touch.leaves() {
-                demand.supplied_until[value as usize] = at + 1;
+                extend(&mut demand.supplied_until[value as usize]);
             }
             if matches!(touch, Access::Misses(_)) {
-                demand.missed_until = at + 1;
+                extend(&mut demand.missed_until);
             }
         }
+        let written = demand.touch.iter().filter_map(|touch| touch.leaves());
+        let least = written.map(|value| demand.needed_until[value as usize]).min();
+        demand.all_needed_until = least.unwrap_or(u32::MAX);
         for (pool, class) in (0..).zip(line.pools.iter().map(|pool| pool.class)) {
             let touch = demand.touch(class);
             if let Some(value) = touch.needs() {
@@ -65,6 +70,11 @@ impl Demand {
     /// Whether an operation invoked at `event` or later needs this value.
     pub(super) fn needed_from(&self, value: u32, event: u32) -> bool {
         self.needed_until[value as usize] > event
+    }
+
+    /// Whether that is true of every value that is written.
+    pub(super) fn all_needed_from(&self, event: u32) -> bool {
+        self.all_needed_until > event
     }
 
     /// Whether an operation invoked at `event` or later leaves this value.

@@ -88,10 +88,8 @@ impl<M: Mask> Search<'_, '_, M> {
     /// The slots of the observers open at the cursor.
     fn open_observers(&self) -> M {
         let mut observers = M::empty(self.line.slots);
-        for open in &self.cursor.open {
-            if self.classes[open.class as usize].observer {
-                observers.put(open.slot);
-            }
+        for open in self.cursor.open().iter().filter(|open| open.observer) {
+            observers.put(open.slot);
         }
         observers
     }

@@ -22,7 +22,7 @@ pub(crate) trait Stepper: Send {
 }
 
 /// The numbers of states and classes up to which transitions are kept in a plain table.
-const SMALL: (u32, u32) = (64, 1024);
+const SMALL: (u32, usize) = (64, 1024);
 
 /// Marks a transition that has not been computed yet.
 const UNASKED: u32 = u32::MAX - 1;
@@ -32,7 +32,7 @@ pub(crate) struct Machine<'a> {
     stepper: Box<dyn Stepper + 'a>,
     /// The transitions of the first states, state by state, if there are few classes.
     table: Vec<u32>,
-    classes: u32,
+    classes: usize,
     /// The other transitions.
     cache: FxHashMap<u64, u32>,
 }
@@ -42,41 +42,36 @@ impl<'a> Machine<'a> {
     pub(crate) const INIT: u32 = 0;
 
     pub(crate) fn new(model: &'a Erased, classes: &'a [Class<'a>]) -> Machine<'a> {
-        let small = classes.len() as u32 <= SMALL.1;
         Machine {
             table: Vec::new(),
-            classes: if small { classes.len() as u32 } else { u32::MAX },
+            classes: classes.len(),
             stepper: model.stepper(classes),
             cache: FxHashMap::default(),
         }
     }
 
     /// The state after an operation of `class` in `state`, if that is possible.
+    #[inline(always)]
     pub(crate) fn step(&mut self, state: u32, class: u32) -> Option<u32> {
-        if state < SMALL.0 && class < self.classes && self.classes != u32::MAX {
-            let at = (state * self.classes + class) as usize;
-            if at >= self.table.len() {
-                self.table.resize((state as usize + 1) * self.classes as usize, UNASKED);
-            }
-            if self.table[at] == UNASKED {
-                self.table[at] = self.stepper.step(state, class);
-            }
-            let next = self.table[at];
-            return (next != ILLEGAL).then_some(next);
-        }
-        let key = u64::from(state) << 32 | u64::from(class);
-        let next = match self.cache.get(&key) {
-            Some(next) => *next,
-            None => {
-                let next = self.stepper.step(state, class);
-                if self.cache.len() >= CACHE {
-                    self.cache.clear();
-                }
-                self.cache.insert(key, next);
-                next
-            }
+        let next = match self.table.get(state as usize * self.classes + class as usize) {
+            Some(&next) if next != UNASKED => next,
+            _ => self.compute(state, class),
         };
         (next != ILLEGAL).then_some(next)
+    }
+
+    fn compute(&mut self, state: u32, class: u32) -> u32 {
+        if state < SMALL.0 && self.classes <= SMALL.1 {
+            let first = state as usize * self.classes;
+            self.table.resize(self.table.len().max(first + self.classes), UNASKED);
+            self.table[first + class as usize] = self.stepper.step(state, class);
+            return self.table[first + class as usize];
+        }
+        if self.cache.len() >= CACHE {
+            self.cache.clear();
+        }
+        let key = u64::from(state) << 32 | u64::from(class);
+        *self.cache.entry(key).or_insert_with(|| self.stepper.step(state, class))
     }
 
     /// The state as text.

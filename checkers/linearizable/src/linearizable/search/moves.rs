@@ -13,86 +13,114 @@ pub(super) struct Candidate {
     pub(super) from: Result<u32, u32>,
 }
 
+/// Moves are tried by ascending rank: a group in the upper half, and in the lower half the place of
+/// an open operation or, after those, of a pool.
+pub(super) type Rank = u64;
+
+/// The group of the moves that nothing speaks for.
+const OTHERS: u32 = 5;
+
+fn rank(group: u32, place: u32) -> Rank {
+    Rank::from(group) << 32 | Rank::from(place)
+}
+
 impl<M: Mask> Search<'_, '_, M> {
-    /// The first candidate from position `from` on, and the position after it. The operation that
-    /// must respond comes first, then those that leave the value it needs, then the others: open
-    /// ones by deadline, and the pools. The pool `last` comes after all of them.
+    /// The first candidate from this rank on, and the rank after it. The operation that must respond
+    /// comes first, then those that leave the value it needs, then the others: open ones by deadline,
+    /// and the pools. The pool `last` comes after all of them.
     pub(super) fn candidate(
         &mut self,
         config: &Config<M>,
         (preference, last): (Preference, Option<u32>),
-        from: u32,
-    ) -> Option<(Candidate, u32)> {
-        let open = self.cursor.open.len() as u32;
-        let all = open + self.line.pools.len() as u32;
-        let wanted = self.wanted(preference);
-        let shift = if preference == Preference::Pools { open } else { 0 };
-        let spares = preference == Preference::Open && self.counted && self.many_unknown;
-        let in_steps = spares || preference == Preference::Swaps;
-        let rounds = if in_steps && wanted.is_some() { 6 } else { 2 };
-        // No division for each place: most of them are skipped.
-        let (mut round, mut next) = (from / all.max(1), from % all.max(1));
-        while round < rounds + u32::from(last.is_some()) && all > 0 {
-            let (this, place) = (round, next);
-            next += 1;
-            if next == all {
-                (round, next) = (round + 1, 0);
-            }
-            let shifted = if this == 0 { place + shift } else { place };
-            let at = if shifted < all { shifted } else { shifted - all };
-            let class = match at.checked_sub(open) {
-                None => {
-                    let open = &self.cursor.open[at as usize];
-                    if config.place.mask.has(open.slot) {
-                        continue;
-                    }
-                    open.class
-                }
-                Some(pool) => self.line.pools[pool as usize].class,
-            };
-            let turn = match preference {
-                _ if at == 0 => 0,
-                _ if last.is_some() && at.checked_sub(open) == last => rounds,
-                _ if !self.supplies(class, wanted) => {
-                    let is_asked = spares && at < open && (this == 2 || this == rounds - 1);
-                    if is_asked && self.leads(config, class, wanted) { 2 } else { rounds - 1 }
-                }
-                _ if in_steps => 3 * u32::from(at >= open) + u32::from(!self.swaps(class)),
-                _ => 0,
-            };
-            if this != turn {
-                continue;
-            }
-            let found = match at.checked_sub(open) {
-                None => self.open_candidate(config, at as usize),
-                Some(pool) => self.pool_candidate(config, pool),
-            };
-            if let Some(candidate) = found {
-                return Some((candidate, round * all + next));
+        mut from: Rank,
+    ) -> Option<(Candidate, Rank)> {
+        // Often it is the only one that is tried.
+        if from == 0 && preference != Preference::Pools {
+            from = 1;
+            if let Some(candidate) = self.open_candidate(config, 0) {
+                return Some((candidate, from));
             }
         }
-        None
+        let (line, open) = (self.line, self.cursor.open().len() as u32);
+        let mut ranks = std::mem::take(&mut self.ranks);
+        ranks.clear();
+        if from < rank(OTHERS, open) {
+            self.rank_moves(config, preference, &mut ranks);
+        }
+        // There may be thousands of pools, so the others are not listed.
+        let others = from.max(rank(OTHERS, open))..rank(OTHERS, open + line.pools.len() as u32);
+        let wanted = self.wanted(preference);
+        let mut moves = ranks.iter().copied().filter(|rank| *rank >= from).chain(others);
+        let found = moves.find_map(|rank| {
+            let candidate = match (rank as u32).checked_sub(open) {
+                None => self.open_candidate(config, rank as u32 as usize),
+                Some(pool) if Some(pool) == last => None,
+                Some(pool) if rank >> 32 == Rank::from(OTHERS) && self.supplies(pool, wanted) => {
+                    None
+                }
+                Some(pool) => self.pool_candidate(config, pool),
+            };
+            Some((candidate?, rank + 1))
+        });
+        self.ranks = ranks;
+        let end = rank(OTHERS + 1, 0);
+        found.or_else(|| Some((self.pool_candidate(config, last.filter(|_| from < end)?)?, end)))
+    }
+
+    /// Lists the open operations that are worth trying, and the pools that leave the value needed.
+    fn rank_moves(&self, config: &Config<M>, preference: Preference, ranks: &mut Vec<Rank>) {
+        let open = self.cursor.open();
+        // Without a branch, since it could not be predicted. If an observer were possible here, it
+        // would already be linearized.
+        ranks.resize(open.len(), 0);
+        let mut len = 0;
+        for (place, it) in (0..).zip(open) {
+            ranks[len] = rank(OTHERS, place);
+            let idle = it.observer & self.reductions.eager_observers;
+            len += usize::from(!(idle | config.place.mask.has(it.slot)));
+        }
+        ranks.truncate(len);
+        let pools_first = preference == Preference::Pools;
+        if ranks.first() == Some(&rank(OTHERS, 0)) {
+            ranks[0] = rank(pools_first.into(), 0);
+        }
+        let (Some(demand), Some(wanted)) = (&self.demand, self.wanted(preference)) else { return };
+        let spares = preference == Preference::Open && self.counted && self.many_unknown;
+        let in_steps = spares || preference == Preference::Swaps;
+        let writes = |class| u32::from(in_steps && self.writes(class));
+        let access = |rank: Rank| demand.touch(open[rank as u32 as usize].class);
+        // Whether an open compare-and-set leads from this value to the one needed.
+        let leads = |old: u32, ranks: &[Rank]| {
+            ranks.iter().any(|rank| access(*rank) == Access::Swaps { old, new: wanted })
+        };
+        for at in 0..len {
+            let place = ranks[at] as u32;
+            let group = match access(ranks[at]).leaves() {
+                _ if place == 0 => continue,
+                Some(value) if value == wanted => {
+                    writes(open[place as usize].class) + u32::from(pools_first)
+                }
+                Some(value) if spares && leads(value, ranks) => 2,
+                _ => continue,
+            };
+            ranks[at] = rank(group, place);
+        }
+        for &pool in demand.pools_supplying(wanted) {
+            let group = 3 * u32::from(in_steps) + writes(self.line.pools[pool as usize].class);
+            ranks.push(rank(group, open.len() as u32 + pool));
+        }
+        ranks.sort_unstable();
     }
 
     /// The value that the operation that must respond needs.
     fn wanted(&self, preference: Preference) -> Option<u32> {
         let demand = self.demand.as_ref().filter(|_| preference != Preference::Deadline)?;
-        demand.touch(self.cursor.open.front()?.class).needs()
+        demand.touch(self.cursor.open().first()?.class).needs()
     }
 
-    fn supplies(&self, class: u32, wanted: Option<u32>) -> bool {
+    fn supplies(&self, pool: u32, wanted: Option<u32>) -> bool {
         let Some(demand) = &self.demand else { return false };
-        wanted.is_some() && demand.touch(class).leaves() == wanted
-    }
-
-    /// Whether operations of this class leave a value from which an open compare-and-set leads to the
-    /// one needed.
-    fn leads(&self, config: &Config<M>, class: u32, wanted: Option<u32>) -> bool {
-        let (Some(demand), Some(new)) = (&self.demand, wanted) else { return false };
-        demand.touch(class).leaves().is_some_and(|old| {
-            let swap = Access::Swaps { old, new };
-            self.waiting(config).any(|open| demand.touch(open.class) == swap)
-        })
+        wanted.is_some() && demand.touch(self.line.pools[pool as usize].class).leaves() == wanted
     }
 
     fn writes(&self, class: u32) -> bool {
@@ -100,22 +128,16 @@ impl<M: Mask> Search<'_, '_, M> {
         matches!(access, Some(Access::Writes(_)))
     }
 
-    fn swaps(&self, class: u32) -> bool {
-        let access = self.demand.as_ref().map(|demand| demand.touch(class));
-        matches!(access, Some(Access::Swaps { .. }))
-    }
-
     /// The open operation at this place, which is not linearized.
     fn open_candidate(&mut self, config: &Config<M>, place: usize) -> Option<Candidate> {
-        let open = self.cursor.open[place];
-        if self.reductions.eager_observers && self.classes[open.class as usize].observer {
-            // If it were possible here, it would already be linearized.
+        let open = self.cursor.open()[place];
+        if self.reductions.eager_observers && open.observer {
             return None;
         }
         // Most compare-and-sets end here.
         let state = self.machine.step(config.place.state, open.class)?;
         let twin = |o: &Open| o.class == open.class && !config.place.mask.has(o.slot);
-        if self.reductions.twins && self.cursor.open.range(..place).any(twin) {
+        if self.reductions.twins && self.cursor.open()[..place].iter().any(twin) {
             return None;
         }
         if place > 0 && self.reductions.blind && self.is_blind_write(config, open.class) {

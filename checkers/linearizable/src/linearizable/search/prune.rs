@@ -83,7 +83,9 @@ impl<M: Mask> Search<'_, '_, M> {
     /// is an unconditional write: they can be linearized just before it without any cost.
     pub(super) fn absorbed(&self, config: &Config<M>, item: u32) -> Vec<Open> {
         let Some(demand) = &self.demand else { return Vec::new() };
-        if !matches!(demand.touch(self.line.class(item)), Access::Writes(_)) {
+        if demand.all_needed_from(config.place.event)
+            || !matches!(demand.touch(self.line.entry(item).class), Access::Writes(_))
+        {
             return Vec::new();
         }
         let unobserved_later = |open: &&Open| match demand.touch(open.class) {
@@ -116,7 +118,7 @@ impl<M: Mask> Search<'_, '_, M> {
 
     /// The open operations that are not linearized.
     pub(super) fn waiting<'s>(&'s self, config: &'s Config<M>) -> impl Iterator<Item = &'s Open> {
-        self.cursor.open.iter().filter(|open| !config.place.mask.has(open.slot))
+        self.cursor.open().iter().filter(|open| !config.place.mask.has(open.slot))
     }
 
     /// The operation of a pool that can be used now.

@@ -1,6 +1,8 @@
 //! [`Reductions`]: techniques that make the search small, each provably without effect on the
 //! verdict.
 
+use std::borrow::Cow;
+
 use super::super::object::{Access, Item, Object};
 use super::timeline::events;
 
@@ -85,21 +87,28 @@ impl Reductions {
 
 /// The items that remain to be linearized, with deadlines, after the reductions that need no
 /// search.
-pub(crate) fn reduce(object: &Object<'_>, items: &[Item], reductions: Reductions) -> Vec<Item> {
-    let mut items = items.to_vec();
-    if object.register && reductions.evidence {
+pub(crate) fn reduce<'i>(
+    object: &Object<'_>,
+    items: &'i [Item],
+    reductions: Reductions,
+) -> Cow<'i, [Item]> {
+    let mut items = Cow::Borrowed(items);
+    if !object.register || items.iter().all(Item::must) {
+        return items;
+    }
+    if reductions.evidence {
         // Operations that completed respond soon enough: an earlier deadline saves no search.
         evidence(object, &mut items, |item| !item.must());
     }
-    if object.register && reductions.unobserved {
-        unobserved(object, &mut items);
+    if reductions.unobserved {
+        unobserved(object, items.to_mut());
     }
     items
 }
 
 /// These items of a register, each with the earliest deadline that another one proves.
-pub(crate) fn with_evidence(object: &Object<'_>, items: &[Item]) -> Vec<Item> {
-    let mut items = items.to_vec();
+pub(crate) fn with_evidence<'i>(object: &Object<'_>, items: &'i [Item]) -> Cow<'i, [Item]> {
+    let mut items = Cow::Borrowed(items);
     if object.register {
         evidence(object, &mut items, |_| true);
     }
@@ -108,13 +117,19 @@ pub(crate) fn with_evidence(object: &Object<'_>, items: &[Item]) -> Vec<Item> {
 
 /// If only one operation can leave a value and an operation that took effect needs the value, the
 /// former took effect too, before the latter completed.
-fn evidence(object: &Object<'_>, items: &mut [Item], applies: impl Fn(&Item) -> bool) {
+fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item) -> bool) {
+    // By class: the number of its items, and the last of them.
+    let mut members = vec![(0_u32, 0); object.classes.len()];
+    for (i, item) in (0_u32..).zip(items.iter()) {
+        let members = &mut members[item.class as usize];
+        *members = (members.0 + 1, i);
+    }
     let mut establishers = vec![Establisher::None; object.values.len()];
-    for (i, item) in items.iter().enumerate() {
-        if let Some(value) = object.leaves(item) {
+    for (class, (count, i)) in object.classes.iter().zip(members).filter(|(_, of)| of.0 > 0) {
+        if let Some(value) = class.access.and_then(Access::leaves) {
             let who = &mut establishers[value as usize];
             *who = match *who {
-                Establisher::None => Establisher::One(i),
+                Establisher::None if count == 1 => Establisher::One(i as usize),
                 _ => Establisher::Several,
             };
         }
@@ -126,6 +141,7 @@ fn evidence(object: &Object<'_>, items: &mut [Item], applies: impl Fn(&Item) -> 
     if !establishers.iter().any(counts) {
         return;
     }
+    let items = items.to_mut();
     // Earliest completion first, so that the first deadline found for an operation is the tightest.
     let mut todo: Vec<usize> = events(items).filter(|(_, end)| *end).map(|(i, _)| i).collect();
     todo.reverse();

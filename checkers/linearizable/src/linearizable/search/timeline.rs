@@ -1,38 +1,54 @@
 //! [`Timeline`]: the events of one object in order; [`Cursor`]: the operations open at one of them.
 
-use std::cmp::Reverse;
-use std::collections::{BinaryHeap, VecDeque};
-
-use danso_vocab::lean::SortOn;
-
 use super::super::object::{Item, Object};
 
 /// The invocations and completions of these items in order: the position of the item, and whether
 /// it is the completion.
-pub(crate) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
-    // They are in order of invocation, unless that is the order in which a coarse clock saw them.
-    let mut begun: Vec<usize> = Vec::new();
-    if !items.is_sorted_by_key(|item| item.inv) {
-        begun.extend(0..items.len());
-        begun.sort_on(|at| items[*at].inv);
+pub(crate) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> + use<> {
+    // A stamp has 33 bits. Numbers are sorted and merged much faster than pairs.
+    let event = |stamp: u64, at: usize| stamp << 31 | at as u64;
+    let [mut begins, mut ends] = [(); 2].map(|()| Vec::with_capacity(items.len() + 1));
+    for (at, item) in items.iter().enumerate() {
+        begins.push(event(item.inv, at));
+        if item.must() {
+            ends.push(event(item.res, at));
+        }
     }
-    let mut open = BinaryHeap::new();
-    let mut next = 0;
-    std::iter::from_fn(move || {
-        let at = begun.get(next).copied().unwrap_or(next);
-        let item = items.get(at).filter(|_| next < items.len());
-        if let Some(&Reverse((end, done))) = open.peek()
-            && item.is_none_or(|item| end < item.inv)
-        {
-            open.pop();
-            return Some((done, true));
-        }
-        next += 1;
-        if item?.must() {
-            open.push(Reverse((item?.res, at)));
-        }
-        Some((at, false))
+    // They are in order already, unless that is the order in which a coarse clock saw them.
+    begins.sort_unstable();
+    sort_nearly_sorted(&mut ends);
+    let (len, mut begun, mut ended) = (begins.len() + ends.len(), 0, 0);
+    begins.push(u64::MAX);
+    ends.push(u64::MAX);
+    (0..len).map(move |_| {
+        let is_end = ends[ended] >> 31 < begins[begun] >> 31;
+        let event = std::hint::select_unpredictable(is_end, ends[ended], begins[begun]);
+        (begun, ended) = (begun + usize::from(!is_end), ended + usize::from(is_end));
+        (event as usize & ((1 << 31) - 1), is_end)
     })
+}
+
+/// Insertion sort, as long as that is fast: an operation completes near the time when it began.
+fn sort_nearly_sorted(numbers: &mut [u64]) {
+    let mut moves = 0;
+    for at in 1..numbers.len() {
+        moves += at - sink(&mut numbers[..=at], |number| *number);
+        if moves > 32 * numbers.len() {
+            return numbers.sort_unstable();
+        }
+    }
+}
+
+/// Moves the last element to its place among the others, which are sorted. Returns that place.
+fn sink<T: Copy, K: Ord>(sorted: &mut [T], key: impl Fn(&T) -> K) -> usize {
+    let mut at = sorted.len() - 1;
+    let last = sorted[at];
+    while at > 0 && key(&sorted[at - 1]) > key(&last) {
+        sorted[at] = sorted[at - 1];
+        at -= 1;
+    }
+    sorted[at] = last;
+    at
 }
 
 /// The events of one object. Operations that may never be linearized have no events: they are
@@ -40,12 +56,10 @@ pub(crate) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> {
 pub(crate) struct Timeline {
     /// Item << 1 | whether it is the response.
     events: Vec<u32>,
-    /// By item: its slot, unique among the operations open at the same time.
-    slot: Vec<u32>,
-    /// By item: its class.
-    class: Vec<u32>,
-    /// By item: the event of its response.
-    end: Vec<u32>,
+    /// By item.
+    entries: Vec<Open>,
+    /// By class: one more than the event of its last invocation; 0 if there is none.
+    pub(crate) invoked_until: Vec<u32>,
     /// The number of slots: the greatest number of operations open at once.
     pub(crate) slots: usize,
     /// The operations that may or may not take effect.
@@ -81,11 +95,14 @@ impl Timeline {
     /// The timeline of these items of `object`. With `merge`, operations that may never take effect
     /// and that the model cannot tell apart share a pool.
     pub(crate) fn new(object: &Object<'_>, items: &[Item], merge: bool) -> Timeline {
+        let entry = |(at, it): (usize, &Item)| {
+            let (item, class, observer) = (at as u32, it.class, object.class(it).observer);
+            Open { item, class, observer, slot: u32::MAX, end: u32::MAX }
+        };
         let mut line = Timeline {
             events: Vec::with_capacity(2 * items.len()),
-            slot: vec![u32::MAX; items.len()],
-            class: items.iter().map(|item| item.class).collect(),
-            end: vec![u32::MAX; items.len()],
+            entries: items.iter().enumerate().map(entry).collect(),
+            invoked_until: vec![0; object.classes.len()],
             slots: 0,
             pools: Vec::new(),
         };
@@ -98,11 +115,13 @@ impl Timeline {
                 line.pool(i, at, merge, &mut pool_of);
                 continue;
             }
+            let entry = &mut line.entries[i];
             if is_end {
-                line.end[i] = at;
-                free.push(line.slot[i]);
+                entry.end = at;
+                free.push(entry.slot);
             } else {
-                line.slot[i] = free.pop().unwrap_or_else(|| {
+                line.invoked_until[entry.class as usize] = at + 1;
+                entry.slot = free.pop().unwrap_or_else(|| {
                     line.slots += 1;
                     line.slots as u32 - 1
                 });
@@ -113,7 +132,7 @@ impl Timeline {
     }
 
     fn pool(&mut self, item: usize, since: u32, merge: bool, pool_of: &mut [usize]) {
-        let class = self.class[item];
+        let class = self.entries[item].class;
         let known = pool_of[class as usize];
         let pool = if merge && known != usize::MAX {
             &mut self.pools[known]
@@ -129,7 +148,7 @@ impl Timeline {
     /// The same order with the operations of each pool used in turn; `None` if a pool has too few
     /// of them, or one begins too late.
     pub(crate) fn each_once(&self, order: &[u32]) -> Option<Vec<u32>> {
-        let mut pool_of = vec![None; self.class.len()];
+        let mut pool_of = vec![None; self.entries.len()];
         for (p, pool) in self.pools.iter().enumerate() {
             pool.items.iter().for_each(|item| pool_of[*item as usize] = Some(p));
         }
@@ -139,7 +158,7 @@ impl Timeline {
         let mut distinct = Vec::with_capacity(order.len());
         for &item in order {
             let Some(p) = pool_of[item as usize] else {
-                if self.end[item as usize] < begun {
+                if self.entry(item).end < begun {
                     return None;
                 }
                 distinct.push(item);
@@ -170,19 +189,9 @@ impl Timeline {
         if event & 1 == 0 { End::Invocation(item) } else { End::Response(item) }
     }
 
-    /// The class of an item.
-    pub(crate) fn class(&self, item: u32) -> u32 {
-        self.class[item as usize]
-    }
-
-    /// The slot of an item.
-    pub(crate) fn slot(&self, item: u32) -> u32 {
-        self.slot[item as usize]
-    }
-
-    fn entry(&self, item: u32) -> Open {
-        let i = item as usize;
-        Open { item, class: self.class[i], slot: self.slot[i], end: self.end[i] }
+    /// What the search needs to know of an item.
+    pub(crate) fn entry(&self, item: u32) -> Open {
+        self.entries[item as usize]
     }
 }
 
@@ -191,7 +200,11 @@ impl Timeline {
 pub(crate) struct Open {
     pub(crate) item: u32,
     pub(crate) class: u32,
+    /// Whether its class is an observer.
+    pub(crate) observer: bool,
+    /// Unique among the operations open at the same time.
     pub(crate) slot: u32,
+    /// The event of its response.
     end: u32,
 }
 
@@ -201,13 +214,19 @@ pub(crate) struct Cursor<'t> {
     line: &'t Timeline,
     /// The next event.
     pub(crate) at: u32,
-    /// The open operations, by response.
-    pub(crate) open: VecDeque<Open>,
+    /// The operations invoked before it, by response, and how many of them have responded.
+    invoked: Vec<Open>,
+    responded: usize,
 }
 
 impl<'t> Cursor<'t> {
     pub(crate) fn new(line: &'t Timeline) -> Cursor<'t> {
-        Cursor { line, at: 0, open: VecDeque::new() }
+        Cursor { line, at: 0, invoked: Vec::with_capacity(line.events.len() / 2), responded: 0 }
+    }
+
+    /// The open operations, by response.
+    pub(crate) fn open(&self) -> &[Open] {
+        &self.invoked[self.responded..]
     }
 
     /// Moves to an event, in either direction.
@@ -221,13 +240,14 @@ impl<'t> Cursor<'t> {
     }
 
     /// Moves past the next event.
+    #[inline(always)]
     pub(crate) fn forward(&mut self) {
         match self.line.event(self.at) {
-            End::Invocation(item) => self.insert(self.line.entry(item)),
-            End::Response(item) => {
-                let first = self.open.pop_front();
-                debug_assert_eq!(first.map(|o| o.item), Some(item), "deadlines come in order");
+            End::Invocation(item) => {
+                self.invoked.push(self.line.entry(item));
+                sink(&mut self.invoked, |open| open.end);
             }
+            End::Response(_) => self.responded += 1,
         }
         self.at += 1;
     }
@@ -236,17 +256,10 @@ impl<'t> Cursor<'t> {
         self.at -= 1;
         match self.line.event(self.at) {
             End::Invocation(item) => {
-                let end = self.line.end[item as usize];
-                let place = self.open.partition_point(|o| o.end < end);
-                let gone = self.open.remove(place);
-                debug_assert_eq!(gone.map(|o| o.item), Some(item));
+                let place = self.invoked.iter().rposition(|open| open.item == item);
+                self.invoked.remove(place.expect("it was invoked before the cursor"));
             }
-            End::Response(item) => self.open.push_front(self.line.entry(item)),
+            End::Response(_) => self.responded -= 1,
         }
-    }
-
-    fn insert(&mut self, entry: Open) {
-        let place = self.open.partition_point(|o| o.end < entry.end);
-        self.open.insert(place, entry);
     }
 }
