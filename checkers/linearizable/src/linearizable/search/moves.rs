@@ -155,7 +155,7 @@ impl<M: Mask> Search<'_, '_, M> {
         if same && !(self.reductions.blind && self.writes(class)) {
             return None;
         }
-        let item = self.available(config, pool)?;
+        let item = self.available(config, pool, config.place.event)?;
         if self.reductions.purpose && self.is_pointless(config, class) {
             return None;
         }

@@ -1,15 +1,26 @@
 //! Pruning for registers: knowledge about values rules out configurations before they are explored.
-//! Both rules are about later operations, so that they only cost a look at the open ones.
+//! The rules are about later operations, but only look at the open ones and at the next events.
 
 use super::super::object::Access;
 use super::demand::Demand;
 use super::mask::Mask;
-use super::timeline::Open;
+use super::timeline::{End, Open};
 use super::{Candidate, Config, Search};
+
+/// The number of events that are read in advance, for each slot. An operation is open for about two.
+const LOOKAHEAD: usize = 8;
+
+/// Up to this number of slots, a dead end costs less than reading in advance to avoid it, unless there
+/// are pools. It is lower in tests, since their histories are small.
+const FEW: usize = if cfg!(test) { 1 } else { 12 };
+
+/// Later than every event.
+const END: u32 = u32::MAX;
 
 impl<M: Mask> Search<'_, '_, M> {
     /// Whether linearizing the candidate replaces a value that another operation still needs and
-    /// that no operation can write again. Also records which value the register holds afterwards.
+    /// that no operation can write again in time. Also records which value the register holds
+    /// afterwards.
     pub(super) fn is_ruled_out(
         &mut self,
         config: &Config<M>,
@@ -26,24 +37,53 @@ impl<M: Mask> Search<'_, '_, M> {
         }
         self.held[state] = self.held[state].or(demand.touch(class).leaves());
         let Some(value) = self.held[config.place.state as usize] else { return false };
-        self.reductions.suppliers
-            && !self.is_supplied(demand, config, value)
-            && self.is_needed(demand, config, value, candidate.item)
+        let leaves = |open: &Open| demand.touch(open.class).leaves() == Some(value);
+        if !self.reductions.suppliers || self.waiting(config).any(leaves) {
+            return false;
+        }
+        let deadline = match demand.supplied_from(value, config.place.event) {
+            true => self.needed_before_supplied(demand, config, value, candidate.item),
+            false => self.is_needed(demand, config, value, candidate.item).then_some(END),
+        };
+        deadline.is_some_and(|by| !self.any_available(config, demand.pools_supplying(value), by))
+    }
+
+    /// The response of an operation other than `except` that is not linearized and needs this value,
+    /// if it comes soon and before the next invocation of an operation that leaves the value.
+    fn needed_before_supplied(
+        &self,
+        demand: &Demand,
+        config: &Config<M>,
+        value: u32,
+        except: u32,
+    ) -> Option<u32> {
+        if self.line.slots <= FEW && self.line.pools.is_empty() {
+            return None;
+        }
+        let mut linearized = config.place.mask.clone();
+        let events = config.place.event..self.line.len();
+        for at in events.take(LOOKAHEAD * self.line.slots) {
+            let (End::Invocation(item) | End::Response(item)) = self.line.event(at);
+            let Open { class, slot, .. } = self.line.entry(item);
+            if self.line.event(at) == End::Invocation(item) {
+                if demand.touch(class).leaves() == Some(value) {
+                    return None;
+                }
+                linearized.take(slot);
+            } else if demand.touch(class).needs() == Some(value)
+                && item != except
+                && !linearized.has(slot)
+            {
+                return Some(at);
+            }
+        }
+        None
     }
 
     /// Whether an operation other than `except` that has to be linearized needs this value.
     fn is_needed(&self, demand: &Demand, config: &Config<M>, value: u32, except: u32) -> bool {
         let needs = |o: &Open| demand.touch(o.class).needs() == Some(value) && o.item != except;
         demand.needed_from(value, config.place.event) || self.waiting(config).any(needs)
-    }
-
-    /// Whether any operation not linearized yet may leave this value.
-    fn is_supplied(&self, demand: &Demand, config: &Config<M>, value: u32) -> bool {
-        let leaves = |o: &Open| demand.touch(o.class).leaves() == Some(value);
-        let unused = |pool| self.has_unused(config, pool);
-        demand.supplied_from(value, config.place.event)
-            || self.any(demand.pools_supplying(value), unused)
-            || self.waiting(config).any(leaves)
     }
 
     /// Whether operations of this class are unconditional writes that no operation can observe.
@@ -59,8 +99,8 @@ impl<M: Mask> Search<'_, '_, M> {
     pub(super) fn is_pointless(&self, config: &Config<M>, class: u32) -> bool {
         let Some(demand) = &self.demand else { return false };
         let Some(value) = demand.touch(class).leaves() else { return false };
-        let available = |pool| self.available(config, pool).is_some();
-        !self.is_awaited(demand, config, value) && !self.any(demand.pools_needing(value), available)
+        !self.is_awaited(demand, config, value)
+            && !self.any_available(config, demand.pools_needing(value), config.place.event)
     }
 
     /// Whether an open operation that is not linearized may observe this value.
@@ -73,10 +113,9 @@ impl<M: Mask> Search<'_, '_, M> {
     }
 
     fn is_observed_later(&self, demand: &Demand, config: &Config<M>, value: u32) -> bool {
-        let unused = |pool| self.has_unused(config, pool);
         demand.needed_from(value, config.place.event)
             || demand.missed_from(config.place.event)
-            || self.any(demand.pools_needing(value), unused)
+            || self.any_available(config, demand.pools_needing(value), END)
     }
 
     /// The open writes, other than `item`, whose value no operation can observe any more, if `item`
@@ -121,38 +160,24 @@ impl<M: Mask> Search<'_, '_, M> {
         self.cursor.open().iter().filter(|open| !config.place.mask.has(open.slot))
     }
 
-    /// The operation of a pool that can be used now.
-    pub(super) fn available(&self, config: &Config<M>, pool: u32) -> Option<u32> {
-        let (pools, event) = (&self.line.pools[pool as usize], config.place.event);
-        let item = pools.next(self.used.of(config.used, pool), event);
-        if item.is_none() && pools.next(0, event).is_some() {
-            self.lack(pool);
+    /// The next operation of a pool, if it is invoked by this event. If it is missing because others
+    /// were used, records that a decision depends on their lack.
+    pub(super) fn available(&self, config: &Config<M>, pool: u32, by: u32) -> Option<u32> {
+        let items = &self.line.pools[pool as usize];
+        let item = items.next(self.used.of(config.used, pool), by);
+        if item.is_none() && items.next(0, by).is_some() {
+            self.lacked.set(self.lacked.get() | 1 << (pool % 64));
         }
         item
     }
 
-    /// Whether a pool has operations left, now or later.
-    fn has_unused(&self, config: &Config<M>, pool: u32) -> bool {
-        let used = self.used.of(config.used, pool) as usize;
-        let unused = used < self.line.pools[pool as usize].items.len();
-        if !unused {
-            self.lack(pool);
-        }
-        unused
-    }
-
-    /// Whether this is true of one of these pools. Only if not, it depends on their lack.
-    fn any(&self, pools: &[u32], test: impl Fn(u32) -> bool) -> bool {
+    /// Whether one of these pools has such an operation. Only if not, it depends on their lack.
+    fn any_available(&self, config: &Config<M>, pools: &[u32], by: u32) -> bool {
         let before = self.lacked.get();
-        let found = pools.iter().any(|pool| test(*pool));
+        let found = pools.iter().any(|pool| self.available(config, *pool, by).is_some());
         if found {
             self.lacked.set(before);
         }
         found
-    }
-
-    /// Records that a decision depends on the lack of operations of this pool.
-    fn lack(&self, pool: u32) {
-        self.lacked.set(self.lacked.get() | 1 << (pool % 64));
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct Reductions {
     /// Give an operation of unknown outcome a deadline where another operation proves that it took
     /// effect.
     pub(crate) evidence: bool,
-    /// Never replace a register's value that an operation still needs and none can write again.
+    /// Never replace a register's value that an operation still needs and none can write in time.
     pub(crate) suppliers: bool,
     /// Linearize a write that no operation can observe any more just before the next write, and try
     /// it separately only when it must respond.
