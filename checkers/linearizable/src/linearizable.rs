@@ -237,6 +237,9 @@ impl Decider {
             limits.progress.decided();
             judged
         };
+        if objects.len() > 1 {
+            keep_freed_memory();
+        }
         let threads = judge.threads;
         if threads == 1 {
             return objects.iter().map(object).collect();
@@ -368,6 +371,13 @@ impl Decider {
         finding.stats.insert("keys-undecided".into(), unknown as u64);
         finding
     }
+}
+
+/// glibc returns freed memory to the kernel after every object, and the page faults of the next one
+/// take a sixth of its time. It keeps twice as much as the largest block that was freed so far (see
+/// `M_MMAP_THRESHOLD` in mallopt(3)). This block is never touched.
+fn keep_freed_memory() {
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(4 << 20)));
 }
 
 /// The objects of a history. Failed operations are kept: a read of a value they would have written
