@@ -6,7 +6,9 @@
 //! operation began. One sweep over the events finds the first such operation, in O(*n*); it decides
 //! most invalid histories.
 
-use super::object::{Access, Item, Object};
+use std::hint::select_unpredictable;
+
+use super::object::{Access, Class, Item, Object};
 use super::search::reduce::with_evidence;
 use super::search::timeline::events;
 
@@ -16,18 +18,45 @@ pub(super) fn find(object: &Object<'_>) -> Option<Item> {
         return None;
     }
     let items = with_evidence(object, &object.items);
+    let none = object.values.len() as u32;
+    let touch = |class: &Class<'_>| Some(Touch::new(class.access?, none));
+    let touches: Vec<Touch> = object.classes.iter().map(touch).collect::<Option<_>>()?;
     let mut sweep = Sweep::new(object);
     for (at, is_end) in events(&items) {
-        let Some(touch) = object.access(&items[at]) else { continue };
+        let touch = touches[items[at].class as usize];
         if !is_end {
             sweep.begin(at, &items[at], touch);
-        } else if sweep.is_unexplained(at, touch) {
+        } else if sweep.left[touch.needs as usize] <= sweep.since[at] {
+            // No operation can have left the value that this one needs, now that it completes.
             return Some(object.items[at]);
         } else {
             sweep.end(&items[at], touch);
         }
     }
     None
+}
+
+/// An [`Access`] that can be used without a branch on its kind, which could not be predicted.
+#[derive(Clone, Copy)]
+struct Touch {
+    /// The value that it needs, and the one that it leaves. `none` stands for no value, and counts as
+    /// left at all times.
+    needs: u32,
+    leaves: u32,
+    /// The value after it, or the one that it did not find.
+    after: Result<u32, u32>,
+}
+
+impl Touch {
+    fn new(access: Access, none: u32) -> Touch {
+        let after = match access {
+            Access::Reads(value) | Access::Writes(value) => Ok(value),
+            Access::Swaps { new, .. } => Ok(new),
+            Access::Misses(value) => Err(value),
+        };
+        let (needs, leaves) = (access.needs().unwrap_or(none), access.leaves().unwrap_or(none));
+        Touch { needs, leaves, after }
+    }
 }
 
 /// The invocation of an operation that certainly found or left a value, together with the value.
@@ -39,9 +68,9 @@ const INITIALLY: u64 = 1;
 const SHIFT: u64 = 2;
 
 struct Sweep {
-    /// Of the completed operations, the latest sights of two different values.
+    /// Of the completed operations, the latest sight, and the time of the latest one of another value.
     first: Sight,
-    second: Sight,
+    second: u64,
     /// By value: the latest invocation of a completed operation that found another value.
     missed: Vec<u64>,
     /// By value: the latest completion of an operation that leaves it and has begun.
@@ -54,52 +83,35 @@ struct Sweep {
 impl Sweep {
     fn new(object: &Object<'_>) -> Sweep {
         let mut left = vec![NEVER_YET; object.values.len()];
+        left.push(u64::MAX);
         if let Some(initial) = object.initial {
             left[initial as usize] = INITIALLY;
         }
         Sweep {
             first: (NEVER_YET, u32::MAX),
-            second: (NEVER_YET, u32::MAX),
-            missed: vec![NEVER_YET; object.values.len()],
+            second: NEVER_YET,
+            missed: vec![NEVER_YET; left.len()],
             left,
             since: vec![NEVER_YET; object.items.len()],
         }
     }
 
-    fn begin(&mut self, at: usize, item: &Item, touch: Access) {
-        if let Some(value) = touch.needs() {
-            let other = if self.first.1 == value { self.second.0 } else { self.first.0 };
-            self.since[at] = other.max(self.missed[value as usize]);
-        }
-        if let Some(value) = touch.leaves() {
-            let end = item.res.saturating_add(SHIFT);
-            self.left[value as usize] = end.max(self.left[value as usize]);
-        }
+    fn begin(&mut self, at: usize, item: &Item, Touch { needs, leaves, .. }: Touch) {
+        let other = select_unpredictable(self.first.1 == needs, self.second, self.first.0);
+        self.since[at] = other.max(self.missed[needs as usize]);
+        let left = &mut self.left[leaves as usize];
+        *left = item.res.saturating_add(SHIFT).max(*left);
     }
 
-    fn end(&mut self, item: &Item, touch: Access) {
+    fn end(&mut self, item: &Item, touch: Touch) {
         let began = item.inv + SHIFT;
-        let value = match touch {
-            Access::Reads(value) | Access::Writes(value) | Access::Swaps { new: value, .. } => {
-                value
+        match touch.after {
+            Ok(value) => {
+                let other = select_unpredictable(self.first.1 == value, NEVER_YET, self.first.0);
+                self.second = self.second.max(other.min(began));
+                self.first = select_unpredictable(began > self.first.0, (began, value), self.first);
             }
-            Access::Misses(value) => {
-                self.missed[value as usize] = began.max(self.missed[value as usize]);
-                return;
-            }
-        };
-        if self.first.1 == value {
-            self.first.0 = began.max(self.first.0);
-        } else if began > self.first.0 {
-            self.second = self.first;
-            self.first = (began, value);
-        } else if began > self.second.0 {
-            self.second = (began, value);
+            Err(value) => self.missed[value as usize] = began.max(self.missed[value as usize]),
         }
-    }
-
-    /// Whether no operation can have left the value this operation needs, now that it completes.
-    fn is_unexplained(&self, at: usize, touch: Access) -> bool {
-        touch.needs().is_some_and(|value| self.left[value as usize] <= self.since[at])
     }
 }
