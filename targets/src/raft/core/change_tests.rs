@@ -34,6 +34,17 @@ fn one_change_of_the_membership_at_a_time() {
 }
 
 #[test]
+fn a_removed_node_does_not_depose_the_leader() {
+    let (mut leader, _) = leader(None);
+    leader.change(0, Change::Leave(3)).unwrap();
+    let ballot = Ballot { term: 9, last: Position::default() };
+    leader.receive(0, NodeId(3), Message::Vote(ballot));
+    assert_eq!(leader.role, Role::Leader);
+    leader.receive(0, NodeId(2), Message::Vote(ballot));
+    assert_eq!((leader.role, leader.term), (Role::Follower, 9));
+}
+
+#[test]
 fn the_bug_begins_the_next_change_at_once() {
     let (mut cut_off, _) = leader(Some(Bug::JointSkip));
     cut_off.change(0, Change::Leave(2)).unwrap();

@@ -253,11 +253,12 @@ impl<C: Data, S: Data> Raft<C, S> {
         if !self.config.peers.contains(&from) {
             return;
         }
-        if self.config.lease.is_some()
+        if (self.config.lease.is_some() || !self.members.nodes.contains(&from))
             && matches!(message, Message::Vote(_))
             && self.hears_leader(now)
         {
-            // Ignored as if it had not arrived: a leader's lease relies on this (see `read`).
+            // Ignored as if it had not arrived: a leader's lease relies on this (see `read`). And a
+            // node that does not know of its removal would depose every leader (thesis 4.2.3).
             return;
         }
         let term = message.binding_term();
