@@ -43,6 +43,21 @@ echo written >during
 while true; do echo "go 1"; echo "safe 1"; sleep 0.05; done
 "#;
 
+/// During the load, writes five lines, syncs them, and writes three more. After its next start it syncs
+/// every line. So a power failure loses the same lines whenever it comes.
+const EIGHT_LINES: &str = r#"
+touch log
+i=$(wc -l <log)
+echo "found $i"
+if [ $i = 0 ]; then
+  until [ -e ../go ]; do sleep 0.01; done
+  seq 1 5 >>log && sync log && echo "safe 5"
+  seq 6 8 >>log
+  while true; do echo "go 8"; sleep 0.05; done
+fi
+while true; do i=$((i + 1)); echo $i >>log && sync log && echo "safe $i"; sleep 0.005; done
+"#;
+
 struct Writer {
     site: Site,
     script: &'static str,
@@ -130,11 +145,20 @@ impl Seen {
 }
 
 /// Runs with one fault of `n1`; `None`, with a notice, if the fault is not available.
-pub(crate) fn meet(kind: &str, args: &[(&str, Value)]) -> Option<Seen> {
+fn meet(kind: &str, args: &[(&str, Value)]) -> Option<Seen> {
     run_script(SCRIPT, 0, kind, args)
 }
 
-/// The same with this script instead of the usual one, and this many calls during the load.
+/// A power failure while three lines are not synced: exactly these must be lost.
+pub(crate) fn loses_three_lines(args: &[(&str, Value)]) -> Option<Seen> {
+    let seen = run_script(EIGHT_LINES, 1, "power-failure", args)?;
+    assert!(seen.bit && seen.effect.starts_with("n1 lost"), "{}", seen.effect);
+    assert_eq!((seen.last("safe", 1), seen.last("found", 2)), (5, 5));
+    assert!(seen.last("safe", 2) > 5, "it goes on");
+    Some(seen)
+}
+
+/// As [`meet`] with this script instead of the usual one, and this many calls during the load.
 fn run_script(
     script: &'static str,
     calls: u32,
@@ -205,21 +229,8 @@ fn run_script(
 
 #[test]
 fn a_power_failure_takes_exactly_what_was_not_synced() {
-    let Some(mut seen) = meet("power-failure", &[]) else { return };
-    for _ in 0..4 {
-        // The fault may come just after a sync, especially on a busy machine.
-        if seen.bit {
-            break;
-        }
-        assert!(seen.effect.ends_with("nothing was lost"), "{}", seen.effect);
-        seen = meet("power-failure", &[]).unwrap();
-    }
-    assert!(seen.bit && seen.effect.starts_with("n1 lost"), "{}", seen.effect);
-    let (safe, found) = (seen.last("safe", 1), seen.last("found", 2));
-    // The last sync may have completed without being reported.
-    assert!(safe > 0 && (found == safe || found == safe + 5), "{found} of {safe}");
+    let Some(seen) = loses_three_lines(&[]) else { return };
     assert!(seen.detail.get("not-cut-off").is_some(), "this network cannot cut");
-    assert!(seen.last("safe", 2) > found, "it goes on");
 }
 
 #[test]

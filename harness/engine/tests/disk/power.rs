@@ -14,7 +14,7 @@ use danso_engine::network::Backend;
 use danso_vocab::{NodeId, Rng, Value};
 
 use crate::inside::{self, Bench, EXE};
-use crate::nemeses::meet;
+use crate::nemeses::loses_three_lines;
 use crate::remains::{alive, gone, mounts_of};
 
 const ALL: Keep = Keep { chance: 0, torn: false };
@@ -115,12 +115,7 @@ fn what_it_cannot_do_is_refused() {
 
 #[test]
 fn a_node_loses_what_it_had_not_synced() {
-    let Some(seen) = meet("power-failure", &[("disk", "loop".into())]) else { return };
-    assert!(seen.bit && seen.effect.starts_with("n1 lost"), "{}", seen.effect);
-    let (safe, found) = (seen.last("safe", 1), seen.last("found", 2));
-    // The last sync may have completed without being reported.
-    assert!(safe > 0 && (found == safe || found == safe + 5), "{found} of {safe}");
-    assert!(seen.last("safe", 2) > found, "it goes on");
+    let Some(seen) = loses_three_lines(&[("disk", "loop".into())]) else { return };
     let lines = String::from_utf8(seen.log()).unwrap().lines().count() as u64;
     assert!(lines >= seen.last("safe", 2), "the run's folder shows the files: {lines}");
     let folder = seen.site.node(NodeId(1));
