@@ -172,3 +172,31 @@ fn counters() {
     };
     fuzz("counter", Counter, counter);
 }
+
+/// Too long for the oracle, but long enough that a value is needed before it is written again.
+#[test]
+fn keeping_needed_values_changes_only_the_effort() {
+    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("needed values");
+    let limits = Limits { states: 200_000, threads: 1, ..Limits::default() };
+    let (mut states, mut verdicts) = ([0, 0], BTreeMap::new());
+    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 10 {
+        let (domain, processes) = (rng.between(3, 6), rng.between(6, 20) as usize);
+        let crash = *rng.pick(&[0, 3, 10]).unwrap();
+        let small = Shape { unique: false, keys: 0, ..shape(&mut rng) };
+        let history =
+            simulate::history(&mut rng, &Shape { domain, processes, ops: 200, crash, ..small });
+        let [with, without] = [true, false].map(|suppliers| {
+            let reductions = Reductions { suppliers, impossible: false, ..Reductions::ALL };
+            Linearizable::with(CasRegister::default(), reductions).check(&history, &limits)
+        });
+        if with.verdict != Verdict::Unknown && without.verdict != Verdict::Unknown {
+            assert_eq!(with.verdict, without.verdict, "case {case}\n{}", show(&history));
+            *verdicts.entry(with.verdict).or_insert(0) += 1;
+            states = [states[0] + with.stats["states"], states[1] + without.stats["states"]];
+        }
+        assert!(!with.reason.contains("defect"), "case {case}: {}", with.reason);
+    }
+    println!("{verdicts:?}, {states:?} states");
+    assert_eq!(verdicts.len(), 2, "a test that sees one verdict only shows nothing");
+    assert!(5 * states[0] < 4 * states[1], "{states:?}");
+}
