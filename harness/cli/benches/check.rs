@@ -82,9 +82,13 @@ fn best<T>(tries: usize, mut work: impl FnMut() -> T) -> (Duration, T) {
 }
 
 fn check(model: &str, initial: Value, history: &History) -> String {
+    check_with(1, model, initial, history)
+}
+
+fn check_with(threads: usize, model: &str, initial: Value, history: &History) -> String {
     let checker =
         find(model).expect("a bundled model").starting(initial).expect("a valid initial value");
-    let finding = checker.check(history, &Limits::default());
+    let finding = checker.check(history, &Limits { threads, ..Limits::default() });
     let by: Vec<&str> = finding.stats.keys().filter_map(|name| name.strip_prefix("by-")).collect();
     format!("{} by {}", finding.verdict, by.join(", "))
 }
@@ -140,7 +144,9 @@ fn beside_porcupine(table: &Table) {
         let history = make();
         let initial = if what.starts_with("register") { 0.into() } else { Value::Nil };
         let tries = if history.len() > 100_000 { 3 } else { 20 };
-        let (spent, said) = best(tries, || check("cas-register", initial.clone(), &history));
+        // Porcupine's times are of two cores, and like `danso check` it uses both for many keys.
+        let (spent, said) =
+            best(tries, || check_with(2, "cas-register", initial.clone(), &history));
         let peer = Duration::from_millis(peer);
         let faster = peer.as_secs_f64() / spent.as_secs_f64();
         let more = format!("{said}; {faster:.0} times faster than {peer:?}");
