@@ -11,6 +11,9 @@ home=$1 name=$2 ip=$3 port=$4 all=$5
 shift 5
 data=$home/db
 PATH=$PATH:/usr/sbin
+# A server that starts deletes the temporary tables in its tmpdir, those of other servers too.
+export TMPDIR="$home/tmp"
+mkdir -p "$TMPDIR"
 
 server() {
     mariadbd --no-defaults --datadir="$data" --socket="$data/sock" --pid-file="$data/pid" \

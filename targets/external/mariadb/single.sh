@@ -3,6 +3,9 @@
 # Every commit is synced, as is usual. The data is made when there is none.
 set -eu
 data=$1/db ip=$2 port=$3
+# A server that starts deletes the temporary tables in its tmpdir, those of other servers too.
+export TMPDIR="$1/tmp"
+mkdir -p "$TMPDIR"
 shift 3
 if [ ! -e "${data%/db}/made" ]; then
     rm -rf "$data"
