@@ -40,7 +40,7 @@ struct Message {
 struct Broker {
     bug: Option<Bug>,
     /// Whether the bug has taken effect.
-    bit: bool,
+    affected: bool,
     partitions: BTreeMap<i64, Vec<Message>>,
     dead: BTreeMap<i64, Vec<i64>>,
     held: Vec<(i64, i64)>,
@@ -58,12 +58,12 @@ impl Broker {
             Message { value, offset: self.offset, attempts: 0, lease: None, stuck: false };
         match self.bug.filter(|_| rng.chance(1, 6)) {
             Some(Bug::Lose) => {
-                self.bit = true;
+                self.affected = true;
                 return;
             }
             Some(Bug::Copy) => {
                 self.offset += 1;
-                self.bit = true;
+                self.affected = true;
                 let copy = Message { offset: self.offset, ..message.clone() };
                 self.partitions.entry(key).or_default().push(copy);
             }
@@ -84,7 +84,7 @@ impl Broker {
         if self.bug == Some(Bug::Reorder) && rng.chance(1, 4) && ready.len() > 1 {
             // Only first deliveries are ordered.
             let first = &queue[ready[0]];
-            self.bit |= first.attempts == 0 && queue[ready[1]].attempts == 0;
+            self.affected |= first.attempts == 0 && queue[ready[1]].attempts == 0;
             ready.remove(0);
         }
         let Some(i) = ready.first() else { return Value::Nil };
@@ -94,7 +94,7 @@ impl Broker {
         message.lease = Some(self.delivery);
         let mut value = message.value;
         if self.bug == Some(Bug::Phantom) && rng.chance(1, 8) {
-            self.bit = true;
+            self.affected = true;
             value += 1_000_000;
         }
         self.held.push((key, self.delivery));
@@ -116,12 +116,12 @@ impl Broker {
             && rng.chance(1, 4)
             && queue[i].attempts < ATTEMPTS
         {
-            self.bit = true;
+            self.affected = true;
         } else if done {
             queue.remove(i);
         } else {
             queue[i].stuck = self.bug == Some(Bug::Stuck) && rng.chance(1, 3);
-            self.bit |= queue[i].stuck;
+            self.affected |= queue[i].stuck;
         }
         true
     }
@@ -239,7 +239,7 @@ fn what_works_is_valid() {
 fn what_does_not_is_called_by_its_name() {
     for (bug, name) in BUGS {
         let mut rng = Rng::new(8).split(name);
-        let (mut bitten, mut found) = (0, 0);
+        let (mut affected, mut found) = (0, 0);
         for round in 0..2_000 {
             let (broker, history) = run(&mut rng, Some(bug));
             let finding = check(promise(), &history);
@@ -252,12 +252,12 @@ fn what_does_not_is_called_by_its_name() {
                 _ => &[name],
             };
             assert!(names.iter().all(|found| also.contains(found)), "{context}");
-            assert!(broker.bit || names.is_empty(), "{context}");
-            bitten += u32::from(broker.bit);
+            assert!(broker.affected || names.is_empty(), "{context}");
+            affected += u32::from(broker.affected);
             found += u32::from(names.contains(&name));
         }
-        println!("{bug:?}: {found} of {bitten}");
+        println!("{bug:?}: {found} of {affected}");
         // The bug may affect a message that was never acknowledged, or that no client saw.
-        assert!(bitten > 200 && found * 2 > bitten, "{bug:?}: {found} of {bitten}");
+        assert!(affected > 200 && found * 2 > affected, "{bug:?}: {found} of {affected}");
     }
 }

@@ -58,7 +58,7 @@ struct World {
     story: Story,
     bug: Option<Bug>,
     /// The bug left a trace.
-    bitten: bool,
+    affected: bool,
     stages: Vec<Stage>,
     /// For each saga: the steps requested, and the order of its compensations.
     plans: Vec<Vec<usize>>,
@@ -100,10 +100,10 @@ impl World {
                 self.note(message, "repeated");
                 return true;
             }
-            self.bitten |= barred || self.applied[step].contains(&saga);
+            self.affected |= barred || self.applied[step].contains(&saga);
             self.note(message, "apply");
             if step == 1 && self.has(Bug::ChargeTooMuch) && saga == 1 {
-                self.bitten = true;
+                self.affected = true;
                 if let Some(danso_vocab::Value::Map(last)) = self.story.journals[1].last_mut() {
                     last.insert("amount".to_owned(), 41.into());
                 }
@@ -115,7 +115,7 @@ impl World {
         if again && !(step == 1 && self.has(Bug::CompensateTwice)) {
             self.note(message, "repeated");
         } else if self.applied[step].contains(&saga) {
-            self.bitten |= again
+            self.affected |= again
                 || self.has(Bug::CompensateAfterCommit) && {
                     self.story.decider.contains(&record(&name(saga), "committed"))
                 };
@@ -156,10 +156,10 @@ impl World {
                 }
                 if step == 2 && self.has(Bug::ForgetInFlight) && rng.chance(1, 3) {
                     self.stages[saga] = Stage::Ended;
-                    self.bitten = true;
+                    self.affected = true;
                 } else if step == 2 && self.has(Bug::LoseStep) && rng.chance(1, 3) {
                     self.stages[saga] = Stage::Forward(3);
-                    self.bitten = true;
+                    self.affected = true;
                 } else {
                     self.ask(saga, step, false);
                 }
@@ -186,7 +186,7 @@ impl World {
         self.write(saga, "abort");
         if self.has(Bug::CommitAfterAbort) {
             self.write(saga, "commit");
-            self.bitten = true;
+            self.affected = true;
         }
         let mut plan: Vec<usize> = (0..asked).rev().collect();
         if self.has(Bug::ForwardOrder) {
@@ -194,7 +194,7 @@ impl World {
         }
         if self.has(Bug::SkipCompensation) && self.applied[0].contains(&saga) {
             plan.retain(|step| *step != 0);
-            self.bitten = true;
+            self.affected = true;
         }
         self.plans[saga] = plan;
         self.stages[saga] = Stage::Backward(0);
@@ -215,7 +215,7 @@ impl World {
                 if let Stage::Backward(nth) = self.stages[saga] {
                     self.stages[saga] = Stage::Backward(nth + 1);
                     let both = [0, 1].iter().all(|s| self.applied[*s].contains(&saga));
-                    self.bitten |= self.has(Bug::ForwardOrder) && step == 1 && both;
+                    self.affected |= self.has(Bug::ForwardOrder) && step == 1 && both;
                 }
             }
             (false, true) => {
@@ -237,7 +237,7 @@ fn run(rng: &mut Rng, bug: Option<Bug>) -> World {
     let mut world = World {
         story: Story::default(),
         bug,
-        bitten: false,
+        affected: false,
         stages: vec![Stage::Forward(0); count],
         plans: vec![Vec::new(); count],
         flying: Vec::new(),
@@ -292,19 +292,19 @@ fn without_bugs_nothing_is_reported() {
 fn every_bug_that_left_a_trace_is_named() {
     for (bug, anomaly) in BUGS {
         let rng = Rng::new(6).split(anomaly);
-        let mut bitten = 0;
+        let mut affected = 0;
         for case in 0..1_000 {
             let world = run(&mut rng.split(&case.to_string()), Some(bug));
             let names = world.story.names();
             let found = names.iter().any(|n| n == anomaly);
             let what = format!("{bug:?}, case {case}: {names:?}\n{:#?}", world.story);
-            if world.bitten {
-                bitten += 1;
+            if world.affected {
+                affected += 1;
                 assert!(found, "{what}");
             } else {
                 assert!(names.is_empty(), "{what}");
             }
         }
-        assert!(bitten > 50, "{bug:?} left a trace in {bitten} of 1000 runs only");
+        assert!(affected > 50, "{bug:?} left a trace in {affected} of 1000 runs only");
     }
 }
