@@ -5,6 +5,10 @@ use crate::sample;
 
 #[test]
 fn two_hundred_thousand_operations() {
+    if std::env::var_os("DANSO_NIGHTLY").is_none() {
+        println!("skipped: runs nightly (DANSO_NIGHTLY)");
+        return;
+    }
     let sample = sample::big(200_000);
     let html = sample.html();
     println!("{} ops: {} bytes", sample.history.len(), html.len());

@@ -12,7 +12,7 @@ use super::node::LedgerNode;
 use super::settings::Settings;
 use crate::kit::client::Reply;
 use crate::kit::http::Method;
-use crate::kit::sim::{Load, Setup, is_found, run, seeds, some_valid};
+use crate::kit::sim::{Load, Setup, is_found, run, seeds_or, some_valid};
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Ticket};
 
 #[test]
@@ -164,7 +164,7 @@ fn world(seed: u64, bug: Option<&str>, act: &'static str) -> Result<(Finding, u6
 fn honest_nodes_agree_whatever_one_of_four_does() {
     let acts = ["", "equivocate", "equivocate", "replay", "withhold"];
     // Reading whole chains again and again makes these worlds slower than others.
-    some_valid(seeds() / 3, |seed| world(seed, None, acts[seed as usize % acts.len()]), 30);
+    some_valid(seeds_or(5, 100), |seed| world(seed, None, acts[seed as usize % acts.len()]), 30);
 }
 
 #[test]

@@ -114,7 +114,8 @@ fn levels_are_exactly_those_promised() {
         (Level::Snapshot, &["strong-snapshot-isolation"], 6),
         (Level::ReadCommitted, &["strong-read-committed", "cursor-stability"], 3),
     ] {
-        assert_eq!(strongest(level, (2 * seeds()).div_ceil(share)), promised, "{level:?}");
+        let seeds = (2 * seeds().max(30)).div_ceil(share);
+        assert_eq!(strongest(level, seeds), promised, "{level:?}");
     }
 }
 

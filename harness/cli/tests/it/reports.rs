@@ -8,7 +8,7 @@ use danso_browser::{Browser, Page};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::harness::{danso, latest, project, quick, recorded, start, turn};
+use crate::harness::{danso, latest, nightly, project, recorded, start, turn};
 
 /// The report of a run with these arguments, which must end with this exit code.
 fn run(dir: &Path, args: &[&str], code: i32) -> PathBuf {
@@ -49,8 +49,7 @@ fn picture(page: &mut Page, name: &str) {
 
 #[test]
 fn reports_of_real_runs_open_and_lead_into_the_timeline() {
-    if quick() {
-        println!("skipped: the reports of real runs (quick)");
+    if !nightly() {
         return;
     }
     let Some(browser) = Browser::start() else { return };

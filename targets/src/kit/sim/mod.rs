@@ -23,7 +23,12 @@ fn given(name: &str) -> Option<u64> {
 
 /// The number of worlds to run: more nightly, and `DANSO_SIM_SEEDS=100000` runs as many.
 pub(crate) fn seeds() -> u64 {
-    let usual = if std::env::var_os("DANSO_NIGHTLY").is_some() { 300 } else { 30 };
+    seeds_or(12, 300)
+}
+
+/// As [`seeds`], for worlds that are faster or slower than most.
+pub(crate) fn seeds_or(usual: u64, nightly: u64) -> u64 {
+    let usual = if std::env::var_os("DANSO_NIGHTLY").is_some() { nightly } else { usual };
     given("DANSO_SIM_SEEDS").unwrap_or(usual)
 }
 

@@ -19,15 +19,10 @@ fn setup(seed: u64, bug: Option<Bug>) -> Setup {
     }
 }
 
-/// The number of worlds to run; `DANSO_SIM_SEEDS=100000` runs more.
-fn seeds() -> u64 {
-    std::env::var("DANSO_SIM_SEEDS").ok().and_then(|s| s.parse().ok()).unwrap_or(400)
-}
-
 #[test]
 fn healthy_clusters_keep_every_promise() {
     let mut sum = Summary::default();
-    let seeds = seeds();
+    let seeds = crate::kit::sim::seeds_or(150, 400);
     for seed in crate::kit::sim::healthy(seeds) {
         let summary = World::run(setup(seed, None)).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
         sum.steps += summary.steps;

@@ -5,6 +5,7 @@ use std::path::Path;
 use danso_browser::{Browser, Page};
 
 use super::{Server, run_folder};
+use crate::harness::nightly;
 
 /// Each would have an effect if it were interpreted instead of shown as text.
 fn sharp() -> Vec<String> {
@@ -17,7 +18,8 @@ fn sharp() -> Vec<String> {
         "a\u{0}b\u{1b}[2J\u{202e}evil\u{2066}\u{feff}\r\n",
         "../../../../etc/passwd?x=1&run=2#frag%2e%2e",
     ];
-    let mut all: Vec<String> = texts.iter().map(ToString::to_string).collect();
+    // Every page takes seconds.
+    let mut all = if nightly() { texts.map(String::from).to_vec() } else { vec![texts.join(" ")] };
     all.push("W".repeat(1 << 20));
     all.push("<b>&\"'".repeat(150_000));
     all

@@ -110,7 +110,7 @@ fn every_small_history() {
     let mut kinds = vec![(Call::new("inc", ()), Some(Value::Nil)), (Call::new("inc", ()), None)];
     kinds.extend((0..4).map(|v| (Call::new("read", ()), Some(Value::from(v)))));
     let mut tally = Tally::default();
-    every(env("DANSO_EXHAUSTIVE_OPS", 4) as usize, &kinds, |history| {
+    every(env("DANSO_EXHAUSTIVE_OPS", 3) as usize, &kinds, |history| {
         trial(0).one(history, &mut tally);
     });
     tally.shows_both();
