@@ -58,6 +58,7 @@ impl<'v> Numbering<'v> {
     }
 
     /// The number of the value with this id.
+    #[inline]
     pub fn id(&mut self, history: &'v History, id: u32) -> u32 {
         if let Some(int) = id.checked_sub(INTEGERS) {
             return self.integer(int);
@@ -89,6 +90,7 @@ impl<'v> Numbering<'v> {
         }
     }
 
+    #[inline]
     fn integer(&mut self, int: u32) -> u32 {
         let next = self.len;
         let slot = self.ids.integers.at(int);

@@ -388,6 +388,7 @@ impl<'h> Op<'h> {
     }
 
     /// How long its client waited.
+    #[inline]
     pub fn latency(self) -> Option<Duration> {
         self.res_time().map(|end| end - self.inv_time())
     }

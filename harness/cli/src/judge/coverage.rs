@@ -46,7 +46,7 @@ pub(super) fn coverage(
     }
     let effective = faults.iter().filter(|f| f.bit).count();
     let reason = match (plan, faults.len()) {
-        (None, _) if history.counts().values().all(|c| c.ok == 0) => {
+        (None, _) if !history.ops().any(|op| op.is_ok()) => {
             "but no operation is known to have happened, so nothing could contradict".to_owned()
         }
         (None, _) => "the history has operations that succeeded".to_owned(),

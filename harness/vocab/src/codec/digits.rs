@@ -7,7 +7,7 @@ const fn repeated(byte: u8) -> u64 {
 
 /// The integer that bytes begin with, and the number of its digits. `None` for a sign, a leading zero
 /// or more than 18 digits; what follows the digits is not examined.
-#[inline]
+#[inline(always)]
 pub(super) fn integer(bytes: &[u8]) -> Option<(i64, usize)> {
     let (mut int, mut len) = (0i64, 0);
     // Eight at a time, while there are as many bytes.

@@ -42,7 +42,7 @@ use std::io::Read;
 use independent::Shape;
 use intake::{Finished, Intake};
 use row::Row;
-use source::Source;
+use source::{Counted, Source};
 
 use super::ReadError;
 use crate::History;
@@ -103,6 +103,11 @@ trait Chunks {
         intake: &mut Intake,
         idle: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble>;
+
+    /// The first lines that the last call of [`Chunks::chunk`] consumed, if it has counted them.
+    fn counted(&self) -> Counted {
+        Counted::default()
+    }
 }
 
 /// Why a reader cannot continue.
@@ -157,7 +162,7 @@ fn read_events(
     options: &ReadOptions,
 ) -> Result<(Loaded, bool), ReadError> {
     let mut reader: Box<dyn Chunks> = match format {
-        Format::Jsonl => Box::new(json::Lines),
+        Format::Jsonl => Box::<json::Lines>::default(),
         Format::Json => Box::<json::Objects>::default(),
         Format::Edn | Format::Kv => Box::<edn::Maps>::default(),
         Format::Txt => Box::new(text::Lines { log: false }),
@@ -188,7 +193,9 @@ fn read_events(
         match result {
             Ok(_) if last => break,
             Ok(done) => {
-                source.consume(done);
+                let counted = reader.counted();
+                source.consume_counted(counted);
+                source.consume(done - counted.bytes);
                 // A long event is parsed again only when twice as much of it is available.
                 let rest = source.rest().len();
                 source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;

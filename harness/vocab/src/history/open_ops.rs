@@ -37,6 +37,7 @@ impl OpenOps {
         }
     }
 
+    #[inline]
     pub(super) fn set(&mut self, process: u32, state: ProcessState) {
         let code = match state {
             ProcessState::Free => 0,

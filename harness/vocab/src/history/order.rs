@@ -45,6 +45,7 @@ impl Order {
     }
 
     /// The rank of the next event, by its position in the file.
+    #[inline]
     pub(super) fn place(&mut self, time: u64, row: u32, completion: bool) -> u32 {
         let rank = self.next;
         self.next += 1;

@@ -12,6 +12,7 @@ use serde::de::{self, Deserialize, Deserializer, IgnoredAny, MapAccess, Visitor}
 
 use super::intake::Intake;
 use super::row::{Field, Row};
+use super::source::Counted;
 use super::time::JsonTime;
 use super::{Chunks, Trouble};
 use crate::Value;
@@ -20,7 +21,10 @@ use crate::codec::json::FromJson;
 use crate::history::token::Token;
 
 /// Reads one object per line.
-pub(super) struct Lines;
+#[derive(Default)]
+pub(super) struct Lines {
+    counted: Counted,
+}
 
 /// Blocks of this many bytes are worth a second thread.
 const LONG: usize = if cfg!(test) { 256 } else { 1 << 20 };
@@ -34,12 +38,14 @@ impl Chunks for Lines {
         intake: &mut Intake,
         idle: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble> {
-        let mut at = 0;
+        self.counted = Counted::default();
         if bytes.len() >= LONG {
             let end = memchr::memrchr(b'\n', bytes).map_or(0, |last| last + 1);
-            let all = ahead::lines(&bytes[..end], row, intake, idle)?;
-            at = if all { end } else { 0 };
+            if let Some(lines) = ahead::lines(&bytes[..end], row, intake, idle)? {
+                self.counted = Counted { bytes: end, lines };
+            }
         }
+        let mut at = self.counted.bytes;
         // A character cut off at the end of a block is in a line that is passed again.
         let rest = &bytes[at..];
         let text = std::str::from_utf8(rest)
@@ -69,6 +75,10 @@ impl Chunks for Lines {
             }
             at = next;
         }
+    }
+
+    fn counted(&self) -> Counted {
+        self.counted
     }
 }
 

@@ -35,6 +35,13 @@ pub(super) struct Source<'r> {
     column: usize,
 }
 
+/// Whole lines whose number is known.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Counted {
+    pub(super) bytes: usize,
+    pub(super) lines: usize,
+}
+
 impl<'r> Source<'r> {
     /// Opens the input and reads its first block. gzip and zstd are detected by their first bytes.
     pub(super) fn open(mut input: impl Read + 'r) -> Result<Self, ReadError> {
@@ -125,6 +132,14 @@ impl<'r> Source<'r> {
     pub(super) fn consume(&mut self, bytes: usize) {
         (self.line, self.column) = self.place(bytes);
         self.start += bytes;
+    }
+
+    /// Consumes lines without counting them again, which would take a tenth of the time for reading.
+    pub(super) fn consume_counted(&mut self, Counted { bytes, lines }: Counted) {
+        if lines > 0 {
+            (self.line, self.column) = (self.line + lines, 0);
+            self.start += bytes;
+        }
     }
 
     /// Reads more, until bytes arrive or the input ends.

@@ -25,6 +25,8 @@ struct Section<'a> {
     lines: Vec<Line>,
     /// The values of all of these, and the fields of one of them at a time.
     row: Row<'a>,
+    /// The number of empty lines.
+    empty: usize,
 }
 
 /// A line and its fields.
@@ -37,8 +39,8 @@ struct Line {
 }
 
 /// Adds the events of all lines to `intake`. `bytes` ends with a line. `idle` is called while there
-/// is nothing to add; it returns whether it did anything. Returns false if there is no second thread;
-/// then nothing has happened.
+/// is nothing to add; it returns whether it did anything. Returns the number of lines, or `None` if
+/// there is no second thread; then nothing has happened.
 ///
 /// # Errors
 /// The first line that is not an event or does not fit the ones before it.
@@ -47,25 +49,27 @@ pub(super) fn lines<'a>(
     row: &mut Row<'a>,
     intake: &mut Intake,
     idle: &mut dyn FnMut() -> bool,
-) -> Result<bool, Trouble> {
+) -> Result<Option<usize>, Trouble> {
     thread::scope(|scope| {
         // The receiver must be gone before the scope waits for the parser.
         let (parsed, next) = mpsc::sync_channel(WAITING);
         let (done, used) = mpsc::channel();
         let parser = thread::Builder::new().name("parser".to_owned());
         if parser.spawn_scoped(scope, move || parse(bytes, &parsed, &used)).is_err() {
-            return Ok(false);
+            return Ok(None);
         }
+        let mut count = 0;
         loop {
             let mut section: Section<'a> = match next.try_recv() {
                 Ok(section) => section,
                 Err(TryRecvError::Empty) if idle() => continue,
                 Err(TryRecvError::Empty) => match next.recv() {
                     Ok(section) => section,
-                    Err(_) => return Ok(true),
+                    Err(_) => return Ok(Some(count)),
                 },
-                Err(TryRecvError::Disconnected) => return Ok(true),
+                Err(TryRecvError::Disconnected) => return Ok(Some(count)),
             };
+            count += section.short.len() + section.lines.len() + section.empty;
             section.take(bytes, row, intake)?;
             // The parser may have finished.
             let _ = done.send(section);
@@ -94,6 +98,7 @@ impl<'a> Section<'a> {
         self.row.clear();
         self.short.clear();
         self.lines.clear();
+        self.empty = 0;
         let Range { start: mut at, end } = place;
         // Short events are ASCII.
         let (start, mut text) = (at, None);
@@ -105,7 +110,9 @@ impl<'a> Section<'a> {
                 continue;
             }
             let len = memchr::memchr(b'\n', rest).unwrap_or(rest.len());
-            if !rest[..len].trim_ascii().is_empty() {
+            if rest[..len].trim_ascii().is_empty() {
+                self.empty += 1;
+            } else {
                 let text =
                     *text.get_or_insert_with(|| std::str::from_utf8(&bytes[start..end]).ok());
                 let text = text.and_then(|text| text.get(at - start..at - start + len));

@@ -8,7 +8,7 @@ use crate::codec::digits::{integer, unquoted};
 use crate::history::{ShortEvent, ShortWord};
 
 /// The event that bytes begin with, and the length of its line, with the line break.
-#[inline]
+#[inline(always)]
 pub(super) fn line(bytes: &[u8]) -> Option<(ShortEvent, usize)> {
     let mut rest = Rest(bytes);
     rest.skip(b"{\"index\":")?;

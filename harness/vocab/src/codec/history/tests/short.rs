@@ -101,3 +101,18 @@ fn most_likely_events_are_histories() {
     drawn.by_ref().for_each(|events| read += u32::from(strict(&written(&events, "")).is_ok()));
     assert!(read > 60, "{read} of 300");
 }
+
+/// Long blocks are parsed by a second thread, which also counts their lines.
+#[test]
+fn an_error_has_its_line_number_after_lines_of_any_kind() {
+    let mut text = String::new();
+    for index in 0..150 {
+        let kind = ["invoke", "ok"][index % 2];
+        let end = ["\n", "\n", "\n", "\r\n", "\n\n", " \n", "\n \t\n\n"][index % 7];
+        text += &format!(r#"{{"index":{index},"time":{index},"process":0,"type":"{kind}","#);
+        text += &format!(r#""f":"read","value":null}}{end}"#);
+        let wrong = format!("{text}{{\"index\":}}\n{text}");
+        let (line, _) = result(&wrong, &ReadOptions::default()).unwrap_err();
+        assert_eq!(line, text.lines().count() + 1, "after {index}");
+    }
+}
