@@ -95,7 +95,7 @@ fn check_with(threads: usize, model: &str, initial: Value, history: &History) ->
 
 /// All recorded etcd histories.
 fn recorded(table: &Table) {
-    let name = "52 etcd histories, compare-and-set registers";
+    let name = "recorded etcd histories, compare-and-set registers";
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories/etcd-cas");
     let Ok(entries) = std::fs::read_dir(&folder) else {
         println!("{name}: skipped, there are none beside this checkout");
@@ -110,7 +110,8 @@ fn recorded(table: &Table) {
     let histories: Vec<History> = logs.map(|path| load(path).history).collect();
     let all = || histories.iter().for_each(|h| drop(check("cas-register", Value::Nil, h)));
     let spent = best(20, all).0;
-    table.time(name, spent, Duration::from_millis(5), &format!("{} histories", histories.len()));
+    let wanted = Duration::from_micros(100) * histories.len() as u32;
+    table.time(name, spent, wanted, &format!("{} histories", histories.len()));
     let worst = histories.iter().map(|h| best(20, || check("cas-register", Value::Nil, h)).0).max();
     table.time("  the worst of them", worst.unwrap(), Duration::from_millis(1), "");
 }
@@ -118,8 +119,12 @@ fn recorded(table: &Table) {
 /// Histories that Porcupine decides as well, with its time on a similar machine and how many times
 /// faster danso is to be. To measure it again, add `github.com/anishathalye/porcupine` to a Go
 /// module and pass the events of the same histories to its `CheckEvents` with a model of a
-/// register.
+/// register. `PORCUPINE_MS=323,67,2100,453,5600` then replaces the times of the five rows.
 fn beside_porcupine(table: &Table) {
+    let measured: Option<[u64; 5]> = std::env::var("PORCUPINE_MS").ok().map(|text| {
+        let times: Option<Vec<u64>> = text.split(',').map(|ms| ms.trim().parse().ok()).collect();
+        times.and_then(|times| times.try_into().ok()).expect("PORCUPINE_MS has five integers")
+    });
     let shape =
         Shape { ops: 10_000, keys: 1, processes: 10, values: 5, unknown: 0, wrong: false, seed: 1 };
     let unique = Size { ops: 10_000, processes: 10, unknown: 0, wrong: false };
@@ -136,7 +141,7 @@ fn beside_porcupine(table: &Table) {
         ("compare-and-set, 5 values, 20 clients, 10 k", 453, 50, &|| contended::history(wide)),
         ("compare-and-set, 100 keys, 50 clients, 1 M", 5_600, 20, &|| contended::history(keyed)),
     ];
-    for (what, peer, times, make) in cases {
+    for (row, (what, recorded, times, make)) in cases.into_iter().enumerate() {
         let name = format!("Porcupine: {what}");
         if !table.wants(&name) {
             continue;
@@ -147,9 +152,10 @@ fn beside_porcupine(table: &Table) {
         // Porcupine's times are of two cores, and like `danso check` it uses both for many keys.
         let (spent, said) =
             best(tries, || check_with(2, "cas-register", initial.clone(), &history));
-        let peer = Duration::from_millis(peer);
+        let peer = Duration::from_millis(measured.map_or(recorded, |times| times[row]));
+        let place = if measured.is_some() { "" } else { " on another machine" };
         let faster = peer.as_secs_f64() / spent.as_secs_f64();
-        let more = format!("{said}; {faster:.0} times faster than {peer:?}");
+        let more = format!("{said}; {faster:.0} times faster than {peer:?}{place}");
         table.time(&name, spent, peer / times, &more);
     }
 }
