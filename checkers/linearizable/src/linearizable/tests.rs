@@ -14,6 +14,7 @@ mod metamorphic;
 mod models;
 mod objects;
 pub(super) mod oracle;
+mod refused;
 mod regressions;
 mod shrunk;
 pub(super) mod simulate;

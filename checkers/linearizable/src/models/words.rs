@@ -56,9 +56,9 @@ pub(crate) fn data_flow<'a>(
     ret: Ret<'a>,
 ) -> Option<DataFlow<'a>> {
     Some(match (word?, ret) {
-        (Word::Insert, _) => DataFlow::new([], [arg]),
+        (Word::Insert, _) if inserted(ret) => DataFlow::new([], [arg]),
         (Word::Remove | Word::Peek, Ret::Saw(ret)) if !nothing(ret) => DataFlow::new([ret], []),
-        (Word::Remove | Word::Peek, _) => DataFlow::default(),
+        _ => DataFlow::default(),
     })
 }
 

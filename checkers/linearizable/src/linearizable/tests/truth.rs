@@ -43,7 +43,8 @@ const KINDS: &[Kind] = &[
     ("{}, although it had ended {}before {} began, the first to {} {}", |s, p| {
         let (x, w) = (s.op(p[0]), s.op(p[2]));
         let first = s.writers(p[4]).all(|other| other.inv_rank() >= w.inv_rank());
-        ended(x, w) && first && read(x).contains(&p[4].to_owned())
+        let writes = written(w).contains(&p[4].to_owned());
+        ended(x, w) && first && writes && read(x).contains(&p[4].to_owned())
     }),
     (
         "{} although {} had finished {}before it began, and no operation wrote {} in between{}",
@@ -207,8 +208,10 @@ fn written(op: Op<'_>) -> Vec<String> {
         None => vec![map.to_string()],
     };
     match (op.f(), arg.pair()) {
-        ("write" | "put" | "append" | "enqueue" | "push", _) => entries(&arg),
-        ("add" | "insert", _) if op.ret().as_deref() != Some(&Value::Bool(false)) => {
+        ("write" | "put" | "append", _) => entries(&arg),
+        ("add" | "insert" | "enqueue" | "push", _)
+            if op.ret().as_deref() != Some(&Value::Bool(false)) =>
+        {
             vec![arg.to_string()]
         }
         ("delete", _) if arg.is_nil() => vec!["nil".to_owned()],

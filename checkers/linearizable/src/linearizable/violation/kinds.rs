@@ -15,14 +15,14 @@
 //!
 //! `numbers.rs` and `locks.rs` have those of the other objects.
 
-use danso_vocab::{Op, Status, Value};
+use danso_vocab::{Op, Ret, Status, Value};
 
 use super::super::object::{Class, Item, Object};
 use super::pattern::Pattern;
 use super::words::{answered, before, who, whose};
 use super::{Whole, locks, numbers, sets};
 use crate::models::counter::added;
-use crate::models::words::nothing;
+use crate::models::words::{inserted, nothing};
 
 type Find = fn(&Case<'_, '_>) -> Option<Pattern>;
 
@@ -112,9 +112,8 @@ impl<'c, 'h> Case<'c, 'h> {
     fn added_once(&self, element: &Value, taken: &Item) -> Option<&'static str> {
         let end = |item: &Item| self.object.op(item).res_rank();
         let end = end(self.x).max(end(taken));
-        let adds = |op: &Op<'_>| *op.arg() == *element && op.status() != Status::Fail;
         let (mut before, mut later) = (0, 0);
-        for op in self.whole.ops().filter(adds) {
+        for op in self.whole.ops().filter(|op| adds(*op, element)) {
             *if op.inv_rank() < end { &mut before } else { &mut later } += 1;
         }
         let did = if later == 0 { "added it" } else { "had added it by then" };
@@ -132,6 +131,13 @@ impl<'c, 'h> Case<'c, 'h> {
     }
 }
 
+/// Whether an operation may have added this element to a container: it neither failed nor was refused.
+fn adds(op: Op<'_>, element: &Value) -> bool {
+    *op.arg() == *element
+        && op.status() != Status::Fail
+        && inserted(op.ret().as_deref().map_or(Ret::Unknown, Ret::Saw))
+}
+
 fn container(case: &Case<'_, '_>) -> Option<Pattern> {
     let removes = |item: &Item| {
         let class = case.class(item);
@@ -140,7 +146,7 @@ fn container(case: &Case<'_, '_>) -> Option<Pattern> {
     let x = case.x;
     let ret = case.ret(x).filter(|_| case.class(x).arg.is_nil());
     if let Some(element) = ret.filter(|ret| !nothing(ret)) {
-        let mut puts = case.others().filter(|item| case.class(item).arg == *element);
+        let mut puts = case.others().filter(|item| adds(case.object.op(item), element));
         let took = |item: &&Item| removes(item) && case.ret(item) == Some(element);
         let taken = case.others().find(took).filter(|taken| removes(x) || taken.res < x.inv);
         if let (Some(taken), Some(put), None) = (taken, puts.next(), puts.next())
@@ -157,7 +163,12 @@ fn container(case: &Case<'_, '_>) -> Option<Pattern> {
             return case.pattern("duplicate-delivery", [taken, put], because);
         }
     }
-    if !case.minimal {
+    // The models have no capacity, so a refusal is impossible whatever happens to other elements.
+    let is_refused = |item: &Item| {
+        let class = case.class(item);
+        !class.arg.is_nil() && !inserted(class.ret())
+    };
+    if !case.minimal || case.items.iter().any(is_refused) {
         return None;
     }
     let left = |op: Op<'_>| {
