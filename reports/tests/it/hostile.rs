@@ -149,7 +149,7 @@ fn text_cannot_forge_a_line() {
 
 #[test]
 fn a_page_does_not_grow_with_a_value() {
-    let huge = "<&\"x".repeat(1 << 17);
+    let huge = "<&\"x".repeat(1 << 20);
     let sample = poisoned(&huge);
     let (html, text) = (sample.html(), sample.text());
     // The command must be exact, so it is the only text that is never truncated, with up to seven
