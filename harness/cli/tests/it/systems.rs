@@ -2,9 +2,13 @@
 //! installed (`ci/external/install`).
 
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use crate::docs::{commands, expected};
 use crate::harness::{DANSO, nightly, project, shell, turn};
+
+/// The documents promise their exit codes for a machine that runs one cluster of a real system.
+static ONE_SYSTEM: Mutex<()> = Mutex::new(());
 
 /// Whether a program is installed.
 pub(crate) fn installed(program: &str) -> bool {
@@ -34,6 +38,7 @@ fn works(system: &str, programs: &[&str]) {
     if !nightly() {
         return;
     }
+    let _system = ONE_SYSTEM.lock().unwrap_or_else(PoisonError::into_inner);
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     for folder in ["ci", "targets"] {
