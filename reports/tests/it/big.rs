@@ -1,12 +1,10 @@
 //! The page of a long run is small enough to send.
 
-use crate::markup;
-use crate::sample;
+use crate::{markup, nightly, sample};
 
 #[test]
 fn two_hundred_thousand_operations() {
-    if std::env::var_os("DANSO_NIGHTLY").is_none() {
-        println!("skipped: runs nightly (DANSO_NIGHTLY)");
+    if !nightly() {
         return;
     }
     let sample = sample::big(200_000);

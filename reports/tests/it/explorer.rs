@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::hostile::poisoned;
+use crate::nightly;
 use crate::sample::{self, Sample};
 
 /// A page in a browser, with the folder that contains it.
@@ -115,6 +116,9 @@ fn from_an_anomaly_into_the_timeline_and_on_by_keys() {
 
 #[test]
 fn filters_count_and_hide() {
+    if !nightly() {
+        return;
+    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let count = |wanted: &dyn Fn(Op<'_>) -> bool| {
@@ -173,6 +177,9 @@ fn is_part(part: &History, whole: &History, wanted: &[Op<'_>]) {
 
 #[test]
 fn parts_of_the_history_are_histories() {
+    if !nightly() {
+        return;
+    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let history = &sample.history;
@@ -242,6 +249,9 @@ fn whatever_a_value_is_it_is_handed_out_as_it_was() {
 
 #[test]
 fn what_is_cut_is_not_handed_out() {
+    if !nightly() {
+        return;
+    }
     let mut sample = sharp();
     let mut builder = HistoryBuilder::new();
     let huge = Value::from("x".repeat(3 << 20));
@@ -259,8 +269,7 @@ fn what_is_cut_is_not_handed_out() {
 
 #[test]
 fn of_a_long_run_it_says_what_is_missing_and_hands_out_only_what_is_whole() {
-    if std::env::var_os("DANSO_NIGHTLY").is_none() {
-        println!("skipped: runs nightly (DANSO_NIGHTLY)");
+    if !nightly() {
         return;
     }
     let sample = sample::big(200_000);
@@ -287,6 +296,9 @@ fn of_a_long_run_it_says_what_is_missing_and_hands_out_only_what_is_whole() {
 
 #[test]
 fn dragging_and_the_wheel_move_it() {
+    if !nightly() {
+        return;
+    }
     let Some(mut it) = open(&sample::invalid()) else { return };
     it.page.eval("document.getElementById('timeline').scrollIntoView()");
     let mut place = |selector: &str| {
@@ -339,6 +351,9 @@ fn dragging_and_the_wheel_move_it() {
 
 #[test]
 fn an_address_leads_to_an_operation() {
+    if !nightly() {
+        return;
+    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let id = sample.history.row(77).id().0;
@@ -354,6 +369,9 @@ fn an_address_leads_to_an_operation() {
 
 #[test]
 fn nothing_a_target_said_acts() {
+    if !nightly() {
+        return;
+    }
     let sharp = "<img src=x onerror=\"document.title='owned'\"><script>document.title='owned'\
                  </script>\u{0}\u{7f}\u{85}\u{ad}\u{202e}\u{2066}\u{feff}\u{1fffe}\u{e0041}";
     let Some(mut it) = open(&poisoned(sharp)) else { return };
@@ -393,6 +411,9 @@ fn nothing_a_target_said_acts() {
 
 #[test]
 fn a_history_without_times_goes_by_the_order_of_its_events() {
+    if !nightly() {
+        return;
+    }
     let mut builder = HistoryBuilder::new();
     builder.untimed();
     for i in 0..50u32 {
@@ -410,6 +431,9 @@ fn a_history_without_times_goes_by_the_order_of_its_events() {
 
 #[test]
 fn of_very_many_rows_only_those_in_sight_are_drawn() {
+    if !nightly() {
+        return;
+    }
     const OPS: u32 = 30_000;
     let mut builder = HistoryBuilder::new();
     for i in 0..OPS {

@@ -6,6 +6,7 @@ use danso_browser::{Browser, Page};
 
 use crate::figures;
 use crate::hostile::poisoned;
+use crate::nightly;
 use crate::sample::{self, Sample};
 
 fn pages() -> [(&'static str, Sample); 6] {
@@ -22,6 +23,9 @@ fn pages() -> [(&'static str, Sample); 6] {
 /// One test for all properties: opening a page takes longer than inspecting it.
 #[test]
 fn every_page_fits_the_window_and_is_accessible() {
+    if !nightly() {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let Some(browser) = Browser::start() else { return };
     for (name, sample) in pages() {

@@ -7,6 +7,7 @@ use danso_vocab::Verdict;
 
 use super::{Desk, fits_and_is_quiet, picture};
 use crate::hostile::{SHARP, poisoned};
+use crate::nightly;
 
 /// A suite in which every text from a file or a run is `sharp`.
 fn suite(sharp: &str) -> Suite {
@@ -76,13 +77,11 @@ fn texts() -> Vec<String> {
         "W".repeat(1 << 14),
         "<&\"'\u{202e}".repeat(2_000),
     ]);
-    if std::env::var_os("DANSO_NIGHTLY").is_some() {
+    if nightly() {
         return texts;
     }
-    println!("shortened: ci/nightly tries each text alone");
-    let (short, mut long): (Vec<_>, Vec<_>) = texts.into_iter().partition(|t| t.len() < 1000);
-    long.push(short.join(" "));
-    long
+    texts.retain(|text| text.len() < 1000);
+    vec![texts.join(" ")]
 }
 
 #[test]

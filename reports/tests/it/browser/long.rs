@@ -1,16 +1,15 @@
 //! How soon the large timeline of a long run is visible.
 
 use super::Desk;
-use crate::sample;
+use crate::{nightly, sample};
 
 #[test]
 fn a_long_run_opens_soon() {
-    let Some(desk) = Desk::new() else { return };
-    let mut samples = vec![sample::long()];
-    if std::env::var_os("DANSO_NIGHTLY").is_some() {
-        samples.push(sample::big(200_000));
+    if !nightly() {
+        return;
     }
-    for sample in samples {
+    let Some(desk) = Desk::new() else { return };
+    for sample in [sample::long(), sample::big(200_000)] {
         let mut page = desk.open(&format!("long-{}", sample.history.len()), &sample);
         page.wait_for("performance.getEntriesByName('danso:timeline').length");
         let took = page.eval(

@@ -19,7 +19,10 @@ fn sharp() -> Vec<String> {
         "../../../../etc/passwd?x=1&run=2#frag%2e%2e",
     ];
     // Every page takes seconds.
-    let mut all = if nightly() { texts.map(String::from).to_vec() } else { vec![texts.join(" ")] };
+    if !nightly() {
+        return vec![texts.join(" ")];
+    }
+    let mut all = texts.map(String::from).to_vec();
     all.push("W".repeat(1 << 20));
     all.push("<b>&\"'".repeat(150_000));
     all
