@@ -106,6 +106,30 @@ fn test_files_of_the_first_release_are_read() {
 }
 
 #[test]
+fn a_seed_gives_the_plan_of_the_first_release() {
+    // Not `queue`: faults without times of their own are drawn differently now.
+    for (name, test) in [
+        ("append", "noop --workload append --time 300ms --rate 60 --seed 2 --faults none"),
+        ("bank", "two-phase --time 1s --rate 40 --seed 2 --faults none"),
+        ("crdt-set", "crdt --time 1s --rate 40 --seed 2 --faults none"),
+        ("lock", "lock --time 1s --rate 40 --seed 2 --faults none"),
+        ("saga", "saga --time 1s --rate 20 --seed 2 --faults none"),
+        ("split-brain", "test.toml --seed 1"),
+    ] {
+        let run = folder().join(name);
+        let stored = std::fs::read(run.join("plan.json")).unwrap();
+        let stored: serde_json::Value = serde_json::from_slice(&stored).unwrap();
+        let args: Vec<&str> = ["plan", "--json"].into_iter().chain(test.split(' ')).collect();
+        let mut plan: serde_json::Value =
+            serde_json::from_str(&danso(&run, &args).exits(0).out).unwrap();
+        // Workloads have more parameters now.
+        let params = plan["workload"]["params"].as_object_mut().unwrap();
+        params.retain(|name, _| stored["workload"]["params"].get(name).is_some());
+        assert_eq!(plan, stored, "{name}");
+    }
+}
+
+#[test]
 fn a_certificate_of_a_run_begins_as_its_workload_does() {
     let dir = tempfile::tempdir().unwrap();
     copy("split-brain", dir.path());
