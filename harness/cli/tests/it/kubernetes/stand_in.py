@@ -39,7 +39,7 @@ CONFIG = {
     "start": 0.4,  # seconds until the container of a new pod starts
     "inject": 0.3,  # seconds until a fault is in force
     "watch": 4,  # seconds until a watch ends
-    "token": 8,  # seconds until a token expires
+    "token": 4,  # seconds until a token is replaced; it expires after as many again
     "throttle": 25,  # one of this many requests is refused with 429
 }
 KUBECONFIG = """apiVersion: v1
@@ -96,7 +96,8 @@ class Api:
 
     def renew(self):
         while True:
-            self.tokens = [secrets.token_hex(8)]
+            # kubectl gives up if a token expires between reading and using it.
+            self.tokens = [secrets.token_hex(8), *self.tokens[:1]]
             credential = {
                 "apiVersion": "client.authentication.k8s.io/v1beta1",
                 "kind": "ExecCredential",
