@@ -1,5 +1,6 @@
 //! Running danso from tests.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -41,7 +42,16 @@ fn turns() -> MutexGuard<'static, Turns> {
 
 /// Waits until `free`.
 fn wait<'a>(turns: MutexGuard<'a, Turns>, free: fn(&Turns) -> bool) -> MutexGuard<'a, Turns> {
-    CHANGED.wait_while(turns, |t| !free(t)).unwrap_or_else(PoisonError::into_inner)
+    let since = Instant::now();
+    let turns = CHANGED.wait_while(turns, |t| !free(t)).unwrap_or_else(PoisonError::into_inner);
+    // `ci/test` subtracts this time from that of the test, whose name the thread has.
+    if let Some(file) = std::env::var_os("DANSO_TEST_WAITS")
+        && let Some(test) = std::thread::current().name()
+    {
+        let mut file = std::fs::File::options().append(true).create(true).open(file).unwrap();
+        writeln!(file, "-{:.3} {test}", since.elapsed().as_secs_f64()).unwrap();
+    }
+    turns
 }
 
 /// Every test that starts clusters holds this.
