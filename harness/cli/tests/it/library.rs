@@ -186,6 +186,8 @@ fn an_ordinary_user_has_the_proxy_in_a_test() {
     let name = "library::an_ordinary_user_has_the_proxy_in_a_test";
     let mut command = Command::new("setpriv");
     command.args(ids).arg(this).args([name, "--exact", "--nocapture"]);
+    // That user may not write to this file.
+    command.env_remove("DANSO_TEST_WAITS");
     let output = command.env("DANSO_BIN", danso).current_dir("/tmp").output().unwrap();
     Ran::new(&output).exits(0).says("1 passed");
 }
