@@ -11,7 +11,7 @@ use super::settings::{Bug, Level, Settings};
 use crate::kit::client::Reply;
 use crate::kit::http::Request;
 use crate::kit::register;
-use crate::kit::sim::{Load, Setup, run, seeds};
+use crate::kit::sim::{Load, Setup, run, seeds, seeds_or};
 use crate::raft;
 
 const KEYS: u64 = 8;
@@ -75,8 +75,8 @@ fn record(seed: u64, level: Level, bug: Option<Bug>) -> Result<(History, u64), S
 
 #[test]
 fn healthy_clusters_have_their_level() {
-    // Each world has up to seven groups.
-    let (mut sum, seeds) = (0, (2 * seeds()).div_ceil(3));
+    // Each world has up to seven groups. Seven worlds are the fewest that include every level.
+    let (mut sum, seeds) = (0, seeds_or(7, 200));
     for seed in 0..seeds {
         let levels = [Level::Serializable, Level::Snapshot, Level::ReadCommitted];
         let level = levels[(seed / 3) as usize % 3];

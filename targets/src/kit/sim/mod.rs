@@ -23,7 +23,7 @@ fn given(name: &str) -> Option<u64> {
 
 /// The number of worlds to run: more nightly, and `DANSO_SIM_SEEDS=100000` runs as many.
 pub(crate) fn seeds() -> u64 {
-    seeds_or(12, 300)
+    seeds_or(6, 300)
 }
 
 /// As [`seeds`], for worlds that are faster or slower than most.

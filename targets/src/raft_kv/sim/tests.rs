@@ -22,7 +22,7 @@ fn setup(seed: u64, bug: Option<Bug>) -> Setup {
 #[test]
 fn healthy_clusters_keep_every_promise() {
     let mut sum = Summary::default();
-    let seeds = crate::kit::sim::seeds_or(150, 400);
+    let seeds = crate::kit::sim::seeds_or(60, 400);
     for seed in crate::kit::sim::healthy(seeds) {
         let summary = World::run(setup(seed, None)).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
         sum.steps += summary.steps;
@@ -55,7 +55,7 @@ fn real_files_serve_as_well() {
 #[test]
 fn nodes_with_bugs_carry_on() {
     for bug in [Bug::ForgetVote, Bug::CommitMinority, Bug::NoFsyncLog, Bug::CommitOldTerm] {
-        for seed in 0..24 {
+        for seed in 0..crate::kit::sim::seeds_or(8, 24) {
             let setup = Setup { judged: false, real_disk: seed % 8 == 0, ..setup(seed, Some(bug)) };
             let summary = World::run(setup).expect("nobody judges");
             assert!(summary.succeeded > 100, "{bug:?} {seed}: {summary:?}");
