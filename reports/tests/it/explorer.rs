@@ -240,6 +240,9 @@ fn sharp() -> Sample {
 
 #[test]
 fn whatever_a_value_is_it_is_handed_out_as_it_was() {
+    if !nightly() {
+        return;
+    }
     let sample = sharp();
     let Some(mut it) = open(&sample) else { return };
     let read = jsonl::read(it.hand_out("slice-view").as_bytes(), Tail::Strict).unwrap();

@@ -94,6 +94,9 @@ fn the_keyboard_can_be_followed(name: &str, page: &mut Page) {
 
 #[test]
 fn the_reproducing_command_can_be_copied() {
+    if !nightly() {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let Some(browser) = Browser::start() else { return };
     let (file, sample) = (folder.path().join("report.html"), sample::invalid());

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::harness::{DANSO, Ran, danso, project, shell, turn};
+use crate::harness::{DANSO, Ran, danso, nightly, project, shell, turn};
 use crate::privileges::{confined, unprivileged};
 
 fn template(name: &str) -> String {
@@ -106,6 +106,9 @@ fn the_release_workflow_checks_and_collects_packages() {
 
 #[test]
 fn the_gitlab_pipeline_works_as_it_is() {
+    if !nightly() {
+        return;
+    }
     let pipeline = yaml("gitlab-ci.yml");
     let usual = &pipeline[".danso"];
     let lines = |list: &Yaml| -> String {

@@ -78,6 +78,10 @@ curl() {
     command curl "$@"
 }"#;
 
+/// The runs of these pages take minutes, and other tests run the same features.
+const NIGHTLY_RUNS: &[&str] =
+    &["faults.md", "hunting.md", "maelstrom.md", "testing-your-system.md"];
+
 /// Runs the commands of a document, one after the other.
 fn works(document: &Path) {
     let text = std::fs::read_to_string(document).unwrap();
@@ -92,6 +96,7 @@ fn works(document: &Path) {
         std::os::unix::fs::symlink(project().join(folder), dir.path().join(folder)).unwrap();
     }
     let bin = Path::new(DANSO).parent().unwrap().display().to_string();
+    let no_runs = quick() || NIGHTLY_RUNS.iter().any(|page| document.ends_with(page)) && !nightly();
     for command in commands {
         // The command that runs this very test.
         if command.contains("ci/test") {
@@ -100,9 +105,9 @@ fn works(document: &Path) {
         // Already built: cargo would run the binary under test.
         let command = command.replace("cargo run -- ", "danso ");
         let command = if nightly() { command } else { shortened(&command) };
-        let long = ["danso run", "danso-runs", "danso suite"];
-        if quick() && long.iter().any(|long| command.contains(long)) {
-            println!("skipped: {command} (quick)");
+        let long = ["danso run", "danso-runs", "danso suite", "danso hunt"];
+        if no_runs && long.iter().any(|long| command.contains(long)) {
+            println!("skipped: {command}");
             continue;
         }
         let began = std::time::Instant::now();

@@ -92,6 +92,9 @@ fn a_log_that_forgets_messages_loses_writes() {
 
 #[test]
 fn transactions_are_isolated_and_dirty_ones_are_found() {
+    if !nightly() {
+        return;
+    }
     let _turn = turn();
     example("txn", None, &[]).0.exits(0);
     let (said, results) = example("txn", Some(r#"["./txn.py","--dirty"]"#), &[]);

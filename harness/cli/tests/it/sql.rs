@@ -18,8 +18,7 @@ pub(crate) fn postgres() -> bool {
 
 /// Whether MariaDB and Galera can run here, in a nightly test.
 fn nightly_mariadb() -> bool {
-    if std::env::var_os("DANSO_NIGHTLY").is_none() {
-        println!("skipped: DANSO_NIGHTLY is not set");
+    if !nightly() {
         return false;
     }
     let found = ["/usr/sbin/mariadbd", "/usr/lib/galera/libgalera_smm.so", "/usr/bin/rsync"]
@@ -130,17 +129,13 @@ fn secured_ends(dir: &Path, target: &str, client: &str) {
     secured(dir, target, client, r#"{ ca = "cert.pem", server-name = "db.test" }"#).exits(0);
     // Its certificate is not valid for the address that the client connects to.
     secured(dir, target, client, r#"{ ca = "cert.pem" }"#).exits(2).says("no-connection: ");
-    if std::env::var_os("DANSO_NIGHTLY").is_some() {
-        // No root certificate of this machine has signed it.
-        secured(dir, target, client, r#"{ server-name = "db.test" }"#)
-            .exits(2)
-            .says("UnknownIssuer");
-    }
+    // No root certificate of this machine has signed it.
+    secured(dir, target, client, r#"{ server-name = "db.test" }"#).exits(2).says("UnknownIssuer");
 }
 
 #[test]
 fn postgres_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
-    if !postgres() || quick() {
+    if !nightly() || !postgres() {
         return;
     }
     let _turn = turn();
