@@ -19,13 +19,16 @@ struct Row {
     network: &'static str,
     /// The only target that has it, if it is not one of the others.
     target: Option<&'static str>,
+    /// The options of `probe` for this fault and those that follow it in one run.
+    probe: &'static str,
     /// The allowed exit codes of a run of `probe` and one of `raft-kv` with it.
     exits: [&'static [i32]; 2],
     shows: fn(&Seen<'_>) -> Result<(), String>,
 }
 
 const fn row(kind: &'static str, args: &'static str) -> Row {
-    Row { kind, args, network: "auto", target: None, exits: [&[0], &[0]], shows: |_| Ok(()) }
+    let exits: [&[i32]; 2] = [&[0], &[0]];
+    Row { kind, args, network: "auto", target: None, probe: "", exits, shows: |_| Ok(()) }
 }
 
 /// All faults `danso list faults` knows, each at least once.
@@ -75,10 +78,11 @@ const MATRIX: &[&[Row]] = &[
         row("disk-error", "nodes = 'n1', op = 'fsync'"),
         row("disk-full", "nodes = 'n1'"),
         row("read-only", "nodes = 'n1'"),
-        // Half of what a node uses may all be page cache, which it does not miss.
-        row("memory", "nodes = 'n1', most = 1"),
         row("limit-file-size", "nodes = 'n1', most = 10"),
     ],
+    // A limit has no effect on a node that needs no more memory than it has, and half of what a
+    // node uses may all be page cache, which it does not miss.
+    &[Row { probe: "grow-kib = 512", ..row("memory", "nodes = 'n1', most = 1") }],
     &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
     &[Row { exits: LOSES, ..row("fsync-lie", "nodes = 'n1'") }],
     &[Row { exits: LOSES, ..row("snapshot-restore", "nodes = 'n1'") }],
@@ -183,8 +187,10 @@ fn unavailable(doctor: &Ran, row: &Row) -> Option<String> {
 
 /// Runs all of these against a target, one after the other.
 fn meet(dir: &Path, target: &str, rows: &[&Row]) {
-    let head =
-        format!("name = 'matrix'\nnetwork = '{}'\n[target]\nkind = '{target}'\n", rows[0].network);
+    let (network, options) = (rows[0].network, if target == "probe" { rows[0].probe } else { "" });
+    let head = format!(
+        "name = 'matrix'\nnetwork = '{network}'\n[target]\nkind = '{target}'\noptions = {{ {options} }}\n"
+    );
     observe(dir, &head, target, (rows, 1.0), |test, seed| {
         danso(dir, &["run", test, "--seed", seed])
     });
