@@ -48,11 +48,6 @@ const OPTIONS: &[ParamSpec] = &[
         default: || true.into(),
     },
     ParamSpec { name: "tick-ms", about: "time between two lines of output", default: || 50.into() },
-    ParamSpec {
-        name: "grow-kib",
-        about: "memory that a node allocates and keeps with each line of output",
-        default: || 0.into(),
-    },
 ];
 
 /// Checked options.
@@ -60,7 +55,6 @@ const OPTIONS: &[ParamSpec] = &[
 struct Settings {
     fsync: bool,
     tick_ms: u64,
-    grow_kib: u64,
 }
 
 impl Settings {
@@ -71,11 +65,9 @@ impl Settings {
         }
         let params = Params::complete(OPTIONS, given).map_err(|e| format!("probe: {e}"))?;
         let fsync = params.get("fsync");
-        let number = |name, range| params.int(name, range).map_err(|e| format!("probe: {e}"));
         Ok(Settings {
             fsync: fsync.bool().ok_or_else(|| format!("probe: fsync = {fsync}: true or false"))?,
-            tick_ms: number("tick-ms", 5..=60_000)? as u64,
-            grow_kib: number("grow-kib", 0..=1_024)? as u64,
+            tick_ms: params.int("tick-ms", 5..=60_000).map_err(|e| format!("probe: {e}"))? as u64,
         })
     }
 }

@@ -58,8 +58,6 @@ struct Options {
     data: PathBuf,
     fsync: bool,
     tick: Duration,
-    /// Bytes to allocate with each tick.
-    grow: usize,
 }
 
 impl Options {
@@ -84,7 +82,6 @@ impl Options {
             data: PathBuf::from(get("data")?),
             fsync: parsed("fsync", get("fsync")?)?,
             tick: Duration::from_millis(parsed("tick-ms", get("tick-ms")?)?),
-            grow: get("grow-kib").map_or(Ok(0), |kib| parsed::<usize>("grow-kib", kib))? << 10,
         })
     }
 }
@@ -113,11 +110,7 @@ async fn serve(options: Options) -> Result<(), String> {
         .map_err(|e| format!("probe: cannot listen on {}: {e}", options.listen))?;
     let reader = node.clone();
     tokio::spawn(async move {
-        let mut kept = Vec::new();
         loop {
-            // Not zeros: the kernel counts only pages that are written.
-            kept.resize(kept.len() + options.grow, 1_u8);
-            std::hint::black_box(&kept);
             println!("{}", reader.readings());
             tokio::time::sleep(options.tick).await;
         }

@@ -51,7 +51,6 @@ impl Target for Probe {
             ("data", node.data.to_string_lossy().into_owned()),
             ("fsync", self.settings.fsync.to_string()),
             ("tick-ms", self.settings.tick_ms.to_string()),
-            ("grow-kib", self.settings.grow_kib.to_string()),
         ] {
             args.extend([format!("--{name}"), value]);
         }

@@ -19,16 +19,13 @@ struct Row {
     network: &'static str,
     /// The only target that has it, if it is not one of the others.
     target: Option<&'static str>,
-    /// The options of `probe` for this fault and those that follow it in one run.
-    probe: &'static str,
     /// The allowed exit codes of a run of `probe` and one of `raft-kv` with it.
     exits: [&'static [i32]; 2],
     shows: fn(&Seen<'_>) -> Result<(), String>,
 }
 
 const fn row(kind: &'static str, args: &'static str) -> Row {
-    let exits: [&[i32]; 2] = [&[0], &[0]];
-    Row { kind, args, network: "auto", target: None, probe: "", exits, shows: |_| Ok(()) }
+    Row { kind, args, network: "auto", target: None, exits: [&[0], &[0]], shows: |_| Ok(()) }
 }
 
 /// All faults `danso list faults` knows, each at least once.
@@ -80,9 +77,8 @@ const MATRIX: &[&[Row]] = &[
         row("read-only", "nodes = 'n1'"),
         row("limit-file-size", "nodes = 'n1', most = 10"),
     ],
-    // A limit has no effect on a node that needs no more memory than it has, and half of what a
-    // node uses may all be page cache, which it does not miss.
-    &[Row { probe: "grow-kib = 512", ..row("memory", "nodes = 'n1', most = 1") }],
+    // Half of what a node uses may all be page cache, which it does not miss.
+    &[row("memory", "nodes = 'n1', most = 1")],
     &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
     &[Row { exits: LOSES, ..row("fsync-lie", "nodes = 'n1'") }],
     &[Row { exits: LOSES, ..row("snapshot-restore", "nodes = 'n1'") }],
@@ -187,10 +183,8 @@ fn unavailable(doctor: &Ran, row: &Row) -> Option<String> {
 
 /// Runs all of these against a target, one after the other.
 fn meet(dir: &Path, target: &str, rows: &[&Row]) {
-    let (network, options) = (rows[0].network, if target == "probe" { rows[0].probe } else { "" });
-    let head = format!(
-        "name = 'matrix'\nnetwork = '{network}'\n[target]\nkind = '{target}'\noptions = {{ {options} }}\n"
-    );
+    let head =
+        format!("name = 'matrix'\nnetwork = '{}'\n[target]\nkind = '{target}'\n", rows[0].network);
     observe(dir, &head, target, (rows, 1.0), |test, seed| {
         danso(dir, &["run", test, "--seed", seed])
     });
@@ -240,11 +234,16 @@ fn observe(
             "[[fault]]\nkind = '{}'\nargs = {{ {}, at = ['{at:.1}s'], for = '{lasts:.1}s' }}\n",
             row.kind, row.args
         );
-        if row.kind == "slow-close" {
+        let kill = match row.kind {
             // Connections must close during the fault for it to take effect.
+            "slow-close" => Some((at + 0.3, 200)),
+            // A running node may need no more memory than it has. One that starts does.
+            "memory" => Some((at - 0.4, 700)),
+            _ => None,
+        };
+        if let Some((at, ms)) = kill {
             test += &format!(
-                "[[fault]]\nkind = 'kill'\nargs = {{ nodes = 'n1', at = ['{:.1}s'], for = '200ms' }}\n",
-                at + 0.3
+                "[[fault]]\nkind = 'kill'\nargs = {{ nodes = 'n1', at = ['{at:.1}s'], for = '{ms}ms' }}\n"
             );
         }
     }
