@@ -70,7 +70,9 @@ fn keys_of_an_earlier_run_are_not_found() {
     assert!(history.contains("\"k1\"") && !history.contains("-k1"), "histories have plain names");
     let plain = format!("prefix = false\n{REGISTER}");
     store.test(dir.path(), registers, &plain).exits(0);
-    store.test(dir.path(), registers, &plain).exits(1).says("thin-air");
+    // With some seeds every key would be written before it is read.
+    let reads = "\"register\"\nparams = { keys = 4, mix = { read = 1 } }";
+    store.test(dir.path(), reads, &plain).exits(1).says("thin-air");
 }
 
 #[test]
