@@ -133,6 +133,12 @@ impl Page {
 
     /// Puts `lines` into force, in all processes at once.
     pub fn publish(&mut self, lines: &Lines) {
+        self.publish_if(lines, || true);
+    }
+
+    /// Like [`Page::publish`], if `in_time` is true when only one instruction remains to be done.
+    /// Returns whether it was.
+    pub(super) fn publish_if(&mut self, lines: &Lines, in_time: impl FnOnce() -> bool) -> bool {
         let shared = self.shared();
         // Readers that loaded the generation before the current one may still read the slot filled
         // below, so the current generation must become visible before these writes.
@@ -143,7 +149,11 @@ impl Page {
                 to.store(from, Ordering::Relaxed);
             }
         }
-        shared.generation.store(next, Ordering::Release);
+        let in_time = in_time();
+        if in_time {
+            shared.generation.store(next, Ordering::Release);
+        }
+        in_time
     }
 }
 
@@ -223,6 +233,7 @@ mod tests {
             let mut lines = Lines::default();
             lines[11] = Line { offset, strobe_by: 9, ..Line::default() };
             page.publish(&lines);
+            assert!(!page.publish_if(&Lines::default(), || false));
             assert_eq!(page.lines(), lines);
             assert_eq!(decode(&std::fs::read(&path).unwrap()), Some((page.token(), lines)));
         }

@@ -236,8 +236,7 @@ impl State {
             }
             // If this thread was preempted in the meantime, a process may be about to read a time
             // at which the change would already be in effect: try again with more lead time.
-            if now(libc::CLOCK_MONOTONIC) - begun < ahead / 2 {
-                self.page.publish(&lines);
+            if self.page.publish_if(&lines, || now(libc::CLOCK_MONOTONIC) - begun < ahead / 2) {
                 (self.layers, self.begins) = (layers, begins);
                 return;
             }
