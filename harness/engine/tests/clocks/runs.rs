@@ -132,31 +132,36 @@ fn every_mode_is_seen_and_healed() {
         args.extend_from_slice(more);
         args
     };
-    let cases = [
+    // Each node has one fault in a run: on a busy machine a second one could begin before the
+    // first is healed, and their effects would add up.
+    let observe = |cases: [Vec<(&'static str, Value)>; 3]| {
+        let faults = cases.map(|args| ("clock", args));
+        let (history, site, _dir) = go(&faults, Duration::from_millis(1700));
+        let effects = effects(&history);
+        assert_eq!(effects.len(), faults.len());
+        for ((bit, words), (_, args)) in effects.iter().zip(&faults) {
+            assert!(bit, "{args:?}: {words}");
+        }
+        // Processes started after the last change show the true time again.
+        let now = true_clock(ClockId::CLOCK_REALTIME);
+        for node in 1..=3 {
+            let last = *lives(&site, node)[0].last().unwrap();
+            assert!((now - 60 * SECOND..=now).contains(&last), "n{node}: {}", last - now);
+        }
+        effects
+    };
+    let effects = observe([
         of("jump-back", "n1", "100ms", &[("by", "1d".into())]),
         of("strobe", "n2", "110ms", &[("by", "5s".into()), ("period", "10ms".into())]),
         of("drift", "n3", "120ms", &[("rate", "1.5".into()), ("monotonic", true.into())]),
-        of("freeze", "n1", "800ms", &[]),
-        of("slew", "n2", "810ms", &[("by", "-300ms".into()), ("over", "400ms".into())]),
-        of("reset", "n3", "820ms", &[]),
-    ];
-    let faults = cases.map(|args| ("clock", args));
-    let (history, site, _dir) = go(&faults, Duration::from_millis(1700));
-    let effects = effects(&history);
-    assert_eq!(effects.len(), faults.len());
-    for ((bit, words), (_, args)) in effects.iter().zip(&faults) {
-        assert!(bit, "{args:?}: {words}");
-    }
-    // A busy machine reads the two clocks some milliseconds apart.
-    let is_a_day = ["-86400.0", "-86399.9"].iter().any(|day| effects[0].1.contains(day));
-    assert!(is_a_day, "{}", effects[0].1);
+    ]);
+    assert!(effects[0].1.contains("-86400.000 s in"), "{}", effects[0].1);
     assert!(effects[2].1.contains("(monotonic +0."), "{}", effects[2].1);
-    // Processes started after the last change show the true time again.
-    let now = true_clock(ClockId::CLOCK_REALTIME);
-    for node in 1..=3 {
-        let last = *lives(&site, node)[0].last().unwrap();
-        assert!((now - 60 * SECOND..=now).contains(&last), "n{node}: {}", last - now);
-    }
+    observe([
+        of("freeze", "n1", "100ms", &[]),
+        of("slew", "n2", "110ms", &[("by", "-300ms".into()), ("over", "400ms".into())]),
+        of("reset", "n3", "120ms", &[]),
+    ]);
 }
 
 #[test]
