@@ -4,7 +4,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::harness::{Ran, danso, latest, nightly, project, quick, shell, turn};
+use crate::harness::{Ran, alone, danso, latest, nightly, project, quick, shell, turn};
 
 /// Whether a PostgreSQL server can run here, under its own user.
 pub(crate) fn postgres() -> bool {
@@ -245,7 +245,11 @@ fn nightly_a_galera_cluster_that_dies_as_a_whole_loses_nothing() {
 #[test]
 fn nightly_a_galera_node_that_dies_while_it_is_sent_a_copy_comes_back() {
     if nightly_mariadb() {
-        valid("galera-copy", 1);
+        // On a busy machine the node is killed earlier, while the others agree on its return. They
+        // may then time out and lose their primary component for good.
+        let _turn = alone();
+        let dir = tempfile::tempdir().unwrap();
+        run(dir.path(), "galera-copy", 1).exits(0);
     }
 }
 
