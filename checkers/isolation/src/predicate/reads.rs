@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::lean::SortOn;
 use danso_vocab::{Limits, Status};
+use rustc_hash::FxHashSet;
 
 use super::rows::{Rows, Step};
 
@@ -109,7 +110,9 @@ impl<'r, 'h> Reads<'r, 'h> {
                 return Err("the searches miss too many rows; raise --memory".to_owned());
             }
             if txn.op.is_ok() && !(rows.has_initial && number == 0) {
+                let first = reads.choices.len();
                 reads.read(number, &txn.steps, &mut matching)?;
+                reads.merge_choices(first);
             }
         }
         Ok(reads)
@@ -165,6 +168,18 @@ impl<'r, 'h> Reads<'r, 'h> {
             }
         }
         Ok(())
+    }
+
+    /// Keeps one of the choices from `first` on, which are those of one transaction, that read the
+    /// same row and are explained by the same versions. If they saw different ones, there would only
+    /// be more dependencies.
+    fn merge_choices(&mut self, first: usize) {
+        let mut seen = FxHashSet::default();
+        let mut choices = self.choices.split_off(first);
+        choices.retain(|Choice { read, places }| {
+            seen.insert((read.key, read.is_miss(), places.clone()))
+        });
+        self.choices.append(&mut choices);
     }
 
     /// The rows that satisfy a predicate at some time.

@@ -5,7 +5,7 @@ mod locking;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use danso_checkers_common::testing::{Shape, cases, events, history, mutate, show};
+use danso_checkers_common::testing::{Shape, cases, events, history, mutate, seed, show};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Checker, Event, History, LevelStatus, Limits, Op, Outcome, Process, Rng, Status, Time,
@@ -237,7 +237,7 @@ impl<'h> Search<'h> {
 
 #[test]
 fn levels_are_those_of_brute_force() {
-    let mut rng = Rng::new(7);
+    let mut rng = Rng::new(seed(7));
     // By level: how often it is ruled out, allowed and undecided.
     let mut seen = BTreeMap::<&str, [u32; 3]>::new();
     for _ in 0..cases(2_500) {
@@ -269,8 +269,32 @@ fn levels_are_those_of_brute_force() {
     }
     println!("{seen:#?}");
     for (name, [ruled_out, allowed, undecided]) in seen {
-        assert!(ruled_out > 100 && allowed > 100 && undecided == 0, "{name}");
+        assert!(ruled_out > 100 && allowed > 100, "{name}");
+        // Even four transactions can have more explanations than are tried, if they write equal values.
+        assert!(undecided <= (ruled_out + allowed) / 100_000, "{name}");
     }
+}
+
+#[test]
+fn repeated_searches_do_not_multiply_the_explanations() {
+    let search = "[:rp :true {:x 0, :y 0}]";
+    let searches = [search; 16].join(" ");
+    let txn = |kind: &str, process: u32, writes: &str| {
+        format!("{{:type :{kind}, :process {process}, :f :txn, :value [{searches} {writes}]}}\n")
+    };
+    // Each of the two concurrent transactions is first assumed to read from the other one.
+    let (x, y) = ("[:insert :x 0]", "[:insert :y 0]");
+    let text = [
+        "{:type :invoke, :process 0, :f :init, :value {:x 0, :y 0}}\n".to_owned(),
+        "{:type :ok, :process 0, :f :init, :value {:x 0, :y 0}}\n".to_owned(),
+        txn("invoke", 1, x),
+        txn("invoke", 2, y),
+        txn("ok", 1, x),
+        txn("ok", 2, y),
+    ];
+    let history = read(text.concat().as_bytes(), &Options::default()).unwrap().history;
+    let finding = ClosedPredicate::default().check(&history, &Limits::default());
+    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
 }
 
 #[test]
