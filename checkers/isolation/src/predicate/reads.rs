@@ -170,9 +170,9 @@ impl<'r, 'h> Reads<'r, 'h> {
         Ok(())
     }
 
-    /// Keeps one of the choices from `first` on, which are those of one transaction, that read the
-    /// same row and are explained by the same versions. If they saw different ones, there would only
-    /// be more dependencies.
+    /// Removes duplicates among the choices of one transaction, which begin at `first`: reads of the
+    /// same row that the same versions explain. Letting them see different versions only adds
+    /// dependencies, so it cannot remove a cycle.
     fn merge_choices(&mut self, first: usize) {
         let mut seen = FxHashSet::default();
         let mut choices = self.choices.split_off(first);
