@@ -45,7 +45,8 @@ pub enum AnyChecker {
 }
 
 /// All checkers.
-pub const CHECKERS: &[CheckerSpec] = &[
+// A constant would have its models compiled again in each crate that names it.
+pub static CHECKERS: &[CheckerSpec] = &[
     object(models::register::REGISTER),
     object(models::register::CAS_REGISTER),
     object(models::mutex::MUTEX),
