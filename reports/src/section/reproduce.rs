@@ -70,9 +70,10 @@ fn decided(plan: &Plan) -> Vec<(String, String)> {
         (
             "expected".to_owned(),
             format!(
-                "{}, at least {} ops ok and {:.0} % of them after healing",
+                "{}, at least {} successful operation{}, and a success rate of {:.0} % after healing",
                 plan.expect.verdict,
                 plan.expect.min_ops,
+                if plan.expect.min_ops == 1 { "" } else { "s" },
                 plan.expect.ok_rate * 100.0
             ),
         ),
