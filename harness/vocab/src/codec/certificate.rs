@@ -59,6 +59,7 @@ enum StoredStep {
 }
 
 /// The bytes of a certificate file.
+#[inline]
 pub fn write(certificate: &Certificate) -> Vec<u8> {
     let numbers = |ops: &[OpId]| ops.iter().map(|op| op.0).collect::<Vec<_>>();
     let (orders, core) = match &certificate.proof {
@@ -99,6 +100,7 @@ fn store_step(step: Removal) -> StoredStep {
 ///
 /// # Errors
 /// If it is not in this format, or its proof is for another verdict.
+#[inline]
 pub fn read(bytes: &[u8]) -> Result<Certificate, ReadError> {
     let stored: Stored<FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;

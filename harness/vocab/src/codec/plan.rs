@@ -99,6 +99,7 @@ struct StoredExpect {
 }
 
 /// The bytes of `plan.json`.
+#[inline]
 pub fn write(plan: &Plan) -> Vec<u8> {
     let stored = Stored {
         format: FORMAT,
@@ -186,6 +187,7 @@ fn store_injection(injection: &Injection) -> StoredInjection<AsJson<'_>> {
 ///
 /// # Errors
 /// If it is not a plan of this format.
+#[inline]
 pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     let stored: Stored<String, FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;

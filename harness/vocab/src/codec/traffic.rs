@@ -117,6 +117,7 @@ pub struct Traffic {
 ///
 /// # Errors
 /// The first line that is not part of a traffic log.
+#[inline]
 pub fn read(bytes: &[u8]) -> Result<Traffic, ReadError> {
     let mut lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
     let wrong = |number: usize, error: &serde_json::Error| ReadError {

@@ -46,6 +46,7 @@ struct StoredAnomaly<V> {
 }
 
 /// The bytes of a certificate file.
+#[inline]
 pub fn write(certificate: &TxnCertificate) -> Vec<u8> {
     let numbers = |ops: &[OpId]| Some(ops.iter().map(|op| op.0).collect::<Vec<_>>());
     let mut stored = Stored {
@@ -89,6 +90,7 @@ fn store_steps(cycle: &[Dependency]) -> Vec<StoredStep<AsJson<'_>>> {
 ///
 /// # Errors
 /// If it is not in this format, or its proof is for another verdict.
+#[inline]
 pub fn read(bytes: &[u8]) -> Result<Option<TxnCertificate>, ReadError> {
     #[derive(Deserialize)]
     struct Kind {
