@@ -110,7 +110,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     let spans = faults.iter().map(|fault| fault.span).chain(undisturbed(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
-    spans.sort_on(|(_, span)| span.start);
+    spans.sort_dyn_by_key(|(_, span)| span.start);
     let mut history = Sent::new(record.history);
     let (mut quiet, mut has_quiet) = (Requested::default(), false);
     let mut kinds = BTreeMap::<String, (u64, [Requested; 2])>::new();
@@ -219,7 +219,7 @@ fn undisturbed(record: &Record<'_>, faults: &[InForce<'_>]) -> Vec<Span> {
     let mut from = phase("load").unwrap_or(first);
     let end = phase("heal").unwrap_or(record.history.end().0);
     let mut around: Vec<Span> = faults.iter().map(|fault| fault.around).collect();
-    around.sort_on(|span| span.start);
+    around.sort_dyn_by_key(|span| span.start);
     around.push(Span { start: end, stop: end });
     let mut quiet = Vec::new();
     for span in around {

@@ -208,7 +208,7 @@ fn cell(test: &Test) -> Markup {
 
 fn list(suite: &Suite) -> Markup {
     let mut tests: Vec<_> = suite.tests.iter().collect();
-    tests.sort_on(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
+    tests.sort_dyn_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
     let chosen = suite.tests.iter().any(|t| t.chosen.is_some());
     html! {
         div .scroller tabindex="0" role="region" aria-labelledby="tests-title" {

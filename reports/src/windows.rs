@@ -58,7 +58,7 @@ pub(crate) fn all(record: &Record<'_>) -> Vec<Window> {
     if record.results.faults.is_empty() {
         windows = from_notes(record, end);
     }
-    windows.sort_on(|w| (w.start, w.id));
+    windows.sort_dyn_by_key(|w| (w.start, w.id));
     windows
 }
 

@@ -7,6 +7,7 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Monitor;
+use danso_engine::task;
 use danso_vocab::codec::json;
 use danso_vocab::{Plan, Progress, Results, Value};
 
@@ -59,7 +60,7 @@ impl Live {
     fn showing(line: impl FnMut(Duration) -> Option<String> + Send + 'static) -> Live {
         let (stop, stopped) = mpsc::channel();
         let show = move || show(line, &stopped);
-        let thread = std::thread::Builder::new().name("display".to_owned()).spawn(show).ok();
+        let thread = task::spawn_thread("display", show).ok();
         Live { stop: Some(stop), thread }
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn pages() -> Vec<Page> {
             Some(Page { topic: file.path().file_stem()?.to_str()?, title, text })
         })
         .collect();
-    pages.sort_on(|page| page.topic);
+    pages.sort_dyn_by_key(|page| page.topic);
     pages
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_reports::{NodeLog, Record};
 use danso_vocab::Results;
+use danso_vocab::lean::IntoTree;
 
 use crate::load::{self, Loaded};
 
@@ -32,9 +33,10 @@ pub(crate) fn machine() -> BTreeMap<String, String> {
     let cpus = std::thread::available_parallelism().map_or(0, usize::from);
     let kernel =
         format!("{} {}", read("/proc/sys/kernel/ostype"), read("/proc/sys/kernel/osrelease"));
-    BTreeMap::from([
+    [
         ("danso".to_owned(), env!("CARGO_PKG_VERSION").to_owned()),
         ("kernel".to_owned(), kernel),
         ("processors".to_owned(), cpus.to_string()),
-    ])
+    ]
+    .into_tree()
 }

@@ -1,6 +1,6 @@
 //! Runs one plan several times, and counts how often a result occurred.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Plan, Results};
 
 use crate::child::{self, Ended, Order};
@@ -65,7 +65,7 @@ impl Repeat<'_> {
         child::write_plan(self.plan, &file)?;
         let args = [file.to_string_lossy().into_owned()];
         let (next, over) = (AtomicU32::new(1), AtomicBool::new(false));
-        let done = Mutex::new(BTreeMap::new());
+        let done = Mutex::new(VecMap::new());
         let count = Arc::new(AtomicU32::new(0));
         let _live = Live::runs(count.clone(), self.times);
         let one = |number: u32| -> anyhow::Result<()> {

@@ -1,13 +1,14 @@
 //! Ctrl-C and SIGTERM.
 
 use danso_engine::progress::Interrupt;
+use danso_engine::task;
 
 /// The first Ctrl-C (or SIGTERM) ends the run in an orderly way, the second immediately.
 pub(crate) fn listen_for_signals(interrupt: &Interrupt) -> anyhow::Result<()> {
     use tokio::signal::unix::{SignalKind, signal};
     let interrupt = interrupt.clone();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
+    task::spawn_thread("signals", move || {
         runtime.block_on(async move {
             let (Ok(mut int), Ok(mut term)) =
                 (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use danso_engine::progress::Interrupt;
+use danso_engine::task;
 use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 
 use crate::check::Budget;
@@ -82,7 +83,7 @@ impl Watch {
         let (limits, stop_load, run) =
             (self.limits.clone(), self.stop_load.clone(), run.to_owned());
         let follow = move || follow(&checkers, &limits, &run, &over, &stop_load);
-        let thread = std::thread::Builder::new().name("live check".to_owned()).spawn(follow);
+        let thread = task::spawn_thread("live check", follow);
         let thread = thread.context("cannot start a thread for --check-live")?;
         self.following = Some(Following { running, thread });
         Ok(())

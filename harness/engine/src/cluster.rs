@@ -1,12 +1,12 @@
 //! [`Cluster`]: a running target.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
@@ -49,8 +49,8 @@ pub struct Cluster {
     pub groups: Option<Groups>,
     pub(crate) site: Site,
     layers: Mutex<Layers>,
-    holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
-    starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
+    holds: Mutex<VecMap<(NodeId, Hold), u32>>,
+    starts: Mutex<VecMap<NodeId, Arc<RwLock<()>>>>,
     winner: Mutex<Option<NodeId>>,
 }
 
@@ -58,7 +58,7 @@ pub struct Cluster {
 #[derive(Default)]
 struct Layers {
     next: u64,
-    layers: BTreeMap<u64, Vec<(Link, Policy)>>,
+    layers: VecMap<u64, Vec<(Link, Policy)>>,
 }
 
 impl Layers {

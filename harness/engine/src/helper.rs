@@ -16,6 +16,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::progress::lock;
+use crate::task;
 
 /// How long the helper may take to answer.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -41,7 +42,7 @@ impl Helper {
         bind(&mut command);
         // The kernel sends the parent-death signal when the thread that started the helper exits,
         // so this thread must outlive it.
-        let keeper = std::thread::Builder::new().name("helper".to_owned()).spawn(move || {
+        let keeper = task::spawn_thread("helper", move || {
             let child = command.spawn();
             // Close our copy of the helper's end of the socket, or we never see the end of the
             // stream when the helper dies.

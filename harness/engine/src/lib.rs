@@ -20,6 +20,7 @@
 //! | `interpreter` | workers that drive clients from generators |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
+//! | [`task`] | starts tasks and threads |
 //! | [`site`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
 
 mod access;
@@ -49,6 +50,7 @@ pub mod schedule;
 pub mod shell;
 pub mod site;
 pub mod target;
+pub mod task;
 mod trial;
 pub mod undo;
 

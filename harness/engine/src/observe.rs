@@ -14,6 +14,7 @@ use crate::platform::{NodeChange, NodeObserver};
 use crate::process::{Listener, LogLine, NodeEvent, NodeEventKind};
 use crate::recorder::Recorder;
 use crate::remote;
+use crate::task;
 
 /// How often the leader is queried.
 const LEADERS_EVERY: Duration = Duration::from_secs(1);
@@ -65,9 +66,9 @@ impl NodeObserver for PlatformNodes {
 /// Samples the leaders and, if this run has any, the clocks periodically, until dropped.
 pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinSet<()> {
     let mut samples = JoinSet::new();
-    samples.spawn(leaders(cluster.clone(), recorder.clone()));
+    samples.spawn(task::boxed(leaders(cluster.clone(), recorder.clone())));
     if !cluster.clocks.is_empty() {
-        samples.spawn(clocks(cluster.clone(), recorder.clone()));
+        samples.spawn(task::boxed(clocks(cluster.clone(), recorder.clone())));
     }
     samples
 }
@@ -94,7 +95,7 @@ async fn clocks(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
         ticks.tick().await;
         let cluster = cluster.clone();
         // This reads the state of every process of the machine.
-        let read = tokio::task::spawn_blocking(move || offsets(&cluster)).await;
+        let read = task::spawn_blocking(move || offsets(&cluster)).await;
         for (node, ahead) in read.unwrap_or_default() {
             recorder.record(&Event::Note(Note::new(note::CLOCK_OFFSET, ahead).nodes([node])));
         }

@@ -1,11 +1,10 @@
 //! Prepares what the faults of a schedule need: separate clocks, disks and control groups.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Schedule};
 use futures_util::future::join_all;
 
@@ -17,6 +16,7 @@ use crate::machines::{Remote, RemoteHelper};
 use crate::need::Need;
 use crate::nemesis;
 use crate::process::cgroup::{Controller, Groups};
+use crate::task;
 
 impl Cluster {
     /// Prepares what the faults of `schedule` need of the cluster, before anything is started.
@@ -85,10 +85,10 @@ impl Cluster {
         remote: &Arc<dyn Remote>,
         log: &str,
         open: impl Fn(&dyn Remote, NodeId, &Path) -> Result<T, String> + Copy + Send + 'static,
-    ) -> Result<BTreeMap<NodeId, T>, String> {
+    ) -> Result<VecMap<NodeId, T>, String> {
         let opening = self.nodes().into_iter().map(|node| {
             let (remote, log) = (remote.clone(), self.site.node(node).join(log));
-            tokio::task::spawn_blocking(move || {
+            task::spawn_blocking(move || {
                 let opened = open(&*remote, node, &log);
                 opened.map(|opened| (node, opened)).map_err(|why| format!("{node}: {why}"))
             })

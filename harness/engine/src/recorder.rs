@@ -11,6 +11,7 @@ use danso_vocab::codec::jsonl::Writer;
 use danso_vocab::{Event, Time};
 
 use crate::progress::{Interrupt, lock};
+use crate::task;
 
 /// How long an event may stay in memory before it is passed to the kernel.
 const FLUSH_EVERY: Duration = Duration::from_millis(250);
@@ -81,9 +82,7 @@ impl Recorder {
         let recorder =
             Arc::new(Recorder { inner: Mutex::new(inner), base: Instant::now(), interrupt });
         let weak = Arc::downgrade(&recorder);
-        std::thread::Builder::new()
-            .name("recorder".to_owned())
-            .spawn(move || flush_often(&weak))?;
+        task::spawn_thread("recorder", move || flush_often(&weak))?;
         Ok(recorder)
     }
 

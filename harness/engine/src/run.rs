@@ -1,13 +1,12 @@
 //! [`run`]: from a plan to a history. Start, load under faults, heal, closing operations, stop.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
+use danso_vocab::lean::{SortOn, VecSet};
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo};
 use futures_util::future::join_all;
 use tokio::sync::watch;
@@ -24,6 +23,7 @@ use crate::resilience::RetryPolicy;
 use crate::schedule::{self, Context, Source};
 use crate::site::Site;
 use crate::target::{Connect, Member, Printed, Target};
+use crate::task;
 use crate::undo::{self, UndoLog};
 
 /// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
@@ -55,7 +55,7 @@ pub struct Setup {
     /// What workers do after all faults are healed.
     pub closing: Generators,
     /// Operations without side effects.
-    pub reads: BTreeSet<&'static str>,
+    pub reads: VecSet<&'static str>,
     /// How to end it early.
     pub interrupt: Interrupt,
     /// Is called with every event as it is recorded.
@@ -147,7 +147,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
     let conductor = Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up };
     // The conductor's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
-    control.spawn(async move {
+    control.spawn(task::boxed(async move {
         let result = conductor.conduct().await;
         let result = match conductor.recorder.finish() {
             Err(error) if result.is_ok() => Err(RunError::Recording(error)),
@@ -156,7 +156,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
         drop(conductor);
         // The receiver waits below; it cannot be gone.
         let _ = notify.send(result);
-    });
+    }));
     notifications.recv().map_err(|_| RunError::Internal("the conductor panicked".to_owned()))?
 }
 
@@ -334,7 +334,7 @@ impl Controller {
             .map_err(|e| format!("setup: {e}"))?;
         // A power failure must lose what the load wrote, not the files of a new database.
         let disks = self.cluster.disks.clone();
-        let synced = tokio::task::spawn_blocking(move || disks.sync()).await;
+        let synced = task::spawn_blocking(move || disks.sync()).await;
         synced.map_err(|e| e.to_string())?.map_err(|e| e.to_string())?;
         if !target.starts() && self.setup.connect.is_none() {
             self.opening().await?;
@@ -375,7 +375,7 @@ impl Controller {
         };
         let source = lock(&self.setup.source).take();
         let source = source.unwrap_or_else(|| Box::new(self.plan.schedule.clone()));
-        let faults = tokio::spawn(async move { schedule::carry_out(source, &context).await });
+        let faults = task::spawn(async move { schedule::carry_out(source, &context).await });
         let pace = Pace { rate: self.plan.load.rate, over, grace: Some(LAST_ANSWERS) };
         let working = self.run_workers(workers, &self.setup.load, "load", pace);
         let timer = async {
@@ -417,7 +417,7 @@ impl Controller {
         while let Some(worker) = working.join_next().await {
             done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
         }
-        done.sort_on(Worker::index);
+        done.sort_dyn_by_key(Worker::index);
         Ok(done)
     }
 

@@ -15,6 +15,7 @@ use crate::nemesis::{self, Active, Effect};
 use crate::platform::Platform;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
+use crate::task;
 use crate::undo::UndoLog;
 
 /// How often the leader is queried while none is found.
@@ -70,12 +71,12 @@ pub(crate) async fn carry_out(mut source: Box<dyn Source>, context: &Context) {
     loop {
         for injection in fresh.drain(..) {
             let (context, notify) = (context.clone(), notify.clone());
-            injections.spawn(async move {
+            injections.spawn(task::boxed(async move {
                 if let Some(seen) = carry_out_one(injection, context).await {
                     // The result is not read any more once the load is over.
                     let _ = notify.send(seen);
                 }
-            });
+            }));
         }
         tokio::select! {
             biased;

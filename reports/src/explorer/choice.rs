@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{Op, Status};
 
 use crate::Record;
@@ -128,7 +128,7 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
         let edges = |w: Window| [w.start.0, w.stop.0];
         marks.extend(windows::all(record).into_iter().flat_map(edges));
     }
-    marks.sort_unstable();
+    marks.sort_dyn();
     marks.dedup();
     let distance = |op: Op<'_>| {
         let at = begin(op);

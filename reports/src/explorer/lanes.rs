@@ -107,7 +107,7 @@ fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Tim
             }
         }
     }
-    changes.values_mut().for_each(|changes| changes.sort_on(|(time, _)| *time));
+    changes.values_mut().for_each(|changes| changes.sort_dyn_by_key(|(time, _)| *time));
     changes
 }
 

@@ -86,7 +86,7 @@ fn lines(tally: &Tally<'_>, waits: &Waits<'_>, per_mille: usize) -> Vec<Vec<(f64
 
 fn table(waits: &[Waits<'_>]) -> Markup {
     let mut rows: Vec<&Waits<'_>> = waits.iter().collect();
-    rows.sort_on(|w| (w.f, w.status));
+    rows.sort_dyn_by_key(|w| (w.f, w.status));
     let cell = |waits: &Waits<'_>, per_mille| quantile(&waits.all, per_mille).map(human);
     let table = html! {
         table {

@@ -73,7 +73,7 @@ impl<'h> Layout<'h> {
             .iter()
             .map(|(at, ops)| Gap { x: bars[*at].start - 5, ops: *ops })
             .collect();
-        bars.sort_on(|bar| bar.part as u8);
+        bars.sort_dyn_by_key(|bar| bar.part as u8);
         let ticks = ticks(&knots, width);
         Layout { lanes, bars, gaps, ticks, width, knots }
     }
@@ -111,7 +111,7 @@ fn lanes(selection: &Selection<'_>) -> Vec<Process> {
         let part = selection.parts().any(|own| own.process() == process);
         lanes.push((!part, process));
     }
-    lanes.sort_unstable();
+    lanes.sort_dyn();
     lanes.dedup();
     lanes.into_iter().map(|(_, process)| process).collect()
 }
@@ -127,7 +127,7 @@ fn ends(bars: &[Bar<'_>]) -> Vec<End> {
             ends.push(end(op.res_rank(), true, time));
         }
     }
-    ends.sort_on(|end| end.rank);
+    ends.sort_dyn_by_key(|end| end.rank);
     ends
 }
 

@@ -75,7 +75,7 @@ pub(super) fn around<'h>(
         .iter()
         .filter_map(|op| near.binary_search_by_key(&op.row(), |near| near.row()).ok())
         .collect();
-    at.sort_unstable();
+    at.sort_dyn();
     at.dedup();
 
     let shown = choose(&near, &at, others)?;
@@ -126,7 +126,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
         left.min(right)
     };
     let mut rest: Vec<usize> = (from..to).filter(|p| own.binary_search(p).is_err()).collect();
-    rest.sort_on(|p| (distance(*p), *p));
+    rest.sort_dyn_by_key(|p| (distance(*p), *p));
     let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).into_tree();
     for p in rest {
         let process = near[p].process();
@@ -135,7 +135,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
             shown.push(p);
         }
     }
-    shown.sort_unstable();
+    shown.sort_dyn();
     shown.dedup();
     Some(shown)
 }

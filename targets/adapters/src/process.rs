@@ -2,7 +2,6 @@
 
 mod table;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +9,7 @@ use std::time::Duration;
 use danso_engine::network::Party;
 use danso_engine::shell;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
+use danso_vocab::lean::VecMap;
 use danso_vocab::{NodeId, Process, Value};
 
 pub(crate) use self::table::build_with;
@@ -69,7 +69,7 @@ struct Described {
     ports: Vec<u16>,
     order: Order,
     roster: Roster,
-    lists: BTreeMap<String, (Template, Of, String, Option<usize>)>,
+    lists: VecMap<String, (Template, Of, String, Option<usize>)>,
     recipes: Vec<Recipe>,
     setup: Vec<Template>,
     teardown: Vec<Template>,

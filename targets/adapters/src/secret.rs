@@ -34,7 +34,7 @@ pub(crate) fn any() -> bool {
 pub(crate) fn hide(text: &str) -> String {
     // A value may be part of a longer one.
     let mut known: Vec<_> = known().iter().map(|(v, n)| (v.clone(), n.clone())).collect();
-    known.sort_on(|(value, _)| std::cmp::Reverse(value.len()));
+    known.sort_dyn_by_key(|(value, _)| std::cmp::Reverse(value.len()));
     known.iter().fold(text.to_owned(), |text, (value, name)| {
         text.replace(value, &format!("{{env:{name}}}"))
     })

@@ -9,8 +9,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
-use crate::kit::map::Map;
 use crate::raft::{Machine, Moment};
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of records in a task.
 const TASK: usize = 20;
@@ -21,7 +21,7 @@ pub(crate) struct Job {
     /// Records that belong to no task yet.
     waiting: Vec<i64>,
     /// The tasks that are not finished, by number.
-    tasks: Map<u64, Task>,
+    tasks: VecMap<u64, Task>,
     /// The processed records.
     result: Vec<i64>,
 }

@@ -21,11 +21,11 @@ use serde::{Deserialize, Serialize};
 use super::settings::{self, Bug, Policy};
 use super::store::{Query, Store};
 use crate::kit::http::Method;
-use crate::kit::map::Map;
 use crate::kit::{self, Boot, Input, Now, Ready, Response, Ticket, json};
 use crate::raft::encoded::Encoded;
 use crate::raft::node::{Parcel, RecordOf};
 use crate::raft::{Host, Service, Settings};
+use danso_vocab::lean::VecMap;
 
 /// How long a node waits for another one, in ns.
 const PATIENCE: u64 = 100_000_000;
@@ -101,9 +101,9 @@ pub(crate) struct Proxy {
     policy: Policy,
     store: Host<Store>,
     entries: BTreeMap<Query, Entry>,
-    fetches: Map<Ticket, Fetch>,
-    asked: Map<u64, Asked>,
-    lists: Map<u64, List>,
+    fetches: VecMap<Ticket, Fetch>,
+    asked: VecMap<u64, Asked>,
+    lists: VecMap<u64, List>,
     next: u64,
     messages: Vec<(NodeId, Message)>,
     answers: Vec<(Ticket, Response)>,
@@ -258,9 +258,9 @@ impl kit::Node for Proxy {
             policy,
             store: Host::new(store, records, now),
             entries: BTreeMap::new(),
-            fetches: Map::new(),
-            asked: Map::new(),
-            lists: Map::new(),
+            fetches: VecMap::new(),
+            asked: VecMap::new(),
+            lists: VecMap::new(),
             // No answer to a question from before a restart is mistaken for another one.
             next: u64::from(start) << 32,
             messages: Vec::new(),

@@ -22,8 +22,8 @@ use super::object::Object;
 use super::set::{Set, Tag};
 use super::settings::{Bug, Settings};
 use crate::kit::http::Method;
-use crate::kit::map::Map;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 /// The messages between replicas. Keys are `counter/NAME` and `set/NAME`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -62,11 +62,11 @@ pub(crate) struct Replica {
     peers: Vec<NodeId>,
     settings: Settings,
     rng: Rng,
-    objects: Map<Key, Object>,
+    objects: VecMap<Key, Object>,
     /// The number of tags assigned so far: no tag is assigned twice.
     tags: u64,
     /// When the last message from each peer arrived, in ns.
-    heard: Map<NodeId, u64>,
+    heard: VecMap<NodeId, u64>,
     unreachable: BTreeSet<NodeId>,
     next_gossip: u64,
     /// Removals, and when this replica received them.
@@ -96,7 +96,7 @@ impl Node for Replica {
             peers,
             settings: boot.settings,
             rng: boot.rng,
-            objects: Map::new(),
+            objects: VecMap::new(),
             tags: 0,
             unreachable: BTreeSet::new(),
             next_gossip: now.mono,

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::codec::json;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +50,7 @@ impl Set {
     pub(super) fn value(&self) -> Value {
         let elements = self.elements.keys().filter_map(|text| json::from_str(text).ok());
         let mut elements: Vec<Value> = elements.collect();
-        elements.sort();
+        elements.sort_dyn();
         Value::List(elements)
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn, VecMap};
 use danso_vocab::{NodeId, Value};
 
 use super::options;
@@ -18,7 +18,7 @@ pub(crate) struct NodeArgs {
     pub(crate) id: NodeId,
     pub(crate) listen: SocketAddr,
     /// The other nodes.
-    pub(crate) peers: BTreeMap<NodeId, SocketAddr>,
+    pub(crate) peers: VecMap<NodeId, SocketAddr>,
     pub(crate) data: PathBuf,
     pub(crate) seed: u64,
     pub(crate) options: BTreeMap<String, Value>,
@@ -27,7 +27,7 @@ pub(crate) struct NodeArgs {
 impl NodeArgs {
     /// Parses these arguments of a node of `target`.
     pub(crate) fn parse(target: &str, args: Vec<String>) -> Result<NodeArgs, String> {
-        let mut given: BTreeMap<&'static str, String> = BTreeMap::new();
+        let mut given: VecMap<&'static str, String> = VecMap::new();
         let mut options = BTreeMap::new();
         let mut args = args.into_iter();
         while let Some(arg) = args.next() {
@@ -66,7 +66,7 @@ impl NodeArgs {
     /// All nodes, in order.
     pub(crate) fn all(&self) -> Vec<NodeId> {
         let mut all: Vec<NodeId> = self.peers.keys().copied().chain([self.id]).collect();
-        all.sort();
+        all.sort_dyn();
         all
     }
 }
@@ -82,7 +82,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 }
 
 /// `1=IP:PORT,2=IP:PORT,…`; may include the node itself; empty if it is the only node.
-fn parse_peers(text: &str) -> Result<BTreeMap<NodeId, SocketAddr>, String> {
+fn parse_peers(text: &str) -> Result<VecMap<NodeId, SocketAddr>, String> {
     let pairs = text.split(',').filter(|part| !part.is_empty()).map(|part| {
         let (id, at) = part
             .split_once('=')

@@ -16,7 +16,7 @@ use super::http::{Request, Response};
 use super::journal::Journal;
 use super::peers::Outbox;
 use super::{Now, Ticket};
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of inputs in one step.
 const BATCH: usize = 1_024;
@@ -44,7 +44,7 @@ pub(super) struct Driver {
     outbox: Outbox,
     inbound: mpsc::Receiver<Inbound>,
     clocks: Clocks,
-    clients: Map<Ticket, oneshot::Sender<Response>>,
+    clients: VecMap<Ticket, oneshot::Sender<Response>>,
     tickets: u64,
 }
 
@@ -57,7 +57,7 @@ impl Driver {
         inbound: mpsc::Receiver<Inbound>,
         clocks: Clocks,
     ) -> Driver {
-        let clients = Map::new();
+        let clients = VecMap::new();
         Driver { node, journal, outbox, inbound, clocks, clients, tickets: 0 }
     }
 

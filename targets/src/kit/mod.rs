@@ -47,7 +47,6 @@ mod encoded;
 pub(crate) mod http;
 pub(crate) mod journal;
 pub(crate) mod json;
-pub(crate) mod map;
 pub(crate) mod options;
 mod peers;
 mod record;

@@ -4,17 +4,17 @@
 //! it depends on. Messages for a peer that is waiting for the response to a POST are sent in that
 //! response.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::body::Bytes;
+use danso_engine::task;
 use danso_vocab::NodeId;
 use tokio::sync::mpsc;
 
 use super::driver::Inbound;
 use super::encoded::list;
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of messages waiting for one peer; more are dropped.
 const QUEUE: usize = 1_024;
@@ -27,17 +27,17 @@ const PATIENCE: Duration = Duration::from_millis(300);
 
 /// The outgoing messages to all peers, each as JSON.
 pub(super) struct Outbox {
-    queues: Map<NodeId, mpsc::Sender<Vec<u8>>>,
+    queues: VecMap<NodeId, mpsc::Sender<Vec<u8>>>,
 }
 
 impl Outbox {
     /// Starts the tasks. Messages in the responses of peers are passed to `inbound`.
     pub(super) fn start(
         from: NodeId,
-        peers: &BTreeMap<NodeId, SocketAddr>,
+        peers: &VecMap<NodeId, SocketAddr>,
         inbound: &mpsc::Sender<Inbound>,
     ) -> Result<Outbox, String> {
-        let mut queues = Map::new();
+        let mut queues = VecMap::new();
         for (peer, address) in peers {
             let (sender, queue) = mpsc::channel(QUEUE);
             let client = reqwest::Client::builder()
@@ -53,7 +53,7 @@ impl Outbox {
                 peer: *peer,
                 inbound: inbound.clone(),
             };
-            tokio::spawn(route.carry(queue));
+            task::spawn(route.carry(queue));
             queues.insert(*peer, sender);
         }
         Ok(Outbox { queues })

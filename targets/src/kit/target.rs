@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_engine::network::Party;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
+use danso_engine::task;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Process, Value};
 
@@ -122,7 +123,7 @@ impl Target for Bundled {
         Box::pin(async {
             let addresses = nodes.iter().map(|n| (n.id, n.reached_from(Party::Control, PORT)));
             // All nodes concurrently: a node that is down must not delay the others' answers.
-            let asked: Vec<_> = addresses.map(|(id, a)| (id, tokio::spawn(status(a)))).collect();
+            let asked: Vec<_> = addresses.map(|(id, a)| (id, task::spawn(status(a)))).collect();
             let mut leaders = Vec::new();
             for (id, answer) in asked {
                 if answer.await.ok().flatten().is_some_and(|status| self.0.leads(&status)) {

@@ -12,8 +12,8 @@ use serde::Serialize;
 use super::agreement::Rules;
 use super::keys::hash;
 use super::message::{Block, Certified, Message, Proposal, Record, Spend, Vote};
-use crate::kit::map::Map;
 use crate::kit::{Ready, Response};
+use danso_vocab::lean::VecMap;
 
 /// The number of messages that it remembers to send them again.
 const OLD: usize = 200;
@@ -34,13 +34,13 @@ pub(super) struct Malice {
     counts: [i64; 3],
     old: Vec<Message>,
     /// The other block that it proposes to some nodes, by the hash of the first one.
-    forged: Map<String, Block>,
+    forged: VecMap<String, Block>,
 }
 
 impl Malice {
     /// An honest node.
     pub(super) fn new(rng: Rng) -> Malice {
-        Malice { act: None, rng, counts: [0; 3], old: Vec::new(), forged: Map::new() }
+        Malice { act: None, rng, counts: [0; 3], old: Vec::new(), forged: VecMap::new() }
     }
 
     /// Changes the behaviour of the node; `None` if it has no such behaviour.

@@ -21,8 +21,8 @@ use super::malice::Malice;
 use super::message::{Certified, Message, Phase, Record, Spend, Vote};
 use super::settings::{Bug, Settings};
 use crate::kit::http::Method;
-use crate::kit::map::Map;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 /// How long a client waits for its answer, in ns.
 const PATIENCE: u64 = 1_500_000_000;
@@ -43,7 +43,7 @@ pub(crate) struct LedgerNode {
     /// Requests of clients that are not in a block yet.
     pending: Vec<Spend>,
     /// The clients that wait for a coin to be spent, and until when.
-    clients: Map<Ticket, (i64, u64)>,
+    clients: VecMap<Ticket, (i64, u64)>,
     /// Messages about the block after the next one.
     early: Vec<Message>,
     /// When to propose the next block, unless another node does.
@@ -238,7 +238,7 @@ impl Node for LedgerNode {
             chain,
             agreement,
             pending: Vec::new(),
-            clients: Map::new(),
+            clients: VecMap::new(),
             early: Vec::new(),
             next_at: 0,
             repeat_at: 0,

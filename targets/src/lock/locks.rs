@@ -15,15 +15,15 @@ use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
 use crate::kit::json;
-use crate::kit::map::Map;
 use crate::raft::{Machine, Moment};
+use danso_vocab::lean::VecMap;
 
 /// The state machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Locks {
-    locks: Map<String, Lease>,
-    resources: Map<String, Guarded>,
-    elections: Map<String, Reign>,
+    locks: VecMap<String, Lease>,
+    resources: VecMap<String, Guarded>,
+    elections: VecMap<String, Reign>,
 }
 
 /// A lock that a client holds, or held.

@@ -5,7 +5,7 @@ use danso_vocab::NodeId;
 use super::log::Position;
 use super::settings::{Bug, Replication, Settings};
 use super::view::View;
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 #[derive(Debug)]
 struct Peer {
@@ -28,7 +28,7 @@ pub(super) struct Primary {
     settings: Settings,
     /// The end of the log when it became primary of this view.
     began: Position,
-    peers: Map<NodeId, Peer>,
+    peers: VecMap<NodeId, Peer>,
     /// Messages to members are numbered, so that an answer proves that its sender was in this
     /// view after a given moment.
     pub(super) round: u64,

@@ -8,9 +8,9 @@ use super::message::{Message, Record};
 use super::primary::{Primary, Send};
 use super::settings::{Bug, Settings};
 use super::view::{SERVICE, View};
-use crate::kit::map::Map;
 use crate::kit::register::Action;
 use crate::kit::{Boot, Ready, Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of entries in one message.
 const BATCH: usize = 256;
@@ -40,8 +40,8 @@ pub(super) struct Replica {
     matched: u64,
     primary: Option<Primary>,
     /// Waiting changes by their index, with their deadlines.
-    changes: Map<u64, (Ticket, u64)>,
-    reads: Map<u64, Read>,
+    changes: VecMap<u64, (Ticket, u64)>,
+    reads: VecMap<u64, Read>,
     /// Reads to be confirmed: the round that confirms them, the node that asked (possibly this
     /// one), and its number for the read.
     confirm: Vec<(u64, NodeId, u64)>,
@@ -72,8 +72,8 @@ impl Replica {
             log,
             matched: 0,
             primary: None,
-            changes: Map::new(),
-            reads: Map::new(),
+            changes: VecMap::new(),
+            reads: VecMap::new(),
             confirm: Vec::new(),
             count: u64::from(boot.start) << 32,
             before: u64::from(boot.start) << 32,

@@ -7,7 +7,7 @@ use danso_vocab::NodeId;
 
 use super::log::Position;
 use super::view::{SERVICE, View};
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The last ping of a replica.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +23,7 @@ struct Heard {
 #[derive(Debug)]
 pub(super) struct Service {
     view: View,
-    heard: Map<NodeId, Heard>,
+    heard: VecMap<NodeId, Heard>,
     /// How long after its last ping a replica is considered dead, in ns.
     dead: u64,
     pub(super) due: u64,

@@ -1,11 +1,12 @@
 //! Echoes between nodes: the round-trip time of a few bytes to a peer, over TCP and over UDP.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use danso_engine::task;
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 
@@ -15,7 +16,7 @@ const PATIENCE: Duration = Duration::from_millis(300);
 const SIZE: usize = 64;
 
 /// The last echo of each peer: the round-trip time, or the reason why there was none.
-pub(super) type Echoes = Arc<Mutex<BTreeMap<String, Result<Duration, String>>>>;
+pub(super) type Echoes = Arc<Mutex<VecMap<String, Result<Duration, String>>>>;
 
 /// Answers all echo requests, and sends one to each of `peers` every `tick`, for ever.
 pub(super) async fn start(
@@ -26,12 +27,12 @@ pub(super) async fn start(
     let wrong = |e: std::io::Error| format!("echoes cannot listen on {listen}: {e}");
     let tcp = TcpListener::bind(listen).await.map_err(wrong)?;
     let udp = UdpSocket::bind(listen).await.map_err(wrong)?;
-    tokio::spawn(answer_tcp(tcp));
-    tokio::spawn(answer_udp(udp));
+    task::spawn(answer_tcp(tcp));
+    task::spawn(answer_udp(udp));
     let echoes = Echoes::default();
     for (peer, at) in peers.iter().copied() {
         let (tell, name) = (echoes.clone(), format!("tcp {peer}"));
-        tokio::spawn(async move {
+        task::spawn(async move {
             let mut connection = None;
             loop {
                 note(&tell, &name, over_tcp(&mut connection, at).await);
@@ -39,7 +40,7 @@ pub(super) async fn start(
             }
         });
         let (tell, name) = (echoes.clone(), format!("udp {peer}"));
-        tokio::spawn(async move {
+        task::spawn(async move {
             for number in 0_u64.. {
                 note(&tell, &name, over_udp(at, number).await);
                 tokio::time::sleep(tick).await;
@@ -58,7 +59,7 @@ async fn answer_tcp(listener: TcpListener) {
     loop {
         match listener.accept().await {
             Ok((mut stream, _)) => {
-                tokio::spawn(async move {
+                task::spawn(async move {
                     let _ = stream.set_nodelay(true);
                     let (mut from, mut to) = stream.split();
                     // Ends with the connection, regardless of how that ends.

@@ -21,6 +21,7 @@ use axum::extract::{Path, State};
 use axum::http::{Response, StatusCode};
 use axum::routing::{get, post};
 use danso_engine::target::NodeError;
+use danso_engine::task;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Value};
 
@@ -109,7 +110,7 @@ async fn serve(options: Options) -> Result<(), String> {
         .await
         .map_err(|e| format!("probe: cannot listen on {}: {e}", options.listen))?;
     let reader = node.clone();
-    tokio::spawn(async move {
+    task::spawn(async move {
         loop {
             println!("{}", reader.readings());
             tokio::time::sleep(options.tick).await;

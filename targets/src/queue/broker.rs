@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::partition::{Message, Partition, Verdict};
 use super::settings::Rules;
 use crate::kit::json;
-use crate::kit::map::Map;
 use crate::raft::{Machine, Moment};
+use danso_vocab::lean::VecMap;
 
 /// A command for one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ pub(crate) enum Reply {
 /// The state machine: partitions by topic and name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Broker {
-    topics: Map<String, Map<String, Partition>>,
+    topics: VecMap<String, VecMap<String, Partition>>,
 }
 
 impl Machine for Broker {

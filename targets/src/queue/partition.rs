@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::settings::{Bug, Rules};
 use crate::kit::json;
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// A message as it is delivered or listed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub(crate) struct Partition {
     /// The offset of the first of `messages`.
     first: u64,
     messages: VecDeque<Held>,
-    groups: Map<String, Group>,
+    groups: VecMap<String, Group>,
 }
 
 /// The progress of a group.
@@ -47,9 +47,9 @@ struct Group {
     /// The first offset that was never delivered.
     next: u64,
     /// Messages to deliver again, with the number of attempts so far.
-    returned: Map<u64, u32>,
+    returned: VecMap<u64, u32>,
     /// Leased messages, by delivery.
-    leases: Map<u64, Lease>,
+    leases: VecMap<u64, Lease>,
     dead: Vec<Message>,
     /// The number of deliveries so far.
     deliveries: u64,

@@ -6,8 +6,8 @@
 
 use std::collections::VecDeque;
 
-use crate::kit::map::Map;
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 
 /// The number of intervals remembered for each peer.
 const WINDOW: usize = 100;
@@ -38,7 +38,7 @@ struct Peer {
 #[derive(Clone, Debug)]
 pub(crate) struct Detector {
     method: Method,
-    peers: Map<NodeId, Peer>,
+    peers: VecMap<NodeId, Peer>,
 }
 
 impl Detector {

@@ -5,7 +5,7 @@ use danso_vocab::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::ring::{Ring, position};
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The membership of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +18,7 @@ pub(crate) struct Membership {
 
 /// The known membership of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Members(Map<u16, Membership>);
+pub(crate) struct Members(VecMap<u16, Membership>);
 
 impl Members {
     /// The initial state: all nodes are members.

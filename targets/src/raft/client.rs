@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Member};
+use danso_engine::task;
 use danso_vocab::{Call, Name, NodeId, Outcome, Process, Value};
 use tokio::time::Instant;
 
@@ -192,7 +193,7 @@ impl Client for RaftClient {
 /// The nodes, with those that report to be the leader first.
 async fn leaders_first(all: &[Member]) -> Vec<&Member> {
     let asked: Vec<_> =
-        all.iter().map(|m| (m, tokio::spawn(target::status(target::address(m))))).collect();
+        all.iter().map(|m| (m, task::spawn(target::status(target::address(m))))).collect();
     let mut sorted = Vec::new();
     for (member, status) in asked {
         let leads = status.await.ok().flatten().is_some_and(|status| leads(&status));

@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::machine::{Machine, Moment};
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of sessions remembered.
 pub(crate) const MAX_SESSIONS: usize = 10_000;
@@ -52,13 +52,13 @@ struct Last<R> {
 #[serde(bound = "M: Machine")]
 pub(crate) struct Replica<M: Machine> {
     machine: M,
-    sessions: Map<String, Last<M::Reply>>,
+    sessions: VecMap<String, Last<M::Reply>>,
     time: u64,
 }
 
 impl<M: Machine> Default for Replica<M> {
     fn default() -> Self {
-        Replica { machine: M::default(), sessions: Map::new(), time: 0 }
+        Replica { machine: M::default(), sessions: VecMap::new(), time: 0 }
     }
 }
 

@@ -5,7 +5,7 @@ use danso_vocab::NodeId;
 
 use super::answer::Error;
 use super::core::{Position, ReadId};
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of requests waiting at a node.
 const MAX_WAITING: usize = 4_096;
@@ -49,9 +49,9 @@ pub(crate) type Failed = (Origin, Error, bool);
 /// All requests that wait at a node.
 #[derive(Debug)]
 pub(crate) struct Waiters<Q> {
-    proposals: Map<u64, Vec<Proposal>>,
-    reads: Map<ReadId, Read<Q>>,
-    forwarded: Map<u64, Forwarded>,
+    proposals: VecMap<u64, Vec<Proposal>>,
+    reads: VecMap<ReadId, Read<Q>>,
+    forwarded: VecMap<u64, Forwarded>,
     count: usize,
     next: u64,
 }
@@ -60,9 +60,9 @@ impl<Q> Waiters<Q> {
     /// No waiting requests; the numbers of forwarded requests start at `first`.
     pub(crate) fn new(first: u64) -> Waiters<Q> {
         Waiters {
-            proposals: Map::new(),
-            reads: Map::new(),
-            forwarded: Map::new(),
+            proposals: VecMap::new(),
+            reads: VecMap::new(),
+            forwarded: VecMap::new(),
             count: 0,
             next: first,
         }

@@ -17,21 +17,21 @@ use super::settings::{Bug, Settings};
 use super::words::{
     Action, Command, Line, Message, Order, Outcome, Record, Standing, Step, Work, ended,
 };
-use crate::kit::map::Map;
 use crate::kit::{Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 /// The decider of the orchestrated flavour.
 pub(super) struct Coordinator {
     settings: Settings,
     pub(super) log: Vec<Record>,
-    flows: Map<String, Flow>,
+    flows: VecMap<String, Flow>,
     ended: BTreeMap<String, bool>,
     /// When each saga needs to act.
     timers: BTreeSet<(u64, String)>,
     breakers: [Breaker; 3],
     rng: Rng,
     /// The bug: timers of steps in sagas that have committed since.
-    stale: Map<u64, Vec<Order>>,
+    stale: VecMap<u64, Vec<Order>>,
 }
 
 impl Coordinator {
@@ -41,12 +41,12 @@ impl Coordinator {
         let mut coordinator = Coordinator {
             settings,
             log: Vec::new(),
-            flows: Map::new(),
+            flows: VecMap::new(),
             ended: BTreeMap::new(),
             timers: BTreeSet::new(),
             breakers: [breaker; 3],
             rng,
-            stale: Map::new(),
+            stale: VecMap::new(),
         };
         for record in log {
             coordinator.take(record, now);

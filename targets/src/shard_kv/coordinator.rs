@@ -14,7 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecSet};
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::group::{Command, Group, Query, Reply};
@@ -22,11 +22,11 @@ use super::oracle::{TxnId, first_id};
 use super::settings::{Bug, Level, ORACLE, Settings};
 use super::shard::{Part, stored};
 use crate::kit::json::Held;
-use crate::kit::map::Map;
 use crate::kit::txn::{self, Kind, MicroOp};
 use crate::kit::{Response, Ticket};
 use crate::raft::answer::Answer;
 use crate::raft::node::{Request, RequestOf};
+use danso_vocab::lean::VecMap;
 
 /// Pause before a request is repeated, in ns.
 const PAUSE: u64 = 3_000_000;
@@ -77,7 +77,7 @@ struct Transaction {
     at: u64,
     values: BTreeMap<String, Held>,
     /// The shards that prepare it.
-    shards: BTreeSet<usize>,
+    shards: VecSet<usize>,
     /// The number of requests of this step without a reply.
     waiting: usize,
 }
@@ -89,9 +89,9 @@ pub(super) struct Coordinator {
     next: TxnId,
     /// The group that has the keys from each key on, as far as this node knows.
     routes: BTreeMap<String, usize>,
-    transactions: Map<TxnId, Transaction>,
+    transactions: VecMap<TxnId, Transaction>,
     /// The requests without a reply.
-    open: Map<u64, (TxnId, Call)>,
+    open: VecMap<u64, (TxnId, Call)>,
     /// Requests to be sent at a later time.
     later: Vec<(u64, TxnId, Call)>,
     numbers: u64,
@@ -109,8 +109,8 @@ impl Coordinator {
             settings,
             rng,
             next: first_id(id, start),
-            transactions: Map::new(),
-            open: Map::new(),
+            transactions: VecMap::new(),
+            open: VecMap::new(),
             later: Vec::new(),
             numbers: 0,
             calls: Vec::new(),
@@ -135,7 +135,7 @@ impl Coordinator {
             step: Step::Begin,
             at: 0,
             values: BTreeMap::new(),
-            shards: BTreeSet::new(),
+            shards: VecSet::new(),
             waiting: 1,
         };
         self.begin(now, transaction);
@@ -214,7 +214,7 @@ impl Coordinator {
 
     /// The requests for the values that a transaction reads.
     fn reads(&self, transaction: &Transaction) -> Vec<Call> {
-        let mut groups = Map::<usize, BTreeSet<String>>::new();
+        let mut groups = VecMap::<usize, BTreeSet<String>>::new();
         for op in transaction.ops.iter().filter(|op| op.kind == Kind::Read) {
             let key = stored(&op.key());
             groups.entry(self.route(&key)).or_default().insert(key);
@@ -225,7 +225,7 @@ impl Coordinator {
 
     /// The requests to prepare a transaction; none if it only reads.
     fn parts(&self, id: TxnId, transaction: &Transaction) -> Vec<Call> {
-        let mut parts = Map::<usize, Part>::new();
+        let mut parts = VecMap::<usize, Part>::new();
         let (reads, writes): (Vec<_>, Vec<_>) =
             transaction.ops.iter().partition(|op| op.kind == Kind::Read);
         for op in &writes {
@@ -287,7 +287,7 @@ impl Coordinator {
         let again = Transaction {
             step: Step::Begin,
             values: BTreeMap::new(),
-            shards: BTreeSet::new(),
+            shards: VecSet::new(),
             waiting: 1,
             ..transaction
         };

@@ -5,10 +5,10 @@ use super::coordinator::Call;
 use super::group::{Command, Group, Reply};
 use super::oracle::TxnId;
 use super::settings::{Bug, ORACLE, Rules, Settings};
-use crate::kit::map::Map;
 use crate::raft::answer::Answer;
 use crate::raft::core::Role;
 use crate::raft::node::Node;
+use danso_vocab::lean::VecMap;
 
 /// How often the shards are checked, in ns.
 const PERIOD: u64 = 50_000_000;
@@ -31,9 +31,9 @@ pub(super) struct Keeper {
     lock_timeout: u64,
     due: u64,
     /// When each transaction was first seen to be prepared, by shard.
-    prepared: Map<(usize, TxnId), u64>,
+    prepared: VecMap<(usize, TxnId), u64>,
     numbers: u64,
-    open: Map<u64, Purpose>,
+    open: VecMap<u64, Purpose>,
     pub(super) calls: Vec<(u64, Call)>,
 }
 
@@ -44,9 +44,9 @@ impl Keeper {
             rules: settings.rules(),
             lock_timeout: settings.lock_timeout,
             due: 0,
-            prepared: Map::new(),
+            prepared: VecMap::new(),
             numbers: FIRST,
-            open: Map::new(),
+            open: VecMap::new(),
             calls: Vec::new(),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
@@ -46,7 +46,7 @@ impl kit::Node for ShardKv {
     fn new(boot: Boot<Settings>, records: Vec<Self::Record>, now: Now) -> ShardKv {
         let Boot { id, all, settings, rng, start } = boot;
         let peers: Vec<NodeId> = all.into_iter().filter(|n| *n != id).collect();
-        let mut logs = BTreeMap::<usize, Vec<RecordOf<Group>>>::new();
+        let mut logs = VecMap::<usize, Vec<RecordOf<Group>>>::new();
         for (group, record) in records {
             logs.entry(group).or_default().push(record);
         }

@@ -1,8 +1,8 @@
 //! The timestamp oracle: it assigns the timestamps of commits, and so orders all transactions. A
 //! transaction is committed when the oracle has decided it, and not before.
 
-use crate::kit::map::Map;
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 use serde::{Deserialize, Serialize};
 
 /// Identifies an attempt at a transaction: 16 bits for its node, 16 for the start of that node, and
@@ -21,9 +21,9 @@ pub(crate) struct Oracle {
     time: u64,
     /// The timestamp of each committed transaction, or `None` if it was aborted. Those that all
     /// shards have completed are dropped.
-    outcomes: Map<TxnId, Option<u64>>,
+    outcomes: VecMap<TxnId, Option<u64>>,
     /// By node and start: the oldest transaction in progress.
-    oldest: Map<u64, TxnId>,
+    oldest: VecMap<u64, TxnId>,
 }
 
 impl Oracle {

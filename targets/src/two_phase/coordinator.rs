@@ -9,8 +9,8 @@ use danso_vocab::{NodeId, Rng, Value};
 use super::accounts;
 use super::message::{Message, Part, Record, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
-use crate::kit::map::Map;
 use crate::kit::{Ready, Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 /// The maximum pause before a transaction that conflicted with another is retried, in ns.
 const BACK_OFF: u64 = 15_000_000;
@@ -38,7 +38,7 @@ struct Transaction {
 #[derive(Debug)]
 struct Attempt {
     transaction: Transaction,
-    parts: Map<NodeId, Part>,
+    parts: VecMap<NodeId, Part>,
     voted: BTreeSet<NodeId>,
     balances: Vec<(u64, i64)>,
     deadline: u64,
@@ -60,8 +60,8 @@ pub(super) struct Coordinator {
     rng: Rng,
     /// The id of the next attempt.
     next: TxId,
-    attempts: Map<TxId, Attempt>,
-    decided: Map<TxId, Decision>,
+    attempts: VecMap<TxId, Attempt>,
+    decided: VecMap<TxId, Decision>,
     /// Transactions to be retried, and when.
     later: Vec<(u64, Transaction)>,
     pub(super) ready: Ready<Message, Record>,
@@ -79,7 +79,7 @@ impl Coordinator {
         records: Vec<Record>,
         now: u64,
     ) -> Coordinator {
-        let mut decided = Map::new();
+        let mut decided = VecMap::new();
         for record in records {
             match record {
                 Record::Commit { id, participants } => {
@@ -95,7 +95,7 @@ impl Coordinator {
             participants,
             rng,
             next: TxId(start, 1),
-            attempts: Map::new(),
+            attempts: VecMap::new(),
             decided,
             later: Vec::new(),
             ready: Ready::default(),
@@ -119,7 +119,7 @@ impl Coordinator {
         let parts = match transaction.wish {
             Wish::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
             Wish::Transfer { from, to, amount } => {
-                let mut moves: Map<NodeId, Vec<(u64, i64)>> = Map::new();
+                let mut moves: VecMap<NodeId, Vec<(u64, i64)>> = VecMap::new();
                 for (account, amount) in [(from, -amount), (to, amount)] {
                     let node = accounts::home(account, &self.participants);
                     moves.entry(node).or_default().push((account, amount));

@@ -9,7 +9,7 @@ use super::accounts::COORDINATOR;
 use super::message::{Message, Part, Record, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
 use crate::kit::Ready;
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// A transaction with a yes vote whose decision has not arrived.
 #[derive(Debug)]
@@ -24,9 +24,9 @@ struct Prepared {
 pub(super) struct Participant {
     settings: Settings,
     balances: BTreeMap<u64, i64>,
-    prepared: Map<TxId, Prepared>,
+    prepared: VecMap<TxId, Prepared>,
     /// Transactions that wait for younger ones to finish, by age.
-    waiting: Map<TxId, Part>,
+    waiting: VecMap<TxId, Part>,
     /// Attempts before this one have ended.
     low: TxId,
     /// Attempts from `low` on that have ended, too: a delayed message must not start them again.
@@ -45,8 +45,8 @@ impl Participant {
         let mut participant = Participant {
             settings,
             balances: opening,
-            prepared: Map::new(),
-            waiting: Map::new(),
+            prepared: VecMap::new(),
+            waiting: VecMap::new(),
             low: TxId::default(),
             finished: BTreeSet::new(),
             ready: Ready::default(),

@@ -66,7 +66,7 @@ fn unknown(words: &[String]) -> anyhow::Error {
     let word = words.join(" ");
     let commands = command.get_subcommands().map(clap::Command::get_name);
     let mut known: Vec<&str> = commands.chain(pages().iter().map(|page| page.topic)).collect();
-    known.sort_unstable();
+    known.sort_dyn();
     known.dedup();
     let sections = match similar(&word, &known) {
         Some(_) => Vec::new(),
@@ -90,7 +90,7 @@ fn about(word: &str) -> Vec<String> {
     let found = |headings| {
         let counted = pages().into_iter().map(|page| (count(&page, headings), page.topic));
         let mut found: Vec<_> = counted.filter(|(count, _)| *count > 0).collect();
-        found.sort_on(|(count, topic)| (std::cmp::Reverse(*count), *topic));
+        found.sort_dyn_by_key(|(count, topic)| (std::cmp::Reverse(*count), *topic));
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::lean::VecMap;
 use danso_vocab::{Plan, Rng};
 
 use super::behaviour::Observed;
@@ -21,7 +22,7 @@ pub(super) struct Corpus {
     /// The number of lifetimes in which each behaviour was seen.
     pub(super) behaviours: BTreeMap<String, u32>,
     /// The number of lifetimes in which each kind of fault affected each role.
-    pub(super) combinations: BTreeMap<Combination, u32>,
+    pub(super) combinations: VecMap<Combination, u32>,
     /// The schedules.
     pub(super) kept: Vec<Kept>,
     /// The number of all lifetimes.
@@ -137,7 +138,7 @@ pub(super) mod tests {
     pub(in crate::hunt) fn observed(behaviours: &[&str]) -> Observed {
         Observed {
             behaviours: behaviours.iter().map(|b| ((*b).to_owned(), Some(MOMENT))).collect(),
-            combinations: [("kill".to_owned(), Role::Leader)].into(),
+            combinations: [("kill".to_owned(), Role::Leader)].into_iter().collect(),
             texts: vec!["became leader".to_owned()],
             recovery: None,
         }

@@ -1,11 +1,10 @@
 //! The faults of a lifetime as they happened: when each was in force, and which part of the cluster
 //! it affected.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
+use danso_vocab::lean::{SortOn, VecMap, VecSet};
 use danso_vocab::{FaultId, History, NodeId, Time, Value};
 
 /// A shorter one can have other causes.
@@ -69,8 +68,8 @@ pub(super) struct Window {
 /// The faults that took effect, in order of their start.
 pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
     let mut leaders: &[NodeId] = &[];
-    let mut begun = BTreeMap::<FaultId, Window>::new();
-    let mut effective = BTreeSet::new();
+    let mut begun = VecMap::<FaultId, Window>::new();
+    let mut effective = VecSet::new();
     for (_, time, noted) in history.notes() {
         if noted.f == note::LEADER {
             leaders = &noted.nodes;

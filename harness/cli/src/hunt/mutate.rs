@@ -64,7 +64,7 @@ pub(super) fn mutate(material: &Material<'_>, rng: &mut Rng) -> Vec<Injection> {
             nemesis::aim(&mut injection.fault, &Nodes::Primaries, node(material, rng));
         }
     }
-    schedule.sort_on(|injection| injection.start.earliest());
+    schedule.sort_dyn_by_key(|injection| injection.start.earliest());
     schedule.truncate(MOST);
     schedule
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
 use danso_engine::network::{self, Choice, NetworkError};
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Verdict};
 
 use super::absence::absence;
@@ -274,7 +274,7 @@ fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
     if few.is_empty() || more > 1 {
         few.extend(rng.pick(&mode.kinds));
     }
-    few.sort();
+    few.sort_dyn();
     few.dedup();
     few.into_iter().cloned().collect()
 }

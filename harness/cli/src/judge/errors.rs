@@ -18,7 +18,7 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
         *counts.entry(reason).or_default() += 1;
     }
     let mut errors: Vec<_> = counts.into_iter().collect();
-    errors.sort_on(|(_, count)| std::cmp::Reverse(*count));
+    errors.sort_dyn_by_key(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();
     }

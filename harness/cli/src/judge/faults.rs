@@ -1,12 +1,11 @@
 //! The faults of a run: when each was in force, whether it had an effect, and which nodes
 //! terminated without any fault that explains it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap, VecSet};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Start, Time, Value,
@@ -20,7 +19,7 @@ const AFTERMATH: Duration = Duration::from_secs(2);
 
 /// The result of each planned injection, according to the history.
 pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
-    let mut notes = BTreeMap::<FaultId, Vec<(Time, &Note)>>::new();
+    let mut notes = VecMap::<FaultId, Vec<(Time, &Note)>>::new();
     for (_, time, note) in history.notes() {
         if let Some(id) = note.fault {
             notes.entry(id).or_default().push((time, note));
@@ -79,7 +78,7 @@ fn gone(history: &History, node: NodeId, time: Time) -> Option<String> {
 
 /// When the injection of each fault began, where that is recorded. An injection is recorded once it
 /// is complete, and the first node it affects may have terminated by then.
-fn begun(history: &History) -> BTreeMap<FaultId, Time> {
+fn begun(history: &History) -> VecMap<FaultId, Time> {
     let injections = history.notes().filter(|(_, _, n)| n.f != note::HEAL);
     injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?))).into_tree()
 }
@@ -167,7 +166,7 @@ pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
     let effective = || faults.iter().filter(|other| other.bit);
-    let kinds: BTreeSet<_> = effective().map(|other| &other.kind).into_tree();
+    let kinds: VecSet<_> = effective().map(|other| &other.kind).collect();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }
 
@@ -183,7 +182,7 @@ pub(super) fn without_effect(plan: &Plan, faults: &[FaultReport]) -> Vec<String>
             Start::OnLog { text, .. } => Some((injection.fault.kind.clone(), text.clone())),
         }
     };
-    let effective: BTreeSet<_> = faults.iter().filter(|f| f.bit).filter_map(trigger).into_tree();
+    let effective: VecSet<_> = faults.iter().filter(|f| f.bit).filter_map(trigger).collect();
     let without = faults.iter().filter(|f| {
         let open = f.start.is_some() && f.stop.is_none();
         let excused = trigger(f).is_some_and(|t| effective.contains(&t)) || masked(f, faults);

@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use danso_vocab::codec::history::{self, MergeError, ReadOptions, read_merged};
+use danso_vocab::lean::SortOn;
 
 use super::place;
 use crate::exit::usage;
@@ -81,7 +82,7 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
             root.display()
         )
     });
-    files.sort();
+    files.sort_dyn();
     if files.is_empty() {
         let endings = HISTORIES.join(", .");
         return Err(usage(format!(

@@ -9,6 +9,7 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::header::{self, HeaderMap, HeaderValue};
 use axum::http::{Response, StatusCode};
 use axum::routing::get;
+use danso_engine::task;
 use danso_reports::browse::{
     self, Choice, Comparison, File, Folder, List, Measured, Overview, Run, Side, State as RunState,
     Tail,
@@ -115,7 +116,7 @@ fn typed(kind: &'static str, body: impl Into<Body>) -> Response<Body> {
 
 /// Reads the disk on a thread that does not block other requests.
 async fn on_disk(app: Arc<App>, work: impl FnOnce(&App) -> Answer + Send + 'static) -> Answer {
-    let done = tokio::task::spawn_blocking(move || work(&app)).await;
+    let done = task::spawn_blocking(move || work(&app)).await;
     done.unwrap_or_else(|error| Err(unreadable(&error)))
 }
 
@@ -353,7 +354,7 @@ async fn file(State(app): Shared, Path(path): Path<String>, asked: HeaderMap) ->
 /// Whether a run has results and no report.
 async fn missing_report(app: &Arc<App>, run: &Place, report: &Place) -> Result<bool, Refusal> {
     let (app, run, report) = (app.clone(), run.clone(), report.clone());
-    let asked = tokio::task::spawn_blocking(move || {
+    let asked = task::spawn_blocking(move || {
         app.root.find(&report).is_err()
             && app.runs.is_run(&run)
             && runs::there(&app.root, &run.join("results.json"))

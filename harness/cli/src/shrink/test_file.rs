@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
@@ -207,14 +207,15 @@ fn said(plan: &Plan) -> Said {
 }
 
 fn resilience(client: &Resilience) -> Value {
-    let mut map = BTreeMap::from([
+    let mut map: BTreeMap<_, _> = [
         ("retries".to_owned(), Value::Int(i64::from(client.retries))),
         ("backoff".to_owned(), time(client.backoff)),
         ("most".to_owned(), time(client.most)),
         ("breaker".to_owned(), Value::Int(i64::from(client.breaker))),
         ("open".to_owned(), time(client.open)),
         ("bulkhead".to_owned(), Value::Int(i64::from(client.bulkhead))),
-    ]);
+    ]
+    .into_tree();
     if let Some(attempt) = client.attempt {
         map.insert("attempt".to_owned(), time(attempt));
     }
@@ -223,7 +224,7 @@ fn resilience(client: &Resilience) -> Value {
 
 /// Arguments that may draw this injection, the simplest first.
 fn ways(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
-    let mut timing = BTreeMap::from([("for".to_owned(), time(injection.lasts))]);
+    let mut timing: BTreeMap<_, _> = [("for".to_owned(), time(injection.lasts))].into_tree();
     let at = match &injection.start {
         Start::At(at) => at,
         Start::OnLog { from, text, delay } => {
@@ -280,7 +281,7 @@ fn same(one: &Injection, other: &Injection) -> bool {
         (Some(Value::List(cut)), Some(Value::List(same))) => {
             let sorted = |links: &[Value]| {
                 let mut links = links.to_vec();
-                links.sort();
+                links.sort_dyn();
                 links
             };
             sorted(cut) == sorted(same) && one.args.get("mode") == other.args.get("mode")

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::Plan;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 
 use super::cases::{Case, drawn_seed};
 use super::file::{Entry, Faults, Read, Seeds, Settings};
@@ -140,7 +140,7 @@ impl Reader<'_> {
             let mut files = found
                 .collect::<Result<Vec<_>, _>>()
                 .map_err(|e| self.blame("files", &e.to_string()))?;
-            files.sort();
+            files.sort_dyn();
             let fixed = fixed(Path::new(&whole));
             let named = |file: &PathBuf| {
                 let below = file.strip_prefix(&fixed).unwrap_or(file).with_extension("");

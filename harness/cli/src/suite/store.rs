@@ -8,6 +8,7 @@ use anyhow::Context;
 use danso_engine::site::Site;
 use danso_reports::suite::{self, Suite};
 use danso_vocab::Timestamp;
+use danso_vocab::lean::SortOn;
 
 use crate::load::write_whole;
 
@@ -79,7 +80,7 @@ impl Store {
 pub(super) fn previous(out: &Path, name: &str) -> Option<Suite> {
     let folders = std::fs::read_dir(out.join(safe(name))).ok()?;
     let mut files: Vec<_> = folders.flatten().map(|f| f.path().join("suite.json")).collect();
-    files.sort();
+    files.sort_dyn();
     files.iter().rev().find_map(|file| suite::read(&std::fs::read(file).ok()?).ok())
 }
 

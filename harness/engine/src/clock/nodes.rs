@@ -1,11 +1,10 @@
 //! [`Clocks`]: the clocks of all nodes of a run, if it needs any.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::OnceLock;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use nix::unistd::Pid;
 
 use super::inside::{self, Reading, Seen};
@@ -21,11 +20,11 @@ use crate::site::Site;
 /// processes.
 #[derive(Debug, Default)]
 pub struct Clocks {
-    clocks: BTreeMap<NodeId, Clock>,
+    clocks: VecMap<NodeId, Clock>,
     /// The library to preload, where processes may not be patched.
     library: Option<Library>,
     /// The clocks of nodes on other machines, once these are ready.
-    remote: OnceLock<BTreeMap<NodeId, RemoteClock>>,
+    remote: OnceLock<VecMap<NodeId, RemoteClock>>,
 }
 
 impl Clocks {
@@ -47,7 +46,7 @@ impl Clocks {
     }
 
     /// Adds the clocks of nodes on other machines, if there are none so far.
-    pub(crate) fn add(&self, clocks: BTreeMap<NodeId, RemoteClock>) {
+    pub(crate) fn add(&self, clocks: VecMap<NodeId, RemoteClock>) {
         self.remote.get_or_init(|| clocks);
     }
 

@@ -1,17 +1,17 @@
 //! [`Disks`]: the disks of a cluster.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 
 use super::{Disk, Way};
 
 /// The disks of a cluster. Those on other machines are added when these are ready.
 #[derive(Clone, Debug, Default)]
-pub struct Disks(OnceLock<BTreeMap<NodeId, Arc<Disk>>>);
+pub struct Disks(OnceLock<VecMap<NodeId, Arc<Disk>>>);
 
 impl Disks {
     /// Opens a disk for each node, of the given kind. Each item is a node, its data directory
@@ -24,7 +24,7 @@ impl Disks {
         way: Way,
         nodes: impl IntoIterator<Item = (NodeId, PathBuf, PathBuf)>,
     ) -> io::Result<Disks> {
-        let mut disks = BTreeMap::new();
+        let mut disks = VecMap::new();
         for (node, data, log) in nodes {
             std::fs::create_dir_all(&data)?;
             let disk = Disk::open_as(exe, &data, &log, way)
@@ -35,7 +35,7 @@ impl Disks {
     }
 
     /// Adds the disks of a cluster that has none so far.
-    pub(crate) fn add(&self, disks: BTreeMap<NodeId, Arc<Disk>>) {
+    pub(crate) fn add(&self, disks: VecMap<NodeId, Arc<Disk>>) {
         self.0.get_or_init(|| disks);
     }
 

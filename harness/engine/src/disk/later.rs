@@ -8,6 +8,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 use crate::progress::lock;
+use crate::task;
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -55,7 +56,7 @@ impl Later {
     pub(super) fn new() -> io::Result<Later> {
         let later = Later(Arc::default());
         let shared = later.0.clone();
-        std::thread::Builder::new().name("later".to_owned()).spawn(move || work(&shared))?;
+        task::spawn_thread("later", move || work(&shared))?;
         Ok(later)
     }
 

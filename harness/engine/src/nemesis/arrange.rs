@@ -29,7 +29,7 @@ pub fn arrange(
     style: &Style,
     context: &DrawContext<'_>,
 ) -> (Schedule, Vec<String>) {
-    injections.sort_on(|i| i.start.earliest());
+    injections.sort_dyn_by_key(|i| i.start.earliest());
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
     for mut injection in injections {

@@ -14,6 +14,7 @@ use super::{Impairs, Nemesis, select::NODES};
 use crate::clock::{Layer, Skew, inside::Seen};
 use crate::cluster::Cluster;
 use crate::need::Need;
+use crate::task;
 
 /// See the [module](self).
 pub(super) static CLOCK: Nemesis = Nemesis {
@@ -241,7 +242,7 @@ async fn look(cluster: &Arc<Cluster>, node: NodeId, skew: Option<Skew>) -> Resul
         return Ok(look);
     }
     let asking = cluster.clone();
-    let asked = tokio::task::spawn_blocking(move || asking.clocks.witness(node));
+    let asked = task::spawn_blocking(move || asking.clocks.witness(node));
     look.witness = Some(asked.await.map_err(|e| format!("asking for the time: {e}"))?);
     Ok(look)
 }

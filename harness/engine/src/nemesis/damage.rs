@@ -1,10 +1,9 @@
 //! `bit-flip` and `truncate`: damage files of nodes while the nodes are down. Needs only the files.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -184,7 +183,7 @@ fn damage(
             let mut words: Vec<_> = done.iter().map(summary).collect();
             words.extend(refused(&cluster, &nodes));
             if repair {
-                let mut done: BTreeMap<_, _> = done.into_tree();
+                let mut done: VecMap<_, _> = done.into_iter().collect();
                 let back = |node, data: PathBuf| {
                     let Done { flips, .. } = done.remove(&node).unwrap_or_default();
                     move || offline::flip_back(&data, &flips)

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use super::active::{Active, Effect, Inject, inject};
 use crate::cluster::{Cluster, Hold};
 use crate::process;
+use crate::task;
 
 /// How a node is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,7 +168,7 @@ where
     F: Future<Output = Result<Effect, String>> + Send + 'static,
 {
     let (over, receiver) = watch::channel(false);
-    let task = tokio::spawn(work(Over(receiver)));
+    let task = task::spawn(work(Over(receiver)));
     Active::new(nodes, detail, async move {
         over.send_replace(true);
         task.await.unwrap_or_else(|e| Err(format!("its task failed: {e}")))

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -65,7 +66,7 @@ impl Reach {
                 }
             }
         }
-        links.sort_unstable();
+        links.sort_dyn();
         links.dedup();
         links
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::SortOn;
 
 use super::active::none_failed;
 use super::ends::{How, all_down, let_up, take_down};
@@ -12,6 +13,7 @@ use super::links::Reach;
 use crate::cluster::{Cluster, Shape};
 use crate::disk::{Loss, Tally};
 use crate::network::Policy;
+use crate::task;
 
 /// Nodes that are down, cut off or not.
 pub(super) struct Outage {
@@ -34,7 +36,7 @@ impl Outage {
             for node in &nodes {
                 links.extend(Reach::everything().links(&[*node], &cluster.nodes()));
             }
-            links.sort_unstable();
+            links.sort_dyn();
             links.dedup();
             match cluster.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
                 Ok(made) => shape = Some(made),
@@ -107,7 +109,7 @@ async fn hurry(cluster: &Arc<Cluster>, nodes: &[NodeId], on: bool) {
 pub(super) async fn off<T: Send + 'static>(
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
 ) -> Result<T, String> {
-    match tokio::task::spawn_blocking(work).await {
+    match task::spawn_blocking(work).await {
         Ok(result) => result.map_err(|e| e.to_string()),
         Err(error) => Err(format!("work on files panicked: {error}")),
     }

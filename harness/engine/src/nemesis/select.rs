@@ -1,6 +1,7 @@
 //! Node selectors: `one`, `minority`, `majority`, `minority-third`, `all`, `random(k)`, a list, or
 //! roles that are resolved at injection: `primaries`, `follower`, `followers`, `last-leader`, `log-source`.
 
+use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::Arg;
@@ -52,7 +53,7 @@ pub(super) fn select(
     let mut drawn = nodes.to_vec();
     rng.shuffle(&mut drawn);
     drawn.truncate(count as usize);
-    drawn.sort_unstable();
+    drawn.sort_dyn();
     Ok(Nodes::These(drawn))
 }
 

@@ -1,9 +1,7 @@
 //! [`Roster`]: the parties of a network, numbered consecutively. Independent of how packets are
 //! forwarded.
 
-use std::collections::BTreeMap;
-
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::VecMap;
 
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
@@ -16,7 +14,7 @@ const CONTROL: u8 = 253;
 #[derive(Debug)]
 pub(super) struct Roster {
     parties: Vec<Party>,
-    index: BTreeMap<Party, usize>,
+    index: VecMap<Party, usize>,
 }
 
 impl Roster {
@@ -35,7 +33,7 @@ impl Roster {
             parties.push(Party::Node(*node));
         }
         parties.extend([Party::Clients, Party::Control]);
-        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).into_tree();
+        let index: VecMap<_, _> = parties.iter().copied().zip(0..).collect();
         if index.len() != parties.len() {
             return Err(NetworkError("a node is named twice; each has its own number".to_owned()));
         }

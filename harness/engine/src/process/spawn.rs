@@ -14,6 +14,7 @@ use super::caps;
 use super::event::{EventReceiver, pair};
 use super::isolation::Isolation;
 use super::order::{Brief, Order};
+use crate::task;
 
 /// A running warden.
 #[derive(Debug)]
@@ -40,7 +41,7 @@ impl Spawner {
     /// If the thread cannot be created.
     pub(super) fn new(exe: PathBuf) -> io::Result<Spawner> {
         let (orders, inbox) = mpsc::channel::<Request>();
-        let thread = std::thread::Builder::new().name("spawner".to_owned()).spawn(move || {
+        let thread = task::spawn_thread("spawner", move || {
             for (order, isolation, reply) in inbox {
                 // The caller no longer waits for this warden, so end it.
                 if let Err(mpsc::SendError(Ok(mut warden))) =

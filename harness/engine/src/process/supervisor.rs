@@ -1,6 +1,5 @@
 //! [`Supervisor`]: starts all nodes of a run through their wardens and tracks their state.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus};
@@ -8,6 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
+use danso_vocab::lean::VecMap;
 use nix::unistd::Pid;
 use tokio::sync::{broadcast, watch};
 
@@ -22,6 +22,7 @@ use super::{mark, tree};
 use crate::machines::Remote;
 use crate::need::Unavailable;
 use crate::progress::lock;
+use crate::task;
 
 mod control;
 
@@ -65,7 +66,7 @@ pub struct Supervisor {
     isolation: OnceLock<(Isolation, Option<Unavailable>)>,
     /// The machines of the nodes' own processes, if the local processes only represent them.
     remote: Option<Arc<dyn Remote>>,
-    running: Mutex<BTreeMap<NodeId, Running>>,
+    running: Mutex<VecMap<NodeId, Running>>,
     events: NodeEvents,
     lines: broadcast::Sender<LogLine>,
 }
@@ -196,7 +197,7 @@ impl Supervisor {
             pumps,
             events: self.events.clone(),
         };
-        std::thread::Builder::new().name(format!("{node}-wait")).spawn(move || end.wait(&tell))?;
+        task::spawn_thread(format!("{node}-wait"), move || end.wait(&tell))?;
         lock(&self.running).insert(node, running);
         if started {
             reporter.tell(node, NodeEventKind::Up);
@@ -220,8 +221,7 @@ impl Supervisor {
             let Some(pipe) = pipe else { continue };
             let file = Mutex::new(LogFile::open(&logs.join(format!("{name}.log")))?);
             let lines = self.lines.clone();
-            let thread = std::thread::Builder::new().name(format!("{node}-{name}"));
-            pumps.push(thread.spawn(move || {
+            pumps.push(task::spawn_thread(format!("{node}-{name}"), move || {
                 pump(pipe, &file, &tail, |text| {
                     // No listener is not an error.
                     let _ = lines.send(LogLine { node, text: text.to_owned() });

@@ -1,6 +1,5 @@
 //! Runs of three nodes that are shell scripts.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,7 +98,7 @@ impl Run<'_> {
             exe: env!("CARGO_BIN_EXE_danso-internal").into(),
             load: Box::new(move |_| Box::new(Calls(f, count))),
             closing: Box::new(move |_| Box::new(Calls(last, closing))),
-            reads: BTreeSet::from(["peek"]),
+            reads: ["peek"].into_iter().collect(),
             interrupt: Interrupt::default(),
             observer: None,
             stop_load: Interrupt::default(),

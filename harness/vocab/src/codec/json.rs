@@ -8,6 +8,7 @@ use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
 use crate::Value;
+use crate::lean::IntoTree;
 
 // The former names, for programs written for the first release.
 #[doc(hidden)]
@@ -118,12 +119,12 @@ impl<'de> Visitor<'de> for InVisitor {
 
 /// Writes a map of values.
 pub(super) fn out_map(map: &BTreeMap<String, Value>) -> BTreeMap<&str, AsJson<'_>> {
-    map.iter().map(|(k, v)| (k.as_str(), AsJson(v))).collect()
+    map.iter().map(|(k, v)| (k.as_str(), AsJson(v))).into_tree()
 }
 
 /// Reads a map of values.
 pub(super) fn in_map(map: BTreeMap<String, FromJson>) -> BTreeMap<String, Value> {
-    map.into_iter().map(|(k, v)| (k, v.0)).collect()
+    map.into_iter().map(|(k, v)| (k, v.0)).into_tree()
 }
 
 /// A value as JSON text.

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use danso_vocab::Time;
 use danso_vocab::lean::IntoTree;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::{Comparison, QUANTILES, Side, rows, settings};
 use crate::availability::{Access, Availability, Group};
 
 pub(super) fn document(about: &Comparison<'_>) -> Value {
     let differences = match settings::differences(about) {
-        Ok(rows) => rows.into_iter().map(|row| (row.name, json!(row.cells))).collect(),
+        Ok(rows) => object(rows.into_iter().map(|row| (row.name, json!(row.cells)))),
         // The reason is part of the run.
         Err(_) => Value::Null,
     };
@@ -31,9 +31,9 @@ fn side(side: &Side<'_>) -> Value {
     let waits = measured.map(|measured| {
         let waits = measured.waits.iter().map(|(f, waits)| {
             let names = QUANTILES.iter().map(|(name, _)| (*name).to_owned());
-            (f.clone(), names.zip(waits.iter().map(|wait| ns(*wait))).collect::<Value>())
+            (f.clone(), object(names.zip(waits.iter().map(|wait| ns(*wait)))))
         });
-        waits.collect::<Value>()
+        object(waits)
     });
     let errors = [side.plan.as_ref().err(), side.measured.as_ref().err()];
     json!({
@@ -45,13 +45,17 @@ fn side(side: &Side<'_>) -> Value {
         "target": run.target,
         "workload": run.workload,
         "lasted_ns": run.lasted.map(ns),
-        "counts": counts.collect::<Value>(),
+        "counts": object(counts),
         "latency_ns": waits,
-        "faults": injected.collect::<Value>(),
+        "faults": object(injected),
         "anomalies": run.anomalies,
         "availability": measured.and_then(|m| m.availability.as_ref()).map(availability),
         "errors": errors.into_iter().flatten().collect::<Vec<_>>(),
     })
+}
+
+fn object(entries: impl Iterator<Item = (String, Value)>) -> Value {
+    Value::Object(entries.into_tree())
 }
 
 fn ns(duration: Duration) -> Value {
@@ -74,12 +78,12 @@ fn availability(measured: &Availability) -> Value {
             "start_ns": fault.window.start.0,
             "stop_ns": fault.window.stop.0,
             "summary": fault.sentence,
-            "nodes": nodes.into_tree::<Map<_, _>>(),
+            "nodes": object(nodes),
         })
     });
     json!({
         "no_fault": measured.undisturbed.as_ref().map(group),
-        "kinds": kinds.collect::<Value>(),
+        "kinds": object(kinds),
         "faults": faults.collect::<Vec<_>>(),
     })
 }

@@ -31,14 +31,13 @@ mod session;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
@@ -81,7 +80,7 @@ struct Table {
     patience: Option<String>,
     quiet: Option<String>,
     #[serde(default)]
-    arguments: BTreeMap<String, Argument>,
+    arguments: VecMap<String, Argument>,
 }
 
 /// The settings of a queue.
@@ -109,7 +108,7 @@ struct Shared {
     /// The next number for a client or a session.
     next: AtomicU64,
     /// Sessions that no call uses, by client.
-    idle: Mutex<BTreeMap<u64, Session>>,
+    idle: Mutex<VecMap<u64, Session>>,
 }
 
 impl Amqp {
@@ -246,7 +245,7 @@ impl Shared {
         self.next.fetch_add(1, Ordering::Relaxed)
     }
 
-    fn idle(&self) -> MutexGuard<'_, BTreeMap<u64, Session>> {
+    fn idle(&self) -> MutexGuard<'_, VecMap<u64, Session>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -20,6 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
+use danso_engine::task;
 use danso_vocab::codec::json;
 use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
@@ -194,7 +195,7 @@ impl Shared {
         let (Some(group), Some(input), Some(output), Some(errors)) = pipes else {
             return Err("it has no pipes".to_owned());
         };
-        tokio::spawn(log(errors, process, self.clone()));
+        task::spawn(log(errors, process, self.clone()));
         Ok(Running { input, output: BufReader::new(output), asked: 0, group: Some(group), child })
     }
 }

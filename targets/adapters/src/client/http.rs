@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
+use danso_vocab::lean::VecMap;
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 
@@ -61,11 +62,11 @@ struct Table {
     tls: Tls,
     /// Read by [`steps::ops`].
     #[allow(dead_code, reason = "read by another name")]
-    ops: BTreeMap<String, serde::de::IgnoredAny>,
+    ops: VecMap<String, serde::de::IgnoredAny>,
 }
 
 struct Http {
-    ops: Arc<BTreeMap<String, Vec<Step>>>,
+    ops: Arc<VecMap<String, Vec<Step>>>,
     txn: Option<Arc<Txn>>,
     port: Option<u16>,
     most: u64,
@@ -113,7 +114,7 @@ impl ClientProtocol for Http {
 struct Connection {
     http: Transport,
     place: Place,
-    ops: Arc<BTreeMap<String, Vec<Step>>>,
+    ops: Arc<VecMap<String, Vec<Step>>>,
     txn: Option<Arc<Txn>>,
     most: u64,
     saved: Saved,

@@ -24,12 +24,11 @@
 //! statement that is not in [`UNDONE`]: a procedure commits each of its statements, and `CREATE`,
 //! `LOCK TABLES` and many others commit the transaction around them.
 
-use std::collections::BTreeMap;
 use std::io;
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::lean::SortOn;
+use danso_vocab::lean::VecMap;
 
 use self::connection::Connection;
 use self::packets::Fields;
@@ -187,7 +186,8 @@ impl Session for Open {
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
         let mut settings = self.show(SETTINGS).await?;
-        settings.sort_on(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
+        settings
+            .sort_dyn_by_key(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
         Ok(settings)
     }
 
@@ -247,7 +247,7 @@ impl Open {
     async fn galera(&mut self) -> Result<Option<(String, u64)>, Trouble> {
         let sql = "SHOW GLOBAL STATUS WHERE Variable_name IN (\
             'wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed')";
-        let status: BTreeMap<_, _> = self.show(sql).await?.into_tree();
+        let status: VecMap<_, _> = self.show(sql).await?.into_iter().collect();
         let get = |name: &str| status.get(name).map(String::as_str).unwrap_or_default();
         let number = get("wsrep_last_committed").parse().ok();
         let number = number.filter(|_| get("wsrep_ready") == "ON");

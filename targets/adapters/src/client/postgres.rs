@@ -30,6 +30,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use danso_engine::task;
 use danso_vocab::Value;
 use futures_util::{StreamExt, pin_mut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -114,7 +115,7 @@ impl Database for Postgres {
         let stream = Metered::new(stream, seen.clone());
         let connected = self.config.connect_raw(stream, NoTls).await;
         let (client, connection) = connected.map_err(|error| seen.trouble(&error))?;
-        let driver = tokio::spawn(drive(connection, seen.clone())).abort_handle();
+        let driver = task::spawn(drive(connection, seen.clone())).abort_handle();
         Ok(Open { client, driver, seen, most: self.most, prepared: Vec::new() })
     }
 }

@@ -43,11 +43,11 @@ mod statement;
 mod transaction;
 mod worker;
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use danso_engine::target::Client;
 use danso_vocab::Value;
+use danso_vocab::lean::VecMap;
 use serde::Deserialize;
 
 use self::entry::{Shared, To};
@@ -84,7 +84,7 @@ struct Table {
     max_response: Option<u64>,
     #[serde(default)]
     fail: Vec<String>,
-    ops: BTreeMap<String, OpTable>,
+    ops: VecMap<String, OpTable>,
 }
 
 /// The isolation level of all transactions.
@@ -131,7 +131,7 @@ pub(super) fn dialect<D: Database>(
 ) -> Result<Arc<dyn ClientProtocol>, Mistake> {
     let (table, micro) = txn::split(table);
     let table: Table = read(&table)?;
-    let mut ops = BTreeMap::new();
+    let mut ops = VecMap::new();
     for (f, op) in &table.ops {
         ops.insert(f.clone(), Op::new::<D>(op).map_err(|m| m.at(f).at("ops"))?);
     }

@@ -13,7 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -45,8 +45,8 @@ struct Several<T> {
 pub(super) fn ops<T: StepTable, S>(
     settings: &Value,
     mut make: impl FnMut(&T, &BTreeSet<String>) -> Result<S, Mistake>,
-) -> Result<BTreeMap<String, Vec<S>>, Mistake> {
-    let mut tables = BTreeMap::new();
+) -> Result<VecMap<String, Vec<S>>, Mistake> {
+    let mut tables = VecMap::new();
     for (f, op) in settings.get("ops").and_then(Value::map).into_iter().flatten() {
         let several = op.get("steps").is_some();
         let steps: Result<Vec<T>, Mistake> = match several {
@@ -57,7 +57,7 @@ pub(super) fn ops<T: StepTable, S>(
     }
     let steps = tables.values().flat_map(|(_, steps)| steps);
     let saved = steps.flat_map(|step| step.saves().keys().cloned()).into_tree();
-    let mut ops = BTreeMap::new();
+    let mut ops = VecMap::new();
     for (f, (several, tables)) in tables {
         let mut steps = Vec::new();
         for (i, table) in tables.iter().enumerate() {

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::lean::SortOn;
+use danso_vocab::lean::{SortOn, VecMap};
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -51,7 +51,7 @@ struct Table {
     max_response: Option<u64>,
     /// The end of a line that is sent.
     end: Option<String>,
-    ops: BTreeMap<String, OpTable>,
+    ops: VecMap<String, OpTable>,
 }
 
 /// One operation.
@@ -66,7 +66,7 @@ struct OpTable {
 
 #[derive(Clone)]
 struct Lines {
-    ops: Arc<BTreeMap<String, Op>>,
+    ops: Arc<VecMap<String, Op>>,
     port: Option<u16>,
     most: u64,
     end: String,
@@ -82,7 +82,7 @@ struct Op {
 impl Lines {
     fn new(table: &Value, _: &Settings) -> Result<Lines, Mistake> {
         let table: Table = read(table)?;
-        let mut ops = BTreeMap::new();
+        let mut ops = VecMap::new();
         for (f, op) in &table.ops {
             ops.insert(f.clone(), Op::new(op).map_err(|m| m.at(f).at("ops"))?);
         }
@@ -117,7 +117,7 @@ impl Op {
             }
             answers.push((beginning.clone(), None));
         }
-        answers.sort_on(|(beginning, _)| std::cmp::Reverse(beginning.len()));
+        answers.sort_dyn_by_key(|(beginning, _)| std::cmp::Reverse(beginning.len()));
         Ok(Op { send, answers })
     }
 

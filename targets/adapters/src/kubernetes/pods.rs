@@ -1,9 +1,7 @@
 //! [`Pod`]: a pod as the API describes it; [`Nodes`]: which node each pod is, and its changes.
 
-use std::collections::BTreeMap;
-
-use danso_vocab::lean::IntoTree;
 use danso_vocab::lean::SortOn;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Value};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
@@ -153,7 +151,7 @@ impl Selection {
         let list = access.ask(Verb::Get, &path, None).await?;
         let mut pods: Vec<Json> = items(&list, "/items").to_vec();
         pods.retain(|pod| self.has(pod));
-        pods.sort_on(|pod| order(text(pod, "/metadata/name")));
+        pods.sort_dyn_by_key(|pod| order(text(pod, "/metadata/name")));
         Ok((pods, text(&list, "/metadata/resourceVersion").to_owned()))
     }
 }
@@ -203,7 +201,7 @@ pub(super) struct Node {
 /// All nodes. A pod that replaces another one takes over its node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Nodes {
-    known: BTreeMap<String, Pod>,
+    known: VecMap<String, Pod>,
     pub(super) all: Vec<Node>,
 }
 

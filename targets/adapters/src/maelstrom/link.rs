@@ -11,12 +11,12 @@
 //! again with number 1, so an acknowledgement for its previous process, which it may mistake for
 //! its own, only lets it send a little faster.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
+use danso_engine::task;
+use danso_vocab::lean::{IntoTree, VecMap};
 use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};
@@ -51,7 +51,7 @@ pub(super) enum Carrier {
 
 /// The links to all other nodes.
 pub(super) struct Links {
-    links: BTreeMap<String, Link>,
+    links: VecMap<String, Link>,
 }
 
 /// The link to one node.
@@ -76,7 +76,7 @@ impl Flow {
 impl Links {
     /// Starts the links to these nodes, from `socket` if messages are datagrams.
     pub(super) fn start(
-        peers: &BTreeMap<String, SocketAddr>,
+        peers: &VecMap<String, SocketAddr>,
         socket: Option<&Arc<UdpSocket>>,
     ) -> Links {
         // All nodes have the same kernel, so the others' sockets have the same capacity as this
@@ -90,11 +90,11 @@ impl Links {
             match socket {
                 Some(socket) => {
                     let (long, streamed) = pipe();
-                    tokio::spawn(stream(streamed, *at));
+                    task::spawn(stream(streamed, *at));
                     let (socket, flow) = (socket.clone(), flow.clone());
-                    tokio::spawn(datagrams(outlet, socket, *at, flow, long));
+                    task::spawn(datagrams(outlet, socket, *at, flow, long));
                 }
-                None => drop(tokio::spawn(stream(outlet, *at))),
+                None => drop(task::spawn(stream(outlet, *at))),
             }
             (name.clone(), Link { messages, at: *at, flow })
         };

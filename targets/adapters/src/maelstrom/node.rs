@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::NodeError;
+use danso_engine::task;
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -68,11 +69,11 @@ async fn serve(flags: Flags) -> Result<(), String> {
     let (to_child, mut lines) = pipe();
     let hub = Arc::new(Hub::new(&flags, to_child, socket.as_ref()));
     // When the program stops reading, it has exited, or is about to.
-    tokio::spawn(async move { lines.write_to(&mut stdin).await });
+    task::spawn(async move { lines.write_to(&mut stdin).await });
     if let Some(socket) = socket {
-        tokio::spawn(datagrams(hub.clone(), socket));
+        task::spawn(datagrams(hub.clone(), socket));
     }
-    tokio::spawn(accept(hub.clone(), listener));
+    task::spawn(accept(hub.clone(), listener));
     let introduced = introduce(&hub, &flags);
     let ended = async {
         listen(&hub, stdout).await?;
@@ -198,7 +199,7 @@ async fn datagrams(hub: Arc<Hub>, socket: Arc<UdpSocket>) {
 async fn accept(hub: Arc<Hub>, listener: TcpListener) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) => drop(tokio::spawn(answer(hub.clone(), stream))),
+            Ok((stream, _)) => drop(task::spawn(answer(hub.clone(), stream))),
             // Too many open files: some will be closed.
             Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
         }
@@ -228,7 +229,7 @@ async fn answer(hub: Arc<Hub>, stream: TcpStream) {
         }
         b"client" => {
             let (to_client, mut lines) = pipe();
-            let writing = tokio::spawn(async move { lines.write_to(&mut writer).await });
+            let writing = task::spawn(async move { lines.write_to(&mut writer).await });
             let mut known: Option<String> = None;
             while let Ok(true) = next_line(&mut reader, &mut line).await {
                 let Ok(message) = Message::read(&line) else { break };

@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use danso_engine::task;
 use danso_vocab::Rng;
 use serde_json::{Map, Value as Json, json};
 use tokio::io::{AsyncWriteExt, BufReader};
@@ -68,7 +69,7 @@ fn failed(code: i64, text: &str) -> Json {
 
 /// Serves the node whose stand-in is at `at`, until the runtime ends.
 pub(super) fn serve(services: Arc<Mutex<Services>>, at: SocketAddr, seed: u64) {
-    tokio::spawn(async move {
+    task::spawn(async move {
         loop {
             // The connection ends with the node; the next one at this address is served as well.
             if let Err(error) = attend(&services, at, seed).await {

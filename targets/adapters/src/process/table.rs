@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::StopPolicy;
+use danso_vocab::lean::VecMap;
 use nix::sys::signal::Signal;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -32,7 +33,7 @@ struct Table {
     #[serde(default)]
     start: Order,
     #[serde(default)]
-    lists: BTreeMap<String, List>,
+    lists: VecMap<String, List>,
     #[serde(default)]
     setup: Vec<String>,
     #[serde(default)]
@@ -176,7 +177,7 @@ fn describe(
     let single = |name: &str| roster.knows(name, &[]);
     let template =
         |text: &str, at: &str| Template::new(text, &known).map_err(|e| Mistake::new(e).at(at));
-    let mut lists = BTreeMap::new();
+    let mut lists = VecMap::new();
     for (name, list) in &table.lists {
         let each = Template::new(&list.each, &single);
         let each = each.map_err(|e| Mistake::new(e).at("each").at(name).at("lists"))?;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use danso_engine::remote::{Act, Remote, RemoteHelper};
 use danso_engine::target::{Fut, NodeCommand};
+use danso_engine::task;
 use danso_vocab::{NodeId, Value};
 use nix::unistd::Pid;
 
@@ -156,7 +157,7 @@ fn summary(failed: &[(&str, String)]) -> String {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
-    let done = tokio::task::spawn_blocking(work).await;
+    let done = task::spawn_blocking(work).await;
     done.unwrap_or_else(|e| Err(format!("its thread is lost: {e}")))
 }
 

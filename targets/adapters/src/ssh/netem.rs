@@ -6,11 +6,11 @@
 //! changed on the host that sends them. Packets from clients, who are on no host, pass the queue of
 //! an extra interface (ifb) on the host that receives them.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use danso_engine::network::{Chance, Delay, Distribution, Policy};
+use danso_vocab::lean::VecMap;
 
 /// The number of the root queue of all interfaces, by which danso recognizes it as its own.
 pub(super) const ROOT: &str = "da50:";
@@ -131,7 +131,7 @@ struct Class {
 /// The queues of one host.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
-    classes: BTreeMap<Queue, Class>,
+    classes: VecMap<Queue, Class>,
     last: u16,
     /// Whether there have been queues for packets from clients.
     inbound: bool,
@@ -143,7 +143,7 @@ impl Queues {
     /// do. `addresses` are those of the other nodes.
     pub(super) fn update(
         &mut self,
-        wanted: &BTreeMap<Queue, &Policy>,
+        wanted: &VecMap<Queue, &Policy>,
         addresses: &[String],
         now: Instant,
     ) -> String {

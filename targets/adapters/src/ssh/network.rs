@@ -1,7 +1,6 @@
 //! [`HostNetwork`]: the real network between the hosts, with faults injected by the hosts' own
 //! packet filters.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,7 +11,7 @@ use danso_engine::network::{
 };
 use danso_engine::remote::Remote;
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{VecMap, VecSet};
 use tokio::runtime::Handle;
 
 use super::machines::Machines;
@@ -22,7 +21,7 @@ use super::rules::{self, HostContext, Policies};
 /// A running network.
 pub(super) struct HostNetwork {
     machines: Arc<Machines>,
-    hosts: BTreeMap<NodeId, HostContext>,
+    hosts: VecMap<NodeId, HostContext>,
     state: Mutex<State>,
     clients: PartyRuntime,
     control: PartyRuntime,
@@ -33,7 +32,7 @@ pub(super) struct HostNetwork {
 struct State {
     policies: Policies,
     /// The hosts with rules or queues, or that may have some.
-    changed: BTreeMap<NodeId, Changed>,
+    changed: VecMap<NodeId, Changed>,
 }
 
 /// The changes of one host.
@@ -46,10 +45,10 @@ impl HostNetwork {
     /// Opens the network of these hosts, without any rules so far.
     pub(super) fn open(
         machines: Arc<Machines>,
-        addresses: BTreeMap<NodeId, IpAddr>,
+        addresses: VecMap<NodeId, IpAddr>,
         spec: &Spec,
     ) -> Result<HostNetwork, NetworkError> {
-        let mut hosts = BTreeMap::new();
+        let mut hosts = VecMap::new();
         for node in addresses.keys() {
             let machine = machines.of(*node).map_err(NetworkError)?;
             let host = HostContext {
@@ -192,7 +191,7 @@ impl Network for HostNetwork {
             Party::Node(node) => Some(node),
             _ => None,
         });
-        let nodes: BTreeSet<_> = nodes.into_tree();
+        let nodes: VecSet<_> = nodes.collect();
         // A host without rules has no counters.
         let state = lock(&self.state);
         let nodes = nodes.into_iter().filter(|node| state.changed.contains_key(node));

@@ -28,7 +28,7 @@ pub(super) fn each<T: Sync, R: Send>(
         }
     });
     let mut done = done.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
-    done.sort_on(|(at, _)| *at);
+    done.sort_dyn_by_key(|(at, _)| *at);
     let (mut results, mut failed) = (Vec::new(), Vec::new());
     for (_, result) in done {
         match result {

@@ -17,7 +17,7 @@ use std::net::IpAddr;
 
 use danso_engine::network::{Block, Link, LinkStats, Party, Policy};
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 
 use super::netem::{self, Queue, Queues};
 
@@ -39,11 +39,11 @@ pub(super) struct HostContext {
     /// The ports of nodes.
     pub(super) ports: Vec<u16>,
     /// The addresses of the nodes, all of one family.
-    pub(super) addresses: BTreeMap<NodeId, IpAddr>,
+    pub(super) addresses: VecMap<NodeId, IpAddr>,
 }
 
 /// Links with a policy other than the default.
-pub(super) type Policies = BTreeMap<Link, Policy>;
+pub(super) type Policies = VecMap<Link, Policy>;
 
 impl HostContext {
     /// Whether this host has rules or queues for a link.
@@ -58,7 +58,7 @@ impl HostContext {
     }
 
     /// The queues that these policies need here.
-    pub(super) fn queues<'a>(&self, policies: &'a Policies) -> BTreeMap<Queue, &'a Policy> {
+    pub(super) fn queues<'a>(&self, policies: &'a Policies) -> VecMap<Queue, &'a Policy> {
         let queue = |(link, policy)| Some((self.queue(link, policy)?, policy));
         policies.iter().filter_map(queue).into_tree()
     }
@@ -323,7 +323,7 @@ mod tests {
     }
 
     fn rules(node: u16, from: Party, to: Party, policy: Policy) -> Vec<String> {
-        let (host, policies) = (host(node), Policies::from([(Link { from, to }, policy)]));
+        let (host, policies) = (host(node), Policies::from_iter([(Link { from, to }, policy)]));
         let mut queues = Queues::default();
         let _ = queues.update(&host.queues(&policies), &[], Instant::now());
         let text = host.rules(&policies, &queues);

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use super::login::Login;
 use super::script::{self, Mark};
+use danso_engine::task;
 
 /// How long connecting may take.
 const CONNECT: Duration = Duration::from_secs(20);
@@ -66,7 +67,7 @@ impl Session {
         let machine = words.first().map_or_else(String::new, ToString::to_string);
         let (asks, inbox) = mpsc::channel();
         let name = format!("ssh-{}", mark.node);
-        let thread = std::thread::Builder::new().name(name).spawn(move || wire.serve(&inbox));
+        let thread = task::spawn_thread(name, move || wire.serve(&inbox));
         let thread = thread.map_err(|e| format!("no thread: {e}"))?;
         let port = port.unwrap_or(22);
         Ok(Session { asks: Some(asks), thread: Some(thread), port, machine })

@@ -24,13 +24,13 @@ use danso_vocab::{NodeId, Value};
 
 use super::{MS, QuorumKv};
 use crate::kit::http::Method;
-use crate::kit::map::Map;
 use crate::kit::{Now, Request, Response, Ticket};
 use crate::quorum_kv::message::Message;
 use crate::quorum_kv::ring::position;
 use crate::quorum_kv::settings::{Bug, Mode};
 use crate::quorum_kv::siblings::{Context, Siblings};
 use crate::quorum_kv::state::{State, newest};
+use danso_vocab::lean::VecMap;
 
 /// The maximum number of requests in progress.
 const MOST: usize = 4_096;
@@ -66,7 +66,7 @@ pub(super) struct Op {
 
 enum Phase {
     /// Asks replicas for their states.
-    Query { found: Map<NodeId, Option<State>> },
+    Query { found: VecMap<NodeId, Option<State>> },
     /// Stores this state: a write, or the result of a read. `done` are the owners that have stored
     /// it, or for which another node keeps it.
     Store { state: State, quorum: usize, done: BTreeSet<NodeId> },
@@ -123,7 +123,7 @@ impl QuorumKv {
             wants,
             read_quorum,
             write_quorum,
-            phase: Phase::Query { found: Map::new() },
+            phase: Phase::Query { found: VecMap::new() },
             repeat_at: now.mono + REPEAT,
             pause: REPEAT,
             deadline: now.mono + self.settings.request_timeout,

@@ -26,8 +26,8 @@ use super::settings::{Bug, Mode, Settings};
 use super::state::{Origin, Stamp, State};
 use super::store::Store;
 use crate::kit::http::Method;
-use crate::kit::map::Map;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
+use danso_vocab::lean::VecMap;
 
 const MS: u64 = 1_000_000;
 
@@ -53,12 +53,12 @@ pub(crate) struct QuorumKv {
     made: u64,
     /// The highest time seen in any stamp: the counter of the hybrid clock.
     clock: u64,
-    ops: Map<u64, Op>,
+    ops: VecMap<u64, Op>,
     /// For keys to be handed over: the digest of the state that each owner has confirmed.
-    handed: Map<(NodeId, String), u64>,
+    handed: VecMap<(NodeId, String), u64>,
     leaving: Option<Leaving>,
     /// The other nodes' views of the members.
-    views: Map<NodeId, Members>,
+    views: VecMap<NodeId, Members>,
     /// Messages from this node to itself.
     inbox: VecDeque<Message>,
     ready: Ready<Message, Record>,
@@ -116,10 +116,10 @@ impl Node for QuorumKv {
             life,
             made: 0,
             clock,
-            ops: Map::new(),
-            handed: Map::new(),
+            ops: VecMap::new(),
+            handed: VecMap::new(),
             leaving: None,
-            views: Map::new(),
+            views: VecMap::new(),
             inbox: VecDeque::new(),
             ready: Ready::default(),
             unwritten: Vec::new(),

@@ -19,7 +19,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, SortOn};
 
 use super::{Bug, Content, Data, Position, Raft, Role};
 
@@ -113,7 +113,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// The highest value of `of` that a majority of the members has reached.
     pub(super) fn reached(&self, of: impl Fn(NodeId) -> u64) -> u64 {
         let mut numbers: Vec<u64> = self.members.nodes.iter().map(|n| of(*n)).collect();
-        numbers.sort_unstable_by(|a, b| b.cmp(a));
+        numbers.sort_dyn_by(|a, b| b.cmp(a));
         numbers.get(self.majority() - 1).copied().unwrap_or(0)
     }
 

@@ -13,14 +13,14 @@ use super::members::Members;
 use super::message::{Append, Appended, Fit, Install, Message};
 use super::{Bug, Content, Data, Event, Position, Raft, Role};
 use crate::kit::Now;
-use crate::kit::map::Map;
+use danso_vocab::lean::VecMap;
 
 /// State that only a leader has.
 #[derive(Debug)]
 pub(super) struct Leading {
     /// The last `seq` sent.
     pub(super) seq: u64,
-    pub(super) peers: Map<NodeId, Progress>,
+    pub(super) peers: VecMap<NodeId, Progress>,
     /// Whether the commit index has advanced in this term.
     committed: bool,
     /// The send time of each `seq` that a majority has not answered yet, if leases are used.
@@ -50,7 +50,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.role = Role::Leader;
         self.leader = Some(self.config.id);
         let sent = VecDeque::new();
-        let peers = Map::new();
+        let peers = VecMap::new();
         self.leading = Some(Leading { seq: 0, peers, committed: false, sent, led_at: None });
         self.follow_members(now);
         self.events.push(Event::Became(Role::Leader, self.term));

@@ -15,6 +15,7 @@ use super::http::Dialogue;
 use super::pump::{Over, Pump};
 use crate::network::NetworkError;
 use crate::network::loopback::Slice;
+use crate::task;
 
 /// The maximum number of connections per relay; more wait to be accepted.
 const CONNECTIONS: usize = 4096;
@@ -42,7 +43,7 @@ impl Relay {
             .set_nonblocking(true)
             .and_then(|()| Listener::from_std(listener))
             .map_err(|error| NetworkError(format!("cannot start a relay: {error}")))?;
-        on.spawn(self.serve(listener));
+        on.spawn(task::boxed(self.serve(listener)));
         Ok(())
     }
 
@@ -54,7 +55,7 @@ impl Relay {
             match listener.accept().await {
                 Ok((near, _)) => {
                     let relay = self.clone();
-                    tokio::spawn(async move {
+                    task::spawn(async move {
                         relay.carry(near).await;
                         drop(permit);
                     });

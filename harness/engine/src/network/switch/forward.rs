@@ -4,10 +4,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::thread;
 use std::time::Duration;
 
 use danso_vocab::Rng;
+use danso_vocab::lean::SortOn;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::{EfdFlags, EventFd};
@@ -24,6 +24,7 @@ use super::table::{Changes, Mode, Table, View};
 use super::tap::Tap;
 use super::{Wire, address, now, segment};
 use crate::network::NetworkError;
+use crate::task;
 
 /// The maximum number of packets read from one port before the others are served.
 const TURN: usize = 64;
@@ -108,9 +109,7 @@ pub(super) fn start(
         gate: EgressQueue { offset: wire.offset(), ports, table, waiting: 0, tap },
         scratch: Vec::new(),
     };
-    thread::Builder::new()
-        .name("danso-switch".to_owned())
-        .spawn(move || worker.run())
+    task::spawn_thread("danso-switch", move || worker.run())
         .map_err(|e| Step::Ordinary.failed_io(&e))?;
     Ok(Forwarder { stop, node_events })
 }
@@ -281,7 +280,7 @@ impl Worker {
             .into_iter()
             .filter_map(|(link, policy)| self.view.apply(link, policy).then_some(link))
             .collect();
-        changed.sort_unstable();
+        changed.sort_dyn();
         changed.dedup();
         let now = now();
         for link in changed {

@@ -11,7 +11,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use danso_vocab::codec::traffic::Writer as LogWriter;
@@ -23,6 +22,7 @@ use super::meta::{Marks, PacketMeta};
 use super::packet::{FIN, Layout, RST, SYN};
 use super::segment;
 use crate::network::{NetworkError, Party, Spec};
+use crate::task;
 
 /// The maximum size of one pcap file in bytes.
 const MOST_CAPTURED: u64 = 64 << 20;
@@ -163,14 +163,12 @@ pub(super) fn open(
         missing: Arc::clone(&missing),
     };
     let scribe = Scribe { captures, log, offset, missing: Arc::clone(&missing) };
-    thread::Builder::new()
-        .name("danso-capture".to_owned())
-        .spawn(move || {
-            scribe.run(&batches);
-            // The receiver may have timed out.
-            let _ = tell.send(());
-        })
-        .map_err(|error| NetworkError(format!("cannot start the capturing thread: {error}")))?;
+    task::spawn_thread("danso-capture", move || {
+        scribe.run(&batches);
+        // The receiver may have timed out.
+        let _ = tell.send(());
+    })
+    .map_err(|error| NetworkError(format!("cannot start the capturing thread: {error}")))?;
     Ok(Some((tap, Files { done: Mutex::new(done), missing })))
 }
 

@@ -79,7 +79,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<Home> {
             }
         }
     }
-    homes.sort_on(|h| h.version == Version::V2);
+    homes.sort_dyn_by_key(|h| h.version == Version::V2);
     homes
 }
 

@@ -151,7 +151,7 @@ impl Supervisor {
                 let again = self.processes(node);
                 if again.iter().all(|p| !runs(*p)) {
                     let mut still: Vec<_> = again.into_iter().filter(|p| tree::lives(*p)).collect();
-                    still.sort_on(|p| (*p != main, p.as_raw()));
+                    still.sort_dyn_by_key(|p| (*p != main, p.as_raw()));
                     if still.is_empty() {
                         return Ok(None);
                     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Outcome, Value};
 use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request};
@@ -49,7 +49,7 @@ pub(super) struct Step {
     path: Template,
     body: Option<Template>,
     headers: Vec<(HeaderName, Template)>,
-    ok: BTreeMap<u16, Reading>,
+    ok: VecMap<u16, Reading>,
     fail: Vec<u16>,
     save: Save,
     pub(super) effect: bool,
@@ -192,8 +192,8 @@ impl Step {
 }
 
 /// The meaning of each status that counts as ok.
-fn statuses(table: &BTreeMap<String, String>) -> Result<BTreeMap<u16, Reading>, Mistake> {
-    let mut ok = BTreeMap::new();
+fn statuses(table: &BTreeMap<String, String>) -> Result<VecMap<u16, Reading>, Mistake> {
+    let mut ok = VecMap::new();
     for (status, steps) in table {
         let wrong = |why: String| Mistake::new(why).at(status);
         let reading = Reading::new(steps).map_err(wrong)?;

@@ -35,7 +35,7 @@ fn test<const ATOMIC: bool>(
     let fake = Arc::new(Fake { server: Box::new(server), heard: Arc::clone(&heard) });
     let shared = Shared {
         database: Handle(fake),
-        ops: BTreeMap::from([("f".to_owned(), Op::new::<Handle<ATOMIC>>(&table).unwrap())]),
+        ops: [("f".to_owned(), Op::new::<Handle<ATOMIC>>(&table).unwrap())].into_iter().collect(),
         txn: Some(Txn::new::<Handle<ATOMIC>>(&json::from_str(MOPS).unwrap()).unwrap()),
         port: None,
         to,

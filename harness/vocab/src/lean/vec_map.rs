@@ -1,8 +1,7 @@
-//! [`Map`]: a sorted list of pairs, with the methods of a `BTreeMap`.
+//! [`VecMap`]: a sorted list of pairs, with the methods of a `BTreeMap`.
 //!
-//! The code of a `BTreeMap` is compiled again for each type of pair, which was a third of this crate.
-//! This takes a tenth of it. A new pair moves those after it, so stores with many thousands of keys
-//! are a `BTreeMap` all the same.
+//! The code of a `BTreeMap` is compiled again for each type of pair; this takes a tenth of the time.
+//! A new pair moves those after it, so use it only where the keys are few: nodes, faults, settings.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -13,71 +12,75 @@ use std::slice;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// See the [module](self).
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Map<K, V>(Vec<(K, V)>);
+/// A map for few keys, in their order.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct VecMap<K, V>(Vec<(K, V)>);
 
-impl<K, V> Map<K, V> {
-    pub(crate) const fn new() -> Map<K, V> {
-        Map(Vec::new())
+impl<K, V> VecMap<K, V> {
+    pub const fn new() -> VecMap<K, V> {
+        VecMap(Vec::new())
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(crate) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.0.clear();
     }
 
-    pub(crate) fn iter(&self) -> Pairs<'_, K, V> {
+    pub fn iter(&self) -> Pairs<'_, K, V> {
         self.into_iter()
     }
 
-    pub(crate) fn iter_mut(&mut self) -> PairsMut<'_, K, V> {
+    pub fn iter_mut(&mut self) -> PairsMut<'_, K, V> {
         self.into_iter()
     }
 
-    pub(crate) fn keys(&self) -> Each<'_, K, V, &K> {
+    pub fn keys(&self) -> Each<'_, K, V, &K> {
         self.0.iter().map(|(key, _)| key)
     }
 
-    pub(crate) fn values(&self) -> Each<'_, K, V, &V> {
+    pub fn values(&self) -> Each<'_, K, V, &V> {
         self.0.iter().map(|(_, value)| value)
     }
 
-    pub(crate) fn values_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut V> {
+    pub fn values_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut V> {
         self.0.iter_mut().map(|(_, value)| value)
     }
 
-    pub(crate) fn into_values(self) -> impl DoubleEndedIterator<Item = V> {
+    pub fn into_keys(self) -> impl DoubleEndedIterator<Item = K> {
+        self.0.into_iter().map(|(key, _)| key)
+    }
+
+    pub fn into_values(self) -> impl DoubleEndedIterator<Item = V> {
         self.0.into_iter().map(|(_, value)| value)
     }
 
-    pub(crate) fn first_key_value(&self) -> Option<(&K, &V)> {
+    pub fn first_key_value(&self) -> Option<(&K, &V)> {
         self.iter().next()
     }
 
-    pub(crate) fn pop_first(&mut self) -> Option<(K, V)> {
+    pub fn pop_first(&mut self) -> Option<(K, V)> {
         (!self.0.is_empty()).then(|| self.0.remove(0))
     }
 
     /// Removes the first pair if this is true.
-    pub(crate) fn pop_first_if(&mut self, wanted: impl Fn(&K, &V) -> bool) -> Option<(K, V)> {
+    pub fn pop_first_if(&mut self, wanted: impl Fn(&K, &V) -> bool) -> Option<(K, V)> {
         self.first_key_value().filter(|(key, value)| wanted(key, value))?;
         self.pop_first()
     }
 
-    pub(crate) fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
+    pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
         self.0.retain_mut(|(key, value)| keep(key, value));
     }
 
     /// Removes the pairs for which this is true, as far as the iterator is used.
-    pub(crate) fn extract_if(
+    pub fn extract_if(
         &mut self,
         range: RangeFull,
         mut wanted: impl FnMut(&K, &mut V) -> bool,
@@ -86,7 +89,7 @@ impl<K, V> Map<K, V> {
     }
 }
 
-impl<K: Ord, V> Map<K, V> {
+impl<K: Ord, V> VecMap<K, V> {
     /// The place of a key, or the one where it belongs.
     fn place<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
     where
@@ -95,35 +98,35 @@ impl<K: Ord, V> Map<K, V> {
         self.0.binary_search_by(|(other, _)| other.borrow().cmp(key))
     }
 
-    pub(crate) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
         self.place(key).ok().map(|at| &self.0[at].1)
     }
 
-    pub(crate) fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
+    pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
         self.place(key).ok().map(|at| &mut self.0[at].1)
     }
 
-    pub(crate) fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
     {
         self.place(key).is_ok()
     }
 
-    pub(crate) fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
         self.place(key).ok().map(|at| self.0.remove(at).1)
     }
 
-    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self.place(&key) {
             Ok(at) => Some(std::mem::replace(&mut self.0[at].1, value)),
             Err(at) => {
@@ -133,26 +136,26 @@ impl<K: Ord, V> Map<K, V> {
         }
     }
 
-    pub(crate) fn entry(&mut self, key: K) -> Entry<'_, K, V> {
+    pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
         Entry { place: self.place(&key), key, map: self }
     }
 
     /// Removes and returns all pairs from this key on.
-    pub(crate) fn split_off(&mut self, key: &K) -> Map<K, V> {
+    pub fn split_off(&mut self, key: &K) -> VecMap<K, V> {
         let (Ok(at) | Err(at)) = self.place(key);
-        Map(self.0.split_off(at))
+        VecMap(self.0.split_off(at))
     }
 }
 
 /// The place of a key that may not be there.
-pub(crate) struct Entry<'m, K, V> {
-    map: &'m mut Map<K, V>,
+pub struct Entry<'m, K, V> {
+    map: &'m mut VecMap<K, V>,
     key: K,
     place: Result<usize, usize>,
 }
 
 impl<'m, K, V> Entry<'m, K, V> {
-    pub(crate) fn or_insert_with(self, value: impl FnOnce() -> V) -> &'m mut V {
+    pub fn or_insert_with(self, value: impl FnOnce() -> V) -> &'m mut V {
         let (Ok(at) | Err(at)) = self.place;
         if self.place.is_err() {
             self.map.0.insert(at, (self.key, value()));
@@ -160,11 +163,11 @@ impl<'m, K, V> Entry<'m, K, V> {
         &mut self.map.0[at].1
     }
 
-    pub(crate) fn or_insert(self, value: V) -> &'m mut V {
+    pub fn or_insert(self, value: V) -> &'m mut V {
         self.or_insert_with(|| value)
     }
 
-    pub(crate) fn or_default(self) -> &'m mut V
+    pub fn or_default(self) -> &'m mut V
     where
         V: Default,
     {
@@ -172,19 +175,19 @@ impl<'m, K, V> Entry<'m, K, V> {
     }
 }
 
-impl<K, V> Default for Map<K, V> {
-    fn default() -> Map<K, V> {
-        Map::new()
+impl<K, V> Default for VecMap<K, V> {
+    fn default() -> VecMap<K, V> {
+        VecMap::new()
     }
 }
 
-impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for Map<K, V> {
+impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for VecMap<K, V> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_map().entries(self).finish()
     }
 }
 
-impl<K: Borrow<Q> + Ord, Q: Ord + ?Sized, V> Index<&Q> for Map<K, V> {
+impl<K: Borrow<Q> + Ord, Q: Ord + ?Sized, V> Index<&Q> for VecMap<K, V> {
     type Output = V;
 
     fn index(&self, key: &Q) -> &V {
@@ -193,12 +196,12 @@ impl<K: Borrow<Q> + Ord, Q: Ord + ?Sized, V> Index<&Q> for Map<K, V> {
 }
 
 /// Something of each pair. A type with a name, because it borrows the map no longer than it is used.
-pub(crate) type Each<'m, K, V, T> = std::iter::Map<slice::Iter<'m, (K, V)>, fn(&'m (K, V)) -> T>;
-pub(crate) type Pairs<'m, K, V> = Each<'m, K, V, (&'m K, &'m V)>;
-pub(crate) type PairsMut<'m, K, V> =
+pub type Each<'m, K, V, T> = std::iter::Map<slice::Iter<'m, (K, V)>, fn(&'m (K, V)) -> T>;
+pub type Pairs<'m, K, V> = Each<'m, K, V, (&'m K, &'m V)>;
+pub type PairsMut<'m, K, V> =
     std::iter::Map<slice::IterMut<'m, (K, V)>, fn(&'m mut (K, V)) -> (&'m K, &'m mut V)>;
 
-impl<'m, K, V> IntoIterator for &'m Map<K, V> {
+impl<'m, K, V> IntoIterator for &'m VecMap<K, V> {
     type Item = (&'m K, &'m V);
     type IntoIter = Pairs<'m, K, V>;
 
@@ -207,7 +210,7 @@ impl<'m, K, V> IntoIterator for &'m Map<K, V> {
     }
 }
 
-impl<'m, K, V> IntoIterator for &'m mut Map<K, V> {
+impl<'m, K, V> IntoIterator for &'m mut VecMap<K, V> {
     type Item = (&'m K, &'m mut V);
     type IntoIter = PairsMut<'m, K, V>;
 
@@ -216,7 +219,7 @@ impl<'m, K, V> IntoIterator for &'m mut Map<K, V> {
     }
 }
 
-impl<K, V> IntoIterator for Map<K, V> {
+impl<K, V> IntoIterator for VecMap<K, V> {
     type Item = (K, V);
     type IntoIter = std::vec::IntoIter<(K, V)>;
 
@@ -225,7 +228,7 @@ impl<K, V> IntoIterator for Map<K, V> {
     }
 }
 
-impl<K: Ord, V> Extend<(K, V)> for Map<K, V> {
+impl<K: Ord, V> Extend<(K, V)> for VecMap<K, V> {
     fn extend<I: IntoIterator<Item = (K, V)>>(&mut self, pairs: I) {
         for (key, value) in pairs {
             self.insert(key, value);
@@ -233,33 +236,33 @@ impl<K: Ord, V> Extend<(K, V)> for Map<K, V> {
     }
 }
 
-impl<K: Ord, V> FromIterator<(K, V)> for Map<K, V> {
-    fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Map<K, V> {
-        let mut map = Map::new();
+impl<K: Ord, V> FromIterator<(K, V)> for VecMap<K, V> {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> VecMap<K, V> {
+        let mut map = VecMap::new();
         map.extend(pairs);
         map
     }
 }
 
-impl<K: Serialize, V: Serialize> Serialize for Map<K, V> {
+impl<K: Serialize, V: Serialize> Serialize for VecMap<K, V> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_map(self)
     }
 }
 
-impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>> Deserialize<'de> for Map<K, V> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Map<K, V>, D::Error> {
+impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>> Deserialize<'de> for VecMap<K, V> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<VecMap<K, V>, D::Error> {
         struct Read<K, V>(PhantomData<(K, V)>);
 
         impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>> Visitor<'de> for Read<K, V> {
-            type Value = Map<K, V>;
+            type Value = VecMap<K, V>;
 
             fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
                 out.write_str("a map")
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut pairs: A) -> Result<Map<K, V>, A::Error> {
-                let mut map = Map::new();
+            fn visit_map<A: MapAccess<'de>>(self, mut pairs: A) -> Result<VecMap<K, V>, A::Error> {
+                let mut map = VecMap::new();
                 while let Some((key, value)) = pairs.next_entry()? {
                     map.insert(key, value);
                 }
@@ -275,14 +278,13 @@ impl<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>> Deserialize<'de> for M
 mod tests {
     use std::collections::BTreeMap;
 
-    use danso_vocab::Rng;
-
     use super::*;
+    use crate::Rng;
 
     #[test]
     fn it_is_a_btree_map() {
         let mut rng = Rng::new(1);
-        let (mut map, mut same) = (Map::new(), BTreeMap::new());
+        let (mut map, mut same) = (VecMap::new(), BTreeMap::new());
         for step in 0..20_000_u32 {
             let key = rng.below(40) as u32;
             match rng.below(10) {
@@ -314,7 +316,7 @@ mod tests {
         }
         let json = serde_json::to_string(&map).unwrap();
         assert_eq!(json, serde_json::to_string(&same).unwrap());
-        assert_eq!(serde_json::from_str::<Map<u32, u32>>(&json).unwrap(), map);
+        assert_eq!(serde_json::from_str::<VecMap<u32, u32>>(&json).unwrap(), map);
         assert_eq!(format!("{map:?}"), format!("{same:?}"));
     }
 }
