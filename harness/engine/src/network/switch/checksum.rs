@@ -3,20 +3,19 @@
 /// The sum of `bytes` as big-endian 16-bit words, an odd last byte padded with zero, not yet
 /// folded. Sums of pieces add up if all pieces but the last have an even length.
 pub(super) fn sum(bytes: &[u8]) -> u64 {
-    let mut eights = bytes.chunks_exact(8);
-    let mut total = 0u64;
-    for eight in &mut eights {
-        let word = u64::from_be_bytes([
-            eight[0], eight[1], eight[2], eight[3], eight[4], eight[5], eight[6], eight[7],
-        ]);
+    let (mut rest, mut total) = (bytes, 0u64);
+    // Patterns instead of `chunks_exact`, which is not inlined when this crate is compiled for size.
+    while let &[a, b, c, d, e, f, g, h, ref more @ ..] = rest {
+        let word = u64::from_be_bytes([a, b, c, d, e, f, g, h]);
         // 2^32 is congruent to 1 in this arithmetic, so the halves may be added.
         total += (word >> 32) + (word & 0xffff_ffff);
+        rest = more;
     }
-    let mut twos = eights.remainder().chunks_exact(2);
-    for two in &mut twos {
-        total += u64::from(u16::from_be_bytes([two[0], two[1]]));
+    while let &[a, b, ref more @ ..] = rest {
+        total += u64::from(u16::from_be_bytes([a, b]));
+        rest = more;
     }
-    if let [last] = twos.remainder() {
+    if let [last] = rest {
         total += u64::from(*last) << 8;
     }
     total
