@@ -11,17 +11,19 @@ mod pages;
 mod root;
 mod runs;
 
+use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use axum::Router;
 use danso_engine::task;
+use hyper::Request;
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
+use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Semaphore;
@@ -80,15 +82,14 @@ async fn serve(site: Site) -> anyhow::Result<()> {
         );
     }
     println!("Ctrl-C ends it");
-    let router = guard::guarded(pages::router(Arc::new(app)), site.host);
     tokio::select! {
-        never = accept(listener, router) => never,
+        never = accept(listener, Arc::new(app), site.host) => never,
         _ = int.recv() => Ok(()),
         _ = term.recv() => Ok(()),
     }
 }
 
-async fn accept(listener: TcpListener, router: Router) -> anyhow::Result<()> {
+async fn accept(listener: TcpListener, app: Arc<App>, bound: IpAddr) -> anyhow::Result<()> {
     let slots = Arc::new(Semaphore::new(CONNECTIONS));
     loop {
         let slot = slots.clone().acquire_owned().await?;
@@ -98,7 +99,11 @@ async fn accept(listener: TcpListener, router: Router) -> anyhow::Result<()> {
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
-        let service = TowerToHyperService::new(router.clone());
+        let app = app.clone();
+        let service = service_fn(move |request: Request<Incoming>| {
+            let response = guard::answer(app.clone(), bound, request.into_parts().0);
+            async { Ok::<_, Infallible>(response.await) }
+        });
         task::spawn(async move {
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())

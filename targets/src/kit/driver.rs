@@ -6,8 +6,8 @@
 use std::io::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use axum::body::Bytes;
 use danso_vocab::{NodeId, Value};
+use hyper::body::Bytes;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 

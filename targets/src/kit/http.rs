@@ -66,7 +66,7 @@ impl Request {
 }
 
 /// The decoded segments of a path; `None` if one is not UTF-8.
-pub(super) fn parts(path: &str) -> Option<Vec<String>> {
+pub(crate) fn parts(path: &str) -> Option<Vec<String>> {
     let parts = path.split('/').filter(|part| !part.is_empty());
     parts.map(|p| percent_decode_str(p).decode_utf8().ok().map(String::from)).collect()
 }

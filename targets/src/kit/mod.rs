@@ -47,6 +47,7 @@ mod encoded;
 pub(crate) mod http;
 pub(crate) mod journal;
 pub(crate) mod json;
+pub(crate) mod listen;
 pub(crate) mod options;
 mod peers;
 mod record;

@@ -7,9 +7,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use axum::body::Bytes;
 use danso_engine::task;
 use danso_vocab::NodeId;
+use hyper::body::Bytes;
 use tokio::sync::mpsc;
 
 use super::driver::Inbound;

@@ -2,41 +2,32 @@
 
 use std::collections::BTreeMap;
 
-use axum::Router;
-use axum::body::{Body, Bytes};
-use axum::extract::{DefaultBodyLimit, State};
-use axum::http::{HeaderMap, Method as HttpMethod, Response as HttpResponse, Uri, header};
-use axum::routing::{get, post};
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Value};
+use hyper::body::Bytes;
+use hyper::{Request as HttpRequest, StatusCode, header};
 use tokio::sync::{mpsc, oneshot};
 
 use super::driver::Inbound;
 use super::http::{self, Method, Request, Response};
+use super::listen::{self, Reply};
 
-/// The maximum size of a body, in bytes.
-const MAX_BODY: usize = 64 << 20;
+type Driver = mpsc::Sender<Inbound>;
 
-/// The routes, which pass requests to the driver that receives from `inbound`.
-pub(super) fn router(inbound: mpsc::Sender<Inbound>) -> Router {
-    Router::new()
-        .route("/health", get(health))
-        .route("/status", get(status))
-        .route("/peer/{from}", post(deliver))
-        .fallback(ask)
-        .layer(DefaultBodyLimit::max(MAX_BODY))
-        .with_state(inbound)
+/// Answers a request with the help of the node's driver.
+pub(super) async fn route(driver: Driver, request: HttpRequest<Bytes>) -> Reply {
+    let path = request.uri().path();
+    match (request.method().as_str(), path, path.strip_prefix("/peer/")) {
+        ("GET" | "HEAD", "/health", _) => health(driver).await,
+        ("GET" | "HEAD", "/status", _) => status(driver).await,
+        ("POST", _, Some(from)) => deliver(driver, from, request.body().clone()).await,
+        _ => ask(driver, &request).await,
+    }
 }
 
 /// Passes a request to the driver and waits for the answer.
-async fn ask(
-    State(driver): State<mpsc::Sender<Inbound>>,
-    method: HttpMethod,
-    uri: Uri,
-    headers: HeaderMap,
-    body: Bytes,
-) -> HttpResponse<Body> {
-    let request = match understand(&method, &uri, &headers, &body) {
+async fn ask(driver: Driver, request: &HttpRequest<Bytes>) -> Reply {
+    let request = match understand(request) {
         Ok(request) => request,
         Err(refused) => return respond(&refused),
     };
@@ -48,13 +39,9 @@ async fn ask(
     respond(&answer.await.unwrap_or_else(|_| Response::error(503, "stopping", false)))
 }
 
-fn understand(
-    method: &HttpMethod,
-    uri: &Uri,
-    headers: &HeaderMap,
-    body: &[u8],
-) -> Result<Request, Response> {
-    let method = match method.as_str() {
+fn understand(request: &HttpRequest<Bytes>) -> Result<Request, Response> {
+    let uri = request.uri();
+    let method = match request.method().as_str() {
         "GET" => Method::Get,
         "PUT" => Method::Put,
         "POST" => Method::Post,
@@ -63,13 +50,13 @@ fn understand(
     };
     let path = http::parts(uri.path()).ok_or_else(|| Response::bad("the path is not text"))?;
     let mut query = BTreeMap::new();
-    for (name, value) in headers {
+    for (name, value) in request.headers() {
         if let (Some(name), Ok(value)) = (name.as_str().strip_prefix("x-"), value.to_str()) {
             query.insert(name.to_owned(), value.to_owned());
         }
     }
     query.extend(http::pairs(uri.query().unwrap_or_default()));
-    let body = match body {
+    let body = match &request.body()[..] {
         [] => Value::Nil,
         bytes => {
             let read: Result<json::FromJson, _> = serde_json::from_slice(bytes);
@@ -79,20 +66,16 @@ fn understand(
     Ok(Request { method, path, query, body })
 }
 
-fn respond(response: &Response) -> HttpResponse<Body> {
-    let built = HttpResponse::builder()
+fn respond(response: &Response) -> Reply {
+    let built = hyper::Response::builder()
         .status(response.status)
         .header(header::CONTENT_TYPE, "application/json")
-        .body(Body::from(json::to_string(&response.body)));
+        .body(json::to_string(&response.body).into());
     built.unwrap_or_default()
 }
 
-async fn deliver(
-    State(driver): State<mpsc::Sender<Inbound>>,
-    uri: Uri,
-    messages: Bytes,
-) -> HttpResponse<Body> {
-    let Some(Ok(from)) = uri.path().strip_prefix("/peer/").map(str::parse) else {
+async fn deliver(driver: Driver, from: &str, messages: Bytes) -> Reply {
+    let Ok(from) = from.parse() else {
         return respond(&Response::bad("the path ends with the number of the sender"));
     };
     let (reply, answers) = oneshot::channel();
@@ -101,14 +84,14 @@ async fn deliver(
         return respond(&Response::error(429, "overloaded", true));
     }
     match answers.await {
-        Ok(Ok(answers)) => HttpResponse::new(Body::from(answers)),
+        Ok(Ok(answers)) => listen::reply(StatusCode::OK, answers),
         Ok(Err(unread)) => respond(&Response::bad(unread)),
         // The driver is stopping.
-        Err(_) => HttpResponse::new(Body::empty()),
+        Err(_) => Reply::default(),
     }
 }
 
-async fn health(State(driver): State<mpsc::Sender<Inbound>>) -> HttpResponse<Body> {
+async fn health(driver: Driver) -> Reply {
     let (reply, replied) = oneshot::channel();
     let sent = driver.send(Inbound::Health(reply)).await;
     respond(&match (sent, replied.await) {
@@ -120,7 +103,7 @@ async fn health(State(driver): State<mpsc::Sender<Inbound>>) -> HttpResponse<Bod
     })
 }
 
-async fn status(State(driver): State<mpsc::Sender<Inbound>>) -> HttpResponse<Body> {
+async fn status(driver: Driver) -> Reply {
     let (reply, replied) = oneshot::channel();
     let sent = driver.send(Inbound::Status(reply)).await;
     respond(&match (sent, replied.await) {

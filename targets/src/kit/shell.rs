@@ -1,6 +1,5 @@
 //! `danso node NAME`: runs a node until it stops.
 
-use axum::serve::ListenerExt;
 use danso_engine::target::NodeError;
 use danso_vocab::Rng;
 use tokio::net::TcpListener;
@@ -12,7 +11,7 @@ use super::driver::{Clocks, Driver, say};
 use super::encoded::{Encoded, Typed};
 use super::journal::Journal;
 use super::peers::Outbox;
-use super::{Boot, Node, server};
+use super::{Boot, Node, listen, server};
 
 /// The maximum number of inputs that wait for the driver.
 const INBOUND: usize = 8_192;
@@ -75,12 +74,10 @@ async fn serve_opened(args: NodeArgs, open: Open) -> Result<(), NodeError> {
     let outbox = Outbox::start(args.id, &args.peers, &sender)?;
     let driver = Driver::new(node, journal, outbox, inbound, clocks);
     say(&format!("listening on {}", args.listen));
-    let listener = listener.tap_io(|stream| {
-        let _ = stream.set_nodelay(true);
-    });
+    let route = move |request| server::route(sender.clone(), request);
     tokio::select! {
         result = driver.run() => Ok(result?),
-        result = axum::serve(listener, server::router(sender)) => Ok(result.map_err(|e| e.to_string())?),
+        never = listen::serve(listener, route) => match never {},
         _ = terminate.recv() => Ok(()),
         _ = tokio::signal::ctrl_c() => Ok(()),
     }

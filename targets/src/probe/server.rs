@@ -15,19 +15,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use axum::Router;
-use axum::body::{Body, Bytes};
-use axum::extract::{Path, State};
-use axum::http::{Response, StatusCode};
-use axum::routing::{get, post};
 use danso_engine::target::NodeError;
 use danso_engine::task;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Value};
+use hyper::body::Bytes;
+use hyper::{Request, StatusCode};
 
 use super::echo::{self, Echoes};
 use super::readings;
 use super::store::Store;
+use crate::kit::http;
+use crate::kit::listen::{self, Reply, reply};
 
 struct Node {
     name: String,
@@ -37,8 +36,6 @@ struct Node {
     echoes: Echoes,
     left: AtomicBool,
 }
-
-type Shared = Arc<Node>;
 
 impl Node {
     fn store(&self) -> MutexGuard<'_, Store> {
@@ -116,72 +113,62 @@ async fn serve(options: Options) -> Result<(), String> {
             tokio::time::sleep(options.tick).await;
         }
     });
-    let router = Router::new()
-        .route("/kv/{key}", get(read).put(write))
-        .route("/kv/{key}/cas", post(cas))
-        .route("/health", get(|| async { answer(StatusCode::OK, "{}") }))
-        .route("/readings", get(now))
-        .route("/leave", post(leave))
-        .route("/join", post(join))
-        .with_state(node);
-    axum::serve(listener, router).await.map_err(|e| format!("probe: {e}"))
+    let route = move |request| std::future::ready(route(&node, &request));
+    match listen::serve(listener, route).await {}
 }
 
-fn answer(status: StatusCode, body: impl Into<String>) -> Response<Body> {
-    let mut response = Response::new(Body::from(body.into()));
-    *response.status_mut() = status;
-    response
+fn route(node: &Node, request: &Request<Bytes>) -> Reply {
+    let Some(path) = http::parts(request.uri().path()) else { return bad() };
+    let path: Vec<&str> = path.iter().map(String::as_str).collect();
+    match (request.method().as_str(), path.as_slice()) {
+        ("GET", ["kv", key]) => read(node, key),
+        ("PUT", ["kv", key]) => write(node, key, request.body()),
+        ("POST", ["kv", key, "cas"]) => cas(node, key, request.body()),
+        ("GET", ["health"]) => reply(StatusCode::OK, "{}"),
+        ("GET", ["readings"]) => reply(StatusCode::OK, node.readings()),
+        ("POST", [change @ ("leave" | "join")]) => {
+            node.left.store(*change == "leave", Ordering::SeqCst);
+            reply(StatusCode::OK, "{}")
+        }
+        _ => reply(StatusCode::NOT_FOUND, ""),
+    }
 }
 
-async fn now(State(node): State<Shared>) -> Response<Body> {
-    answer(StatusCode::OK, node.readings())
-}
-
-async fn leave(State(node): State<Shared>) -> Response<Body> {
-    node.left.store(true, Ordering::SeqCst);
-    answer(StatusCode::OK, "{}")
-}
-
-async fn join(State(node): State<Shared>) -> Response<Body> {
-    node.left.store(false, Ordering::SeqCst);
-    answer(StatusCode::OK, "{}")
-}
-
-async fn read(State(node): State<Shared>, Path(key): Path<String>) -> Response<Body> {
-    with(&node, |store| {
-        let value = Value::from_entries([("value", store.get(&key))]);
-        answer(StatusCode::OK, json::to_string(&value))
+fn read(node: &Node, key: &str) -> Reply {
+    with(node, |store| {
+        let value = Value::from_entries([("value", store.get(key))]);
+        reply(StatusCode::OK, json::to_string(&value))
     })
 }
 
-async fn write(State(node): State<Shared>, Path(key): Path<String>, body: Bytes) -> Response<Body> {
-    let Some(value) = field(&body, "value") else { return bad() };
-    tokio::task::block_in_place(|| with(&node, |store| put(store, &key, value)))
+fn write(node: &Node, key: &str, body: &[u8]) -> Reply {
+    let Some(value) = field(body, "value") else { return bad() };
+    tokio::task::block_in_place(|| with(node, |store| put(store, key, value)))
 }
 
-async fn cas(State(node): State<Shared>, Path(key): Path<String>, body: Bytes) -> Response<Body> {
-    let (Some(old), Some(new)) = (field(&body, "old"), field(&body, "new")) else { return bad() };
+fn cas(node: &Node, key: &str, body: &[u8]) -> Reply {
+    let (Some(old), Some(new)) = (field(body, "old"), field(body, "new")) else { return bad() };
     tokio::task::block_in_place(|| {
-        with(&node, |store| {
-            if store.get(&key) == old {
-                put(store, &key, new)
+        with(node, |store| {
+            if store.get(key) == old {
+                put(store, key, new)
             } else {
-                answer(StatusCode::CONFLICT, "{\"error\":\"mismatch\"}")
+                reply(StatusCode::CONFLICT, "{\"error\":\"mismatch\"}")
             }
         })
     })
 }
 
-fn with(node: &Node, work: impl FnOnce(&mut Store) -> Response<Body>) -> Response<Body> {
+fn with(node: &Node, work: impl FnOnce(&mut Store) -> Reply) -> Reply {
     if node.left.load(Ordering::SeqCst) {
-        return answer(StatusCode::SERVICE_UNAVAILABLE, "{\"error\":\"left\"}");
+        return reply(StatusCode::SERVICE_UNAVAILABLE, "{\"error\":\"left\"}");
     }
     work(&mut node.store())
 }
 
-fn put(store: &mut Store, key: &str, value: Value) -> Response<Body> {
+fn put(store: &mut Store, key: &str, value: Value) -> Reply {
     match store.put(key, value) {
-        Ok(()) => answer(StatusCode::OK, "{}"),
+        Ok(()) => reply(StatusCode::OK, "{}"),
         Err(error) => {
             // Only a restart can determine what is on disk now.
             eprintln!("the disk refuses: {error}");
@@ -195,6 +182,6 @@ fn field(body: &[u8], name: &str) -> Option<Value> {
     value.map()?.get(name).cloned()
 }
 
-fn bad() -> Response<Body> {
-    answer(StatusCode::BAD_REQUEST, "{\"error\":\"bad-request\"}")
+fn bad() -> Reply {
+    reply(StatusCode::BAD_REQUEST, "{\"error\":\"bad-request\"}")
 }

@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::Request;
-use axum::http::{Response, StatusCode};
 use danso_engine::target::Client;
 use danso_vocab::{Call, Outcome, Value};
+use hyper::body::Bytes;
+use hyper::{Request, StatusCode};
 use tokio::net::TcpListener;
 
 use super::KvSpeech;
 use crate::kit::client::Nodes;
+use crate::kit::listen;
 use crate::raft::client::RaftClient;
 
 type KvClient = RaftClient;
@@ -30,7 +30,7 @@ type Answers = &'static [(u16, &'static str)];
 async fn server(answers: Answers) -> (SocketAddr, Seen) {
     let seen = Seen::default();
     let log = seen.clone();
-    let app = Router::new().fallback(async move |request: Request| {
+    let answer = move |request: Request<Bytes>| {
         let query = request.uri().query().unwrap_or_default();
         let seq = query.split_once("&seq=").map_or("", |(_, seq)| seq).to_owned();
         let (status, body) = {
@@ -38,17 +38,16 @@ async fn server(answers: Answers) -> (SocketAddr, Seen) {
             log.push((request.method().to_string(), request.uri().path().to_owned(), seq));
             answers[(log.len() - 1).min(answers.len() - 1)]
         };
-        if status == 0 {
-            tokio::time::sleep(Duration::from_secs(60)).await;
+        async move {
+            if status == 0 {
+                tokio::time::sleep(Duration::from_secs(60)).await;
+            }
+            listen::reply(StatusCode::from_u16(status).unwrap(), body)
         }
-        Response::builder()
-            .status(StatusCode::from_u16(status).unwrap())
-            .body(body.to_owned())
-            .unwrap()
-    });
+    };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(async { axum::serve(listener, app).await });
+    tokio::spawn(listen::serve(listener, answer));
     (address, seen)
 }
 

@@ -4,10 +4,15 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{Seek, SeekFrom};
 
-use axum::body::Body;
-use axum::http::header::{self, HeaderMap, HeaderValue};
-use axum::http::{Response, StatusCode};
 use futures_util::stream;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt, Full, StreamBody};
+use hyper::body::{Bytes, Frame};
+use hyper::header::{self, HeaderMap, HeaderValue};
+use hyper::{Response, StatusCode};
+
+/// The body of any response.
+pub(super) type Body = UnsyncBoxBody<Bytes, std::io::Error>;
 
 /// The number of bytes read at a time.
 const PIECE: usize = 256 << 10;
@@ -20,9 +25,14 @@ const REPORT: &str = "sandbox allow-scripts allow-downloads allow-popups \
                       img-src data: blob:; base-uri 'none'; form-action 'none'; \
                       frame-ancestors 'none'";
 
+/// A body that is in memory.
+pub(super) fn text(text: impl Into<Bytes>) -> Body {
+    Full::new(text.into()).map_err(|never| match never {}).boxed_unsync()
+}
+
 /// A page that danso wrote.
-pub(super) fn page(html: impl Into<Body>) -> Response<Body> {
-    let mut response = Response::new(html.into());
+pub(super) fn page(html: Body) -> Response<Body> {
+    let mut response = Response::new(html);
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(REPORT));
@@ -41,7 +51,7 @@ pub(super) fn download(name: &str, mut file: File, len: u64, asked: &HeaderMap) 
         None | Some(Part::All) => None,
         Some(Part::Of(from, to)) => Some((from, to)),
         Some(Part::Beyond) => {
-            let mut response = Response::new(Body::empty());
+            let mut response = Response::new(Body::default());
             *response.status_mut() = StatusCode::RANGE_NOT_SATISFIABLE;
             set(&mut response, header::CONTENT_RANGE, &format!("bytes */{len}"));
             return response;
@@ -49,7 +59,7 @@ pub(super) fn download(name: &str, mut file: File, len: u64, asked: &HeaderMap) 
     };
     let (from, to) = part.unwrap_or((0, len));
     if from > 0 && file.seek(SeekFrom::Start(from)).is_err() {
-        let mut response = Response::new(Body::empty());
+        let mut response = Response::new(Body::default());
         *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
         return response;
     }
@@ -121,7 +131,7 @@ fn part(range: &str, len: u64) -> Part {
 /// The next `len` bytes of a file, read while they are sent. The file may be growing.
 fn body(file: File, len: u64) -> Body {
     let file = tokio::fs::File::from_std(file);
-    Body::from_stream(stream::try_unfold((file, len), |(mut file, left)| async move {
+    Body::new(StreamBody::new(stream::try_unfold((file, len), |(mut file, left)| async move {
         use tokio::io::AsyncReadExt;
         let mut piece = vec![0; PIECE.min(usize::try_from(left).unwrap_or(PIECE))];
         if piece.is_empty() {
@@ -132,8 +142,8 @@ fn body(file: File, len: u64) -> Body {
             return Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof));
         }
         piece.truncate(read);
-        Ok(Some((piece, (file, left - read as u64))))
-    }))
+        Ok(Some((Frame::data(piece.into()), (file, left - read as u64))))
+    })))
 }
 
 #[cfg(test)]

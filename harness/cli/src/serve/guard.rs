@@ -1,16 +1,15 @@
 //! Rules for every request and every response.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use axum::Router;
-use axum::extract::{Request, State};
-use axum::http::header::{self, HeaderName, HeaderValue};
-use axum::http::uri::Authority;
-use axum::http::{Method, StatusCode};
-use axum::middleware::{self, Next};
-use axum::response::{IntoResponse, Response};
+use hyper::header::{self, HeaderName, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::http::uri::Authority;
+use hyper::{Method, Response, StatusCode};
 
-use super::pages::refusal;
+use super::files::Body;
+use super::pages::{self, App, refusal};
 
 /// The maximum length of an address.
 const ADDRESS: usize = 8 << 10;
@@ -28,15 +27,11 @@ const ALWAYS: [(HeaderName, &str); 5] = [
     (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),
 ];
 
-/// Applies the rules to all routes.
-pub(super) fn guarded(router: Router, bound: IpAddr) -> Router {
-    router.layer(middleware::from_fn_with_state(bound, guard))
-}
-
-async fn guard(State(bound): State<IpAddr>, request: Request, next: Next) -> Response {
+/// Answers a request to a server that is bound to this address.
+pub(super) async fn answer(app: Arc<App>, bound: IpAddr, request: Parts) -> Response<Body> {
     let mut response = match objection(bound, &request) {
         Some((status, words)) => refusal(status, &words),
-        None => next.run(request).await,
+        None => pages::answer(app, request).await,
     };
     let headers = response.headers_mut();
     for (name, value) in ALWAYS {
@@ -45,18 +40,18 @@ async fn guard(State(bound): State<IpAddr>, request: Request, next: Next) -> Res
     // A report has a stricter policy of its own.
     let policy = headers.entry(header::CONTENT_SECURITY_POLICY);
     policy.or_insert(HeaderValue::from_static(POLICY));
-    response.into_response()
+    response
 }
 
-fn objection(bound: IpAddr, request: &Request) -> Option<(StatusCode, String)> {
-    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+fn objection(bound: IpAddr, request: &Parts) -> Option<(StatusCode, String)> {
+    if !matches!(request.method, Method::GET | Method::HEAD) {
         let words = "There is nothing to change here: ask with GET.".to_owned();
         return Some((StatusCode::METHOD_NOT_ALLOWED, words));
     }
-    if request.uri().to_string().len() > ADDRESS {
+    if request.uri.to_string().len() > ADDRESS {
         return Some((StatusCode::URI_TOO_LONG, "The address is too long.".to_owned()));
     }
-    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     match host.map(|host| (host, answers_to(host, bound))) {
         Some((_, true)) => None,
         // A foreign host name that resolves to this server (DNS rebinding): its pages must not read

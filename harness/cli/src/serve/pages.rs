@@ -3,12 +3,6 @@
 use std::path::Path as FilePath;
 use std::sync::Arc;
 
-use axum::Router;
-use axum::body::Body;
-use axum::extract::{Path, RawQuery, State};
-use axum::http::header::{self, HeaderMap, HeaderValue};
-use axum::http::{Response, StatusCode};
-use axum::routing::get;
 use danso_engine::task;
 use danso_reports::browse::{
     self, Choice, Comparison, File, Folder, List, Measured, Overview, Run, Side, State as RunState,
@@ -16,9 +10,13 @@ use danso_reports::browse::{
 };
 use danso_vocab::Results;
 use danso_vocab::lean::IntoTree;
+use hyper::header::{self, HeaderMap, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{Response, StatusCode};
+use percent_encoding::percent_decode_str;
 use tokio::sync::Semaphore;
 
-use super::files;
+use super::files::{self, Body};
 use super::live::Followers;
 use super::root::{Found, Place, Root, entries};
 use super::runs::{self, Runs};
@@ -53,17 +51,10 @@ impl App {
     }
 }
 
-type Shared = State<Arc<App>>;
 type Answer = Result<Response<Body>, Refusal>;
 
 /// Why there is no page.
-pub(super) struct Refusal(StatusCode, String);
-
-impl axum::response::IntoResponse for Refusal {
-    fn into_response(self) -> Response<Body> {
-        refusal(self.0, &self.1)
-    }
-}
+struct Refusal(StatusCode, String);
 
 /// The page with this error.
 pub(super) fn refusal(status: StatusCode, words: &str) -> Response<Body> {
@@ -80,36 +71,40 @@ fn unreadable(error: &dyn std::fmt::Display) -> Refusal {
     Refusal(StatusCode::INTERNAL_SERVER_ERROR, format!("It cannot be read: {error}"))
 }
 
+/// The response to a `GET` or `HEAD` request.
+pub(super) async fn answer(app: Arc<App>, request: Parts) -> Response<Body> {
+    route(app, request).await.unwrap_or_else(|Refusal(status, words)| refusal(status, &words))
+}
+
 /// All addresses.
-pub(super) fn router(app: Arc<App>) -> Router {
-    Router::new()
-        .route("/", get(list))
-        .route("/latest", get(latest))
-        .route("/run/{*path}", get(run))
-        .route("/compare", get(compare))
-        .route("/files", get(top))
-        .route("/files/", get(top))
-        .route("/files/{*path}", get(file))
-        .route("/log/{*path}", get(log))
-        .route("/-/style.css", get(|| async { asset("text/css; charset=utf-8", browse::STYLE) }))
-        .route(
-            "/-/browse.js",
-            get(|| async { asset("text/javascript; charset=utf-8", browse::SCRIPT) }),
-        )
-        .fallback(|| async { missing() })
-        .with_state(app)
+async fn route(app: Arc<App>, Parts { uri, headers, .. }: Parts) -> Answer {
+    match uri.path() {
+        "/" => list(app, uri.query()).await,
+        "/latest" => latest(app).await,
+        "/compare" => compare(app, uri.query()).await,
+        "/files" | "/files/" => top(app).await,
+        "/-/style.css" => Ok(typed("text/css; charset=utf-8", files::text(browse::STYLE))),
+        "/-/browse.js" => Ok(typed("text/javascript; charset=utf-8", files::text(browse::SCRIPT))),
+        other => match other.strip_prefix('/').and_then(|rest| rest.split_once('/')) {
+            Some(("run", path)) if !path.is_empty() => run(app, decoded(path)?).await,
+            Some(("files", path)) => file(app, decoded(path)?, headers).await,
+            Some(("log", path)) => log(app, decoded(path)?).await,
+            _ => Err(missing()),
+        },
+    }
+}
+
+fn decoded(path: &str) -> Result<String, Refusal> {
+    let wrong = |_| Refusal(StatusCode::BAD_REQUEST, "The address is not UTF-8.".to_owned());
+    percent_decode_str(path).decode_utf8().map(String::from).map_err(wrong)
 }
 
 fn html(page: String) -> Response<Body> {
-    typed("text/html; charset=utf-8", page)
+    typed("text/html; charset=utf-8", files::text(page))
 }
 
-fn asset(kind: &'static str, text: &'static str) -> Response<Body> {
-    typed(kind, text)
-}
-
-fn typed(kind: &'static str, body: impl Into<Body>) -> Response<Body> {
-    let mut response = Response::new(body.into());
+fn typed(kind: &'static str, body: Body) -> Response<Body> {
+    let mut response = Response::new(body);
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
     response
 }
@@ -127,11 +122,11 @@ async fn slowly(app: Arc<App>, work: impl FnOnce(&App) -> Answer + Send + 'stati
     on_disk(app, work).await
 }
 
-fn fields(query: Option<String>) -> Vec<(String, String)> {
+fn fields(query: Option<&str>) -> Vec<(String, String)> {
     form_urlencoded::parse(query.unwrap_or_default().as_bytes()).into_owned().collect()
 }
 
-async fn list(State(app): Shared, RawQuery(query): RawQuery) -> Answer {
+async fn list(app: Arc<App>, query: Option<&str>) -> Answer {
     let mut choice = Choice { page: 1, ..Choice::default() };
     for (name, value) in fields(query) {
         match name.as_str() {
@@ -172,11 +167,11 @@ async fn list(State(app): Shared, RawQuery(query): RawQuery) -> Answer {
     .await
 }
 
-async fn latest(State(app): Shared) -> Answer {
+async fn latest(app: Arc<App>) -> Answer {
     on_disk(app, |app| {
         let all = app.runs.all().map_err(|e| unreadable(&e))?;
         let newest = all.runs.first().ok_or_else(missing)?;
-        let mut response = Response::new(Body::empty());
+        let mut response = Response::new(Body::default());
         *response.status_mut() = StatusCode::SEE_OTHER;
         let address = HeaderValue::from_str(&browse::address("/run/", &newest.path));
         response.headers_mut().insert(header::LOCATION, address.map_err(|e| unreadable(&e))?);
@@ -192,7 +187,7 @@ fn named(app: &App, path: &str) -> Result<(Place, Arc<Run>), Refusal> {
     Ok((place, run))
 }
 
-async fn run(State(app): Shared, Path(path): Path<String>) -> Answer {
+async fn run(app: Arc<App>, path: String) -> Answer {
     on_disk(app, move |app| {
         let (place, run) = named(app, &path)?;
         if run.state == RunState::Running {
@@ -269,7 +264,7 @@ fn logs(app: &App, place: &Place) -> Vec<File> {
     logs
 }
 
-async fn compare(State(app): Shared, RawQuery(query): RawQuery) -> Answer {
+async fn compare(app: Arc<App>, query: Option<&str>) -> Answer {
     let runs: Vec<String> =
         fields(query).into_iter().filter(|(name, _)| name == "run").map(|(_, path)| path).collect();
     let Ok([one, other]) = <[String; 2]>::try_from(runs) else {
@@ -309,7 +304,7 @@ fn whole(app: &App, place: &Place) -> Result<load::Loaded, String> {
     load::load_run(&run).map_err(|e| e.to_string())
 }
 
-async fn top(State(app): Shared) -> Answer {
+async fn top(app: Arc<App>) -> Answer {
     on_disk(app, |app| folder(app, &Place::ROOT)).await
 }
 
@@ -320,7 +315,7 @@ fn folder(app: &App, place: &Place) -> Answer {
     Ok(html(browse::folder(&Folder { path: &place.to_string(), files: &files, more })))
 }
 
-async fn file(State(app): Shared, Path(path): Path<String>, asked: HeaderMap) -> Answer {
+async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> Answer {
     let place = Place::parse(&path).ok_or_else(missing)?;
     let Some((above, name)) = place.split() else {
         return on_disk(app, |app| folder(app, &Place::ROOT)).await;
@@ -333,7 +328,7 @@ async fn file(State(app): Shared, Path(path): Path<String>, asked: HeaderMap) ->
             let loaded = whole(app, &above).map_err(|why| unreadable(&why))?;
             let results = loaded.results.clone().ok_or_else(missing)?;
             let page = record::html(&loaded, &results).map_err(|e| unreadable(&e))?;
-            Ok(files::page(page))
+            Ok(files::page(files::text(page)))
         })
         .await;
     }
@@ -362,7 +357,7 @@ async fn missing_report(app: &Arc<App>, run: &Place, report: &Place) -> Result<b
     asked.await.map_err(|e| unreadable(&e))
 }
 
-async fn log(State(app): Shared, Path(path): Path<String>) -> Answer {
+async fn log(app: Arc<App>, path: String) -> Answer {
     on_disk(app, move |app| {
         let place = Place::parse(&path).ok_or_else(missing)?;
         let (file, about) = app.root.file(&place).map_err(|_| missing())?;
