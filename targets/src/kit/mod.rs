@@ -11,7 +11,7 @@
 //! | `encoded` | a node without its types, so that all this is compiled once |
 //! | `journal`, `record` | the disk: an append-only file, compacted |
 //! | `json` | values inside derived JSON |
-//! | `server`, `http` | requests and responses as data |
+//! | `listen`, `server`, `http` | requests and responses as data |
 //! | `peers` | messages to other nodes |
 //! | `target`, `client` | the engine's side |
 //! | `register` | the client for all targets that store registers |
