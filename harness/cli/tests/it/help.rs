@@ -12,7 +12,7 @@ fn pages_of_the_manual_are_in_the_binary() {
     danso(dir.path(), &["help"]).exits(0).says("Topics").says("testing-your-system").says("Usage");
     danso(dir.path(), &["help", "fautls"]).exits(254).says("fautls").says("faults");
     // A subject that has no page of its own.
-    for subject in ["isolation", "list-append"] {
+    for subject in ["certificates", "counterexamples"] {
         danso(dir.path(), &["help", subject]).exits(254).says("see `danso help checking`");
     }
 }
