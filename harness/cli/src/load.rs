@@ -48,13 +48,7 @@ pub(crate) fn load(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded>
 /// # Errors
 /// As [`load`].
 pub(crate) fn load_as(path: &Path, args: &ReadArgs) -> anyhow::Result<Loaded> {
-    let mut options = ReadOptions::default();
-    options.format = args.format;
-    options.lenient = args.lenient;
-    options.independent = args.independent;
-    options.order = args.order;
-    options.time_unit = args.time_unit;
-    options.rename = args.rename.clone();
+    let options = args.options();
     let mut loaded = if args.merge {
         let paths = [&[path.to_owned()], args.more.as_slice()].concat();
         of_file(merge::name(&paths), merge::read(&paths, &options)?)

@@ -1,0 +1,70 @@
+//! The arguments that say how to read a history.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use danso_vocab::codec::history::{FileFormat, Order, ReadOptions, TimeUnit};
+
+/// How to read histories that danso did not record.
+#[derive(Args, Clone, Default)]
+pub(crate) struct ReadArgs {
+    /// The format: jsonl, edn, txt, log, kv, json, records or csv. Default: detected.
+    /// gzip and zstd files are always decompressed.
+    #[arg(long, value_name = "FORMAT")]
+    pub(crate) format: Option<FileFormat>,
+    /// Repair an ill-formed history where that is safe, and report the repairs.
+    #[arg(long)]
+    pub(crate) lenient: bool,
+    /// Values are [key value] pairs, one object per key. Default: detected from the operations;
+    /// --independent=false disables this.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) independent: Option<bool>,
+    /// Treat a compare-and-set that failed because of a mismatch as an observation of another
+    /// value. Only valid if the system guarantees this. By default it constrains nothing.
+    #[arg(long)]
+    pub(crate) strict_fail: bool,
+    /// What determines the order of events: the lines of the file, or their timestamps. Without it,
+    /// the lines, unless they contradict the timestamps.
+    #[arg(long, value_name = "lines|time")]
+    pub(crate) order: Option<Order>,
+    /// The unit of timestamps: s, ms, us or ns. Without it, the unit is detected.
+    #[arg(long, value_name = "UNIT")]
+    pub(crate) time_unit: Option<TimeUnit>,
+    /// Treat operation FROM as TO, as in `--as publish=enqueue`. May be repeated.
+    #[arg(long = "as", value_name = "FROM=TO", value_parser = renaming)]
+    pub(crate) rename: Vec<(String, String)>,
+    /// Read several files as one history ordered by time, for example one file per client. A
+    /// folder stands for all histories in it.
+    #[arg(long)]
+    pub(crate) merge: bool,
+    /// The files after the first one.
+    #[arg(skip)]
+    pub(crate) more: Vec<PathBuf>,
+}
+
+impl ReadArgs {
+    /// The options of the readers.
+    pub(crate) fn options(&self) -> ReadOptions {
+        let mut options = ReadOptions::default();
+        options.format = self.format;
+        options.lenient = self.lenient;
+        options.independent = self.independent;
+        options.order = self.order;
+        options.time_unit = self.time_unit;
+        options.rename = self.rename.clone();
+        options
+    }
+
+    /// The same with more files to read.
+    pub(crate) fn and(&self, more: &[PathBuf]) -> ReadArgs {
+        ReadArgs { more: more.to_owned(), ..self.clone() }
+    }
+}
+
+/// Parses the argument of `--as`.
+fn renaming(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((from, to)) if !from.is_empty() && !to.is_empty() => Ok((from.into(), to.into())),
+        _ => Err("expected FROM=TO, as in publish=enqueue".to_owned()),
+    }
+}
