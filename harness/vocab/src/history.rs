@@ -18,6 +18,7 @@ mod builder;
 mod events;
 mod intern;
 pub(crate) mod ints;
+mod marks;
 mod open_ops;
 mod order;
 mod plain;
@@ -33,6 +34,7 @@ pub(crate) use builder::{Begin, End, ShortEvent, ShortWord, brief};
 pub use builder::{HistoryBuilder, IllFormed};
 pub(crate) use events::{Moment, Part, Said, Scattered};
 pub use intern::Interner;
+pub use marks::Marks;
 pub use rearrange::Wording;
 use row::{Events, Row};
 pub use ties::Ties;
@@ -337,6 +339,29 @@ impl<'h> Op<'h> {
     #[inline]
     pub fn is_ok(self) -> bool {
         self.status() == Status::Ok
+    }
+
+    /// Whether the history marks it as final, as Jepsen does with `:final? true`: it ran at the end
+    /// of the test, after all faults had healed and the system had had time to converge.
+    #[inline]
+    pub fn is_final(self) -> bool {
+        self.marks().contains(Marks::FINAL)
+    }
+
+    /// Whether this `assign` moves a consumer of logs to their beginning: `:seek-to-beginning? true`.
+    pub fn seeks_to_beginning(self) -> bool {
+        self.marks().contains(Marks::SEEK_TO_BEGINNING)
+    }
+
+    /// Whether logs were assigned to its consumer or revoked meanwhile: it has a `:rebalance-log`.
+    pub fn was_rebalanced(self) -> bool {
+        self.marks().contains(Marks::REBALANCED)
+    }
+
+    /// All its flags.
+    #[inline]
+    pub fn marks(self) -> Marks {
+        self.history.rows[self.row].marks
     }
 
     /// The result, if it is known to have happened.

@@ -50,7 +50,7 @@ pub use figure::Figure;
 #[allow(deprecated, reason = "programs written for the first release name it")]
 pub use generator::Seat;
 pub use generator::{Generator, Step, WorkerInfo};
-pub use history::{History, HistoryBuilder, IllFormed, Op, OpId, Status, Ties, Wording};
+pub use history::{History, HistoryBuilder, IllFormed, Marks, Op, OpId, Status, Ties, Wording};
 pub use isolation::{IsolationLevel, IsolationLevels, LevelStatus};
 pub use live::{LiveChecker, LiveViolation};
 pub use model::{

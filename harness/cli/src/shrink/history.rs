@@ -3,7 +3,7 @@
 use danso_checkers::AnyChecker;
 use danso_checkers::shrink::{Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_any};
 use danso_vocab::codec::jsonl::{self, Tail, Writer};
-use danso_vocab::{Anomaly, Finding, History, Op, Time, Verdict};
+use danso_vocab::{Anomaly, Event, Finding, History, Op, Time, Verdict};
 
 use crate::check::{Budget, within};
 use crate::exit::usage;
@@ -130,6 +130,7 @@ fn written(part: &Restricted) -> std::io::Result<(Vec<u8>, u32)> {
     let shift = u32::from(numbered && first == 0);
     let timed = part.history.end() != Time::ZERO;
     let mut writer = Writer::new(Vec::new())?;
+    let mut ops = part.history.ops();
     for (at, (index, time, event)) in part.events.iter().enumerate() {
         if numbered {
             writer.skip_to(index + shift);
@@ -137,7 +138,8 @@ fn written(part: &Restricted) -> std::io::Result<(Vec<u8>, u32)> {
         // Without times, only the order of lines remains, and equal times would make everything
         // concurrent.
         let time = if timed { *time } else { Time(at as u64 + 1) };
-        writer.write(time, event)?;
+        let invoked = matches!(event, Event::Invoke { .. }).then(|| ops.next()).flatten();
+        writer.write_marked(time, event, invoked.map(Op::marks).unwrap_or_default())?;
     }
     Ok((std::mem::take(writer.sink()), shift))
 }

@@ -34,8 +34,15 @@ const UNRECORDED: &str = "(value not recorded)";
 
 impl History {
     /// The argument of the operation in `row` with its missing parts taken from `value`, if it is
-    /// an update and a part is missing.
+    /// an update and a part is missing. For sends and polls of logs it is all of `value`, which has the
+    /// offsets and messages that the client received before the operation failed.
     pub(super) fn completed(&self, row: usize, value: &Datum<'_, '_>) -> Option<Value> {
+        let arg = self.rows[row].arg;
+        if !self.values.is_transaction(arg)
+            && let Some(steps) = log_steps(&self.value(arg))
+        {
+            return Some(value.value()).filter(|value| log_steps(value) == Some(steps));
+        }
         let missing =
             self.is_incomplete(self.rows[row].arg) && UPDATES.contains(&self.row(row).f());
         missing.then(|| fill(&self.values.copy(self.rows[row].arg), &value.value()))?
@@ -123,6 +130,14 @@ impl History {
         let ops = any.then(|| self.ops()).into_iter().flatten();
         ops.filter(|op| names_unrecorded(&op.arg()))
     }
+}
+
+/// The number of steps of a value that consists of sends and polls.
+fn log_steps(value: &Value) -> Option<usize> {
+    let is_step = |step: &Value| {
+        matches!(step.list().and_then(<[_]>::first).and_then(Value::str), Some("send" | "poll"))
+    };
+    value.list().filter(|steps| !steps.is_empty() && steps.iter().all(is_step)).map(<[_]>::len)
 }
 
 /// Whether a step of a transaction only reads.

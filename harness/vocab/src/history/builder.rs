@@ -9,7 +9,7 @@ use super::open_ops::{OpenOps, ProcessState};
 use super::order::Order;
 use super::row::{Events, Row};
 use super::token::{Datum, Tokens};
-use super::{History, NONE, OpId, Status};
+use super::{History, Marks, NONE, OpId, Status};
 use crate::{Event, NodeId, Note, Outcome, Process, Time, Value};
 
 /// Why events do not make a history. Codecs add file, line and column.
@@ -110,6 +110,8 @@ pub struct HistoryBuilder {
     order: Order,
     open_ops: OpenOps,
     last_index: Option<u32>,
+    /// The row of the operation that was invoked or completed last.
+    last_row: usize,
     /// The greatest process that events named.
     greatest: Option<u32>,
     /// The number of processes that [`HistoryBuilder::spare`] created.
@@ -216,6 +218,13 @@ impl HistoryBuilder {
             Outcome::Ok(value) => self.end(time, process, f, None, End::Ok(Datum::Given(value))),
             Outcome::Fail(reason) => self.end(time, process, f, None, End::Fail(&reason)),
             Outcome::Info(reason) => self.end(time, process, f, None, End::Info(&reason)),
+        }
+    }
+
+    /// Adds flags to the operation that was invoked or completed last.
+    pub fn mark(&mut self, marks: Marks) {
+        if let Some(row) = self.history.rows.get_mut(self.last_row) {
+            row.marks |= marks;
         }
     }
 
@@ -409,6 +418,7 @@ impl HistoryBuilder {
             self.greatest = self.greatest.max(Some(row.process));
         }
         self.last_index = Some(events.inv_index);
+        self.last_row = self.history.len();
         self.history.rows.push(row);
         self.history.events.push(events);
     }
@@ -445,6 +455,7 @@ impl HistoryBuilder {
         if status != Status::Info {
             row.res_rank = self.order.place(time.0, at as u32, true);
         }
+        self.last_row = at;
         self.last_index = Some(index);
     }
 

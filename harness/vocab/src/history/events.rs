@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use super::token::Datum;
-use super::{Begin, End, History, HistoryBuilder, IllFormed, NONE, Status};
+use super::{Begin, End, History, HistoryBuilder, IllFormed, Marks, NONE, Status};
 use crate::{Note, Process, Time};
 
 /// An event of a history.
@@ -122,6 +122,11 @@ impl History {
         }
     }
 
+    /// The flags of the operation of one of the [`History::moments`].
+    pub(crate) fn marks(&self, moment: &Moment) -> Marks {
+        if moment.part == Part::Note { Marks::NONE } else { self.rows[moment.row as usize].marks }
+    }
+
     /// Puts events in the order of their timestamps.
     pub(crate) fn sort_by_time(&self, moments: &mut [Moment]) {
         moments.sort_by_key(|moment| moment.time);
@@ -175,6 +180,10 @@ impl History {
                 }
                 Said::Alone(call, end) => builder.end_alone(time, call, end)?,
                 Said::Note(note) => builder.note(time, note.clone())?,
+            }
+            // In this order a completion may belong to another operation than before.
+            if moment.part != Part::End {
+                builder.mark(self.marks(moment));
             }
         }
         let mut history = builder.finish();

@@ -2,7 +2,7 @@
 
 use super::token::Datum;
 use super::values::Values;
-use super::{History, NONE, Op, Status};
+use super::{History, Marks, NONE, Op, Status};
 use crate::Value;
 use rustc_hash::FxHashMap;
 
@@ -90,6 +90,15 @@ impl History {
             set(&mut new.rows[row].ret, ret.filter(|_| op.status() == Status::Ok));
         }
         new
+    }
+
+    /// The same history in which each operation has the flags that `marks` returns for it.
+    #[must_use]
+    pub fn with_marks(mut self, marks: impl Fn(Op<'_>) -> Marks) -> History {
+        for row in 0..self.len() {
+            self.rows[row].marks = marks(self.row(row));
+        }
+        self
     }
 
     /// Changes all timestamps. Their order must stay the same.

@@ -4,7 +4,7 @@
 //! one object at a time, which are far from each other: with a table for each field, every field of
 //! every operation would be a cache miss of its own.
 
-use super::{History, NONE, Status};
+use super::{History, Marks, NONE, Status};
 
 /// What happened, and in which order.
 #[derive(Clone, Copy, Debug)]
@@ -20,6 +20,7 @@ pub(super) struct Row {
     pub(super) node: u16,
     pub(super) f: u16,
     pub(super) status: Status,
+    pub(super) marks: Marks,
 }
 
 /// The numbers and timestamps of its invocation and its completion.
@@ -35,7 +36,8 @@ impl Row {
     /// An operation that has not ended, without a rank.
     pub(super) fn open(process: u32, node: u16, f: u16, key: u32, arg: u32) -> Row {
         let (inv_rank, res_rank) = (History::NEVER, History::NEVER);
-        Row { inv_rank, res_rank, process, key, arg, ret: NONE, node, f, status: Status::Info }
+        let (status, marks) = (Status::Info, Marks::NONE);
+        Row { inv_rank, res_rank, process, key, arg, ret: NONE, node, f, status, marks }
     }
 }
 

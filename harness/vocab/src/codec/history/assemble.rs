@@ -7,7 +7,7 @@ use super::repair::{Remark, Remarks};
 use super::row::Field;
 use crate::history::token::{Datum, Tokens};
 use crate::history::{Begin, End, ShortEvent};
-use crate::{HistoryBuilder, IllFormed, Process, Time};
+use crate::{HistoryBuilder, IllFormed, Marks, Process, Time};
 
 /// Pairs completions with invocations.
 pub(super) struct Assembler {
@@ -30,6 +30,8 @@ pub(super) struct Assembler {
     pub(super) refused: Option<(usize, Refusal)>,
     /// The position of the current event.
     pub(super) at: usize,
+    /// The flags that the current event adds to its operation.
+    pub(super) marks: Marks,
 }
 
 impl Assembler {
@@ -45,6 +47,7 @@ impl Assembler {
             unnumbered: false,
             refused: None,
             at: 0,
+            marks: Marks::NONE,
         }
     }
 
@@ -146,7 +149,7 @@ impl Assembler {
                 if named.is_none() {
                     self.unnamed = Some(call.process);
                 }
-                Ok(())
+                self.added(Ok(()))
             }
         }
     }
@@ -169,10 +172,10 @@ impl Assembler {
         if let Some(process) = process {
             let result = self.builder.end(time, process, Some(f), key.as_ref(), end.clone());
             match result {
-                Ok(()) => return Ok(()),
+                Ok(()) => return self.added(Ok(())),
                 Err(error) if self.scatters(&error) => {
                     let again = self.builder.end(time, process, Some(f), key.as_ref(), end);
-                    return again.map_err(|error| ill(&error));
+                    return self.added(again);
                 }
                 Err(IllFormed::NotOpen { .. }) if self.lenient => {}
                 Err(IllFormed::Retired { .. }) if self.lenient => {
@@ -199,7 +202,15 @@ impl Assembler {
         self.remark(Remark::Alone);
         let process = self.builder.spare();
         let call = Begin { process, node: None, f, key, arg };
-        self.builder.end_alone(time, call, end).map_err(|error| ill(&error))
+        let result = self.builder.end_alone(time, call, end);
+        self.added(result)
+    }
+
+    /// Concludes the current event, which the builder has answered with `result`.
+    fn added(&mut self, result: Result<(), IllFormed>) -> Result<(), Refusal> {
+        result.map_err(|error| ill(&error))?;
+        self.builder.mark(self.marks);
+        Ok(())
     }
 
     /// Records what the open operation of a process stores, if only its completion contains it.

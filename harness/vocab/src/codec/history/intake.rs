@@ -321,6 +321,7 @@ impl Intake {
             Some(Kind::Ok | Kind::Fail) => Some(Part::End),
             _ => None,
         };
+        self.assembler.marks = row.marks();
         if self.steps.see(time.0, part) {
             self.contradiction.note(self.assembler.at);
         }

@@ -161,6 +161,7 @@ impl Unordered {
         let mut steps = Steps::default();
         for moment in &moments {
             assembler.at = moment.index as usize;
+            assembler.marks = self.events.marks(moment);
             if by != By::Time
                 && let Some(number) = self.number(moment)
             {

@@ -1,6 +1,7 @@
 //! [`Row`]: the fields of one event as written in a file, in any format.
 
 use crate::history::token::{Token, Tokens, recycle};
+use crate::{Marks, Value};
 
 /// The fields that an event can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +16,9 @@ pub(super) enum Field {
     Value,
     Error,
     Node,
+    Final,
+    SeekToBeginning,
+    RebalanceLog,
     Fault,
     Nodes,
 }
@@ -33,6 +37,9 @@ impl Field {
             b"key" => Field::Key,
             b"node" => Field::Node,
             b"error" => Field::Error,
+            b"final?" | b"final" => Field::Final,
+            b"seek-to-beginning?" | b"seek-to-beginning" => Field::SeekToBeginning,
+            b"rebalance-log" => Field::RebalanceLog,
             b"fault" => Field::Fault,
             b"nodes" => Field::Nodes,
             b"format" => Field::Format,
@@ -56,6 +63,9 @@ impl Field {
             Field::Value => "value",
             Field::Error => "error",
             Field::Node => "node",
+            Field::Final => "final?",
+            Field::SeekToBeginning => "seek-to-beginning?",
+            Field::RebalanceLog => "rebalance-log",
             Field::Fault => "fault",
             Field::Nodes => "nodes",
         }
@@ -79,6 +89,8 @@ impl Field {
             Field::Value => is(text, b"\"value\":"),
             Field::Error => is(text, b"\"error\":"),
             Field::Node => is(text, b"\"node\":"),
+            Field::Final => is(text, b"\"final?\":"),
+            Field::SeekToBeginning | Field::RebalanceLog => None,
             Field::Fault => is(text, b"\"fault\":"),
             Field::Nodes => is(text, b"\"nodes\":"),
         }
@@ -123,6 +135,22 @@ impl<'a> Row<'a> {
     /// The value of `field`, nil if there is none.
     pub(super) fn value(&self, field: Field) -> Tokens<'_, 'a> {
         self.get(field).unwrap_or(Tokens::NIL)
+    }
+
+    /// The flags that the event adds to its operation.
+    #[inline]
+    pub(super) fn marks(&self) -> Marks {
+        let is_set = |field| {
+            self.get(field).is_some_and(|flag| match flag.value() {
+                Value::Bool(flag) => flag,
+                Value::Str(word) => word.eq_ignore_ascii_case("true"),
+                Value::List(log) => field == Field::RebalanceLog && !log.is_empty(),
+                other => other == Value::Int(1),
+            })
+        };
+        Marks::FINAL.when(is_set(Field::Final))
+            | Marks::SEEK_TO_BEGINNING.when(is_set(Field::SeekToBeginning))
+            | Marks::REBALANCED.when(is_set(Field::RebalanceLog))
     }
 
     /// Copies the value of one field to another.

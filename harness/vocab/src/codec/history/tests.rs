@@ -1,6 +1,7 @@
 //! One file per concern; this one contains the shared functions.
 
 mod errors;
+mod finals;
 mod hostile;
 mod independent;
 mod long;

@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use crate::codec::{FORMAT, json::AsJson};
-use crate::{Call, Event, Name, Note, Outcome, Process, Time, Value};
+use crate::{Call, Event, Marks, Name, Note, Outcome, Process, Time, Value};
 
 /// Appends events to a sink. Stores the open calls, since a completion repeats them. Does not
 /// buffer: pass a buffered sink and flush that.
@@ -37,6 +37,12 @@ struct Line<'a> {
     fault: Option<u32>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     nodes: Vec<String>,
+    #[serde(rename = "final?", skip_serializing_if = "std::ops::Not::not")]
+    is_final: bool,
+    #[serde(rename = "seek-to-beginning?", skip_serializing_if = "std::ops::Not::not")]
+    seeks_to_beginning: bool,
+    #[serde(rename = "rebalance-log", skip_serializing_if = "std::ops::Not::not")]
+    was_rebalanced: bool,
 }
 
 #[derive(Serialize)]
@@ -54,7 +60,7 @@ impl<W: Write> Writer<W> {
     pub fn new(sink: W) -> io::Result<Self> {
         let mut writer = Writer { sink, index: 0, open: FxHashMap::default(), line: Vec::new() };
         let note = Note::new(crate::event::note::HISTORY, ());
-        writer.put(Time::ZERO, &Event::Note(note), Some(FORMAT))?;
+        writer.put(Time::ZERO, &Event::Note(note), Some(FORMAT), Marks::NONE)?;
         Ok(writer)
     }
 
@@ -63,7 +69,15 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// If the sink fails. The line may then be torn; readers drop a torn last line.
     pub fn write(&mut self, time: Time, event: &Event) -> io::Result<u32> {
-        self.put(time, event, None)
+        self.put(time, event, None, Marks::NONE)
+    }
+
+    /// Appends an event that adds flags to its operation; returns its index.
+    ///
+    /// # Errors
+    /// As [`Writer::write`].
+    pub fn write_marked(&mut self, time: Time, event: &Event, marks: Marks) -> io::Result<u32> {
+        self.put(time, event, None, marks)
     }
 
     /// Gives the next event this index, unless it has been used already: a part of a history keeps
@@ -77,7 +91,13 @@ impl<W: Write> Writer<W> {
         &mut self.sink
     }
 
-    fn put(&mut self, time: Time, event: &Event, format: Option<u32>) -> io::Result<u32> {
+    fn put(
+        &mut self,
+        time: Time,
+        event: &Event,
+        format: Option<u32>,
+        marks: Marks,
+    ) -> io::Result<u32> {
         const NIL: &Value = &Value::Nil;
         let index = self.index;
         let mut line = Line {
@@ -93,6 +113,9 @@ impl<W: Write> Writer<W> {
             node: None,
             fault: None,
             nodes: Vec::new(),
+            is_final: marks.contains(Marks::FINAL),
+            seeks_to_beginning: marks.contains(Marks::SEEK_TO_BEGINNING),
+            was_rebalanced: marks.contains(Marks::REBALANCED),
         };
         let closed;
         match event {

@@ -6,7 +6,7 @@ use super::*;
 use crate::NodeId;
 use crate::history::ShortWord;
 
-const FIELDS: [Field; 12] = [
+const FIELDS: [Field; 13] = [
     Field::Format,
     Field::Index,
     Field::Time,
@@ -17,6 +17,7 @@ const FIELDS: [Field; 12] = [
     Field::Value,
     Field::Error,
     Field::Node,
+    Field::Final,
     Field::Fault,
     Field::Nodes,
 ];
