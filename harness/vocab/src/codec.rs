@@ -11,7 +11,9 @@ mod figure;
 pub mod history;
 pub mod json;
 pub mod jsonl;
+mod number;
 pub mod plan;
+mod quota;
 pub mod results;
 pub mod traffic;
 

@@ -3,16 +3,15 @@
 //! Forms without a counterpart in [`Value`] are converted: keywords, symbols and characters to text
 //! (`:ns/x` is `ns/x`), a set to the sorted list of its elements, a tagged literal to the form
 //! without its tag, keys of maps to text. A ratio, a decimal or a float becomes an integer if it is
-//! exactly one (`1.0E7`, `4/2`, `3N`), and its own text otherwise.
+//! exactly one (`1.0E7`, `4/2`, `3N`), and its canonical text otherwise; see [`super::number`].
 
 mod number;
 mod text;
 
-pub(super) use number::exact;
-
 use std::collections::BTreeMap;
 
 use super::digits::integer;
+use super::quota::Quota;
 use crate::Value;
 use crate::history::ints;
 use crate::history::token::{Token, Tokens};
@@ -46,11 +45,20 @@ pub(super) struct Edn<'a> {
     depth: u32,
     /// Whether the current form is tagged: objects are printed there in any notation.
     tagged: bool,
+    /// The values of the current event.
+    pub(super) quota: Quota,
 }
 
 impl<'a> Edn<'a> {
     pub(super) fn new(text: &'a str, last: bool) -> Self {
-        Edn { text, bytes: text.as_bytes(), at: 0, last, depth: 0, tagged: false }
+        let quota = Quota::default();
+        Edn { text, bytes: text.as_bytes(), at: 0, last, depth: 0, tagged: false, quota }
+    }
+
+    /// Counts values towards the limit of one event.
+    #[inline]
+    fn count(&mut self, values: usize) -> Read<()> {
+        self.quota.take(values).map_err(|message| Fault::Wrong { at: self.at, message })
     }
 
     pub(super) fn wrong<T>(&self, at: usize, message: impl Into<String>) -> Read<T> {
@@ -91,6 +99,7 @@ impl<'a> Edn<'a> {
             return self.wrong(self.at, format!("forms are nested deeper than {DEPTH}"));
         }
         self.depth += 1;
+        self.count(1)?;
         let Some(byte) = self.blank()? else { return Err(Fault::Incomplete) };
         match byte {
             b'0'..=b'9' | b'+' | b'-' => out.push(self.number()?),
@@ -173,6 +182,7 @@ impl<'a> Edn<'a> {
     fn list(&mut self, close: u8, out: &mut Vec<Token<'a>>) -> Read<()> {
         self.at += 1;
         if let Some((text, len)) = ints::list(&self.text[self.at..], b' ', close) {
+            self.count(len as usize)?;
             out.push(Token::Ints { text, len });
             self.at += text.len() + 1;
             return Ok(());
@@ -180,6 +190,7 @@ impl<'a> Edn<'a> {
         let head = out.len();
         out.push(Token::Nil);
         let (mut len, ended) = self.integers(close, out);
+        self.count(len as usize)?;
         if !ended {
             self.rest_until(close, |edn| {
                 len += 1;
@@ -196,7 +207,7 @@ impl<'a> Edn<'a> {
     #[inline]
     fn integers(&mut self, close: u8, out: &mut Vec<Token<'a>>) -> (u32, bool) {
         let mut count = 0;
-        loop {
+        while count as usize <= Quota::VALUES {
             let rest = &self.bytes[self.at..];
             let Some((int, len)) = integer(rest) else { return (count, false) };
             let ended = match rest.get(len) {
@@ -211,6 +222,7 @@ impl<'a> Edn<'a> {
                 return (count, true);
             }
         }
+        (count, false)
     }
 
     /// Reads elements with `each`, from the opening bracket to `close`.
@@ -240,6 +252,7 @@ impl<'a> Edn<'a> {
     }
 
     fn map(&mut self) -> Read<Value> {
+        self.count(Quota::MAP)?;
         let mut map = BTreeMap::new();
         let mut form = Vec::new();
         self.until(b'}', |edn| {

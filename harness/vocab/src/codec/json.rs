@@ -1,4 +1,9 @@
 //! [`Value`] as JSON: nil is `null`, all other values have the same notation.
+//!
+//! A number that equals a 64-bit integer is read as that integer (`2.0` is `2`), any other as
+//! canonical text (`1.50` and `15e-1` are `"1.5"`).
+
+pub(super) mod parse;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,8 +12,10 @@ use std::fmt;
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
+use super::number;
 use crate::Value;
 use crate::lean::IntoTree;
+use parse::Parser;
 
 // The former names, for programs written for the first release.
 #[doc(hidden)]
@@ -42,7 +49,7 @@ impl Serialize for AsJson<'_> {
     }
 }
 
-/// A value that was read.
+/// A value that was read by serde, which rounds fractions to floats; [`from_str`] keeps all digits.
 #[derive(Debug, Default)]
 pub struct FromJson(pub Value);
 
@@ -58,7 +65,7 @@ impl<'de> Visitor<'de> for InVisitor {
     type Value = FromJson;
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("null, a boolean, an integer, text, a list or a map")
+        out.write_str("null, a boolean, a number, text, a list or a map")
     }
 
     fn visit_unit<E>(self) -> Result<FromJson, E> {
@@ -77,19 +84,13 @@ impl<'de> Visitor<'de> for InVisitor {
         Ok(FromJson(Value::Int(i)))
     }
 
-    fn visit_u64<E: de::Error>(self, u: u64) -> Result<FromJson, E> {
-        let int = i64::try_from(u)
-            .map_err(|_| E::custom(format!("{u} does not fit 64 signed bits: write it as text")))?;
-        Ok(FromJson(Value::Int(int)))
+    fn visit_u64<E>(self, u: u64) -> Result<FromJson, E> {
+        Ok(FromJson(i64::try_from(u).map_or_else(|_| Value::Str(u.to_string()), Value::Int)))
     }
 
-    fn visit_f64<E: de::Error>(self, f: f64) -> Result<FromJson, E> {
-        if let Some(int) = super::edn::exact(f) {
-            return Ok(FromJson(Value::Int(int)));
-        }
-        Err(E::custom(format!(
-            "{f} is not an integer: write fractions as text, since values are compared exactly"
-        )))
+    fn visit_f64<E>(self, f: f64) -> Result<FromJson, E> {
+        let text = format!("{f:e}");
+        Ok(FromJson(number::decimal(&text).unwrap_or(Value::Str(text))))
     }
 
     fn visit_str<E>(self, s: &str) -> Result<FromJson, E> {
@@ -135,7 +136,35 @@ pub fn to_string(value: &Value) -> String {
 /// A value from JSON text.
 ///
 /// # Errors
-/// If it is not JSON, or has a number that is not a 64-bit integer.
+/// If it is not JSON, is nested 128 deep, or has millions of values.
 pub fn from_str(text: &str) -> Result<Value, serde_json::Error> {
-    serde_json::from_str::<FromJson>(text).map(|v| v.0)
+    from_slice(text.as_bytes())
+}
+
+/// A value from the bytes of JSON text.
+///
+/// # Errors
+/// As [`from_str`], and if they are not UTF-8.
+pub fn from_slice(bytes: &[u8]) -> Result<Value, serde_json::Error> {
+    from_slice_with(bytes, Value::Str)
+}
+
+/// Reads like [`from_slice`], but `fraction` makes the values of numbers that are not 64-bit
+/// integers, from their canonical text.
+///
+/// # Errors
+/// As [`from_slice`].
+pub fn from_slice_with(
+    bytes: &[u8],
+    fraction: fn(String) -> Value,
+) -> Result<Value, serde_json::Error> {
+    let mut parser = Parser::new(bytes);
+    parser.fraction = fraction;
+    let value = parser.value().and_then(|value| parser.end().map(|()| value));
+    value.map_err(|failure| failure.explain(bytes).unwrap_or_else(de::Error::custom))
+}
+
+/// The value of a decimal number such as `-1.50` or `1e3`, as in JSON. `None` for other text.
+pub fn number(text: &str) -> Option<Value> {
+    number::decimal(text)
 }

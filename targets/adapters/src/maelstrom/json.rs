@@ -10,48 +10,8 @@ use danso_vocab::codec::json;
 /// # Errors
 /// If it is not JSON: the reason.
 pub(super) fn read(text: &str) -> Result<Value, String> {
-    json::from_str(text).or_else(|_| json::from_str(&spelled_out(text))).map_err(|e| e.to_string())
-}
-
-/// The text with all numbers that a [`Value`] cannot represent in quotes.
-fn spelled_out(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + 16);
-    let mut rest = text;
-    while let Some(at) = rest.find(|c: char| c == '"' || c == '-' || c.is_ascii_digit()) {
-        out += &rest[..at];
-        rest = &rest[at..];
-        let length = if rest.starts_with('"') {
-            quoted(rest)
-        } else {
-            let part = |c: char| c.is_ascii_digit() || matches!(c, '+' | '-' | '.' | 'e' | 'E');
-            rest.find(|c| !part(c)).unwrap_or(rest.len())
-        };
-        let (token, after) = rest.split_at(length);
-        let is_number = !token.starts_with('"') && serde_json::from_str::<f64>(token).is_ok();
-        // An integer that is too large for a float is a valid number nevertheless.
-        let digits = token.strip_prefix('-').unwrap_or(token);
-        let is_integer =
-            digits.starts_with(|c| c != '0') && digits.bytes().all(|b| b.is_ascii_digit());
-        if (is_number || is_integer) && json::from_str(token).is_err() {
-            out += &format!("\"{token} (number)\"");
-        } else {
-            out += token;
-        }
-        rest = after;
-    }
-    out + rest
-}
-
-/// The length of the string at the beginning of this text, with its quotes.
-fn quoted(text: &str) -> usize {
-    let mut escaped = false;
-    for (at, c) in text.char_indices().skip(1) {
-        match c {
-            '"' if !escaped => return at + 1,
-            _ => escaped = c == '\\' && !escaped,
-        }
-    }
-    text.len()
+    let marked = |number| format!("{number} (number)").into();
+    json::from_slice_with(text.as_bytes(), marked).map_err(|e| e.to_string())
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use super::intake::Intake;
 use super::row::{Field, Row};
 use super::{Chunks, Trouble};
 use crate::codec::edn::{Edn, Fault};
+use crate::codec::quota::Quota;
 use crate::history::token::Tokens;
 
 /// Reads maps, one after the other or in one vector or list.
@@ -26,6 +27,7 @@ impl Chunks for Maps {
         let mut edn = Edn::new(text, end == End::Input);
         loop {
             let done = edn.at;
+            edn.quota = Quota::default();
             let byte = match edn.blank() {
                 Ok(Some(byte)) => byte,
                 Ok(None) => match self.close {

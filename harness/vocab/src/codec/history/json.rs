@@ -4,20 +4,15 @@ mod ahead;
 mod scan;
 mod short;
 
-use std::borrow::Cow;
-use std::fmt;
 use std::ops::Range;
-
-use serde::de::{self, Deserialize, Deserializer, IgnoredAny, MapAccess, Visitor};
 
 use super::intake::Intake;
 use super::row::{Field, Row};
 use super::source::Counted;
-use super::time::JsonTime;
 use super::{Chunks, Trouble};
 use crate::Value;
 use crate::codec::ReadError;
-use crate::codec::json::FromJson;
+use crate::codec::json::parse::{Failure, Parsed, Parser};
 use crate::history::token::Token;
 
 /// Reads one object per line.
@@ -223,62 +218,52 @@ fn one<'a>(
 ) -> Result<(), Trouble> {
     let fast = text.is_some_and(|text| scan::object(text, row));
     if !fast {
-        *row = slow(object).map_err(|error| {
-            // Where its line and column are, as an offset.
-            let lines = object.split_inclusive(|b| *b == b'\n');
-            let before: usize = lines.take(error.line - 1).map(<[u8]>::len).sum();
-            let within = (before + error.column - 1).min(object.len());
-            Trouble::at(at + within, error.message)
-        })?;
+        *row = slow(object).map_err(|(within, message)| Trouble::at(at + within, message))?;
     }
     intake.take(row, at).map_err(|r| r.within(at, object))
 }
 
-/// Reads one object with the full JSON parser.
-fn slow<'a>(object: &[u8]) -> Result<Row<'a>, ReadError> {
-    let fields: Fields = serde_json::from_slice(object).map_err(|e| ReadError::json(&e))?;
-    Ok(fields.0)
+/// Reads one object with the full JSON parser. An error has its offset in the object.
+fn slow(object: &[u8]) -> Result<Row<'_>, (usize, String)> {
+    let mut parser = Parser::new(object);
+    fields(&mut parser).map_err(|failure| match failure.explain(object) {
+        Ok(error) => {
+            let error = ReadError::json(&error);
+            let lines = object.split_inclusive(|b| *b == b'\n');
+            let before: usize = lines.take(error.line - 1).map(<[u8]>::len).sum();
+            ((before + error.column - 1).min(object.len()), error.message)
+        }
+        Err(message) => (parser.at.min(object.len()), message),
+    })
 }
 
-struct Fields(Row<'static>);
-
-impl<'de> Deserialize<'de> for Fields {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_map(FieldsVisitor)
+fn fields<'a>(parser: &mut Parser<'a>) -> Parsed<Row<'a>> {
+    if parser.peek() != Some(b'{') {
+        let message = r#"an event was expected here: {"process":0,"type":"invoke","f":"read"}"#;
+        return Err(Failure::Other(message.to_owned()));
     }
-}
-
-struct FieldsVisitor;
-
-impl<'de> Visitor<'de> for FieldsVisitor {
-    type Value = Fields;
-
-    fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("an event: {\"process\":0,\"type\":\"invoke\",\"f\":\"read\"}")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Fields, A::Error> {
-        let mut row = Row::default();
-        while let Some(name) = entries.next_key::<Cow<'de, str>>()? {
-            let Some(field) = Field::from_name(name.as_bytes()) else {
-                entries.next_value::<IgnoredAny>()?;
-                continue;
-            };
-            let start = row.tokens.len();
-            let value = match field {
-                Field::Time => entries.next_value::<JsonTime>()?.0,
-                _ => entries.next_value::<FromJson>()?.0,
-            };
-            row.tokens.push(match value {
+    let mut row = Row::default();
+    parser.entries(|parser, name| {
+        let field = Field::from_name(name.as_bytes());
+        let token = match (field, parser.peek()) {
+            // The notation of a timestamp says something about its unit.
+            (Some(Field::Time), Some(b'-' | b'0'..=b'9')) => {
+                let text = parser.number()?;
+                text.parse().map_or(Token::Str(text), Token::Int)
+            }
+            _ => match parser.value()? {
                 Value::Int(int) => Token::Int(int),
                 other => Token::Owned(other),
-            });
-            if !row.set(field, start) {
-                return Err(de::Error::custom(format!("`{name}` is here twice")));
-            }
+            },
+        };
+        let Some(field) = field else { return Ok(()) };
+        row.tokens.push(token);
+        if !row.set(field, row.tokens.len() - 1) {
+            return Err(Failure::Other(format!("`{name}` is here twice")));
         }
-        Ok(Fields(row))
-    }
+        Ok(())
+    })?;
+    parser.end().map(|()| row)
 }
 
 #[cfg(test)]

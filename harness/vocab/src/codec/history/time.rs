@@ -11,15 +11,9 @@
 //! let factor = clock.finish(least, greatest);
 //! ```
 
-use std::fmt;
-
-use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
-use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
-
 use super::TimeUnit;
-use crate::codec::json::FromJson;
+use crate::Timestamp;
 use crate::time::billionths;
-use crate::{Timestamp, Value};
 
 impl TimeUnit {
     /// Nanoseconds in one.
@@ -151,61 +145,6 @@ impl Decimal {
 fn date(text: &str) -> Option<u64> {
     let time: Timestamp = text.parse().ok()?;
     u64::try_from(time.since_1970().as_nanos()).ok()
-}
-
-/// A timestamp in JSON: numbers with a fraction are kept as text.
-pub(super) struct JsonTime(pub(super) Value);
-
-impl<'de> Deserialize<'de> for JsonTime {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct TimeVisitor;
-
-        impl<'de> Visitor<'de> for TimeVisitor {
-            type Value = JsonTime;
-
-            fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-                out.write_str("a timestamp: a number or text")
-            }
-
-            fn visit_unit<E>(self) -> Result<JsonTime, E> {
-                Ok(JsonTime(Value::Nil))
-            }
-
-            fn visit_i64<E>(self, count: i64) -> Result<JsonTime, E> {
-                Ok(JsonTime(Value::Int(count)))
-            }
-
-            fn visit_u64<E: de::Error>(self, count: u64) -> Result<JsonTime, E> {
-                FromJson::deserialize(de::value::U64Deserializer::new(count))
-                    .map(|FromJson(v)| JsonTime(v))
-            }
-
-            fn visit_f64<E>(self, count: f64) -> Result<JsonTime, E> {
-                Ok(JsonTime(Value::Str(format!("{count:?}"))))
-            }
-
-            fn visit_str<E>(self, text: &str) -> Result<JsonTime, E> {
-                Ok(JsonTime(Value::Str(text.to_owned())))
-            }
-
-            // These are not timestamps, but only the reader of events knows their position.
-            fn visit_bool<E>(self, value: bool) -> Result<JsonTime, E> {
-                Ok(JsonTime(value.into()))
-            }
-
-            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<JsonTime, A::Error> {
-                FromJson::deserialize(SeqAccessDeserializer::new(seq))
-                    .map(|FromJson(v)| JsonTime(v))
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<JsonTime, A::Error> {
-                FromJson::deserialize(MapAccessDeserializer::new(map))
-                    .map(|FromJson(v)| JsonTime(v))
-            }
-        }
-
-        from.deserialize_any(TimeVisitor)
-    }
 }
 
 #[cfg(test)]

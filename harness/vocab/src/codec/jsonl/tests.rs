@@ -74,7 +74,6 @@ fn errors_name_line_column_and_fix() {
         ("\n{\"process\":0", 2, "EOF"),
         ("{\"process\":0,\"type\":\"begin\",\"f\":\"read\"}", 14, "invoke, ok, fail or info"),
         ("{\"process\":\"me\",\"type\":\"ok\",\"f\":\"read\"}", 2, "number the clients"),
-        ("{\"process\":0,\"type\":\"invoke\",\"f\":\"w\",\"value\":1.5}", 1, "not an integer"),
         (
             "{\"format\":9,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"history\"}",
             1,

@@ -3,6 +3,7 @@
 
 use crate::codec::digits::{integer, unquoted};
 use crate::codec::history::row::{Field, Row};
+use crate::codec::quota::Quota;
 use crate::history::ints;
 use crate::history::token::Token;
 
@@ -20,7 +21,9 @@ pub(super) fn object<'a>(text: &'a str, row: &mut Row<'a>) -> bool {
 /// Reads an event into a row without fields, and leaves the tokens of earlier ones in place.
 #[inline]
 pub(super) fn more<'a>(text: &'a str, row: &mut Row<'a>) -> bool {
-    Scan { text, bytes: text.as_bytes(), at: 0 }.object(row).is_some()
+    // Every value takes two bytes, so this text cannot have too many. The slow path counts them.
+    text.len() <= 2 * Quota::VALUES
+        && Scan { text, bytes: text.as_bytes(), at: 0 }.object(row).is_some()
 }
 
 struct Scan<'a> {

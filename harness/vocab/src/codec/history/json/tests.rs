@@ -63,8 +63,8 @@ fn agree(object: &[u8]) -> bool {
         if !scan::object(text, &mut row) {
             return false;
         }
-        let slowly =
-            slow(object).unwrap_or_else(|error| panic!("only the fast way takes {text}: {error}"));
+        let slowly = slow(object)
+            .unwrap_or_else(|error| panic!("only the fast way takes {text}: {error:?}"));
         assert_eq!(fields(&row), fields(&slowly), "{text}");
         true
     });

@@ -37,8 +37,6 @@ fn messages_name_line_column_and_fix() {
         ("{\"process\":0,\"type\":\"ok\" \"f\":1}".to_owned(), "1:26: expected `,` or `}`"),
         ("\n {\"process\":0".to_owned(), "2:13: EOF while parsing an object"),
         ("{\"process\":0,\"process\":1}".to_owned(), "1:25: `process` is here twice"),
-        ("{\"process\":0,\"value\":1.5}".to_owned(), "1:24: 1.5 is not an integer: write fractions as text, since values are compared exactly"),
-        ("{\"process\":0,\"value\":18446744073709551615}".to_owned(), "1:41: 18446744073709551615 does not fit 64 signed bits: write it as text"),
         ("[{:process 0, :type :invoke, :f :read}".to_owned(), "1:39: the input ends before `]`: it is cut off, or add it"),
         ("[{:process 0, :type :invoke\n:f \"re".to_owned(), "1:2: the input ends inside what begins here: it is cut off"),
         ("{:process 0, :type :invoke, :value [1 2}".to_owned(), "1:40: `}` stands where `]` must"),
@@ -152,7 +150,7 @@ fn invalid_text_is_refused_where_it_stands() {
         (b"{:process 0,\n :f \"\xff\"}", Tail::Strict, "2:6: this is not UTF-8: convert the file"),
         (b"{:process 0,\n :f \"\xc3", Tail::Strict, "1:1: the input ends inside what begins here"),
         (b"{:process 0,\n :f \"\xff\"}", Tail::Torn, "2:6: this is not UTF-8: convert the file"),
-        (b"{\"process\":0,\"f\":\"\xff\"}", Tail::Strict, "1:19: invalid unicode code point"),
+        (b"{\"process\":0,\"f\":\"\xff\"}", Tail::Strict, "1:19: this is not UTF-8: convert the file"),
         (b"0\t:invoke\t:read\t\"\xff\"\n", Tail::Strict, "1:18: this is not UTF-8"),
         (b"\xff\xfe0\0", Tail::Strict, "1:1: this looks like no history"),
     ];

@@ -63,3 +63,44 @@ fn a_value_that_is_nowhere_may_be_any() {
     let nil = "{:process 2 :type :invoke :f :write :value 3}\n";
     assert_eq!(unrecorded(&format!("{nil}{lost}")), [0; 0]);
 }
+
+#[test]
+fn equal_numbers_are_equal_values_in_every_format() {
+    let json =
+        |value: &str| format!(r#"{{"process":0,"type":"invoke","f":"write","value":{value}}}"#);
+    let texts = [
+        json("[1.50,2.0,18446744073709551616]"),
+        format!("[{}]", json("[15e-1,2e0,1.8446744073709551616e19]")),
+        "{:process 0 :type :invoke :f :write :value [1.50M 4/2 18446744073709551616N]}".to_owned(),
+        "0\t:invoke\t:write\t[3/2 2.0 18446744073709551616]\n".to_owned(),
+    ];
+    for text in texts {
+        let wanted = r#"#0 p0 write ["1.5" 2 "18446744073709551616"] -> info"#;
+        assert_eq!(shown(&strict(&text).unwrap().history), [wanted], "{text}");
+    }
+}
+
+#[test]
+fn the_values_of_one_event_are_limited() {
+    let most = crate::codec::quota::Quota::VALUES;
+    let edn = |list: String| format!("{{:process 0 :type :invoke :f :add :value [{list}]}}");
+    let json =
+        |list: String| format!(r#"{{"process":0,"type":"invoke","f":"add","value":[{list}]}}"#);
+    for text in [
+        edn("1 ".repeat(most) + "1"),
+        edn("1 ".repeat(2 * most)),
+        edn(":a ".repeat(most)),
+        edn("{1 2} ".repeat(most / 10)),
+        edn(format!("#{{{}}}", "1 ".repeat(most))),
+        json("1,".repeat(most) + "1"),
+        json("{},".repeat(most / 10) + "1"),
+        format!("0\t:invoke\t:add\t[{}]\n", "1 ".repeat(most)),
+    ] {
+        let message = strict(&text).map(drop).unwrap_err().message;
+        assert!(message.contains("values in one event"), "{}: {message}", &text[..60]);
+    }
+    // Each event has the whole limit.
+    let large = edn("1 ".repeat(most - 100));
+    let two = format!("{large}{}", large.replace(":process 0", ":process 1"));
+    assert_eq!(strict(&two).unwrap().history.len(), 2);
+}

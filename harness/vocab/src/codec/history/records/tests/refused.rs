@@ -25,7 +25,6 @@ fn messages_name_line_value_and_fix() {
         ("[{\"f\":\"read\",\"start\":5,\"end\":6},\n {\"f\":\"read\",\"start\":5,\"end\":\"x\"}]".to_owned(), "2:30: `x` is not a time"),
         ("{\"f\":\"read\",\"start\":5,\"end\":6}\n{\"f\":\"read\",\"start\":5,,\"end\":6}".to_owned(), "2:23: "),
         ("{\"f\":\"read\",\"start\":5,\"start\":5,\"end\":6}".to_owned(), "1:1: `start` is here twice"),
-        ("{\"f\":\"write\",\"value\":1.5,\"start\":5,\"end\":6}".to_owned(), "1:22: 1.5 is not an integer"),
         ("{\"f\":\"read\",\"start\":5,\"end\":6}\n{\"f\":\"read\",\"sta".to_owned(), "2:1: the input ends inside this"),
         ("{\"start\":5,\"end\":6}".to_owned(), "1:10: this operation has no name"),
         ("{\"f\":\"w\",\"start\":\"2026-11-21T21:54:11Z\",\"end\":6.5}".to_owned(), "1:1: some times are dates and others are not"),
