@@ -4,6 +4,8 @@ use std::fmt;
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
+use jiff::SignedDuration;
+
 /// An instant of the run, in ns since its start. Only the recorder creates new ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Time(pub u64);
@@ -52,92 +54,62 @@ impl fmt::Display for Time {
     }
 }
 
-/// The units of durations, from the longest to the shortest, with the nanoseconds of each.
-const UNITS: [(u64, &[&str]); 6] = [
-    (3_600_000_000_000, &["h", "hr", "hrs", "hour", "hours"]),
-    (60_000_000_000, &["m", "min", "mins", "minute", "minutes"]),
-    (1_000_000_000, &["s", "sec", "secs", "second", "seconds"]),
-    (1_000_000, &["ms", "msec", "msecs", "milli", "millis", "millisecond", "milliseconds"]),
-    (
-        1_000,
-        &[
-            "us",
-            "µs",
-            "μs",
-            "usec",
-            "usecs",
-            "µsec",
-            "µsecs",
-            "micro",
-            "micros",
-            "microsecond",
-            "microseconds",
-        ],
-    ),
-    (1, &["ns", "nsec", "nsecs", "nano", "nanos", "nanosecond", "nanoseconds"]),
-];
-
 /// The duration that users write with its unit, as in `30s`, `500ms` or `1m 30s`; also `1:30:00` and
 /// ISO 8601's `PT1M30S`.
 ///
 /// # Errors
 /// If it is not one, or negative: the text, and how to write it.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let written = text.trim();
-    let nanos = match written.strip_prefix('+').unwrap_or(written) {
-        iso if iso.get(..2).is_some_and(|start| start.eq_ignore_ascii_case("PT")) => {
-            with_units(&iso[2..].to_ascii_lowercase())
-        }
-        clock if clock.contains(':') => hours_minutes_seconds(clock),
-        units => with_units(units),
+    if has_ambiguous_comma(text) {
+        return Err(format!(
+            "`{text}` is ambiguous: leave out the comma if it separates thousands, or write a decimal point"
+        ));
+    }
+    // Keyboards have two letters mu.
+    let written = text.trim().replace('\u{3bc}', "\u{b5}");
+    // 1:99:99 is more likely a mistake than 2:40:39.
+    let below_60 = |part: &str| {
+        let whole = part.split(['.', ',']).next().unwrap_or_default();
+        whole.parse::<u8>().is_ok_and(|whole| whole < 60)
     };
-    nanos
-        .and_then(|nanos| {
-            let seconds = u64::try_from(nanos / 1_000_000_000).ok()?;
-            Some(Duration::new(seconds, (nanos % 1_000_000_000) as u32))
-        })
+    let parsed = written.parse::<SignedDuration>().ok().or_else(|| with_any_fractions(&written));
+    parsed
+        .filter(|_| written.split(':').skip(1).all(below_60))
+        .and_then(|duration| Duration::try_from(duration).ok())
         .ok_or_else(|| format!("`{text}` is not a time: write 30s, 500ms or 1m 30s"))
 }
 
-/// Reads numbers with units, from the longest to the shortest unit.
-fn with_units(text: &str) -> Option<u128> {
-    let (mut rest, mut units, mut total) = (text, &UNITS[..], None);
-    while !rest.is_empty() {
-        let end = rest.find(|c: char| !c.is_ascii_digit() && c != '.' && c != ',')?;
-        let (number, after) = rest.split_at(end);
-        let after = after.trim_start();
-        let end = after.find(|c: char| !c.is_alphabetic()).unwrap_or(after.len());
-        let (word, after) = after.split_at(end);
-        let at = units.iter().position(|(_, names)| names.contains(&word))?;
-        total = Some(total.unwrap_or(0) + times(number, units[at].0)?);
-        units = &units[at + 1..];
-        rest = after.strip_prefix(", ").unwrap_or(after).trim_start();
-    }
-    total
-}
-
-/// Reads `1:30:00`.
-fn hours_minutes_seconds(text: &str) -> Option<u128> {
-    let numbers: Vec<&str> = text.split(':').collect();
-    let [hours, minutes, seconds] = numbers[..] else { return None };
-    let whole = |number: &str| number.parse::<u32>().ok().map(u128::from);
-    Some((whole(hours)? * 60 + whole(minutes)?) * 60_000_000_000 + times(seconds, 1_000_000_000)?)
-}
-
-/// A number with or without decimals, multiplied.
-fn times(number: &str, factor: u64) -> Option<u128> {
-    let (whole, decimals) = number.split_once(['.', ',']).unwrap_or((number, "0"));
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    if !is_number(whole) || !is_number(decimals) {
+/// Reads `1.5m 10s`: jiff allows a fraction only in the last unit, and only nine decimals.
+fn with_any_fractions(text: &str) -> Option<SignedDuration> {
+    let has_decimals = |(at, _): &(usize, &str)| digits(&text[at + 1..]) > 0;
+    // One for each unit, from hours to nanoseconds.
+    if text.match_indices(['.', ',']).filter(has_decimals).count() > 6 {
         return None;
     }
-    let part = u128::from(billionths(decimals)) * u128::from(factor) / 1_000_000_000;
-    Some(u128::from(whole.parse::<u64>().ok()?) * u128::from(factor) + part)
+    let Some((mark, _)) = text.match_indices(['.', ',']).find(has_decimals) else {
+        return text.parse().ok();
+    };
+    let (before, decimals) = (&text[..mark], digits(&text[mark + 1..]));
+    let after = &text[mark + 1 + decimals..];
+    let unit = after.split(|c: char| c.is_ascii_digit() || c == ',').next()?.trim_end();
+    let up_to_unit = |number: &str| format!("{number}{unit}").parse::<SignedDuration>().ok();
+    let fraction = up_to_unit(&text[..=mark + decimals.min(9)])? - up_to_unit(before)?;
+    with_any_fractions(&format!("{before}{after}"))?.checked_add(fraction)
 }
 
-/// The decimals of a number, as billionths; further ones are dropped.
-pub(crate) fn billionths(decimals: &str) -> u32 {
-    format!("{decimals:0<9.9}").parse().unwrap_or(0)
+/// Whether a comma may separate thousands as well as decimals: `1,500`, but not `0,500` or `1,5`.
+pub(crate) fn has_ambiguous_comma(text: &str) -> bool {
+    text.match_indices(',').any(|(at, _)| {
+        let before = text[..at].trim_end_matches(|c: char| c.is_ascii_digit());
+        let whole = &text[before.len()..at];
+        let may_be_thousands = (1..=3).contains(&whole.len()) && !whole.starts_with('0');
+        may_be_thousands && !before.ends_with(':') && digits(&text[at + 1..]) == 3
+    })
+}
+
+/// The number of digits that a text begins with.
+pub(crate) fn digits(text: &str) -> usize {
+    text.bytes().take_while(u8::is_ascii_digit).count()
 }
 
 /// A duration for people: `850 ns`, `1.2 ms`, `3.400 s`.
@@ -177,6 +149,15 @@ mod tests {
             ("PT1M30.5S", 90_500),
             ("+5s", 5_000),
             ("0s", 0),
+            ("1.5m 10s", 100_000),
+            ("1.5 hours, 0.5 min", 5_430_000),
+            ("pt1.5m10s", 100_000),
+            ("0,500s", 500),
+            ("0:00:01,500", 1_500),
+            ("100:0:0", 360_000_000),
+            ("2000\u{3bc}s", 2),
+            ("2000 \u{b5}secs", 2),
+            ("1.500000000000s", 1_500),
         ] {
             assert_eq!(parse_duration(text), Ok(Duration::from_millis(ms)), "{text}");
         }
@@ -184,6 +165,16 @@ mod tests {
             ["", "5", "-5s", "3 parsecs", "5s 5m", "5s 5s", "s", "1..5s", "1d", "PT", "5s,", "1:30"]
         {
             assert!(parse_duration(text).unwrap_err().contains("write 30s"), "{text}");
+        }
+    }
+
+    #[test]
+    fn doubtful_durations_are_rejected() {
+        for text in ["1:99:99", "0:60:00", "0:00:60.5", "1.5s 2m", "1.5s 2s", "1.5.5s", "5s ago"] {
+            assert!(parse_duration(text).unwrap_err().contains("write 30s"), "{text}");
+        }
+        for text in ["1,500ms", "12,000 s", "1m 1,500ms", "1,000,000ns"] {
+            assert!(parse_duration(text).unwrap_err().contains("ambiguous"), "{text}");
         }
     }
 

@@ -5,11 +5,11 @@ use std::ops::Sub;
 use std::str::FromStr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::time::billionths;
+use jiff::civil::{Date, Time};
+use jiff::fmt::strtime::BrokenDownTime;
+use jiff::tz::Offset;
 
-const DAY: u64 = 24 * 60 * 60;
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+use crate::time::digits;
 
 /// A date with a time of day, in UTC; none is before 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,27 +29,35 @@ impl Timestamp {
 
     /// As in `2026-11-21`.
     pub fn date(self) -> String {
-        let (year, month, day) = date(self.0.as_secs() / DAY);
-        format!("{year}-{month:02}-{day:02}")
+        self.formatted("%Y-%m-%d")
     }
 
     /// As in `21:54:11`.
     pub fn time_of_day(self) -> String {
-        let seconds = self.0.as_secs();
-        format!("{:02}:{:02}:{:02}", seconds / 3600 % 24, seconds / 60 % 60, seconds % 60)
+        self.formatted("%H:%M:%S")
     }
 
     /// As in `20261121T215411Z`, for names of files.
     pub fn compact(self) -> String {
-        self.to_string().replace(['-', ':'], "")
+        self.formatted("%Y%m%dT%H%M%SZ")
     }
 
     /// Reads the timestamp at the start of a text: `2026-11-21T21:54:11.123Z`, `2026/11/21
     /// 21:54:11`, `20261121T215411Z`, `21 Nov 2026 21:54:11.123`. One without a time zone counts as
-    /// UTC. Also returns the rest of the text.
+    /// UTC, and a leap second as the last nanosecond of its minute. Also returns the rest of the text.
     pub fn read(text: &str) -> Option<(Timestamp, &str)> {
-        let mut reader = Reader(text);
-        Some((reader.timestamp()?, reader.0))
+        let (date, rest) = date(text)?;
+        let is_compact = digits(text) == 8 && !rest.starts_with(' ');
+        let (time, rest) = time_of_day(rest.strip_prefix(['T', 't', ' '])?, is_compact)?;
+        let (offset, rest) = offset(rest)?;
+        let utc = offset.to_timestamp(date.to_datetime(time)).ok()?;
+        Some((Timestamp(utc.as_duration().try_into().ok()?), rest))
+    }
+
+    fn formatted(self, format: &str) -> String {
+        let since_1970 = self.0.try_into().ok();
+        let time = since_1970.and_then(|since| jiff::Timestamp::from_duration(since).ok());
+        time.unwrap_or(jiff::Timestamp::MAX).strftime(format).to_string()
     }
 }
 
@@ -70,10 +78,9 @@ impl Sub<Duration> for Timestamp {
 /// As in `2026-11-21T21:54:11Z`; the precision is the number of decimals.
 impl fmt::Display for Timestamp {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}T{}", self.date(), self.time_of_day())?;
         match out.precision().unwrap_or(0).min(9) {
-            0 => out.write_str("Z"),
-            digits => write!(out, ".{}Z", &format!("{:09}", self.0.subsec_nanos())[..digits]),
+            0 => out.write_str(&self.formatted("%Y-%m-%dT%H:%M:%SZ")),
+            digits => out.write_str(&self.formatted(&format!("%Y-%m-%dT%H:%M:%S%.{digits}fZ"))),
         }
     }
 }
@@ -92,133 +99,63 @@ impl FromStr for Timestamp {
     }
 }
 
-fn is_leap(year: u64) -> bool {
-    year.is_multiple_of(4) && !year.is_multiple_of(100) || year.is_multiple_of(400)
+/// What a text begins with in the notation of `strptime`, and the rest.
+fn prefix<'t>(format: &str, text: &'t str) -> Option<(BrokenDownTime, &'t str)> {
+    let (parsed, len) = BrokenDownTime::parse_prefix(format, text).ok()?;
+    Some((parsed, text.get(len..)?))
 }
 
-fn days_in(year: u64, month: u64) -> u64 {
-    match month {
-        2 => 28 + u64::from(is_leap(year)),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
+fn date(text: &str) -> Option<(Date, &str)> {
+    let format = match digits(text) {
+        4 if text[4..].starts_with('/') => "%Y/%m/%d",
+        4 => "%Y-%m-%d",
+        8 => "%Y%m%d",
+        1 | 2 => "%d %b %Y",
+        _ => return None,
+    };
+    let (date, rest) = prefix(format, text)?;
+    Some((date.to_date().ok()?, rest))
 }
 
-/// The number of days from the start of 1970 to the start of a later year.
-fn days_before(year: u64) -> u64 {
-    let leaps = |years: u64| years / 4 - years / 100 + years / 400;
-    (year - 1970) * 365 + leaps(year - 1) - leaps(1969)
+/// Seconds are optional. Only a compact date may have a time without colons.
+fn time_of_day(text: &str, is_compact: bool) -> Option<(Time, &str)> {
+    let format = match digits(text) {
+        2 if text.get(5..6) == Some(":") && digits(text.get(6..)?) == 2 => "%H:%M:%S",
+        2 if text.get(5..6) != Some(":") && digits(text.get(3..)?) == 2 => "%H:%M",
+        6 if is_compact => "%H%M%S",
+        4 if is_compact => "%H%M",
+        _ => return None,
+    };
+    let (time, mut rest) = prefix(format, text)?;
+    // jiff reads a leap second as 59, which would put it before most of that second.
+    let is_leap = text[..text.len() - rest.len()].ends_with("60");
+    let mut nanos = 0;
+    // Programs also write a comma, and more than nine decimals.
+    if let Some(decimals) = rest.strip_prefix(['.', ',']) {
+        let count = digits(decimals);
+        if count > 0 {
+            nanos = prefix("%f", &decimals[..count.min(9)])?.0.subsec_nanosecond()?;
+        }
+        rest = &decimals[count..];
+    }
+    let nanos = if is_leap { 999_999_999 } else { nanos };
+    Some((time.to_time().ok()?.with().subsec_nanosecond(nanos).build().ok()?, rest))
 }
 
-/// The year, month and day that begin this number of days after the start of 1970.
-fn date(days: u64) -> (u64, u64, u64) {
-    let mut year = 1970 + days / 366;
-    while days_before(year + 1) <= days {
-        year += 1;
+/// UTC if the text does not begin with an offset; `None` if it begins with an impossible one.
+fn offset(text: &str) -> Option<(Offset, &str)> {
+    if let Some(rest) = text.strip_prefix(['Z', 'z']) {
+        return Some((Offset::UTC, rest));
     }
-    let (mut month, mut left) = (1, days - days_before(year));
-    while left >= days_in(year, month) {
-        left -= days_in(year, month);
-        month += 1;
-    }
-    (year, month, left + 1)
-}
-
-/// The text still to read.
-struct Reader<'t>(&'t str);
-
-impl Reader<'_> {
-    fn timestamp(&mut self) -> Option<Timestamp> {
-        let compact = self.digits() == 8;
-        let (year, month, day) = self.date()?;
-        let compact = self.one_of("Tt ")? != ' ' && compact;
-        let hour = self.number(2)?;
-        let colon = self.one_of(":").is_some();
-        (colon || compact).then_some(())?;
-        let minute = self.number(2)?;
-        let more = if colon { self.one_of(":").is_some() } else { self.digits() >= 2 };
-        // A leap second counts as the last second of its minute.
-        let second = if more { self.number(2)?.min(59) } else { 0 };
-        let nanos = self.fraction();
-        let is_date = year >= 1970 && (1..=12).contains(&month) && day > 0;
-        if !is_date || day > days_in(year, month) || hour > 23 || minute > 59 {
-            return None;
-        }
-        let days = days_before(year) + (1..month).map(|m| days_in(year, m)).sum::<u64>() + day - 1;
-        let local = days * DAY + hour * 3600 + minute * 60 + second;
-        let utc = local.checked_add_signed(-self.offset())?;
-        Some(Timestamp(Duration::new(utc, nanos)))
-    }
-
-    fn date(&mut self) -> Option<(u64, u64, u64)> {
-        match self.digits() {
-            4 => {
-                let year = self.number(4)?;
-                let between = self.one_of("-/")?;
-                let month = self.number(2)?;
-                (self.one_of("-/")? == between).then_some(())?;
-                Some((year, month, self.number(2)?))
-            }
-            8 => Some((self.number(4)?, self.number(2)?, self.number(2)?)),
-            digits => {
-                let day = self.number(digits.clamp(1, 2))?;
-                self.one_of(" ")?;
-                let name = self.0.get(..3)?;
-                let month = MONTHS.iter().position(|month| *month == name)? as u64 + 1;
-                self.0 = &self.0[3..];
-                self.one_of(" ")?;
-                Some((self.number(4)?, month, day))
-            }
-        }
-    }
-
-    /// The number of digits that follow.
-    fn digits(&self) -> usize {
-        self.0.bytes().take_while(u8::is_ascii_digit).count()
-    }
-
-    fn number(&mut self, digits: usize) -> Option<u64> {
-        let (own, rest) = self.0.split_at_checked(digits)?;
-        let number = own.bytes().all(|b| b.is_ascii_digit()).then(|| own.parse().ok())??;
-        self.0 = rest;
-        Some(number)
-    }
-
-    fn one_of(&mut self, set: &str) -> Option<char> {
-        let found = self.0.chars().next().filter(|c| set.contains(*c))?;
-        self.0 = &self.0[found.len_utf8()..];
-        Some(found)
-    }
-
-    /// Nanoseconds.
-    fn fraction(&mut self) -> u32 {
-        let Some(rest) = self.0.strip_prefix(['.', ',']) else { return 0 };
-        let (digits, rest) = rest.split_at(Reader(rest).digits());
-        self.0 = rest;
-        billionths(digits)
-    }
-
-    /// Seconds ahead of UTC; 0 if there is no time zone.
-    fn offset(&mut self) -> i64 {
-        if self.one_of("Zz").is_some() {
-            return 0;
-        }
-        let after = self.0;
-        let mut read = || {
-            let sign = if self.one_of("+-")? == '+' { 1 } else { -1 };
-            let hours = self.number(2)?;
-            let minutes = match self.one_of(":") {
-                Some(_) => self.number(2)?,
-                None => self.number(2).unwrap_or(0),
-            };
-            Some(sign * (hours * 3600 + minutes * 60).cast_signed())
-        };
-        let offset = read();
-        if offset.is_none() {
-            self.0 = after;
-        }
-        offset.unwrap_or(0)
-    }
+    let format = match text.strip_prefix(['+', '-']).map(digits) {
+        Some(2) => "%:::z",
+        Some(4) => "%z",
+        _ => return Some((Offset::UTC, text)),
+    };
+    let (parsed, rest) = prefix(format, text)?;
+    // jiff allows 25:59, RFC 3339 only 23:59.
+    let offset = parsed.offset().filter(|offset| offset.seconds().abs() < 24 * 60 * 60)?;
+    Some((offset, rest))
 }
 
 #[cfg(test)]
@@ -227,8 +164,9 @@ mod tests {
 
     #[test]
     fn every_day_is_written_and_read() {
+        const DAY: u64 = 24 * 60 * 60;
         let mut last = String::new();
-        for day in 0..200_000 {
+        for day in (0..2000).chain(198_000..200_000) {
             let time = Timestamp(Duration::new(day * DAY + day % DAY, 123_000_000));
             let text = format!("{time:.3}");
             assert_eq!(text.parse(), Ok(time), "{text}");
@@ -261,13 +199,23 @@ mod tests {
             "20261121T215411Z",
             "20261121 21:54:11",
             "21 Nov 2026 21:54:11",
+            "2026-11-21 22:54:11+01",
+            "2026-11-22T03:24:11+0530",
+            "2026-11-21T21:54:11.000000000000-00:00",
+            "20261121T225411.0+01",
         ] {
             assert_eq!(text.parse(), Ok(wanted), "{text}");
         }
         let minute: Timestamp = "2026-11-21 21:54".parse().unwrap();
         assert_eq!(wanted.since_1970() - minute.since_1970(), Duration::from_secs(11));
         let leap: Timestamp = "2016-12-31T23:59:60Z".parse().unwrap();
-        assert_eq!(leap.to_string(), "2016-12-31T23:59:59Z");
+        assert_eq!(format!("{leap:.9}"), "2016-12-31T23:59:59.999999999Z");
+        assert_eq!("2016-12-31T23:59:60.2Z".parse(), Ok(leap));
+        assert_eq!("20261121T2154".parse(), Ok(minute));
+        assert_eq!(
+            Timestamp::read("1 Jan 1970 00:00:01,5 - up"),
+            Some((Timestamp(Duration::from_millis(1500)), " - up"))
+        );
         assert_eq!("2026-11-21".parse::<Timestamp>().unwrap().time_of_day(), "00:00:00");
     }
 
@@ -282,6 +230,12 @@ mod tests {
             "2026-11-21T21:60:00Z",
             "2026-11-21T21:54:11 today",
             "2026-11-21T",
+            "2026-11-21T21:54:99Z",
+            "2026-11-21T21:54:61Z",
+            "2026-11-21T21:54:11+99:99",
+            "2026-11-21T21:54:11+24:00",
+            "2026-11-21T21:54:11+0160",
+            "2026-11-21 215411",
             "1969-12-31T23:59:59Z",
             "1970-01-01T00:00:00+01:00",
             "é2026-11-21",

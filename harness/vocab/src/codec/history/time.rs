@@ -13,7 +13,7 @@
 
 use super::TimeUnit;
 use crate::Timestamp;
-use crate::time::billionths;
+use crate::time::has_ambiguous_comma;
 
 impl TimeUnit {
     /// Nanoseconds in one.
@@ -82,7 +82,9 @@ impl Clock {
         let units = text.find(char::is_alphabetic).map(|at| text.split_at(at));
         let with_unit = units.and_then(|(number, unit)| {
             let unit: TimeUnit = unit.parse().ok()?;
-            Decimal::read(number.trim_end())?.times(unit.nanos())
+            Decimal::read(number.trim_end())
+                .filter(|_| !has_ambiguous_comma(number))?
+                .times(unit.nanos())
         });
         let time = with_unit.or_else(|| date(text))?;
         self.scale.get_or_insert(1);
@@ -132,7 +134,7 @@ impl Decimal {
             return None;
         }
         let whole = if whole.is_empty() { 0 } else { whole.parse().ok()? };
-        Some(Decimal { whole, fraction: u64::from(billionths(fraction)) })
+        Some(Decimal { whole, fraction: format!("{fraction:0<9.9}").parse().ok()? })
     }
 
     fn times(&self, unit: u64) -> Option<u64> {
@@ -193,7 +195,9 @@ mod tests {
             assert_eq!(read(None, texts), want, "{texts:?}");
         }
         assert_eq!(read(Some(TimeUnit::Millis), &["1", "2.5"]), [1_000_000, 2_500_000]);
-        for text in ["", ".", "soon", "-5", "1.2.3", "inf", "5 parsecs", "2026-13-01T00:00:00Z"] {
+        for text in
+            ["", ".", "soon", "-5", "1.2.3", "inf", "5 parsecs", "1,500ms", "2026-13-01T00:00:00Z"]
+        {
             assert_eq!(Clock::default().text(text), None, "{text}");
         }
     }

@@ -150,7 +150,11 @@ fn invalid_text_is_refused_where_it_stands() {
         (b"{:process 0,\n :f \"\xff\"}", Tail::Strict, "2:6: this is not UTF-8: convert the file"),
         (b"{:process 0,\n :f \"\xc3", Tail::Strict, "1:1: the input ends inside what begins here"),
         (b"{:process 0,\n :f \"\xff\"}", Tail::Torn, "2:6: this is not UTF-8: convert the file"),
-        (b"{\"process\":0,\"f\":\"\xff\"}", Tail::Strict, "1:19: this is not UTF-8: convert the file"),
+        (
+            b"{\"process\":0,\"f\":\"\xff\"}",
+            Tail::Strict,
+            "1:19: this is not UTF-8: convert the file",
+        ),
         (b"0\t:invoke\t:read\t\"\xff\"\n", Tail::Strict, "1:18: this is not UTF-8"),
         (b"\xff\xfe0\0", Tail::Strict, "1:1: this looks like no history"),
     ];
