@@ -14,8 +14,10 @@
 //! are concurrent ([`Ties`] says more). An operation of unknown outcome has a completion with rank [`History::NEVER`].
 
 mod adopt;
+mod alone;
 mod builder;
 mod events;
+mod ill_formed;
 mod intern;
 pub(crate) mod ints;
 mod marks;
@@ -30,9 +32,11 @@ pub(crate) mod token;
 mod transactions;
 pub(crate) mod values;
 
-pub(crate) use builder::{Begin, End, ShortEvent, ShortWord, brief};
-pub use builder::{HistoryBuilder, IllFormed};
+pub use builder::HistoryBuilder;
+pub(crate) use builder::{Begin, End, ShortEvent, ShortWord};
 pub(crate) use events::{Moment, Part, Said, Scattered};
+pub use ill_formed::IllFormed;
+pub(crate) use ill_formed::brief;
 pub use intern::Interner;
 pub use marks::Marks;
 pub use rearrange::Wording;
@@ -120,9 +124,8 @@ pub struct History {
     values: Values,
     reasons: Interner<String>,
     notes: Vec<(u32, Time, Note)>,
-    /// The number of rows at the start whose invocation is not in the file. Indices increase among
-    /// them and among the other rows.
-    early: usize,
+    /// The rows in the order of their ids; empty if they are known to be in that order.
+    by_id: Vec<u32>,
     /// Whether arguments were taken from completions.
     completed: bool,
 }
@@ -181,11 +184,11 @@ impl History {
 
     /// The operation with this `id`.
     pub fn op(&self, id: OpId) -> Option<Op<'_>> {
-        let (early, rest) = self.events.split_at(self.early);
-        let find = |events: &[Events]| events.binary_search_by_key(&id.0, |event| event.inv_index);
-        let row = match find(rest) {
-            Ok(at) => self.early + at,
-            Err(_) => find(early).ok()?,
+        let row = if self.by_id.is_empty() {
+            self.events.binary_search_by_key(&id.0, |event| event.inv_index).ok()?
+        } else {
+            let id_of = |row: &u32| self.events[*row as usize].inv_index;
+            self.by_id[self.by_id.binary_search_by_key(&id.0, id_of).ok()?] as usize
         };
         Some(Op { history: self, row })
     }
@@ -241,6 +244,7 @@ impl History {
         };
         self.rows.capacity() * size_of::<Row>()
             + self.events.capacity() * size_of::<Events>()
+            + self.by_id.capacity() * size_of::<u32>()
             + words(&self.fs)
             + words(&self.reasons)
             + self.values.bytes()

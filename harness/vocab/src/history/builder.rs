@@ -9,98 +9,8 @@ use super::open_ops::{OpenOps, ProcessState};
 use super::order::Order;
 use super::row::{Events, Row};
 use super::token::{Datum, Tokens};
-use super::{History, Marks, NONE, OpId, Status};
+use super::{History, IllFormed, Marks, NONE, OpId, Status};
 use crate::{Event, NodeId, Note, Outcome, Process, Time, Value};
-
-/// Why events do not make a history. Codecs add file, line and column.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum IllFormed {
-    /// A process that has an open operation invoked another.
-    #[error(
-        "{process} invokes `{f}` while its operation {open} is still open: a process does one thing at a time, so complete {open} first or give the new operation a process of its own"
-    )]
-    StillOpen {
-        /// The process.
-        process: Process,
-        /// The operation it invoked.
-        f: String,
-        /// Its open operation.
-        open: OpId,
-    },
-    /// A completion without an invocation.
-    #[error(
-        "{process} completes `{f}` without having invoked it: add the invocation or drop this line"
-    )]
-    NotOpen {
-        /// The process.
-        process: Process,
-        /// What it completed.
-        f: String,
-    },
-    /// A completion of another operation than the open one.
-    #[error(
-        "{process} completes `{f}` but its open operation {open} is `{invoked}`: a completion repeats the invocation's f and key"
-    )]
-    OtherCall {
-        /// The process.
-        process: Process,
-        /// What it completed.
-        f: String,
-        /// The open operation.
-        open: OpId,
-        /// The name of the open operation.
-        invoked: String,
-    },
-    /// A completion of the open operation, but on another object.
-    #[error(
-        "{process} completes `{f}` on {key} but its open operation {open} is on {invoked}: a completion repeats the invocation's f and key",
-        key = brief(.key),
-        invoked = brief(.invoked)
-    )]
-    OtherKey {
-        /// The process.
-        process: Process,
-        /// What it completed.
-        f: String,
-        /// The object of the completion.
-        key: Value,
-        /// The open operation.
-        open: OpId,
-        /// Its object.
-        invoked: Value,
-    },
-    /// A process continued after an `info`.
-    #[error(
-        "{process} goes on after its operation {crashed} ended as `info`: that operation may still take effect, so continue under a new process id"
-    )]
-    Retired {
-        /// The process.
-        process: Process,
-        /// Its operation of unknown outcome.
-        crashed: OpId,
-    },
-    /// Indices do not increase.
-    #[error("index {index} follows index {last}: indices must grow, so sort the events by index")]
-    Index {
-        /// The offending index.
-        index: u32,
-        /// The one before.
-        last: u32,
-    },
-    /// More items than fit.
-    #[error("too many {0}: danso counts them in 32 bits; split the history by key")]
-    TooMany(&'static str),
-}
-
-/// A value, shortened to fit into a sentence.
-pub(crate) fn brief(value: &Value) -> String {
-    const LENGTH: usize = 60;
-    let text = value.str().map_or_else(|| value.to_string(), str::to_owned);
-    match text.char_indices().nth(LENGTH) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    }
-}
 
 /// Builds a [`History`] event by event, in file order. After an error it is unchanged by the
 /// offending event. It stores the rows and, for events with equal timestamps, only their ranks.
@@ -116,8 +26,8 @@ pub struct HistoryBuilder {
     greatest: Option<u32>,
     /// The number of processes that [`HistoryBuilder::spare`] created.
     spares: u32,
-    /// The rows of operations whose invocation is not in the file.
-    early: Vec<u32>,
+    /// Whether the invocation of some operation is not in the file.
+    any_alone: bool,
     /// Set while events are only collected.
     scattered: Option<Scattered>,
     short: short::ShortIds,
@@ -317,8 +227,8 @@ impl HistoryBuilder {
         Ok(())
     }
 
-    /// Adds an operation of which the file has only the completion: it counts as invoked before
-    /// everything else, which is the weakest assumption. Its id is the index of its completion.
+    /// Adds an operation of which the file has only the completion: it counts as invoked as early
+    /// as its process allows. Its id is the index of its completion.
     pub(crate) fn end_alone(
         &mut self,
         time: Time,
@@ -326,7 +236,7 @@ impl HistoryBuilder {
         end: End<'_, Datum<'_, '_>>,
     ) -> Result<(), IllFormed> {
         let (row, index) = self.row(Time::ZERO, call)?;
-        self.early.push(row);
+        self.any_alone = true;
         self.close(time, row, index, end).map(drop)
     }
 
@@ -356,6 +266,20 @@ impl HistoryBuilder {
         }
     }
 
+    /// Gives a collected completion without a result the key and value that the file has for it.
+    pub(crate) fn describe_collected(&mut self, key: Option<Datum<'_, '_>>, value: Datum<'_, '_>) {
+        let History { rows, values, .. } = &mut self.history;
+        if let Some(row) = rows.get_mut(self.last_row).filter(|_| self.scattered.is_some()) {
+            row.key = key.and_then(|key| values.intern(key)).unwrap_or(row.key);
+            row.arg = values.intern(value).unwrap_or(row.arg);
+        }
+    }
+
+    /// Whether events are only collected; see [`HistoryBuilder::scatter`].
+    pub(crate) fn is_scattered(&self) -> bool {
+        self.scattered.is_some()
+    }
+
     /// Multiplies all timestamps so far.
     pub(crate) fn rescale(&mut self, factor: u64) {
         self.history.retime(|time| time.saturating_mul(factor));
@@ -371,7 +295,7 @@ impl HistoryBuilder {
     /// The history so far; operations still open stay `info`.
     pub fn finish(mut self) -> History {
         let h = &mut self.history;
-        self.order.finish(&mut h.rows);
+        let timed = self.order.finish(&mut h.rows);
         if self.spares > 0 {
             let first = self.greatest.map_or(0, |p| p + 1);
             for Row { process, .. } in &mut h.rows {
@@ -380,7 +304,9 @@ impl HistoryBuilder {
                 }
             }
         }
-        h.lead_with(&self.early);
+        if self.any_alone {
+            h.invoke_alone(timed);
+        }
         h.shrink();
         self.history
     }

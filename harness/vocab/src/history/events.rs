@@ -69,12 +69,12 @@ impl History {
         for row in 0..self.len() {
             let at = row as u32;
             let (begin, end) = (self.events[row].inv_index, self.events[row].res_index);
-            if row >= self.early && begin != NONE {
+            if !self.is_alone(row) && begin != NONE {
                 let time = self.events[row].inv_time;
                 moments.push(Moment { time, index: begin, row: at, part: Part::Begin });
             }
             if end != NONE {
-                let part = if row < self.early { Part::Alone } else { Part::End };
+                let part = if self.is_alone(row) { Part::Alone } else { Part::End };
                 moments.push(Moment { time: self.events[row].res_time, index: end, row: at, part });
             }
         }

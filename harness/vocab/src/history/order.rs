@@ -73,13 +73,13 @@ impl Order {
         (self.ended, self.mixed) = (false, false);
     }
 
-    /// Corrects the ranks of events with equal timestamps.
-    pub(super) fn finish(mut self, rows: &mut [Row]) {
+    /// Corrects the ranks of events with equal timestamps. Returns whether they are concurrent.
+    pub(super) fn finish(mut self, rows: &mut [Row]) -> bool {
         // The last run ends before an event that does not exist.
         self.next += 1;
         self.close();
         if self.untimed || !self.moves {
-            return;
+            return false;
         }
         let mut events = self.mixed_events.as_slice();
         for (first, len) in self.mixed_runs {
@@ -92,5 +92,6 @@ impl Order {
             }
             events = rest;
         }
+        true
     }
 }

@@ -20,25 +20,12 @@ pub struct Wording {
 }
 
 impl History {
-    /// Moves these rows (ascending) before all others: their operations began first.
-    pub(super) fn lead_with(&mut self, rows: &[u32]) {
-        if rows.is_empty() {
-            return;
-        }
-        self.early = rows.len();
-        lead(&mut self.rows, rows);
-        lead(&mut self.events, rows);
-        let by = rows.len() as u32;
-        for (at, row) in (0..).zip(&mut self.rows) {
-            row.inv_rank = match row.inv_rank {
-                _ if at < by => at,
-                History::NEVER => History::NEVER,
-                rank => rank + by,
-            };
-            if row.res_rank != History::NEVER {
-                row.res_rank += by;
-            }
-        }
+    /// Puts the rows in this order, which names each of them once.
+    pub(super) fn reorder(&mut self, rows: &[u32]) {
+        self.rows = rows.iter().map(|row| self.rows[*row as usize]).collect();
+        self.events = rows.iter().map(|row| self.events[*row as usize]).collect();
+        self.by_id = (0..self.len() as u32).collect();
+        self.by_id.sort_unstable_by_key(|row| self.events[*row as usize].inv_index);
     }
 
     /// Treats failed operations called `f` whose reason is `observed` as operations that happened
@@ -149,12 +136,4 @@ impl History {
         self.values = values;
         self.values.shrink();
     }
-}
-
-fn lead<T: Copy>(column: &mut Vec<T>, rows: &[u32]) {
-    let mut moved: Vec<T> = rows.iter().map(|row| column[*row as usize]).collect();
-    let mut next = rows.iter().copied().peekable();
-    let rest = column.iter().enumerate();
-    moved.extend(rest.filter(|(at, _)| next.next_if_eq(&(*at as u32)).is_none()).map(|(_, v)| *v));
-    *column = moved;
 }

@@ -70,11 +70,12 @@ impl History {
         }
         events.sort_unstable_by_key(|event| event.rank);
         let ranks: Vec<u32> = events.iter().map(|event| event.rank).collect();
-        // An operation whose invocation is not in the file began before all others.
-        let time = |event: &Ranked| match event.end {
-            true => Some(self.events[event.row as usize].res_time),
-            false => {
-                (event.row as usize >= self.early).then(|| self.events[event.row as usize].inv_time)
+        // Without an invocation, the first operation of a process began before all others.
+        let time = |event: &Ranked| {
+            let (row, events) = (event.row as usize, &self.events[event.row as usize]);
+            match event.end {
+                true => Some(events.res_time),
+                false => Some(events.inv_time).filter(|time| *time > 0 || !self.is_alone(row)),
             }
         };
         for tied in events.chunk_by_mut(|a, b| time(a).is_some() && time(a) == time(b)) {

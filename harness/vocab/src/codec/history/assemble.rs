@@ -19,6 +19,10 @@ pub(super) struct Assembler {
     repeats: bool,
     /// Processes that replace those in the file.
     aliases: FxHashMap<u32, Process>,
+    /// Whether a process has invoked an operation while it had one open.
+    overlapping: bool,
+    /// Whether invocations may be left out without `lenient`, since their position means nothing.
+    pub(super) invocations_are_optional: bool,
     /// The process of the open operation that has none in the file.
     unnamed: Option<Process>,
     /// Whether the events can be sorted into another order than that of their lines.
@@ -42,6 +46,8 @@ impl Assembler {
             lenient,
             repeats,
             aliases: FxHashMap::default(),
+            overlapping: false,
+            invocations_are_optional: false,
             unnamed: None,
             sortable: false,
             unnumbered: false,
@@ -136,6 +142,7 @@ impl Assembler {
             && self.lenient
         {
             self.remark(remark);
+            self.overlapping |= remark == Remark::Second;
             call.process = self.builder.spare();
             if let Some(named) = named {
                 self.aliases.insert(named, call.process);
@@ -172,12 +179,13 @@ impl Assembler {
         if let Some(process) = process {
             let result = self.builder.end(time, process, Some(f), key.as_ref(), end.clone());
             match result {
-                Ok(()) => return self.added(Ok(())),
+                Ok(()) => return self.ended(Ok(()), &end, whole),
                 Err(error) if self.scatters(&error) => {
-                    let again = self.builder.end(time, process, Some(f), key.as_ref(), end);
-                    return self.added(again);
+                    let again = self.builder.end(time, process, Some(f), key.as_ref(), end.clone());
+                    return self.ended(again, &end, whole);
                 }
-                Err(IllFormed::NotOpen { .. }) if self.lenient => {}
+                Err(IllFormed::NotOpen { .. }) if self.lenient || self.invocations_are_optional => {
+                }
                 Err(IllFormed::Retired { .. }) if self.lenient => {
                     self.remark(Remark::Late);
                     return Ok(());
@@ -199,11 +207,36 @@ impl Assembler {
         } else {
             value
         };
-        self.remark(Remark::Alone);
-        let process = self.builder.spare();
+        if !self.invocations_are_optional {
+            self.remark(Remark::Alone);
+        }
+        let own = process.filter(|_| !self.overlapping);
+        let process = own.unwrap_or_else(|| self.builder.spare());
+        if let (Some(named), End::Info(_)) = (named.filter(|_| own.is_some()), &end) {
+            // It may still be running, so what follows does not come after it.
+            self.aliases.insert(named, self.builder.spare());
+        }
         let call = Begin { process, node: None, f, key, arg };
         let result = self.builder.end_alone(time, call, end);
         self.added(result)
+    }
+
+    /// Concludes a completion. One that is only collected may turn out to have no invocation, so it
+    /// keeps its value even if it has no result.
+    fn ended<'t, 'a: 't>(
+        &mut self,
+        result: Result<(), IllFormed>,
+        end: &End<'_, Datum<'_, '_>>,
+        whole: impl FnOnce() -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), Refusal>,
+    ) -> Result<(), Refusal> {
+        self.added(result)?;
+        if self.builder.is_scattered()
+            && !matches!(end, End::Ok(_))
+            && let Ok((key, value)) = whole()
+        {
+            self.builder.describe_collected(key, value);
+        }
+        Ok(())
     }
 
     /// Concludes the current event, which the builder has answered with `result`.

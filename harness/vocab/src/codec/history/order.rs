@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::assemble::Assembler;
 use super::refusal::Refusal;
 use super::repair::Remark;
-use crate::history::token::Datum;
 use crate::history::{End, Moment, Part, Said, Scattered};
 use crate::{History, Time};
 
@@ -176,11 +175,15 @@ impl Unordered {
                 Said::End(call, end) | Said::Alone(call, end) => {
                     let known = !matches!(end, End::Info(_));
                     steps.see(moment.time, known.then_some(Part::End));
-                    let value = match &end {
-                        End::Ok(value) => value.clone(),
-                        _ => Datum::Given(crate::Value::Nil),
+                    let process = Some(call.process.0);
+                    let (key, value) = match &end {
+                        End::Ok(value) => (call.key.clone(), value.clone()),
+                        _ => (None, call.arg.clone()),
                     };
-                    let (process, key) = (Some(call.process.0), call.key.clone());
+                    // Old logs have the reason in place of the value, but never a list.
+                    if !matches!(end, End::Ok(_)) && value.value().list().is_some() {
+                        assembler.learn(process, &value);
+                    }
                     let whole = || Ok((call.key.clone(), value));
                     assembler.end(time, process, call.f, key, end, whole)?;
                 }

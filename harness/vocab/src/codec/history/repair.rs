@@ -64,7 +64,7 @@ impl Remark {
                 "ends of operations that had ended as `info` were dropped: the operation stays unknown, which allows more orders and forbids none, so it may hide an anomaly but cannot invent one"
             }
             Remark::Alone => {
-                "ends without an invocation were taken for operations of their own, invoked before everything else: that allows more orders and forbids none, so it may hide an anomaly but cannot invent one"
+                "ends without an invocation were taken for operations of their own, invoked right after the previous end of their process, or before everything else: that is the earliest they can have begun, so it may hide an anomaly but cannot invent one"
             }
             Remark::Renumbered => {
                 "indices that did not grow were replaced: the order of the lines was taken for the order of events, which is so wherever lines are written as things happen"

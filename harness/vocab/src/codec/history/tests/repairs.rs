@@ -47,10 +47,10 @@ fn repairs_allow_more_and_say_so() {
                 ":process 4 :type :info :f :write :value 6",
             ],
             &[
-                "#1 p2 write 1 -> 1",
-                "#2 p3 read -> 1",
-                "#3 p4 write 5 -> fail ()",
-                "#4 p5 write 6 -> info ()",
+                "#1 p0 write 1 -> 1",
+                "#2 p2 read -> 1",
+                "#3 p3 write 5 -> fail ()",
+                "#4 p4 write 6 -> info ()",
                 "#0 p1 read -> info",
             ],
             "4×, first in line 2: ends without an invocation",
@@ -97,6 +97,55 @@ fn what_begins_before_everything_ranks_first() {
     let history = lenient(&text).unwrap().history;
     let ranks: Vec<_> = history.ops().map(|op| (op.id().0, op.inv_rank(), op.res_rank())).collect();
     assert_eq!(ranks, [(2, 0, 4), (4, 1, 6), (0, 2, 3), (3, 5, 7)]);
+}
+
+#[test]
+fn completions_alone_keep_the_order_of_their_process() {
+    let events = [
+        ":process 0 :type :ok :f :write :value 1",
+        ":process 1 :type :ok :f :write :value 2",
+        ":process 1 :type :invoke :f :read",
+        ":process 0 :type :fail :f :write :value 3",
+        ":process 1 :type :ok :f :read :value 2",
+        ":process 0 :type :info :f :write :value 4",
+        ":process 0 :type :ok :f :read :value 4",
+        ":process 1 :type :ok :f :read :value 4",
+    ];
+    let with = |field: &str| {
+        let line = |(at, event)| format!("{{:{field} {at} {event}}}\n");
+        events.iter().enumerate().map(line).collect::<String>()
+    };
+    for text in [edn(&events), with("index"), with("time").replace(":time ", ":time 1")] {
+        let history = lenient(&text).unwrap().history;
+        let ranked = |op: crate::Op<'_>| format!("{op} {} {}", op.inv_rank(), op.res_rank() as i32);
+        let wanted = [
+            "#0 p0 write 1 -> 1 0 3",
+            "#1 p1 write 2 -> 2 1 5",
+            // After an `info`, the client is another process.
+            "#6 p2 read -> 4 2 11",
+            "#3 p0 write 3 -> fail () 4 7",
+            "#2 p1 read -> 2 6 9",
+            "#5 p0 write 4 -> info () 8 -1",
+            "#7 p1 read -> 4 10 12",
+        ];
+        assert_eq!(history.ops().map(ranked).collect::<Vec<_>>(), wanted, "{text}");
+        assert!(history.ops().all(|op| history.op(op.id()).unwrap().row() == op.row()));
+        assert_eq!(history.tied(), 0);
+    }
+}
+
+#[test]
+fn completions_alone_are_concurrent_with_those_of_the_same_time() {
+    let text = edn(&[
+        ":time 5 :process 1 :type :ok :f :write :value 1",
+        ":time 5 :process 0 :type :ok :f :write :value 2",
+        ":time 9 :process 0 :type :ok :f :read :value 2",
+    ]);
+    let history = lenient(&text).unwrap().history;
+    let (other, read) = (history.row(0), history.row(2));
+    assert!(read.f() == "read" && read.inv_rank() < other.res_rank());
+    let untied = history.with_ties(crate::Ties::File);
+    assert!(untied.row(1).res_rank() < untied.row(2).inv_rank());
 }
 
 #[test]
