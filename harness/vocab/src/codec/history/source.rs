@@ -1,6 +1,7 @@
 //! [`Source`]: the input in blocks, decompressed and as UTF-8, with positions.
 
 mod encoding;
+mod gzip;
 mod next;
 mod numbered;
 mod returns;
@@ -8,9 +9,8 @@ mod zstd;
 
 use std::io::{self, BufReader, Cursor, Read};
 
-use flate2::bufread::MultiGzDecoder;
-
 use crate::codec::ReadError;
+use gzip::Gzip;
 use next::Next;
 use zstd::Zstd;
 
@@ -52,7 +52,7 @@ impl<'r> Source<'r> {
         let zstd = zstd::is_frame(&magic);
         let whole = Cursor::new(magic).chain(input);
         let (input, packed): (Box<dyn Read + 'r>, _) = if gzip {
-            (Box::new(MultiGzDecoder::new(BufReader::with_capacity(BLOCK, whole))), Some("gzip"))
+            (Box::new(Gzip::new(BufReader::with_capacity(BLOCK, whole))), Some("gzip"))
         } else if zstd {
             (Box::new(Zstd::new(BufReader::with_capacity(BLOCK, whole))), Some("zstd"))
         } else {
@@ -177,6 +177,9 @@ impl<'r> Source<'r> {
                 Ok(())
             }
             (Err(e), None) => Err(self.error(self.end, format!("the input cannot be read: {e}"))),
+            (Err(e), Some(_)) if e.kind() == io::ErrorKind::Unsupported => {
+                Err(self.error(self.end, e.to_string()))
+            }
             (Err(e), Some(packed)) => Err(self.error(
                 self.end,
                 format!("the {packed} data is damaged or cut off ({e}): get the whole file"),

@@ -50,9 +50,12 @@ impl<R: BufRead> Lines<R> {
 impl<R: BufRead> Read for Lines<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.at == self.line.len() {
+            let begins = self.line.last().is_none_or(|last| *last == b'\n');
             self.line.clear();
-            self.input.read_until(b'\n', &mut self.line)?;
-            self.at = self.line.len() - split(&self.line).map_or(self.line.len(), |(_, l)| l.len());
+            // In pieces, so that the limit on the length of an event applies.
+            self.input.by_ref().take(64 << 10).read_until(b'\n', &mut self.line)?;
+            let rest = split(&self.line).filter(|_| begins);
+            self.at = rest.map_or(0, |(_, rest)| self.line.len() - rest.len());
         }
         let read = (&self.line[self.at..]).read(buffer)?;
         self.at += read;

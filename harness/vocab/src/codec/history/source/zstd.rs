@@ -40,6 +40,13 @@ impl<R: BufRead> Zstd<R> {
                         return Err(io::ErrorKind::UnexpectedEof.into());
                     }
                 }
+                Err(FrameDecoderError::WindowSizeTooBig { requested, max }) => {
+                    let (requested, max) = (requested >> 20, max >> 20);
+                    let message = format!(
+                        "the zstd data needs a window of {requested} MiB, and danso allows {max} MiB: unpack it with `zstd -d --long=31`"
+                    );
+                    return Err(io::Error::new(io::ErrorKind::Unsupported, message));
+                }
                 Err(error) => return Err(io::Error::other(error)),
             }
         }

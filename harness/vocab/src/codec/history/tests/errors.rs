@@ -171,3 +171,12 @@ fn invalid_text_is_refused_where_it_stands() {
     let log = b"\xff\xff\nINFO jepsen.util - 0\t:invoke\t:read\tnil\n";
     assert_eq!(read(&log[..], &Options::default()).unwrap().history.len(), 1);
 }
+
+#[test]
+fn a_large_zstd_window_is_not_called_damage() {
+    // A frame with a window of 2^30 bytes and one empty block.
+    let frame = [0x28, 0xb5, 0x2f, 0xfd, 0, 20 << 3, 1, 0, 0];
+    let message = read(&frame[..], &Options::default()).unwrap_err().message;
+    assert!(message.contains("window of 1024 MiB") && message.contains("--long=31"), "{message}");
+    assert!(!message.contains("damaged"), "{message}");
+}
