@@ -17,6 +17,7 @@
 //! anomaly, and reports each repair.
 
 mod assemble;
+mod comment;
 mod edn;
 mod format;
 mod independent;
@@ -41,6 +42,7 @@ use std::io::Read;
 
 use independent::Shape;
 use intake::{Finished, Intake};
+use repair::Remark;
 use row::Row;
 use source::{Counted, Source};
 
@@ -165,10 +167,14 @@ fn read_events(
         Format::Jsonl => Box::<json::Lines>::default(),
         Format::Json => Box::<json::Objects>::default(),
         Format::Edn | Format::Kv => Box::<edn::Maps>::default(),
-        Format::Txt => Box::new(text::Lines { log: false }),
-        Format::Log => Box::new(text::Lines { log: true }),
+        Format::Txt => Box::new(text::Lines::new(false)),
+        Format::Log => Box::new(text::Lines::new(true)),
     };
     let mut intake = Intake::new(options.clone(), format != Format::Jsonl);
+    let (comments, first) = comment::leading(source.peek()?);
+    comments.into_iter().for_each(|at| intake.remark(Remark::Comment, at));
+    intake.settle(|at| source.line(at));
+    source.consume(first);
     let (mut consumed, mut torn_bytes) = (0, 0);
     let mut spare = Row::default();
     // The first event that cannot follow the ones before it. Another order may make it fit.

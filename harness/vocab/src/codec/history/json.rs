@@ -6,7 +6,9 @@ mod short;
 
 use std::ops::Range;
 
+use super::comment::is_comment;
 use super::intake::Intake;
+use super::repair::Remark;
 use super::row::{Field, Row};
 use super::source::Counted;
 use super::{Chunks, Trouble};
@@ -218,6 +220,10 @@ fn one<'a>(
 ) -> Result<(), Trouble> {
     let fast = text.is_some_and(|text| scan::object(text, row));
     if !fast {
+        if is_comment(object) {
+            intake.remark(Remark::Comment, at);
+            return Ok(());
+        }
         *row = slow(object).map_err(|(within, message)| Trouble::at(at + within, message))?;
     }
     intake.take(row, at).map_err(|r| r.within(at, object))

@@ -29,12 +29,16 @@ pub(super) enum Remark {
     NoTime,
     /// Left out: lines of a log that are not operations.
     OtherLine,
+    /// Left out: further lines of the text of an error.
+    ErrorLine,
+    /// Left out: comments.
+    Comment,
     /// The last line is not terminated.
     OpenLine,
 }
 
 impl Remark {
-    const ALL: [Remark; 14] = [
+    const ALL: [Remark; 16] = [
         Remark::Reused,
         Remark::Second,
         Remark::Late,
@@ -48,6 +52,8 @@ impl Remark {
         Remark::NoProcess,
         Remark::NoTime,
         Remark::OtherLine,
+        Remark::ErrorLine,
+        Remark::Comment,
         Remark::OpenLine,
     ];
 
@@ -87,6 +93,10 @@ impl Remark {
                 "events have no time though others have: the order of lines alone counts"
             }
             Remark::OtherLine => "other lines of the log were left out",
+            Remark::ErrorLine => {
+                "lines that are not events were taken for further lines of the error before them"
+            }
+            Remark::Comment => "comment lines were left out",
             Remark::OpenLine => {
                 "the last line does not end with a line break: if it was cut off, that cannot be detected"
             }

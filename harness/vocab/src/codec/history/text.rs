@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::comment::is_comment;
 use super::intake::{Intake, Kind};
 use super::repair::Remark;
 use super::row::{Field, Row};
@@ -13,7 +14,9 @@ use crate::history::token::Token;
 /// Reads lines of process, type, f, value and perhaps error.
 pub(super) struct Lines {
     /// Whether they are among other lines, after `jepsen.util`.
-    pub(super) log: bool,
+    log: bool,
+    /// Whether the last event has an error, whose text may continue on further lines.
+    in_error: bool,
 }
 
 impl Chunks for Lines {
@@ -58,9 +61,13 @@ struct Logged {
 }
 
 impl Lines {
+    pub(super) fn new(log: bool) -> Self {
+        Lines { log, in_error: false }
+    }
+
     /// Whether the line was an operation.
     fn line<'a>(
-        &self,
+        &mut self,
         line: &'a [u8],
         at: usize,
         row: &mut Row<'a>,
@@ -70,9 +77,16 @@ impl Lines {
             return Ok(false);
         }
         if !self.log {
+            if (self.in_error || is_comment(line)) && !resembles_event(line) {
+                intake.remark(if self.in_error { Remark::ErrorLine } else { Remark::Comment }, at);
+                return Ok(false);
+            }
             let line = utf8(line).map_err(|fault| trouble(fault, at))?;
             return match cells(line, row) {
-                Ok(true) => intake.take(row, at).map(|()| true).map_err(|r| r.within(at, &[])),
+                Ok(true) => {
+                    self.in_error = row.get(Field::Error).is_some();
+                    intake.take(row, at).map(|()| true).map_err(|r| r.within(at, &[]))
+                }
                 Ok(false) => {
                     let message = "a line is process, type, f and value: `0  :invoke  :read  nil`";
                     Err(Trouble::at(at, message))
@@ -125,6 +139,20 @@ impl Lines {
             }
             Err(fault) => Err(trouble(fault, at + skipped)),
         }
+    }
+}
+
+/// Whether a line is an event, or a damaged one, which must not be taken for the text of an error.
+fn resembles_event(line: &[u8]) -> bool {
+    let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+    let mut next = || std::str::from_utf8(words.next().unwrap_or_default()).unwrap_or_default();
+    let (process, kind) = (next(), next());
+    let is_process = process.parse::<i64>().is_ok() || process.trim_start_matches(':') == "nemesis";
+    match Kind::read(kind) {
+        // `200 OK` is the status of an HTTP response; an event has more words.
+        Some(_) if !kind.starts_with(':') => is_process && !next().is_empty(),
+        Some(_) => !is_comment(line),
+        None => is_process && kind.starts_with(':'),
     }
 }
 

@@ -129,3 +129,42 @@ fn long_values_are_cut_in_messages() {
         assert!(error.message.len() < 400, "{error}");
     }
 }
+
+#[test]
+fn comment_lines_are_left_out_with_a_notice() {
+    let event = r#"{"process":0,"type":"invoke","f":"read"}"#;
+    let edn = "#jepsen.history.Op{:process 0 :type :invoke :f :read}";
+    for comment in ["# run 7, {n1, n2}\n", "\n// run 7\r\n\n", "#run\n", "#{\"process\":1}\n"] {
+        for events in [event, &format!("[\n{event}]"), edn, "0\t:invoke\t:read\tnil\n"] {
+            let loaded = strict(&format!("{comment}{events}")).unwrap();
+            assert_eq!(shown(&loaded.history), ["#0 p0 read -> info"], "{comment}{events}");
+            assert!(
+                loaded.notices[0].ends_with("comment lines were left out"),
+                "{comment}{events}"
+            );
+        }
+    }
+    let loaded = strict(&format!("{event}\n# restart\n{}\n", event.replace('0', "1"))).unwrap();
+    assert_eq!(loaded.notices, ["1×, first in line 2: comment lines were left out"]);
+    assert_eq!(strict("# run 7\n\n{\"process\":0}").unwrap_err().line, 3);
+}
+
+#[test]
+fn an_error_may_continue_on_further_lines() {
+    let text = |between: &str| {
+        format!(
+            "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tno answer:\n{between}\n1\t:invoke\t:read\tnil\n"
+        )
+    };
+    for more in
+        ["\n  bad gateway\n\nclosed", "502 Bad Gateway\n200 OK", "\tat a.b(C.java:1)", "\"[{"]
+    {
+        let loaded = strict(&text(more)).unwrap();
+        assert_eq!(loaded.history.len(), 2, "{more}");
+        assert!(loaded.notices[0].contains("further lines of the error"), "{more}");
+    }
+    // Damaged events are not text, and neither is what follows another event.
+    for more in ["2\t:invok\t:read\tnil", "x\t:ok\t:read\t1", "2\t:invoke\t:read\tnil\nclosed"] {
+        strict(&text(more)).unwrap_err();
+    }
+}
