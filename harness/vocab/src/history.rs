@@ -16,6 +16,7 @@
 mod adopt;
 mod alone;
 mod builder;
+mod clockless;
 mod events;
 mod ill_formed;
 mod intern;
@@ -128,6 +129,10 @@ pub struct History {
     by_id: Vec<u32>,
     /// Whether arguments were taken from completions.
     completed: bool,
+    /// See [`History::has_real_time`].
+    clockless: bool,
+    /// See [`History::initial`].
+    pub(crate) initial: Option<Value>,
 }
 
 impl History {
@@ -212,6 +217,11 @@ impl History {
     /// always has one.
     pub fn value_id(&self, value: &Value) -> Option<u32> {
         self.values.find(value)
+    }
+
+    /// The value of every key before the first operation, if the format of the history defines one.
+    pub fn initial(&self) -> Option<&Value> {
+        self.initial.as_ref()
     }
 
     /// The operation names, by id.

@@ -23,8 +23,10 @@ mod format;
 mod independent;
 mod intake;
 mod json;
+mod meaning;
 mod options;
 mod order;
+mod plume;
 mod records;
 mod refusal;
 mod repair;
@@ -142,7 +144,7 @@ pub fn read(input: impl Read, options: &Options) -> Result<Loaded, ReadError> {
 /// As [`read`].
 pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, ReadError> {
     let mut source = Source::open(input)?;
-    match detect(&mut source, options)? {
+    let mut loaded = match detect(&mut source, options)? {
         FileFormat::Events(format) => {
             let (mut loaded, native) = read_events(&mut source, format, options)?;
             complete(&mut loaded.history, &mut loaded.notices, options.independent, native);
@@ -150,10 +152,15 @@ pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, Read
             if time::since_1970(least) == Some(TimeUnit::Nanos) {
                 loaded.history.retime(|time| time.saturating_sub(least));
             }
-            Ok(loaded)
+            loaded
         }
-        format => records::read(&mut source, format, options),
+        FileFormat::Plume => plume::read(&mut source)?,
+        format => records::read(&mut source, format, options)?,
+    };
+    if options.process_order && loaded.history.has_real_time() {
+        loaded.history = loaded.history.without_real_time();
     }
+    Ok(loaded)
 }
 
 /// Reads the events of a history unchanged, so that several can be merged: dates stay dates, and
@@ -262,6 +269,7 @@ fn complete(
 /// The requested format, or the one detected from the first bytes. JSON is a format of events and
 /// of records.
 fn detect(source: &mut Source<'_>, options: &ReadOptions) -> Result<FileFormat, ReadError> {
+    source.stop = options.stop.clone();
     match options.format {
         Some(FileFormat::Events(Format::Json | Format::Jsonl))
             if records::is_record(source.peek()?) =>

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use memchr::memmem;
 
-use super::{comment, records};
+use super::{comment, plume, records};
 
 /// A format of events: an operation begins and ends in two of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -69,6 +69,8 @@ pub enum FileFormat {
     Records,
     /// The same as a table, separated by commas, semicolons or tabs.
     Csv,
+    /// The text format of Plume, PolySI and AWDIT: one line for each read or write of a transaction.
+    Plume,
 }
 
 impl FileFormat {
@@ -82,6 +84,7 @@ impl FileFormat {
         ("json", FileFormat::Events(Format::Json)),
         ("records", FileFormat::Records),
         ("csv", FileFormat::Csv),
+        ("plume", FileFormat::Plume),
     ];
 
     /// Its name.
@@ -100,7 +103,7 @@ impl FileFormat {
         match self {
             FileFormat::Events(format) => format,
             FileFormat::Records => Format::Json,
-            FileFormat::Csv => Format::Txt,
+            FileFormat::Csv | FileFormat::Plume => Format::Txt,
         }
     }
 }
@@ -124,6 +127,7 @@ impl FromStr for FileFormat {
         let name = match name {
             "ndjson" => "jsonl",
             "tsv" => "csv",
+            "polysi" | "awdit" => "plume",
             name => name,
         };
         let known = FileFormat::ALL.iter().find(|(known, _)| *known == name);
@@ -181,6 +185,7 @@ pub(super) fn detect(bytes: &[u8]) -> Option<FileFormat> {
             _ => log(bytes).map(FileFormat::Events),
         },
         b'(' | b';' | b'#' => events(edn(bytes)),
+        _ if plume::is_line(line) => Some(FileFormat::Plume),
         _ if is_txt(line) => events(Format::Txt),
         _ => match log(bytes) {
             Some(format) => events(format),

@@ -22,6 +22,10 @@ pub struct ReadOptions {
     pub time_unit: Option<TimeUnit>,
     /// Operation names to replace: from, to.
     pub rename: Vec<(String, String)>,
+    /// Only the order of the operations of each process is known: see [`History::has_real_time`](crate::History::has_real_time).
+    pub process_order: bool,
+    /// Tripped when reading must give up.
+    pub stop: crate::Stop,
 }
 
 impl From<Options> for ReadOptions {

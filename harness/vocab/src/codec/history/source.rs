@@ -9,6 +9,7 @@ mod zstd;
 
 use std::io::{self, BufReader, Cursor, Read};
 
+use crate::Stop;
 use crate::codec::ReadError;
 use gzip::Gzip;
 use next::Next;
@@ -33,6 +34,8 @@ pub(super) struct Source<'r> {
     /// The place of `start`, counted from 0.
     line: usize,
     column: usize,
+    /// Tripped when reading must give up.
+    pub(super) stop: Stop,
 }
 
 /// Whole lines whose number is known.
@@ -68,6 +71,7 @@ impl<'r> Source<'r> {
             next: Next::default(),
             line: 0,
             column: 0,
+            stop: Stop::new(),
         };
         source.fill_to(4)?;
         if let Some(order) = encoding::Utf16::sniff(source.rest()) {
@@ -144,6 +148,9 @@ impl<'r> Source<'r> {
 
     /// Reads more, until bytes arrive or the input ends.
     fn fill(&mut self) -> Result<(), ReadError> {
+        if self.stop.is_tripped() {
+            return Err(self.error(0, "reading was stopped here".to_owned()));
+        }
         if !self.next.is_empty() {
             (self.start, self.end) = self.next.join(&mut self.buffer, self.start, self.end);
             return Ok(());

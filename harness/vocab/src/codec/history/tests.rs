@@ -1,5 +1,6 @@
 //! One file per concern; this one contains the shared functions.
 
+mod clockless;
 mod errors;
 mod finals;
 mod hostile;

@@ -3,7 +3,8 @@
 use serde::Deserialize;
 
 use super::comment::is_comment;
-use super::intake::{Intake, Kind};
+use super::intake::Intake;
+use super::meaning::Kind;
 use super::repair::Remark;
 use super::row::{Field, Row};
 use super::{Chunks, Trouble};

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, Read};
 
-use crate::codec::history::intake::Kind;
+use crate::codec::history::meaning::Kind;
 
 /// The number before a line, and the rest of the line.
 fn split(line: &[u8]) -> Option<(u64, &[u8])> {

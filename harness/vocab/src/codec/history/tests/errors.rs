@@ -55,7 +55,7 @@ fn messages_name_line_column_and_fix() {
         ("0\t:invoke\t:read\tnil\n0\t:ok".to_owned(), "2:6: this line ends before its f"),
         ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\n".to_owned(), "2:12: this line ends before its value"),
         ("INFO  jepsen.util - 0\t:ok\t:read\tnil".to_owned(), "1:1: p0 completes `read` without having invoked it: add the invocation or drop this line"),
-        ("hello".to_owned(), "1:1: this looks like no history danso knows: name its format with --format (jsonl, edn, txt, log, kv, json, records, csv)"),
+        ("hello".to_owned(), "1:1: this looks like no history danso knows: name its format with --format (jsonl, edn, txt, log, kv, json, records, csv, plume)"),
     ];
     let mut wrong = Vec::new();
     for (text, want) in cases {

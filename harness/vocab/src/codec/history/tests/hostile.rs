@@ -6,7 +6,8 @@ use ruzstd::decoding::StreamingDecoder;
 use super::*;
 
 /// Samples of every format.
-const SAMPLES: [&str; 9] = [
+const SAMPLES: [&str; 10] = [
+    "w(1,5,0,0)\nr(1,5,1,1)\nw(2,6,1,-1)\nr(2,0,0,0)\n",
     "{\"format\":1,\"index\":0,\"time\":0,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"history\"}\n{\"index\":1,\"time\":5,\"process\":0,\"type\":\"invoke\",\"f\":\"cas\",\"key\":\"k\\\"1\",\"value\":[1,{\"a\":null}],\"node\":\"n1\"}\n{\"index\":2,\"time\":9,\"process\":0,\"type\":\"info\",\"f\":\"cas\",\"error\":\"timeout\"}\n",
     "#jepsen.history.Op{:process 0, :type :invoke, :f :read, :value [7 nil], :index -1}\n; note\n#_ {:a 1} {:process 0, :type :ok, :f :read, :value #{1.0E7 \\a \"x\\u0041\" 3/4 5N}}\n",
     "({:process 3, :type :ok, :f :get, :key \"1\", :value \"x 1 0 y\"} {:type :ok, :value [[:r 1 [2]]]})",
