@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use danso_adapters::{Kind, WorkloadAlias};
 use danso_engine::capabilities::{Capabilities, Need};
-use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
+use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, RequiredEffect, Style};
 use danso_engine::network::{self, Ability, Choice, NetworkError};
 use danso_engine::target::{Connect, Target};
 use danso_targets::{TARGETS, TargetSpec};
@@ -398,7 +398,8 @@ fn faults(
                 }
             }
             let drawn = nemesis::auto(&kinds, &style, &context, &mut rng);
-            Ok((drawn.map_err(|e| spec.blame(None, &e))?, left_out))
+            let drawn = drawn.map_err(|e| spec.blame(None, &e))?;
+            Ok((mark_drawn(drawn, &spec.more_faults), left_out))
         }
         Faults::Kinds(names) => {
             let kinds = named(spec, names, &fits)?;
@@ -409,7 +410,7 @@ fn faults(
                     spec.time
                 )));
             }
-            Ok((drawn, Vec::new()))
+            Ok((mark_drawn(drawn, names), Vec::new()))
         }
         Faults::Requests(requests) => {
             let mut injections = Vec::new();
@@ -424,6 +425,17 @@ fn faults(
             Ok(nemesis::arrange(injections, &style, &context))
         }
     }
+}
+
+/// Records that danso chose the times of these faults, so that not each of them has to take effect.
+fn mark_drawn(mut schedule: Schedule, named: &[String]) -> Schedule {
+    let named: Vec<_> = named.iter().filter_map(|name| nemesis::find(name)).collect();
+    for injection in &mut schedule.injections {
+        let is_named = named.iter().any(|nemesis| nemesis.kind() == injection.fault.kind);
+        let required = if is_named { RequiredEffect::Some } else { RequiredEffect::Optional };
+        required.store(&mut injection.fault);
+    }
+    schedule
 }
 
 /// The kinds of faults that the user requests by name.

@@ -27,6 +27,7 @@ mod partition;
 mod pause;
 mod power;
 mod quorum;
+mod required;
 mod restarts;
 mod select;
 mod snapshot;
@@ -51,6 +52,7 @@ pub use self::active::{Active, Effect};
 pub use self::aim::aim;
 pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
+pub use self::required::RequiredEffect;
 pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};
 pub use self::timing::ARGS as TIMING;
@@ -374,6 +376,8 @@ pub fn draw(
         .map_err(|e| format!("{}: {e}", request.kind))?;
     let rate = Args(&request.args).share(timing::OK_RATE);
     let rate = rate.map_err(|e| format!("{}: {e}", request.kind))?;
+    let required = RequiredEffect::from_args(&request.args);
+    let required = required.map_err(|e| format!("{}: {e}", request.kind))?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
     let instead = instead.map(|node| select::node(node, context.nodes)).transpose();
     let instead = instead.map_err(|e| format!("{}: {e}", request.kind))?;
@@ -385,6 +389,7 @@ pub fn draw(
         if let Some(rate) = rate {
             require(&mut fault, rate);
         }
+        required.store(&mut fault);
         if let (Some(node), Value::Map(args)) = (&instead, &mut fault.args) {
             args.insert(arrange::WITHOUT_LEADER.to_owned(), node.to_string().into());
         }

@@ -7,6 +7,7 @@ use danso_vocab::{Rng, Start, Time, Value};
 
 use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
+use super::required::EFFECT;
 
 /// The argument for the share of operations that must succeed during a fault.
 pub(super) const OK_RATE: &str = "ok-rate";
@@ -24,6 +25,11 @@ pub const ARGS: &[(&str, &str)] = &[
         OK_RATE,
         "the least share of the operations begun while it is in force that must succeed then, as \
          in \"50%\" (default: none)",
+    ),
+    (
+        EFFECT,
+        "which injections must have an observed effect: each (default); optional, if half of all \
+         such faults do; or some, which also needs one of this kind",
     ),
     (
         WITHOUT_LEADER,
