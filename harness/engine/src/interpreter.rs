@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::resilience::RetryPolicy;
+use crate::startup::{Startup, expiry};
 use crate::target::{Client, Connect};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
@@ -24,6 +25,10 @@ const PATIENCE: u32 = 4;
 const QUICK: Duration = Duration::from_millis(5);
 /// The longest pause of a worker that slows down.
 const SLOWEST: Duration = Duration::from_millis(50);
+
+/// How far a worker with a rate may be behind and still catch up. That compensates for the jitter
+/// of timers and answers; the operations that were due during an outage are skipped.
+const MAX_BACKLOG: Duration = Duration::from_millis(100);
 
 /// The context that all workers share.
 #[derive(Clone)]
@@ -83,6 +88,21 @@ impl Worker {
         self.index
     }
 
+    /// Starts its client, unless that can answer at once.
+    pub(crate) fn start_client(&mut self) -> Option<Startup> {
+        self.client().startup()
+    }
+
+    /// The client of its current process.
+    fn client(&mut self) -> &mut dyn Client {
+        let (cluster, node, process) = (&self.context.cluster, self.node, self.process);
+        let connect = || match &self.context.connect {
+            Some(connect) => connect(&cluster.members, node, process),
+            None => cluster.target.connect(&cluster.members, node, process),
+        };
+        &mut **self.client.get_or_insert_with(connect)
+    }
+
     /// Works until the generator is done or time is over; returns itself for the next phase.
     pub(crate) async fn work(
         mut self,
@@ -90,8 +110,7 @@ impl Worker {
         mut rng: Rng,
         mut pace: Pace,
     ) -> Worker {
-        let began = Instant::now();
-        let mut calls = 0_u64;
+        let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
         // A separate random stream: the number of a client's retries must not change its later
         // calls.
         let mut chance = rng.split("retries");
@@ -104,12 +123,14 @@ impl Worker {
                     }
                 }
                 Step::Invoke(call) => {
-                    if let Some(due) = self.due(began, calls, pace.rate)
-                        && !rest(&mut pace.over, due).await
+                    if !self.await_client(&mut pace.over).await {
+                        break;
+                    }
+                    if let Some(slots) = &mut slots
+                        && !rest(&mut pace.over, slots.take(Instant::now())).await
                     {
                         break;
                     }
-                    calls += 1;
                     let outcome = self.invoke(&call, &mut chance, &pace).await;
                     generator.observe(&call, &outcome);
                 }
@@ -118,29 +139,31 @@ impl Worker {
         self
     }
 
-    /// When call number `calls` of this worker is due: workers take turns.
-    fn due(&self, began: Instant, calls: u64, rate: Option<u32>) -> Option<Instant> {
-        let turn = calls * u64::from(self.context.workers) + u64::from(self.index);
-        let ns = u128::from(turn) * 1_000_000_000 / u128::from(rate?.max(1));
-        Some(began + Duration::from_nanos(u64::try_from(ns).unwrap_or(u64::MAX)))
+    /// Waits for a client that will report when it is ready; returns false if time is over first.
+    async fn await_client(&mut self, over: &mut watch::Receiver<bool>) -> bool {
+        let Some(startup) = self.start_client().filter(|startup| startup.announced) else {
+            return true;
+        };
+        // If it is not ready in time, the next call records that.
+        let ready = timeout(self.context.cluster.target.patience(), startup.finished);
+        tokio::select! {
+            biased;
+            _ = over.wait_for(|over| *over) => false,
+            _ = ready => true,
+        }
     }
 
     async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
-        let process = self.process;
-        let (cluster, node) = (&self.context.cluster, self.node);
-        let connect = || match &self.context.connect {
-            Some(connect) => connect(&cluster.members, node, process),
-            None => cluster.target.connect(&cluster.members, node, process),
-        };
-        let client = self.client.get_or_insert_with(connect);
+        let (process, node) = (self.process, self.node);
+        let ready_timeout = self.context.cluster.target.patience();
+        let expired = expiry(self.start_client(), ready_timeout, self.context.timeout);
         let invoke = Event::Invoke { process, node: Some(node), call: call.clone() };
         let start = self.context.recorder.record(&invoke);
-        let called = self.context.retry_policy.call(&mut **client, node, call, chance);
+        let retry_policy = self.context.retry_policy.clone();
         let outcome = tokio::select! {
             biased;
-            answer = timeout(self.context.timeout, called) => {
-                answer.unwrap_or(Outcome::Info("timeout".into()))
-            }
+            outcome = retry_policy.call(self.client(), node, call, chance) => outcome,
+            outcome = expired => outcome,
             () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
         };
         let (recorded, retire) = match outcome {
@@ -173,11 +196,55 @@ impl Worker {
     }
 }
 
+/// The times at which a worker with a rate may invoke operations: workers take turns.
+struct Slots {
+    began: Instant,
+    /// Operations per second, all workers together.
+    rate: u128,
+    workers: u128,
+    /// The number of its next slot among those of all workers.
+    next: u128,
+}
+
+impl Slots {
+    fn new(rate: u32, workers: u32, worker: u32) -> Slots {
+        let (rate, workers) = (rate.max(1).into(), workers.max(1).into());
+        Slots { began: Instant::now(), rate, workers, next: worker.into() }
+    }
+
+    /// The time of the next slot. Of those more than [`MAX_BACKLOG`] before `now`, only the last
+    /// one is used.
+    fn take(&mut self, now: Instant) -> Instant {
+        const SECOND: u128 = 1_000_000_000;
+        let elapsed = now.saturating_duration_since(self.began).saturating_sub(MAX_BACKLOG);
+        let missed = (elapsed.as_nanos() * self.rate / SECOND).saturating_sub(self.next);
+        let slot = self.next + missed / self.workers * self.workers;
+        self.next = slot + self.workers;
+        let ns = u64::try_from(slot * SECOND / self.rate).unwrap_or(u64::MAX);
+        self.began + Duration::from_nanos(ns)
+    }
+}
+
 /// Waits until `due`; returns false if time is over first.
 async fn rest(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
     tokio::select! {
         biased;
         _ = over.wait_for(|over| *over) => false,
         () = sleep_until(due) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn operations_that_were_due_during_an_outage_are_skipped() {
+        // The second of two workers, each with a slot every 100 ms.
+        let mut slots = Slots::new(20, 2, 1);
+        let began = slots.began;
+        let mut take = |now| (slots.take(began + Duration::from_millis(now)) - began).as_millis();
+        assert_eq!([0, 50, 290, 300].map(&mut take), [50, 150, 250, 350]);
+        assert_eq!([10_000; 3].map(&mut take), [9850, 9950, 10_050]);
     }
 }

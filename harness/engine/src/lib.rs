@@ -17,6 +17,7 @@
 //! | [`nemesis`] | kinds of faults: drawing, injecting, healing, evidence |
 //! | [`schedule`] | carries out a plan's injections and heals them |
 //! | [`recorder`] | the history file, written during the run |
+//! | [`redact`] | keeps secrets out of everything that danso writes |
 //! | `interpreter` | workers that drive clients from generators |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
@@ -43,12 +44,14 @@ mod prepare;
 pub mod process;
 pub mod progress;
 pub mod recorder;
+pub mod redact;
 pub mod remote;
 mod resilience;
 pub mod run;
 pub mod schedule;
 pub mod shell;
 pub mod site;
+mod startup;
 pub mod target;
 pub mod task;
 mod trial;

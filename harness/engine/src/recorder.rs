@@ -105,6 +105,7 @@ impl Recorder {
     /// than a write to the kernel; a failing disk is reported by [`Recorder::finish`] and the
     /// interrupt.
     pub fn record(&self, event: &Event) -> Time {
+        let event = &*crate::redact::event(event);
         let mut inner = lock(&self.inner);
         // Assigned inside the lock: file order is time order.
         let time = self.now().max(Time(inner.last.0 + 1));

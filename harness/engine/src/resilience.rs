@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use danso_vocab::plan::Resilience;
 use danso_vocab::{Call, NodeId, Outcome, Rng};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::target::Client;
 
@@ -131,8 +131,19 @@ impl RetryPolicy {
         let outcome = match self.rules.attempt {
             None => client.invoke(call).await,
             Some(patience) => {
-                let answer = timeout(patience, client.invoke(call)).await;
-                answer.unwrap_or(Outcome::Info("attempt-timeout".into()))
+                let startup = client.startup();
+                let expired = async {
+                    // The timeout of the whole operation limits this.
+                    if let Some(startup) = startup {
+                        startup.finished.await;
+                    }
+                    sleep(patience).await;
+                };
+                tokio::select! {
+                    biased;
+                    outcome = client.invoke(call) => outcome,
+                    () = expired => Outcome::Info("attempt-timeout".into()),
+                }
             }
         };
         attempt.good = match &outcome {

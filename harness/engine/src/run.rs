@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use danso_vocab::event::note;
 use danso_vocab::lean::{SortOn, VecSet};
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo};
-use futures_util::future::join_all;
+use futures_util::future::{join_all, select_all};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
+use tokio::task::{JoinHandle, JoinSet};
 
 use crate::cluster::Cluster;
 use crate::collect::collect;
@@ -19,10 +19,11 @@ use crate::network::{Network, Party};
 use crate::observe;
 use crate::progress::{Interrupt, Monitor, lock};
 use crate::recorder::{Observer, Recorder};
+use crate::redact;
 use crate::resilience::RetryPolicy;
 use crate::schedule::{self, Context, Source};
 use crate::site::Site;
-use crate::target::{Connect, Member, Printed, Target};
+use crate::target::{Connect, Member, Printed, Startup, Target};
 use crate::task;
 use crate::undo::{self, UndoLog};
 
@@ -212,9 +213,14 @@ impl Controller {
         }
         self.cluster.down().await;
         collect(&self.cluster, &self.setup.site).await;
+        let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {
+            let path = self.setup.site.node(node);
+            redact::logs(&path).map_err(|error| RunError::Folder { path, error })
+        });
         let left = self.leave().await;
         self.cluster.processes.listen(None);
         let mut facts = result?;
+        redacted?;
         facts.teardown = since.elapsed();
         facts.left = left;
         Ok(facts)
@@ -363,34 +369,61 @@ impl Controller {
 
     /// Runs the load and injects the faults at the same time.
     async fn load(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
-        self.phase("load");
+        let (workers, startups) = self.start_clients(workers).await?;
         let (end, over) = watch::channel(false);
-        let context = Context {
-            cluster: self.cluster.clone(),
-            recorder: self.recorder.clone(),
-            undo: self.undo.clone(),
-            monitor: self.setup.monitor.clone(),
-            start: tokio::time::Instant::now(),
-            over: over.clone(),
-        };
-        let source = lock(&self.setup.source).take();
-        let source = source.unwrap_or_else(|| Box::new(self.plan.schedule.clone()));
-        let faults = task::spawn(async move { schedule::carry_out(source, &context).await });
-        let pace = Pace { rate: self.plan.load.rate, over, grace: Some(LAST_ANSWERS) };
-        let working = self.run_workers(workers, &self.setup.load, "load", pace);
+        let pace =
+            Pace { rate: self.plan.load.rate, over: over.clone(), grace: Some(LAST_ANSWERS) };
         let timer = async {
+            // A client that does not announce that it is ready shows it by its first answer, so
+            // workers run already. The time of the load and of its faults begins after that.
+            if !startups.is_empty() {
+                let first = select_all(startups.into_iter().map(|startup| startup.finished));
+                tokio::select! {
+                    _ = tokio::time::timeout(self.setup.target.patience(), first) => {}
+                    () = self.setup.interrupt.wait() => {}
+                }
+            }
+            self.phase("load");
+            let faults = self.inject_faults(over);
             tokio::select! {
                 () = tokio::time::sleep(self.plan.load.time) => {}
                 () = self.setup.interrupt.wait() => {}
                 () = self.setup.stop_load.wait() => {}
             }
             end.send_replace(true);
+            faults.await
         };
-        let (workers, ()) = tokio::join!(working, timer);
-        if let Err(error) = faults.await {
-            return Err(RunError::Internal(format!("the schedule panicked: {error}")));
-        }
+        let working = self.run_workers(workers, &self.setup.load, "load", pace);
+        let (faults, workers) = tokio::join!(biased; timer, working);
+        faults.map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))?;
         workers
+    }
+
+    /// Starts the client of each worker. Returns the workers, and the clients that are not ready.
+    async fn start_clients(
+        &self,
+        mut workers: Vec<Worker>,
+    ) -> Result<(Vec<Worker>, Vec<Startup>), RunError> {
+        let started = self.setup.network.runtime(Party::Clients).spawn(async move {
+            let startups = workers.iter_mut().filter_map(Worker::start_client).collect();
+            (workers, startups)
+        });
+        started.await.map_err(|error| RunError::Internal(format!("a client panicked: {error}")))
+    }
+
+    /// Injects the faults of the schedule, whose times count from now, until `over` is true.
+    fn inject_faults(&self, over: watch::Receiver<bool>) -> JoinHandle<()> {
+        let context = Context {
+            cluster: self.cluster.clone(),
+            recorder: self.recorder.clone(),
+            undo: self.undo.clone(),
+            monitor: self.setup.monitor.clone(),
+            start: tokio::time::Instant::now(),
+            over,
+        };
+        let source = lock(&self.setup.source).take();
+        let source = source.unwrap_or_else(|| Box::new(self.plan.schedule.clone()));
+        task::spawn(async move { schedule::carry_out(source, &context).await })
     }
 
     /// Runs all workers on the clients' runtime, each with its own generator and random stream.

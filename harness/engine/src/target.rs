@@ -16,6 +16,7 @@ pub use crate::command::{Fut, NodeCommand};
 use crate::network::{Network, Party};
 use crate::platform::Platform;
 use crate::remote::Hosts;
+pub use crate::startup::Startup;
 
 /// Runs one node with the arguments of its command line until it is asked to stop.
 pub type RunNode = fn(Vec<String>) -> Result<(), NodeError>;
@@ -181,6 +182,13 @@ pub trait Client: Send {
     /// Performs a call and waits for its outcome. The engine drops the future when the operation's
     /// timeout expires and records `info`.
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome>;
+
+    /// Starts what the client needs for calls, such as a program, unless it is running. Returns
+    /// `None` if the client can answer at once. Called before the load and before each call, so
+    /// that the time for starting does not count against the timeout of an operation.
+    fn startup(&mut self) -> Option<Startup> {
+        None
+    }
 }
 
 /// Creates clients in place of [`Target::connect`].

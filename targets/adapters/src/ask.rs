@@ -14,7 +14,7 @@ use danso_vocab::{Outcome, Value};
 use hyper::header::HeaderMap;
 use hyper::{Method, Uri};
 
-use crate::reading::{Reading, Unread};
+use crate::reading::{Reading, Unread, short};
 use crate::template::{Part, Template};
 use crate::tls::{Connector, Tls};
 use crate::transport::{self, Transport};
@@ -53,7 +53,9 @@ impl Ask {
         known: &dyn Fn(&str) -> Result<(), String>,
     ) -> Result<Ask, String> {
         let (question, then) = match text.split_once(" => ") {
-            Some((question, then)) => (question, Some(Reading::new(then)?)),
+            Some((question, then)) => {
+                (question, Some(Reading::parse(then, &|text| Template::new(text, known))?))
+            }
             None => (text, None),
         };
         let (word, what) = question.split_once(' ').unwrap_or((question, ""));
@@ -126,9 +128,11 @@ impl Ask {
             },
             How::Run => shell::run(&what, &[], Some(dir), PATIENCE).await?,
         };
-        match self.then.as_ref().map(|then| then.of(Value::Str(answer))) {
+        match self.then.as_ref().map(|then| then.read(answer.as_str().into(), fill)) {
             None => Ok(()),
-            Some(Ok(Value::Nil | Value::Bool(false))) => Err("the answer was negative".to_owned()),
+            Some(Ok(no @ (Value::Nil | Value::Bool(false)))) => {
+                Err(format!("the steps read {} as {no}", short(&answer.into())))
+            }
             Some(Ok(_)) => Ok(()),
             Some(Err(Unread::Failed(why))) => Err(why.to_string()),
             Some(Err(Unread::Nonsense(why))) => Err(why),

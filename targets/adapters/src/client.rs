@@ -5,7 +5,6 @@
 
 mod amqp;
 mod command;
-mod discreet;
 mod http;
 #[cfg(feature = "mysql")]
 mod mysql;
@@ -118,5 +117,5 @@ pub(crate) fn build(
         Some(other) => return Err(of(format!("{other} is not a role's name"), "role")),
     };
     let dialect = (row.build)(&Value::Map(table), settings).map_err(|m| m.at("client"))?;
-    Ok((discreet::discreet(dialect), role))
+    Ok((dialect, role))
 }

@@ -15,7 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use danso_engine::target::{Client, Fut};
+use danso_engine::target::{Client, Fut, Startup};
 use danso_vocab::event::note;
 use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Value};
@@ -136,6 +136,10 @@ impl Client for Renaming {
                 other => other,
             }
         })
+    }
+
+    fn startup(&mut self) -> Option<Startup> {
+        self.inner.startup()
     }
 }
 

@@ -1,11 +1,15 @@
 //! [`Reading`]: the meaning of a response, in steps: `json | at /kvs/0/value | base64 | int`.
 
+mod expected;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use danso_vocab::codec::json;
 use danso_vocab::{Name, Outcome, Value};
 
+use self::expected::Expected;
 use crate::mistake::near;
+use crate::template::{self, Template};
 
 /// Steps from a response to a result. Each gets the result of the one before; nil stays nil, except
 /// for `expect`, `require` and `or`.
@@ -23,11 +27,19 @@ enum Step {
     Base64,
     Split(String),
     Each(Box<Step>),
-    Expect(Value),
-    Require(Vec<String>, Value),
-    AtLeast(i64),
-    Or(Value),
+    Expect(Expected),
+    Require(Vec<String>, Expected),
+    AtLeast(Expected),
+    Or(Expected),
 }
+
+/// Parses the operand of a step, which may contain names.
+pub(crate) type Parse<'a> = &'a dyn Fn(&str) -> Result<Template, String>;
+/// Returns the value of a name in an operand.
+pub(crate) type Values<'a> = &'a dyn Fn(&str) -> Result<Value, String>;
+
+/// The maximum number of `each` before a step. Responses are not nested more deeply.
+const MAX_DEPTH: usize = 64;
 
 /// The list of steps for error messages.
 const STEPS: &str = "nil (no result), text, int, bool, json (parse it), at /POINTER (a part of \
@@ -36,8 +48,10 @@ const STEPS: &str = "nil (no result), text, int, bool, json (parse it), at /POIN
                      expect VALUE (else the operation failed), require /POINTER VALUE (the same \
                      of a part, and the whole goes on), at-least NUMBER (else it failed), or VALUE (instead of nil)";
 
-const WORDS: &[&str] =
-    &["nil", "text", "int", "bool", "json", "at", "base64", "split", "expect", "or"];
+const WORDS: &[&str] = &[
+    "nil", "text", "int", "bool", "json", "at", "base64", "split", "each", "expect", "require",
+    "at-least", "or",
+];
 
 /// Why there is no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,25 +77,49 @@ impl Reading {
     ///
     /// # Errors
     /// If there is no such step: the known ones.
-    pub(crate) fn new(text: &str) -> Result<Reading, String> {
-        text.split('|').map(|word| step(word.trim())).collect::<Result<_, _>>().map(Reading)
+    pub(crate) fn parse(text: &str, operand: Parse<'_>) -> Result<Reading, String> {
+        let steps = split_steps(text).into_iter().map(|text| step(text.trim(), operand, 0));
+        steps.collect::<Result<_, _>>().map(Reading)
     }
 
     /// The result in a response.
     ///
     /// # Errors
     /// See [`Unread`].
-    pub(crate) fn of(&self, answer: Value) -> Result<Value, Unread> {
-        self.0.iter().try_fold(answer, |value, step| step.take(value))
+    pub(crate) fn read(&self, answer: Value, values: Values<'_>) -> Result<Value, Unread> {
+        self.0.iter().try_fold(answer, |value, step| step.take(value, values))
     }
 
-    /// The outcome for a response.
-    pub(crate) fn outcome(&self, answer: Value) -> Outcome {
-        self.of(answer).map_or_else(Unread::outcome, Outcome::Ok)
+    /// Parses steps without names.
+    pub(crate) fn new(text: &str) -> Result<Reading, String> {
+        let known = |name: &str| Err(format!("there is no `{{{name}}}` here"));
+        Reading::parse(text, &|text| Template::new(text, &known))
+    }
+
+    /// The result in a response, of steps without names.
+    pub(crate) fn of(&self, answer: Value) -> Result<Value, Unread> {
+        self.read(answer, &|name| Err(format!("there is no `{{{name}}}` here")))
     }
 }
 
-fn step(text: &str) -> Result<Step, String> {
+/// Splits at each `|` that is not part of a name with filters, such as `{old|base64}`.
+fn split_steps(text: &str) -> Vec<&str> {
+    let (mut steps, mut start, mut name_end) = (Vec::new(), 0, 0);
+    for (at, sign) in text.match_indices(['|', '{']) {
+        match sign {
+            _ if at < name_end => {}
+            "{" => name_end = at + 1 + template::name(&text[at..]).map_or(0, str::len),
+            _ => {
+                steps.push(&text[start..at]);
+                start = at + 1;
+            }
+        }
+    }
+    steps.push(&text[start..]);
+    steps
+}
+
+fn step(text: &str, operand: Parse<'_>, depth: usize) -> Result<Step, String> {
     let (word, arg) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
     let arg = arg.trim();
     let plain = |step| {
@@ -95,20 +133,21 @@ fn step(text: &str) -> Result<Step, String> {
         "json" => plain(Step::Json),
         "base64" => plain(Step::Base64),
         "at" => pointer(arg).map(Step::At),
-        "at-least" => match arg.parse() {
-            Ok(least) => Ok(Step::AtLeast(least)),
-            Err(_) => Err("`at-least` needs an integer".to_owned()),
+        "at-least" => match Expected::new(arg, operand)? {
+            least if least.may_be_int() => Ok(Step::AtLeast(least)),
+            _ => Err("`at-least` needs an integer".to_owned()),
         },
         "require" => {
             let both = arg.split_once(char::is_whitespace);
             let (path, wanted) = both.ok_or("`require` needs a pointer and a value")?;
-            Ok(Step::Require(pointer(path)?, literal(wanted.trim())))
+            Ok(Step::Require(pointer(path)?, Expected::new(wanted.trim(), operand)?))
         }
         "split" if !arg.is_empty() => Ok(Step::Split(arg.to_owned())),
         "split" => Ok(Step::Split(" ".to_owned())),
-        "each" => Ok(Step::Each(Box::new(step(arg)?))),
-        "expect" => Ok(Step::Expect(literal(arg))),
-        "or" => Ok(Step::Or(literal(arg))),
+        "each" if depth == MAX_DEPTH => Err(format!("more than {MAX_DEPTH} `each` in a row")),
+        "each" => Ok(Step::Each(Box::new(step(arg, operand, depth + 1)?))),
+        "expect" => Expected::new(arg, operand).map(Step::Expect),
+        "or" => Expected::new(arg, operand).map(Step::Or),
         _ => Err(match near(word, WORDS) {
             Some(near) => format!("there is no step `{word}`; did you mean `{near}`?"),
             None => format!("there is no step `{word}`; there are: {STEPS}"),
@@ -125,21 +164,26 @@ fn pointer(text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-/// JSON, or else text.
+/// JSON, or else text. A word such as `3.10` or `12e34` stays as it is written.
 fn literal(text: &str) -> Value {
-    json::from_str(text).unwrap_or_else(|_| text.into())
+    match json::from_str(text) {
+        Ok(Value::Str(_)) if !text.trim_start().starts_with('"') => text.into(),
+        Ok(Value::Int(_)) if text.contains(['.', 'e', 'E']) => text.into(),
+        Ok(value) => value,
+        Err(_) => text.into(),
+    }
 }
 
 impl Step {
-    fn take(&self, value: Value) -> Result<Value, Unread> {
+    fn take(&self, value: Value, values: Values<'_>) -> Result<Value, Unread> {
         match self {
             Step::Nil => return Ok(Value::Nil),
-            Step::Or(other) if value.is_nil() => return Ok(other.clone()),
+            Step::Or(other) if value.is_nil() => return other.value(values),
             Step::Or(_) => return Ok(value),
-            Step::Expect(wanted) if value == *wanted => return Ok(value),
-            Step::Require(path, wanted) if at(&value, path) == Some(wanted) => return Ok(value),
-            Step::Expect(_) | Step::Require(..) => {
-                return Err(Unread::Failed("mismatch".into()));
+            Step::Expect(expected) => return expected.check(&value, values).map(|()| value),
+            Step::Require(path, expected) => {
+                let part = at(&value, path).unwrap_or(&Value::Nil);
+                return expected.check(part, values).map(|()| value);
             }
             _ if value.is_nil() => return Ok(value),
             _ => {}
@@ -147,7 +191,7 @@ impl Step {
         let nonsense = |what: &str| Unread::Nonsense(format!("{} is not {what}", short(&value)));
         let text = || value.str().ok_or_else(|| nonsense("text"));
         Ok(match self {
-            Step::Text => Value::Str(crate::template::plain(&value)),
+            Step::Text => Value::Str(template::plain(&value)),
             Step::Int => match &value {
                 Value::Int(_) => value,
                 Value::Str(s) => Value::Int(s.trim().parse().map_err(|_| nonsense("an integer"))?),
@@ -159,7 +203,9 @@ impl Step {
                 Value::Str(s) if s.trim() == "false" => Value::Bool(false),
                 _ => return Err(nonsense("a truth value")),
             },
-            Step::Json => json::from_str(text()?).map_err(|_| nonsense("JSON that danso reads"))?,
+            Step::Json => {
+                json::from_str(text()?).map_err(|error| nonsense(&format!("JSON: {error}")))?
+            }
             Step::At(path) => at(&value, path).cloned().unwrap_or_default(),
             Step::Base64 => {
                 let bytes = STANDARD.decode(text()?.trim()).map_err(|_| nonsense("base64"))?;
@@ -171,14 +217,13 @@ impl Step {
             },
             Step::Each(step) => {
                 let list = value.list().ok_or_else(|| nonsense("a list"))?;
-                let each = list.iter().map(|item| step.take(item.clone()));
+                let each = list.iter().map(|item| step.take(item.clone(), values));
                 Value::List(each.collect::<Result<_, _>>()?)
             }
-            Step::AtLeast(least) => match value.int() {
-                Some(int) if int >= *least => value,
-                Some(_) => return Err(Unread::Failed("mismatch".into())),
-                None => return Err(nonsense("an integer")),
-            },
+            Step::AtLeast(least) => {
+                least.check_at_least(value.int().ok_or_else(|| nonsense("an integer"))?, values)?;
+                value
+            }
             Step::Nil | Step::Or(_) | Step::Expect(_) | Step::Require(..) => value,
         })
     }
@@ -193,8 +238,8 @@ fn at<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
 }
 
 /// The beginning of a value from an untrusted source.
-fn short(value: &Value) -> String {
-    let text = crate::template::plain(value);
+pub(crate) fn short(value: &Value) -> String {
+    let text = template::plain(value);
     match text.char_indices().nth(60) {
         Some((end, _)) => format!("`{}…`", &text[..end]),
         None => format!("`{text}`"),
@@ -202,45 +247,4 @@ fn short(value: &Value) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(steps: &str, answer: &str) -> Result<Value, Unread> {
-        Reading::new(steps).unwrap().of(answer.into())
-    }
-
-    #[test]
-    fn steps_lead_to_a_result() {
-        assert_eq!(read("int", " 3\n"), Ok(3.into()));
-        assert_eq!(read("nil", "whatever"), Ok(Value::Nil));
-        let etcd = "json | at /kvs/0/value | base64 | int";
-        assert_eq!(read(etcd, r#"{"kvs":[{"value":"NDI="}]}"#), Ok(42.into()));
-        assert_eq!(read(etcd, r#"{"header":{}}"#), Ok(Value::Nil));
-        let cas = "json | at /succeeded | expect true | nil";
-        assert_eq!(read(cas, r#"{"succeeded":true}"#), Ok(Value::Nil));
-        assert_eq!(read(cas, "{}"), Err(Unread::Failed("mismatch".into())));
-        let got = "json | require /succeeded true | at /header/revision | int";
-        let answer = r#"{"header":{"revision":"7"},"succeeded":true}"#;
-        assert_eq!(read(got, answer), Ok(7.into()));
-        let answer = r#"{"header":{"revision":"7"}}"#;
-        assert_eq!(read(got, answer), Err(Unread::Failed("mismatch".into())));
-        assert_eq!(read("split ,", "1,2,x"), Ok(vec![1.into(), 2.into(), Value::from("x")].into()));
-        assert_eq!(read("split , | each int", "1,2"), Ok(vec![1, 2].into()));
-        assert!(matches!(read("split , | each int", "1,x"), Err(Unread::Nonsense(_))));
-        assert_eq!(read("int | at-least 2", "2"), Ok(2.into()));
-        assert_eq!(read("int | at-least 2", "1"), Err(Unread::Failed("mismatch".into())));
-        assert!(matches!(read("at-least 2", "2"), Err(Unread::Nonsense(_))));
-        assert!(matches!(read("each int", "1"), Err(Unread::Nonsense(_))));
-        assert_eq!(read("json | at /n | or 0", "{}"), Ok(0.into()));
-        assert!(matches!(read("int", "NaN"), Err(Unread::Nonsense(_))));
-        assert!(matches!(read("json", "{"), Err(Unread::Nonsense(_))));
-    }
-
-    #[test]
-    fn unknown_steps_are_answered_with_known_ones() {
-        assert!(Reading::new("jsn").unwrap_err().contains("did you mean `json`?"));
-        assert!(Reading::new("reverse").unwrap_err().contains("json (parse it)"));
-        assert!(Reading::new("at kvs").unwrap_err().contains("slash"));
-        assert!(Reading::new("int 3").is_err());
-    }
-}
+mod tests;

@@ -2,43 +2,21 @@
 //!
 //! The plan, the history, logs and reports keep the text of the test file. The value of a variable
 //! is read when a client is created and stays in memory. It is inserted unchanged: braces in it
-//! have no meaning.
+//! have no meaning. A server may repeat it, so it is registered with [`redact`], in every form in
+//! which danso sends it.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use danso_engine::redact;
 use danso_vocab::Value;
-use danso_vocab::lean::SortOn;
 use serde::{Deserialize, Deserializer, de};
+
+use crate::template::{self, Filter, Part, Template};
 
 /// The prefix of a reference to an environment variable, as a template's name.
 const ENV: &str = "env:";
-
-/// Shorter secrets occur in ordinary words by chance, so text is not searched for them.
-const SHORTEST: usize = 4;
-
-/// The values that were read, and the names of their variables.
-static READ: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
-
-fn known() -> MutexGuard<'static, BTreeMap<String, String>> {
-    READ.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Whether any variable was read.
-pub(crate) fn any() -> bool {
-    !known().is_empty()
-}
-
-/// The text with the names of variables in place of their values.
-pub(crate) fn hide(text: &str) -> String {
-    // A value may be part of a longer one.
-    let mut known: Vec<_> = known().iter().map(|(v, n)| (v.clone(), n.clone())).collect();
-    known.sort_dyn_by_key(|(value, _)| std::cmp::Reverse(value.len()));
-    known.iter().fold(text.to_owned(), |text, (value, name)| {
-        text.replace(value, &format!("{{env:{name}}}"))
-    })
-}
 
 /// Text with the values of environment variables filled in. Its `Debug` output shows their names.
 #[derive(Clone, PartialEq, Eq)]
@@ -60,7 +38,9 @@ impl Secret {
                 .split_once('}')
                 .ok_or_else(|| "`{env:` has no closing brace: write {env:NAME}".to_owned())?;
             value += before;
-            value += &read(name)?;
+            let secret = read(name)?;
+            register(name, &secret, &[]);
+            value += &secret;
             rest = after;
         }
         value += rest;
@@ -98,18 +78,49 @@ fn read(name: &str) -> Result<String, String> {
     if name.is_empty() || !name.chars().all(fits) {
         return Err(format!("`{{env:{name}}}`: expected the name of an environment variable"));
     }
-    let value = std::env::var(name).map_err(|error| match error {
+    std::env::var(name).map_err(|error| match error {
         std::env::VarError::NotPresent => {
             format!("the environment variable {name} is not set: export it before running danso")
         }
         std::env::VarError::NotUnicode(_) => {
             format!("the environment variable {name} is not valid UTF-8")
         }
-    })?;
-    if value.len() >= SHORTEST {
-        known().entry(value.clone()).or_insert_with(|| name.to_owned());
+    })
+}
+
+/// Registers the secrets that a template inserts.
+///
+/// # Errors
+/// If a variable is not set.
+pub(crate) fn register_all(template: &Template) -> Result<(), String> {
+    for part in &template.parts {
+        if let Part::Name(name, filters) = part
+            && let Some(name) = name.strip_prefix(ENV)
+        {
+            register(name, &read(name)?, filters);
+        }
     }
-    Ok(value)
+    Ok(())
+}
+
+fn register(name: &str, secret: &str, filters: &[Filter]) {
+    forms(secret, filters).iter().for_each(|form| redact::register(name, form));
+}
+
+/// The secret after each of its filters, and each of these in the encodings that a path, a JSON
+/// document or a login gives it.
+fn forms(secret: &str, filters: &[Filter]) -> Vec<String> {
+    let mut forms = Vec::new();
+    for applied in 0..=filters.len() {
+        let text = template::apply(secret.into(), &filters[..applied]);
+        forms.push(template::apply(text.as_str().into(), &[Filter::Url]));
+        forms.push(template::apply(text.as_str().into(), &[Filter::Json]));
+        // Within a longer text, its base64 depends on its offset modulo 3.
+        let offsets = (0..3).filter_map(|offset| text.as_bytes().get(offset..));
+        forms.extend(offsets.map(|bytes| STANDARD.encode(bytes)).filter(|form| form.len() >= 8));
+        forms.push(text);
+    }
+    forms
 }
 
 #[cfg(test)]
@@ -127,6 +138,20 @@ mod tests {
         assert_eq!(Secret::new("plain {env}").unwrap().reveal(), "plain {env}");
         assert_eq!(variable("env:CARGO_PKG_VERSION"), Some(Ok(version.into())));
         assert_eq!(variable("key"), None);
+    }
+
+    #[test]
+    fn a_secret_is_known_in_every_form_that_is_sent() {
+        let secret = "me:hunter2 \"hunter2\"/ä";
+        let filters = [Filter::Json, Filter::Base64, Filter::Url];
+        let forms = forms(secret, &filters);
+        for applied in 0..=filters.len() {
+            assert!(forms.contains(&template::apply(secret.into(), &filters[..applied])));
+        }
+        for user in ["a:", "ab:", "abc:"] {
+            let login = STANDARD.encode(format!("{user}{secret}"));
+            assert!(forms.iter().any(|form| login.ends_with(form)), "{login}");
+        }
     }
 
     #[test]

@@ -124,7 +124,7 @@ impl Template {
 }
 
 /// The content of the braces at the beginning of this text, if it is a name.
-fn name(text: &str) -> Option<&str> {
+pub(crate) fn name(text: &str) -> Option<&str> {
     let inner = text[1..].split_once('}')?.0;
     let fits = |c: char| c.is_ascii_alphanumeric() || "_-.:|".contains(c);
     (inner.starts_with(|c: char| c.is_ascii_lowercase()) && inner.chars().all(fits))
@@ -138,7 +138,8 @@ fn filter(word: &str) -> Result<Filter, String> {
     })
 }
 
-fn apply(value: Value, filters: &[Filter]) -> String {
+/// The text that these filters make of a value.
+pub(crate) fn apply(value: Value, filters: &[Filter]) -> String {
     let text = filters.iter().fold(value, |value, filter| {
         Value::Str(match filter {
             Filter::Json => json::to_string(&value),

@@ -11,27 +11,31 @@
 //! A program that owes a response receives no further operation: when the operation's time is up it
 //! is killed with everything it started, and the next operation gets a new one. Its standard error
 //! goes to danso's log.
+//!
+//! The first line of a program may report that it is ready. The timeout of an operation begins
+//! after that line; without one, the first answer may take as long as a node may take to be ready.
+
+mod protocol;
+mod running;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::Stdio;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use danso_engine::target::{Client, Fut};
+use danso_engine::target::{Client, Fut, Startup};
 use danso_engine::task;
-use danso_vocab::codec::json;
 use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
-use nix::sys::signal::{Signal, killpg};
-use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use serde::Deserialize;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::process::{ChildStderr, ChildStdin, ChildStdout, Command};
-use tokio::time::{Instant, sleep};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::process::{ChildStderr, Command};
+use tokio::time::Instant;
 
+use self::running::{DIED, Running};
 use super::{ClientProtocol, Row};
 use crate::mistake::read;
 use crate::place::Place;
@@ -45,8 +49,6 @@ pub(super) const ROW: Row = Row {
     build: |table, settings| Ok(Arc::new(Commands::new(table, settings)?)),
 };
 
-/// The maximum number of bytes of a response.
-const ANSWER: u64 = 1 << 20;
 /// The number of bytes of standard error that go to danso's log, of all programs of a run together.
 const LOGGED: u64 = 1 << 20;
 /// The maximum number of bytes of it that are handled as one line.
@@ -55,12 +57,6 @@ const LOG_LINE: u64 = 4 << 10;
 const REST: Duration = Duration::from_millis(50);
 /// The longest pause.
 const LONGEST_REST: Duration = Duration::from_secs(2);
-/// How long a program that has closed its output may take to exit.
-const DYING: Duration = Duration::from_secs(1);
-/// How often its exit is polled.
-const LOOK: Duration = Duration::from_millis(2);
-/// The maximum number of characters of an error that are recorded.
-const WORDS: usize = 200;
 
 /// `[client]` of kind `command`.
 #[derive(Debug, Deserialize)]
@@ -82,6 +78,8 @@ struct Shared {
     dir: PathBuf,
     port: Option<u16>,
     deaths: Mutex<Deaths>,
+    /// Whether a program has printed a ready line.
+    announces: Arc<AtomicBool>,
     /// The number of bytes of standard error that may still be logged.
     log: AtomicU64,
 }
@@ -129,6 +127,7 @@ impl Commands {
             dir,
             port: table.port,
             deaths: Mutex::default(),
+            announces: Arc::default(),
             log: AtomicU64::new(LOGGED),
         })))
     }
@@ -190,13 +189,10 @@ impl Shared {
             command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)?));
         }
         let mut child = command.spawn().map_err(|e| e.to_string())?;
-        let id = child.id().map(|id| Pid::from_raw(id.cast_signed()));
-        let pipes = (id, child.stdin.take(), child.stdout.take(), child.stderr.take());
-        let (Some(group), Some(input), Some(output), Some(errors)) = pipes else {
-            return Err("it has no pipes".to_owned());
-        };
-        task::spawn(log(errors, process, self.clone()));
-        Ok(Running { input, output: BufReader::new(output), asked: 0, group: Some(group), child })
+        if let Some(errors) = child.stderr.take() {
+            task::spawn(log(errors, process, self.clone()));
+        }
+        Running::new(child, self.announces.clone()).ok_or_else(|| "it has no pipes".to_owned())
     }
 }
 
@@ -212,8 +208,7 @@ impl Client for Asker {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
             // Taken out: if this future is dropped, the program is killed with it.
-            let alive = self.running.take().and_then(Running::alive);
-            let mut running = match alive.map_or_else(|| self.start(), Ok) {
+            let mut running = match self.take_program() {
                 Ok(running) => running,
                 Err(outcome) => return outcome,
             };
@@ -233,10 +228,20 @@ impl Client for Asker {
             }
         })
     }
+
+    fn startup(&mut self) -> Option<Startup> {
+        // If it cannot be started, the next operation records why.
+        self.running = self.take_program().ok();
+        self.running.as_ref()?.startup()
+    }
 }
 
 impl Asker {
-    fn start(&self) -> Result<Running, Outcome> {
+    /// Takes out the running program, or starts one.
+    fn take_program(&mut self) -> Result<Running, Outcome> {
+        if let Some(running) = self.running.take().and_then(Running::usable) {
+            return Ok(running);
+        }
         if let Some(how) = self.shared.resting() {
             return Err(Outcome::Fail(format!("unasked after {how}").into()));
         }
@@ -245,126 +250,6 @@ impl Asker {
             self.shared.died(&how);
             Outcome::Fail(how.into())
         })
-    }
-}
-
-/// The reason recorded if there is no response.
-const DIED: &str = "client-died";
-
-/// A program, and everything it started; dropping this kills them.
-struct Running {
-    input: ChildStdin,
-    output: BufReader<ChildStdout>,
-    /// The number of operations it has received.
-    asked: i64,
-    /// Its process id and that of its group, until it is killed.
-    group: Option<Pid>,
-    child: tokio::process::Child,
-}
-
-impl Running {
-    /// Returns the program, unless it has exited.
-    fn alive(self) -> Option<Running> {
-        (!self.ended()).then_some(self)
-    }
-
-    /// Whether it has exited. It is not reaped: its process id and that of its group stay reserved.
-    fn ended(&self) -> bool {
-        let Some(id) = self.group else { return true };
-        let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
-        !matches!(waitid(Id::Pid(id), flags), Ok(WaitStatus::StillAlive))
-    }
-
-    /// Kills it and everything it started.
-    fn kill(&mut self) {
-        if let Some(group) = self.group.take() {
-            let _gone_already = killpg(group, Signal::SIGKILL);
-        }
-    }
-
-    /// The outcome that the program reports.
-    ///
-    /// # Errors
-    /// If it reports none, or an invalid one: the operation may have had any effect.
-    async fn ask(
-        &mut self,
-        call: &Call,
-        place: &Place,
-        port: Option<u16>,
-    ) -> Result<Outcome, String> {
-        self.asked += 1;
-        let line = question(self.asked, call, place, port);
-        let sent = async {
-            self.input.write_all(line.as_bytes()).await?;
-            self.input.flush().await
-        };
-        if sent.await.is_err() {
-            return Err(self.end().await);
-        }
-        let mut answer = Vec::new();
-        let read = (&mut self.output).take(ANSWER).read_until(b'\n', &mut answer).await;
-        match read {
-            Ok(_) if answer.ends_with(b"\n") => understand(&answer, self.asked),
-            Ok(count) if count as u64 == ANSWER => Err("answer-too-long".to_owned()),
-            _ => Err(self.end().await),
-        }
-    }
-
-    /// How it died, if it exits soon: it has closed its output.
-    async fn end(&mut self) -> String {
-        let deadline = Instant::now() + DYING;
-        while !self.ended() && Instant::now() < deadline {
-            sleep(LOOK).await;
-        }
-        let ended = self.ended();
-        self.kill();
-        match self.child.wait().await {
-            Ok(status) if ended => format!("{DIED}: {status}"),
-            _ => format!("{DIED}: it has closed its standard output"),
-        }
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        self.kill();
-    }
-}
-
-/// The line that requests an operation.
-fn question(number: i64, call: &Call, place: &Place, port: Option<u16>) -> String {
-    let addresses = place.hosts.iter().map(|h| (h.id.to_string(), h.address(port).into()));
-    let home = place.hosts.get(place.home);
-    let line = Value::from_entries([
-        ("op", number.into()),
-        ("process", i64::from(place.process.0).into()),
-        ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
-        ("address", home.map_or(Value::Nil, |h| h.address(port).into())),
-        ("addresses", Value::Map(addresses.into_tree())),
-        ("f", call.f.to_string().into()),
-        ("key", call.key.clone().unwrap_or_default()),
-        ("value", call.arg.clone()),
-    ]);
-    json::to_string(&line) + "\n"
-}
-
-/// The outcome of operation `number` in a response.
-fn understand(answer: &[u8], number: i64) -> Result<Outcome, String> {
-    let bad = |why: &str| Err(format!("bad-answer: {why}"));
-    let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
-    let Ok(answer) = json::from_str(text.trim()) else { return bad("no JSON danso reads") };
-    if answer.get("op").and_then(Value::int) != Some(number) {
-        return bad("it does not repeat the number under `op`");
-    }
-    let words = |usual: &str| {
-        let words = answer.get("error").and_then(Value::str).filter(|words| !words.is_empty());
-        words.unwrap_or(usual).chars().take(WORDS).collect::<String>()
-    };
-    match answer.get("type").and_then(Value::str) {
-        Some("ok") => Ok(Outcome::Ok(answer.get("value").cloned().unwrap_or_default())),
-        Some("fail") => Ok(Outcome::Fail(words("failed").into())),
-        Some("info") => Ok(Outcome::Info(words("unknown").into())),
-        _ => bad("its type is none of ok, fail, info"),
     }
 }
 

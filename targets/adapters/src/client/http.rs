@@ -150,6 +150,6 @@ impl Connection {
         let value = |name: &str| self.saved.value(name, call, self.place.process);
         let unsent = |why: String| Outcome::Fail(why.into());
         let request = step.request(&self.http, &value).map_err(unsent)?;
-        step.ask(&self.http, request, self.most, &mut self.saved).await
+        step.ask(&self.http, request, self.most, &mut self.saved, call, self.place.process).await
     }
 }

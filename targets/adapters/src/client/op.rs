@@ -3,6 +3,7 @@
 use danso_vocab::{Call, Process, Value};
 
 use crate::mistake::near;
+use crate::reading::Reading;
 use crate::secret;
 use crate::template::Template;
 
@@ -28,21 +29,34 @@ pub(crate) fn knows(name: &str) -> bool {
 /// # Errors
 /// If it uses an unknown name.
 pub(crate) fn template(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Template, String> {
-    Template::new(text, &|name| {
-        if let Some(variable) = secret::variable(name) {
-            return variable.map(drop);
-        }
-        if more(name) || knows(name) {
-            return Ok(());
-        }
-        let names: Vec<_> = NAMES.iter().map(|(name, _)| *name).collect();
-        if let Some(near) = near(name, &names) {
-            return Err(format!("there is no `{{{name}}}`; did you mean `{{{near}}}`?"));
-        }
-        let known: Vec<String> =
-            NAMES.iter().map(|(name, about)| format!("{name} ({about})")).collect();
-        Err(format!("there is no `{{{name}}}`; there are: {}", known.join(", ")))
-    })
+    let template = Template::new(text, &|name| check(name, more))?;
+    secret::register_all(&template)?;
+    Ok(template)
+}
+
+/// The steps that read a response to an operation; `more` accepts names besides the usual ones.
+///
+/// # Errors
+/// If they are invalid, or use an unknown name.
+pub(crate) fn reading(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Reading, String> {
+    Reading::parse(text, &|text| template(text, more))
+}
+
+/// Fails if there is no such name.
+fn check(name: &str, more: &dyn Fn(&str) -> bool) -> Result<(), String> {
+    if let Some(variable) = secret::variable(name) {
+        return variable.map(drop);
+    }
+    if more(name) || knows(name) {
+        return Ok(());
+    }
+    let names: Vec<_> = NAMES.iter().map(|(name, _)| *name).collect();
+    if let Some(near) = near(name, &names) {
+        return Err(format!("there is no `{{{name}}}`; did you mean `{{{near}}}`?"));
+    }
+    let known: Vec<String> =
+        NAMES.iter().map(|(name, about)| format!("{name} ({about})")).collect();
+    Err(format!("there is no `{{{name}}}`; there are: {}", known.join(", ")))
 }
 
 /// The value of a name in `call`.

@@ -184,7 +184,7 @@ impl Connection {
             let reply = link.ask(&words, self.most).await;
             let reply = reply.map_err(|why| end(Outcome::Info(why.into())))?;
             let begins = command.begins(&reply);
-            match command.read(reply, &mut self.saved) {
+            match command.read(reply, &mut self.saved, call, self.place.process) {
                 Ok(value) => result = value,
                 Err(outcome) => {
                     // A server that is not a primary may know a new one. And between MULTI and EXEC

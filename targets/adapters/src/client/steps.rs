@@ -89,11 +89,14 @@ pub(super) fn whole(step: Outcome, begun: bool, effect: bool) -> Outcome {
 pub(super) struct Save(Vec<(String, Reading)>);
 
 impl Save {
-    /// Reads `save`.
+    /// Reads `save`. `saved` are the names that any step saves.
     ///
     /// # Errors
     /// If a name is taken or its steps are invalid.
-    pub(super) fn new(table: &BTreeMap<String, String>) -> Result<Save, Mistake> {
+    pub(super) fn new(
+        table: &BTreeMap<String, String>,
+        saved: &BTreeSet<String>,
+    ) -> Result<Save, Mistake> {
         let taken = || table.keys().filter(|name| op::knows(name));
         if let Some(first) = taken().next() {
             let all: Vec<String> = taken().map(|name| format!("{{{name}}}")).collect();
@@ -103,7 +106,10 @@ impl Save {
         let mut save = Vec::new();
         for (name, steps) in table {
             let wrong = |why: String| Mistake::new(why).at(name).at("save");
-            save.push((name.clone(), Reading::new(steps).map_err(wrong)?));
+            save.push((
+                name.clone(),
+                op::reading(steps, &|name| saved.contains(name)).map_err(wrong)?,
+            ));
         }
         Ok(Save(save))
     }
@@ -112,9 +118,15 @@ impl Save {
     ///
     /// # Errors
     /// If one is missing: the outcome of the step.
-    pub(super) fn of(&self, answer: &Value, saved: &mut Saved) -> Result<(), Outcome> {
+    pub(super) fn of(
+        &self,
+        answer: &Value,
+        saved: &mut Saved,
+        call: &Call,
+        process: Process,
+    ) -> Result<(), Outcome> {
         for (name, steps) in &self.0 {
-            let value = steps.of(answer.clone()).map_err(Unread::outcome)?;
+            let value = saved.read(steps, answer.clone(), call, process)?;
             if value.is_nil() {
                 return Err(Unread::Nonsense(format!("it has no {name} to save")).outcome());
             }
@@ -140,6 +152,20 @@ impl Saved {
             None => Err(format!("unsent: no step of this client has saved {{{name}}} yet")),
         }
     }
+
+    /// The result in a response to `call`.
+    ///
+    /// # Errors
+    /// If it has none: the outcome of the step.
+    pub(super) fn read(
+        &self,
+        steps: &Reading,
+        answer: Value,
+        call: &Call,
+        process: Process,
+    ) -> Result<Value, Outcome> {
+        steps.read(answer, &|name| self.value(name, call, process)).map_err(Unread::outcome)
+    }
 }
 
 #[cfg(test)]
@@ -163,17 +189,25 @@ mod tests {
 
     #[test]
     fn what_is_not_in_the_answer_is_not_saved_as_nothing() {
-        let save = |steps: &str| Save::new(&[("x".to_owned(), steps.to_owned())].into()).unwrap();
+        let save = |steps: &str| {
+            Save::new(&[("x".to_owned(), steps.to_owned())].into(), &BTreeSet::new()).unwrap()
+        };
         let (mut saved, call) = (Saved::default(), Call::new("read", ()));
         let x = |saved: &Saved| saved.value("x", &call, Process(1));
         let answer = Value::from_entries([("ID", 7.into())]);
         assert!(x(&saved).is_err());
-        save("at /ID").of(&answer, &mut saved).unwrap();
+        save("at /ID").of(&answer, &mut saved, &call, Process(1)).unwrap();
         assert_eq!(x(&saved), Ok(7.into()));
-        assert!(matches!(save("at /id").of(&answer, &mut saved), Err(Outcome::Info(_))));
-        assert!(matches!(save("expect 3").of(&answer, &mut saved), Err(Outcome::Fail(_))));
+        assert!(matches!(
+            save("at /id").of(&answer, &mut saved, &call, Process(1)),
+            Err(Outcome::Info(_))
+        ));
+        assert!(matches!(
+            save("at /ID | expect 3").of(&answer, &mut saved, &call, Process(1)),
+            Err(Outcome::Fail(_))
+        ));
         let taken = ["new", "old", "rest"].map(|name| (name.to_owned(), "nil".to_owned()));
-        let taken = Save::new(&taken.into()).err().unwrap();
+        let taken = Save::new(&taken.into(), &BTreeSet::new()).err().unwrap();
         assert_eq!(taken.at, ["save", "new"]);
         assert!(taken.why.contains("{new}, {old} itself"), "{taken}");
     }

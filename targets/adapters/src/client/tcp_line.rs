@@ -27,7 +27,7 @@ use tokio::time::timeout;
 use super::{ClientProtocol, Row, op};
 use crate::mistake::read;
 use crate::place::Place;
-use crate::reading::Reading;
+use crate::reading::{Reading, Unread, Values};
 use crate::template::Template;
 use crate::{Mistake, Settings};
 
@@ -106,7 +106,7 @@ impl Op {
         }
         let mut answers = Vec::new();
         for (beginning, steps) in &op.ok {
-            let reading = Reading::new(steps);
+            let reading = op::reading(steps, &|_| false);
             let reading = reading.map_err(|e| Mistake::new(e).at(beginning).at("ok"))?;
             answers.push((beginning.clone(), Some(reading)));
         }
@@ -121,10 +121,12 @@ impl Op {
         Ok(Op { send, answers })
     }
 
-    fn outcome(&self, line: &str) -> Outcome {
+    fn outcome(&self, line: &str, values: Values<'_>) -> Outcome {
         let found = self.answers.iter().find_map(|(b, reading)| Some((rest(line, b)?, b, reading)));
         match found {
-            Some((rest, _, Some(reading))) => reading.outcome(rest.into()),
+            Some((rest, _, Some(reading))) => {
+                reading.read(rest.into(), values).map_or_else(Unread::outcome, Outcome::Ok)
+            }
             Some((_, beginning, None)) => Outcome::Fail(beginning.trim().to_owned().into()),
             None => {
                 let shown: String = line.chars().take(60).collect();
@@ -176,7 +178,8 @@ impl Client for Asker {
 impl Asker {
     async fn ask(&mut self, op: &Op, call: &Call) -> Result<Outcome, Outcome> {
         let unsent = |why: String| Outcome::Fail(why.into());
-        let value = |name: &str| op::value(name, call, self.place.process);
+        let process = self.place.process;
+        let value = |name: &str| op::value(name, call, process);
         let mut line = op.send.fill(None, &value).map_err(unsent)?;
         if line.contains(['\n', '\r']) {
             return Err(Outcome::Fail("unsent: a line break in a value".into()));
@@ -202,7 +205,7 @@ impl Asker {
             return Err(Outcome::Info("bad-response: no UTF-8".into()));
         };
         self.open = Some(connection);
-        Ok(op.outcome(text.trim_end_matches(['\n', '\r'])))
+        Ok(op.outcome(text.trim_end_matches(['\n', '\r']), &value))
     }
 
     async fn connect(&self) -> Result<BufReader<TcpStream>, Outcome> {

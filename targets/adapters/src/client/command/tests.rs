@@ -4,6 +4,7 @@ use std::path::Path;
 
 use danso_vocab::NodeId;
 
+use super::protocol::question;
 use super::*;
 use crate::place::Host;
 
@@ -55,12 +56,38 @@ async fn each_answer_has_its_outcome() {
         (r#"{"op":1,"type":"OK"}"#, info("bad-answer: its type is none of ok, fail, info")),
         (r#"{"op":2,"type":"ok"}"#, info("bad-answer: it does not repeat the number under `op`")),
         (r#"{"type":"ok"}"#, info("bad-answer: it does not repeat the number under `op`")),
-        ("Traceback:", info("bad-answer: no JSON danso reads")),
-        (r#"{"op":1,"type":"ok","value":1.5}"#, info("bad-answer: no JSON danso reads")),
+        ("Traceback:", info("bad-answer: not JSON")),
+        (r#"{"op":1,"type":"ok","value":1.50,"took":0.2}"#, Outcome::Ok("1.5".into())),
     ] {
         assert_eq!(outcome(&say(answer)).await, want, "{answer}");
     }
     assert_eq!(outcome(r"printf '\377\376\n'; read x").await, info("bad-answer: no UTF-8"));
+}
+
+#[tokio::test]
+async fn a_ready_line_ends_the_startup_and_is_awaited_from_then_on() {
+    for ready in [r#"{"type":"ready"}"#, r#"{"ready": true}"#, "ready"] {
+        let commands = commands(&format!(
+            r#"echo '{ready}'; read line; echo '{{"op":1,"type":"ok"}}'; read more"#
+        ));
+        let (mut first, mut second) = (client(&commands), client(&commands));
+        let startup = first.startup().unwrap();
+        assert!(!startup.announced);
+        startup.finished.await;
+        assert!(first.startup().is_none());
+        assert_eq!(first.invoke(&write()).await, Outcome::Ok(Value::Nil));
+        assert!(second.startup().unwrap().announced);
+    }
+}
+
+#[tokio::test]
+async fn without_a_ready_line_the_first_answer_ends_the_startup() {
+    let commands = commands(r#"read line; echo '{"op":1,"type":"ok"}'; read more"#);
+    let mut first = client(&commands);
+    let startup = first.startup().unwrap();
+    assert_eq!(first.invoke(&write()).await, Outcome::Ok(Value::Nil));
+    startup.finished.await;
+    assert!(!client(&commands).startup().unwrap().announced);
 }
 
 #[tokio::test]

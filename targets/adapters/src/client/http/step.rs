@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::lean::{IntoTree, VecMap};
-use danso_vocab::{Outcome, Value};
+use danso_vocab::{Call, Outcome, Process, Value};
 use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request};
 use serde::Deserialize;
@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::Mistake;
 use crate::client::op;
 use crate::client::steps::{self, Save, Saved};
-use crate::reading::{Reading, Unread};
+use crate::reading::{Reading, Values};
 use crate::template::{Filter, Part, Template};
 use crate::transport::{Transport, text};
 
@@ -54,9 +54,6 @@ pub(super) struct Step {
     save: Save,
     pub(super) effect: bool,
 }
-
-/// Returns the value of a name in a template.
-type Values<'a> = &'a dyn Fn(&str) -> Result<Value, String>;
 
 /// Headers, whose values may contain names.
 pub(super) type Headers = Vec<(HeaderName, Template)>;
@@ -128,10 +125,10 @@ impl Step {
             op::template(text, &|name| saved.contains(name)).map_err(|e| Mistake::new(e).at(at))
         };
         let ok = match &table.ok {
-            Some(ok) => statuses(ok).map_err(|m| m.at("ok"))?,
+            Some(ok) => statuses(ok, saved).map_err(|m| m.at("ok"))?,
             // Only the saved values of the response are used.
             None if !table.save.is_empty() => {
-                statuses(&[("200".into(), "nil".into())].into_tree())?
+                statuses(&[("200".into(), "nil".into())].into_tree(), saved)?
             }
             None => return Err(Mistake::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };
@@ -145,7 +142,7 @@ impl Step {
             headers: merged(headers(&table.headers, saved)?, common, &table.save),
             ok,
             fail: table.fail.clone(),
-            save: Save::new(&table.save)?,
+            save: Save::new(&table.save, saved)?,
             effect: table.effect,
         })
     }
@@ -176,6 +173,8 @@ impl Step {
         request: Request<String>,
         most: u64,
         saved: &mut Saved,
+        call: &Call,
+        process: Process,
     ) -> Result<Value, Outcome> {
         let response = http.send(request).await?;
         let status = response.status().as_u16();
@@ -185,18 +184,21 @@ impl Step {
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };
         let body = Value::Str(text(response, most).await?);
-        let result = reading.of(body.clone()).map_err(Unread::outcome)?;
-        self.save.of(&body, saved)?;
+        let result = saved.read(reading, body.clone(), call, process)?;
+        self.save.of(&body, saved, call, process)?;
         Ok(result)
     }
 }
 
 /// The meaning of each status that counts as ok.
-fn statuses(table: &BTreeMap<String, String>) -> Result<VecMap<u16, Reading>, Mistake> {
+fn statuses(
+    table: &BTreeMap<String, String>,
+    saved: &BTreeSet<String>,
+) -> Result<VecMap<u16, Reading>, Mistake> {
     let mut ok = VecMap::new();
     for (status, steps) in table {
         let wrong = |why: String| Mistake::new(why).at(status);
-        let reading = Reading::new(steps).map_err(wrong)?;
+        let reading = op::reading(steps, &|name| saved.contains(name)).map_err(wrong)?;
         let known: Vec<u16> = match status.strip_suffix("xx") {
             Some(hundred) => {
                 let hundred: u16 = hundred.parse().unwrap_or_default();

@@ -78,7 +78,7 @@ async fn an_operation_failed_only_if_nothing_of_it_happened() {
     // A lease alone is not a lock, whatever its outcome.
     assert_eq!(acquire(&[(503, "")]).await.0, fail("http-503"));
     assert_eq!(acquire(&[(200, "{}")]).await.0, fail("bad-response: it has no lease to save"));
-    assert_eq!(acquire(&[LEASE, (200, "{}")]).await.0, fail("mismatch"));
+    assert_eq!(acquire(&[LEASE, (200, "{}")]).await.0, fail("mismatch: expected true, got nil"));
     assert_eq!(acquire(&[LEASE, (409, "")]).await.0, fail("http-409"));
     assert_eq!(acquire(&[LEASE, (503, "")]).await.0, info("http-503"));
     assert_eq!(acquire(&[LEASE, WON, (409, "")]).await.0, info("http-409"));

@@ -94,13 +94,13 @@ impl Txn {
             let template = op::template(text, &|name| names.contains(name));
             template.map_err(|why| Mistake::new(why).at(at).at("each"))
         };
-        let value = Reading::new(&table.each.value);
+        let value = op::reading(&table.each.value, &|_| false);
         Ok(Txn {
             read: step(&table.read, &["reads"], "read")?,
             commit: step(&table.commit, &["compares", "writes"], "commit")?,
             each_read: each(&table.each.read, &none, "read")?,
             value: value.map_err(|why| Mistake::new(why).at("value").at("each"))?,
-            save: Save::new(&table.each.save).map_err(|mistake| mistake.at("each"))?,
+            save: Save::new(&table.each.save, &none).map_err(|mistake| mistake.at("each"))?,
             compare: each(&table.each.compare, &saved, "compare")?,
             write: each(&table.each.write, &saved, "write")?,
         })
@@ -129,13 +129,13 @@ impl Txn {
                 None => op::value(name, txn, process),
             };
             let request = step.request(http, &value).map_err(fail)?;
-            step.ask(http, request, most, &mut Saved::default()).await
+            step.ask(http, request, most, &mut Saved::default(), txn, process).await
         };
         let reads = joined(&self.each_read, copies.iter(), process).map_err(fail)?;
         let read = ask(&self.read, &[("reads", reads)]).await;
         // Nothing has been written.
         let unwritten = |outcome| steps::whole(outcome, false, false);
-        self.fill(&read.map_err(unwritten)?, &mut copies).map_err(unwritten)?;
+        self.fill(&read.map_err(unwritten)?, &mut copies, process).map_err(unwritten)?;
         let mut results = Vec::new();
         for mop in &mops {
             results.push(perform(mop, &mut copies).map_err(fail)?);
@@ -150,12 +150,12 @@ impl Txn {
     }
 
     /// Stores what the first request has read, in the order of the keys.
-    fn fill(&self, read: &Value, copies: &mut [Copy]) -> Result<(), Outcome> {
+    fn fill(&self, read: &Value, copies: &mut [Copy], process: Process) -> Result<(), Outcome> {
         let read = read.list().filter(|read| read.len() == copies.len());
         let nonsense = || Unread::Nonsense("not a list with an item for each key".to_owned());
         for (copy, item) in copies.iter_mut().zip(read.ok_or_else(|| nonsense().outcome())?) {
-            copy.call.arg = self.value.of(item.clone()).map_err(Unread::outcome)?;
-            self.save.of(item, &mut copy.saved)?;
+            copy.call.arg = copy.saved.read(&self.value, item.clone(), &copy.call, process)?;
+            self.save.of(item, &mut copy.saved, &copy.call, process)?;
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::{Outcome, Value};
+use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 
 use super::resp::{Reply, code, pack};
@@ -195,16 +195,17 @@ impl Command {
             template.map_err(|why| Mistake::new(why).at("send"))
         };
         let ok = match (&table.ok, table.save.is_empty()) {
-            (Some(ok), _) => Reading::new(ok).map_err(|why| Mistake::new(why).at("ok"))?,
+            (Some(ok), _) => op::reading(ok, &|name| saved.contains(name))
+                .map_err(|why| Mistake::new(why).at("ok"))?,
             // Only the saved values of the reply are used.
-            (None, false) => Reading::new("nil")?,
+            (None, false) => op::reading("nil", &|_| false)?,
             (None, true) => return Err(Mistake::new("missing field `ok`: add ok = \"nil\"")),
         };
         Ok(Command {
             words: words.iter().map(template).collect::<Result<_, _>>()?,
             ok,
             fail: fail.iter().chain(&table.fail).cloned().collect(),
-            save: Save::new(&table.save)?,
+            save: Save::new(&table.save, saved)?,
             script,
             exec: upper == "EXEC",
             harmless: HARMLESS.contains(&&*upper),
@@ -230,7 +231,13 @@ impl Command {
     }
 
     /// The result of a reply, or the outcome of the step without one.
-    pub(super) fn read(&self, reply: Reply, saved: &mut Saved) -> Result<Value, Outcome> {
+    pub(super) fn read(
+        &self,
+        reply: Reply,
+        saved: &mut Saved,
+        call: &Call,
+        process: Process,
+    ) -> Result<Value, Outcome> {
         if self.exec && reply == Reply::Nil {
             // A watched key has changed: the transaction had no effect.
             return Err(Outcome::Fail("transaction-aborted".into()));
@@ -245,8 +252,8 @@ impl Command {
             });
         }
         let value = value(reply).map_err(|why| Unread::Nonsense(why).outcome())?;
-        let result = self.ok.of(value.clone()).map_err(Unread::outcome)?;
-        self.save.of(&value, saved)?;
+        let result = saved.read(&self.ok, value.clone(), call, process)?;
+        self.save.of(&value, saved, call, process)?;
         Ok(result)
     }
 }

@@ -101,14 +101,14 @@ async fn each_reply_has_its_outcome() {
         (read(), "$-1\r\n", "ok nil"),
         (read(), "$1\r\nx\r\n", "info bad-response: `x` is not an integer"),
         (write(), "+OK\r\n", "ok nil"),
-        (write(), "$-1\r\n", "fail mismatch"),
+        (write(), "$-1\r\n", "fail mismatch: expected \"OK\", got nil"),
         (write(), "-READONLY You can't\r\n", "fail READONLY"),
         (write(), "-LOADING it\r\n", "fail LOADING"),
         (write(), "-ERR full\r\n", "fail ERR"),
         (write(), "-ERR what\r\n", "info ERR what"),
         (write(), "-WRONGPASS no\r\n", "fail WRONGPASS"),
         (cas.clone(), ":1\r\n", "ok nil"),
-        (cas.clone(), ":0\r\n", "fail mismatch"),
+        (cas.clone(), ":0\r\n", "fail mismatch: expected 1, got 0"),
         // A script may have written before one of its commands was rejected.
         (cas, "-READONLY script\r\n", "info READONLY script"),
         (all.clone(), "*2\r\n$1\r\n1\r\n$2\r\n20\r\n", "ok [1 20]"),
@@ -196,7 +196,7 @@ async fn steps_are_one_operation() {
     for (answers, want) in [
         (&["$1\r\n4\r\n", "+OK\r\n", ":2\r\n"][..], "ok nil"),
         // Written, but not visible to other clients.
-        (&["$1\r\n4\r\n", "+OK\r\n", ":0\r\n"], "info mismatch"),
+        (&["$1\r\n4\r\n", "+OK\r\n", ":0\r\n"], "info mismatch: expected at least 1, got 0"),
         (&["$1\r\n4\r\n", "-READONLY x\r\n"], "fail READONLY"),
         (&["$1\r\n4\r\n", ""], "info broken-connection"),
         // Nothing happened before the second step.

@@ -61,6 +61,7 @@ pub(super) struct Txn {
 /// A micro-operation and the bytes of its command.
 struct Request<'a> {
     command: &'a Command,
+    mop: Call,
     bytes: Vec<u8>,
     reads: bool,
 }
@@ -109,8 +110,8 @@ impl Txn {
             let command =
                 command.ok_or_else(|| format!("unsupported: client.ops.txn has no {}", mop.f))?;
             let bytes = command.words(&value)?;
-            requests.push(Request { command, bytes, reads: txn::reads(&mop.f) });
             keys.extend(self.watch.as_ref().map(|key| key.fill(None, &value)).transpose()?);
+            requests.push(Request { command, bytes, reads: txn::reads(&mop.f), mop });
         }
         Ok((requests, keys))
     }
@@ -133,7 +134,7 @@ impl Txn {
             early = requests.iter().take_while(|request| request.reads).count();
             for request in &requests[..early] {
                 let reply = link.ask(&request.bytes, most).await.map_err(fail)?;
-                let result = request.command.read(reply, &mut saved);
+                let result = request.command.read(reply, &mut saved, &request.mop, process);
                 // Nothing has been written yet.
                 results.push(result.map_err(|outcome| steps::whole(outcome, false, false))?);
             }
@@ -148,11 +149,15 @@ impl Txn {
             Reply::List(replies) if replies.len() == requests.len() - early => replies,
             reply => {
                 let odd = || Outcome::Info("bad-response: not a reply for each command".into());
-                return Err(self.exec.read(reply, &mut saved).err().unwrap_or_else(odd));
+                return Err(self
+                    .exec
+                    .read(reply, &mut saved, call, process)
+                    .err()
+                    .unwrap_or_else(odd));
             }
         };
         for (request, reply) in requests[early..].iter().zip(replies) {
-            let result = request.command.read(reply, &mut saved);
+            let result = request.command.read(reply, &mut saved, &request.mop, process);
             results.push(result.map_err(|outcome| steps::whole(outcome, true, true))?);
         }
         Ok(txn::answer(call, results))

@@ -1,0 +1,57 @@
+//! The lines that danso and a client's program exchange.
+
+use danso_vocab::codec::json;
+use danso_vocab::{Call, Outcome, Value};
+
+use crate::place::Place;
+
+/// The maximum number of characters of an error that are recorded.
+const WORDS: usize = 200;
+
+/// The line that requests an operation.
+pub(super) fn question(number: i64, call: &Call, place: &Place, port: Option<u16>) -> String {
+    let addresses = place.hosts.iter().map(|h| (h.id.to_string(), h.address(port).into()));
+    let home = place.hosts.get(place.home);
+    let line = Value::from_entries([
+        ("op", number.into()),
+        ("process", i64::from(place.process.0).into()),
+        ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
+        ("address", home.map_or(Value::Nil, |h| h.address(port).into())),
+        ("addresses", Value::Map(addresses.collect())),
+        ("f", call.f.to_string().into()),
+        ("key", call.key.clone().unwrap_or_default()),
+        ("value", call.arg.clone()),
+    ]);
+    json::to_string(&line) + "\n"
+}
+
+/// The outcome of operation `number` in a response.
+pub(super) fn understand(answer: &[u8], number: i64) -> Result<Outcome, String> {
+    let bad = |why: &str| Err(format!("bad-answer: {why}"));
+    let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
+    let Ok(answer) = json::from_str(text.trim()) else { return bad("not JSON") };
+    if answer.get("op").and_then(Value::int) != Some(number) {
+        return bad("it does not repeat the number under `op`");
+    }
+    let words = |usual: &str| {
+        let words = answer.get("error").and_then(Value::str).filter(|words| !words.is_empty());
+        words.unwrap_or(usual).chars().take(WORDS).collect::<String>()
+    };
+    match answer.get("type").and_then(Value::str) {
+        Some("ok") => Ok(Outcome::Ok(answer.get("value").cloned().unwrap_or_default())),
+        Some("fail") => Ok(Outcome::Fail(words("failed").into())),
+        Some("info") => Ok(Outcome::Info(words("unknown").into())),
+        _ => bad("its type is none of ok, fail, info"),
+    }
+}
+
+/// Whether the first line of a program reports that it is ready: `{"type":"ready"}`,
+/// `{"ready":true}` or `ready`.
+pub(super) fn is_ready_line(line: &[u8]) -> bool {
+    let Ok(text) = std::str::from_utf8(line).map(str::trim) else { return false };
+    let ready = |line: Value| {
+        line.get("type").and_then(Value::str) == Some("ready")
+            || line.get("op").is_none() && line.get("ready") == Some(&Value::Bool(true))
+    };
+    text.eq_ignore_ascii_case("ready") || json::from_str(text).is_ok_and(ready)
+}

@@ -1,0 +1,153 @@
+//! [`Running`]: one process of a client's program, and the exchange of lines with it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use danso_engine::target::Startup;
+use danso_engine::task;
+use danso_vocab::{Call, Outcome};
+use nix::sys::signal::{Signal, killpg};
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
+use nix::unistd::Pid;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep};
+
+use super::protocol::{is_ready_line, question, understand};
+use crate::place::Place;
+
+/// The maximum number of bytes of a response.
+const ANSWER: u64 = 1 << 20;
+/// How long a program that has closed its output may take to exit.
+const DYING: Duration = Duration::from_secs(1);
+/// How often its exit is polled.
+const LOOK: Duration = Duration::from_millis(2);
+
+/// The reason recorded if there is no response.
+pub(super) const DIED: &str = "client-died";
+
+/// A program, and everything it started; dropping this kills them.
+pub(super) struct Running {
+    input: ChildStdin,
+    lines: mpsc::Receiver<Vec<u8>>,
+    reader: JoinHandle<()>,
+    /// Closed once it has printed a line or has closed its output.
+    starting: watch::Receiver<()>,
+    /// Whether any program of the run has printed a ready line.
+    announces: Arc<AtomicBool>,
+    /// The number of operations it has received.
+    asked: i64,
+    /// Its process id and that of its group, until it is killed.
+    group: Option<Pid>,
+    child: Child,
+}
+
+impl Running {
+    /// Takes over a child that leads its own process group, with pipes for input and output.
+    pub(super) fn new(mut child: Child, announces: Arc<AtomicBool>) -> Option<Running> {
+        let group = Some(Pid::from_raw(child.id()?.cast_signed()));
+        let (input, output) = (child.stdin.take()?, child.stdout.take()?);
+        let ((send, lines), (started, starting)) = (mpsc::channel(1), watch::channel(()));
+        let reader = task::spawn(read_lines(output, send, started, announces.clone()));
+        Some(Running { input, lines, reader, starting, announces, asked: 0, group, child })
+    }
+
+    /// Returns the program, unless it has exited after an answer. If it has exited before its
+    /// first operation, that operation records how.
+    pub(super) fn usable(self) -> Option<Running> {
+        (self.asked == 0 || !self.ended()).then_some(self)
+    }
+
+    /// Its startup, unless it has printed a line.
+    pub(super) fn startup(&self) -> Option<Startup> {
+        self.starting.has_changed().ok()?;
+        let mut starting = self.starting.clone();
+        let finished = Box::pin(async move { while starting.changed().await.is_ok() {} });
+        Some(Startup { finished, announced: self.announces.load(Ordering::Relaxed) })
+    }
+
+    /// Whether it has exited. It is not reaped: its process id and that of its group stay reserved.
+    fn ended(&self) -> bool {
+        let Some(id) = self.group else { return true };
+        let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
+        !matches!(waitid(Id::Pid(id), flags), Ok(WaitStatus::StillAlive))
+    }
+
+    /// Kills it and everything it started.
+    fn kill(&mut self) {
+        if let Some(group) = self.group.take() {
+            let _gone_already = killpg(group, Signal::SIGKILL);
+        }
+    }
+
+    /// The outcome that the program reports.
+    ///
+    /// # Errors
+    /// If it reports none, or an invalid one: the operation may have had any effect.
+    pub(super) async fn ask(
+        &mut self,
+        call: &Call,
+        place: &Place,
+        port: Option<u16>,
+    ) -> Result<Outcome, String> {
+        self.asked += 1;
+        let line = question(self.asked, call, place, port);
+        let sent = async {
+            self.input.write_all(line.as_bytes()).await?;
+            self.input.flush().await
+        };
+        if sent.await.is_err() {
+            return Err(self.end().await);
+        }
+        match self.lines.recv().await {
+            Some(answer) if answer.ends_with(b"\n") => understand(&answer, self.asked),
+            Some(answer) if answer.len() as u64 == ANSWER => Err("answer-too-long".to_owned()),
+            _ => Err(self.end().await),
+        }
+    }
+
+    /// How it died, if it exits soon: it has closed its output.
+    async fn end(&mut self) -> String {
+        let deadline = Instant::now() + DYING;
+        while !self.ended() && Instant::now() < deadline {
+            sleep(LOOK).await;
+        }
+        let ended = self.ended();
+        self.kill();
+        match self.child.wait().await {
+            Ok(status) if ended => format!("{DIED}: {status}"),
+            _ => format!("{DIED}: it has closed its standard output"),
+        }
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.reader.abort();
+        self.kill();
+    }
+}
+
+/// Sends each line of a program's output, until that ends. The last line may be incomplete.
+/// Dropping `starting` reports that the first line has arrived.
+async fn read_lines(
+    output: ChildStdout,
+    lines: mpsc::Sender<Vec<u8>>,
+    starting: watch::Sender<()>,
+    announces: Arc<AtomicBool>,
+) {
+    let (mut output, mut starting) = (BufReader::new(output), Some(starting));
+    loop {
+        let mut line = Vec::new();
+        let read = (&mut output).take(ANSWER).read_until(b'\n', &mut line).await;
+        let is_whole = read.is_ok() && line.ends_with(b"\n");
+        if starting.take().is_some() && is_whole && is_ready_line(&line) {
+            announces.store(true, Ordering::Relaxed);
+        } else if lines.send(line).await.is_err() || !is_whole {
+            return;
+        }
+    }
+}
