@@ -10,9 +10,11 @@ use danso_vocab::{Finding, History, OpSpec, Plan, Results, Verdict};
 
 mod availability;
 mod coverage;
+mod effects;
 mod errors;
 pub(crate) mod expectation;
 mod faults;
+mod outcomes;
 
 /// Combines findings and the run's own evidence. `interrupted` comes from outside the history,
 /// which may not have been able to record it.
@@ -25,6 +27,7 @@ pub(crate) fn judge(
 ) -> Results {
     let faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
+    outcomes::suspect_wrong_failures(history, &mut findings);
     findings.extend(faults::crashes(history, &faults));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));
@@ -55,9 +58,14 @@ pub(crate) fn advice(results: &Results) -> Option<&'static str> {
         return None;
     }
     let of_the_run = |f: &Finding| f.checker == coverage::NAME && f.verdict == Verdict::Unknown;
-    Some(match results.findings.iter().any(of_the_run) {
-        true => "unknown is not valid: fix the causes listed above and run again",
-        false => "unknown is not valid: the run is complete, but its history could not be decided",
+    let is_run = results.seed.is_some();
+    Some(match (results.findings.iter().any(of_the_run), is_run) {
+        (true, true) => "unknown is not valid: fix the causes listed above and run again",
+        (true, false) => "unknown is not valid: this history tests too little",
+        (false, true) => {
+            "unknown is not valid: the run is complete, but its history could not be decided"
+        }
+        (false, false) => "unknown is not valid: the history could not be decided",
     })
 }
 

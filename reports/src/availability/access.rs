@@ -125,7 +125,8 @@ fn is_answered(op: Op<'_>) -> bool {
         (Status::Fail, None | Some("")) => op.f() == "cas",
         (Status::Fail, Some(reason)) => {
             let differs = || MISMATCHES.iter().any(|part| reason.contains(part));
-            REFUSALS.contains(&reason) || op.f() == "cas" && differs()
+            let word = reason.split_once(": ").map_or(reason, |(word, _)| word);
+            REFUSALS.contains(&word) || op.f() == "cas" && differs()
         }
     }
 }

@@ -143,7 +143,10 @@ impl Events<'_> {
                 }
                 (status, reason) => {
                     let certain = if status == Status::Fail { "failed" } else { "without outcome" };
-                    let reason = template(reason.unwrap_or_default());
+                    let reason = reason.unwrap_or_default();
+                    // The values of a mismatch differ in every run.
+                    let reason =
+                        template(if reason.starts_with("mismatch:") { "mismatch" } else { reason });
                     self.saw(&format!("{} {certain}: {reason}", op.f()), time);
                 }
             }

@@ -7,12 +7,16 @@ use danso_vocab::lean::{VecMap, VecSet};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
 
-use super::asked_for;
 use super::errors::quoted;
-use super::faults::{in_force, without_effect};
+use super::faults::in_force;
+use super::{asked_for, effects};
 
 /// The name of the finding.
 pub(super) const NAME: &str = "coverage";
+/// Fewer successes of one kind of operation are mentioned if most of its operations failed.
+const FEW: u64 = 5;
+/// The maximum number of such kinds that are mentioned.
+const MAX_RARE: usize = 3;
 
 /// Whether the run tested what it was meant to test.
 pub(super) fn coverage(
@@ -36,24 +40,38 @@ pub(super) fn coverage(
             missing.extend(after_healing(history, plan));
             missing.extend(during_faults(history, plan, faults));
         }
-        missing.extend(without_effect(plan, faults));
+        missing.extend(effects::missing(plan, faults));
         missing.extend(lost(history));
+    }
+    if missing.is_empty() && !history.ops().any(Op::is_ok) {
+        let errors = quoted(history.ops());
+        missing.push(format!("none of {} operations succeeded{errors}", history.len()));
     }
     if !missing.is_empty() {
         return Finding::unknown(NAME, missing.join("; "));
     }
-    let effective = faults.iter().filter(|f| f.bit).count();
-    let reason = match (plan, faults.len()) {
-        (None, _) if !history.ops().any(|op| op.is_ok()) => {
-            "but no operation is known to have happened, so nothing could contradict".to_owned()
+    let mut reasons = vec![match plan {
+        None => "the history has operations that succeeded".to_owned(),
+        Some(_) if faults.is_empty() => {
+            "every kind of operation succeeded; no faults were requested".to_owned()
         }
-        (None, _) => "the history has operations that succeeded".to_owned(),
-        (_, 0) => "every kind of operation succeeded; no faults were requested".to_owned(),
-        (_, n) => {
-            format!("every kind of operation succeeded and {effective} of {n} faults took effect")
-        }
-    };
-    Finding::valid(NAME, reason)
+        Some(_) => format!("every kind of operation succeeded and {}", effects::summary(faults)),
+    }];
+    reasons.extend(rarely_succeeded(history));
+    Finding::valid(NAME, reasons.join("; "))
+}
+
+/// Kinds of operations that succeeded so rarely that the verdict says little about them. That can
+/// be correct, as for a contended lock, so it is only mentioned.
+fn rarely_succeeded(history: &History) -> Vec<String> {
+    let is_rare = |ok: u64, total: u64| ok * 10 < total || ok < FEW && ok * 2 < total;
+    let rare =
+        history.counts().into_iter().filter(|(_, counts)| is_rare(counts.ok, counts.total()));
+    let words = rare.take(MAX_RARE).map(|(f, counts)| {
+        let errors = quoted(history.ops().filter(|op| op.f() == f));
+        format!("only {} of {} {f} operations succeeded{errors}", counts.ok, counts.total())
+    });
+    words.collect()
 }
 
 /// Kinds of operations in the load that never succeeded.

@@ -13,11 +13,13 @@ const LONGEST: usize = 200;
 /// The errors of these operations with their counts, in parentheses, to append to a sentence: `
 /// (errors: 180 × connection refused, 4 × timeout)`. Empty if there are none.
 pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
-    let mut counts = BTreeMap::<&str, u32>::new();
+    let mut counts = BTreeMap::<&str, (&str, u32)>::new();
     for reason in ops.filter_map(Op::reason) {
-        *counts.entry(reason).or_default() += 1;
+        // Mismatches differ in their values; the first one is the example.
+        let class = if reason.starts_with("mismatch: ") { "mismatch: " } else { reason };
+        counts.entry(class).or_insert((reason, 0)).1 += 1;
     }
-    let mut errors: Vec<_> = counts.into_iter().collect();
+    let mut errors: Vec<_> = counts.into_values().collect();
     errors.sort_dyn_by_key(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();

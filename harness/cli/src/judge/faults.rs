@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
-use danso_vocab::lean::{IntoTree, VecMap, VecSet};
+use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Start, Time, Value,
@@ -145,63 +145,4 @@ fn before(faults: &[FaultReport], time: Time, note: &Note) -> String {
         Some(FaultReport { id, kind, .. }) => format!(", during fault {id} ({kind})"),
         None => String::new(),
     }
-}
-
-/// With this many kinds of faults in effect, a run has tested the system even if one more kind had
-/// no chance to take effect.
-const MANY_KINDS: usize = 4;
-
-/// How long after a fault its nodes may still have nothing to do: they start, or wait for a leader.
-const RECOVERY: Duration = Duration::from_millis(500);
-
-/// Whether another fault explains why this one had no effect, as a paused node sends no packets that
-/// a partition could drop: one that took effect on the same node at the same time or just before. A
-/// fault of the same kind must have taken effect at another time, so that the run has tested this
-/// kind, unless it has tested many.
-pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
-    let Some((start, stop)) = fault.start.zip(fault.stop) else { return false };
-    let masks = |other: &&FaultReport| {
-        other.nodes.iter().any(|node| fault.nodes.contains(node))
-            && other.start.is_some_and(|began| began <= stop)
-            && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
-    };
-    let effective = || faults.iter().filter(|other| other.bit);
-    let kinds: VecSet<_> = effective().map(|other| &other.kind).collect();
-    (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
-}
-
-/// Faults without an observed effect, except those that another fault explains. Of faults that wait
-/// for the same log line one is enough: how often a node prints it cannot be known. A fault that
-/// began and was never healed always counts.
-/// Faults of one kind that failed in the same way are reported as one: an interrupted run has many.
-pub(super) fn without_effect(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
-    let trigger = |report: &FaultReport| {
-        let injection = plan.schedule.injections.iter().find(|i| i.id == report.id)?;
-        match &injection.start {
-            Start::At(_) => None,
-            Start::OnLog { text, .. } => Some((injection.fault.kind.clone(), text.clone())),
-        }
-    };
-    let effective: VecSet<_> = faults.iter().filter(|f| f.bit).filter_map(trigger).collect();
-    let without = faults.iter().filter(|f| {
-        let open = f.start.is_some() && f.stop.is_none();
-        let excused = trigger(f).is_some_and(|t| effective.contains(&t)) || masked(f, faults);
-        !f.bit && (open || !excused)
-    });
-    let mut alike = Vec::<(&FaultReport, usize)>::new();
-    for fault in without {
-        let same = |f: &FaultReport| f.kind == fault.kind && f.effect == fault.effect;
-        match alike.iter_mut().find(|(first, _)| same(first)) {
-            Some((_, more)) => *more += 1,
-            None => alike.push((fault, 0)),
-        }
-    }
-    let words = alike.into_iter().map(|(first, more)| {
-        let FaultReport { id, kind, effect, .. } = first;
-        match more {
-            0 => format!("fault {id} ({kind}) had no observed effect: {effect}"),
-            n => format!("fault {id} ({kind}) and {n} more had no observed effect: {effect}"),
-        }
-    });
-    words.collect()
 }

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use danso_engine::nemesis::RequiredEffect;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
 
@@ -8,8 +9,8 @@ use danso_vocab::{
     Outcome, Process, Schedule, Start, Time, Value,
 };
 
+use super::effects::masked;
 use super::expectation::{expectation, outcome};
-use super::faults::masked;
 use super::*;
 
 const OPS: &[OpSpec] =
@@ -247,6 +248,92 @@ fn every_fault_must_have_bitten() {
     assert_eq!(results.verdict, Verdict::Valid, "{}", results.reason);
     assert_eq!(results.faults[0].nodes, [NodeId(1)]);
     assert_eq!(results.faults[0].effect, "seen");
+}
+
+/// Judges a run with drawn faults: the kind of each, whether the user named it, and whether it took
+/// effect.
+fn with_drawn(faults: &[(&'static str, bool, bool)]) -> Results {
+    let mut plan = plan(vec![Start::At(Time(1)); faults.len()]);
+    let mut events = good();
+    for (injection, (kind, named, effective)) in plan.schedule.injections.iter_mut().zip(faults) {
+        injection.fault.kind = (*kind).into();
+        let required = if *named { RequiredEffect::Some } else { RequiredEffect::Optional };
+        required.store(&mut injection.fault);
+        let node = NodeId(injection.id.0 as u16 + 1);
+        let heal = Value::from_entries([("bit", (*effective).into()), ("effect", "none".into())]);
+        let notes = [Note::new(*kind, ()).nodes([node]), Note::new(note::HEAL, heal)];
+        events.splice(1..1, notes.map(|note| Event::Note(note.fault(injection.id))));
+    }
+    judged(events, &plan)
+}
+
+#[test]
+fn half_of_the_drawn_faults_and_one_of_each_named_kind_must_take_effect() {
+    let (kill, idle) = (("kill", false, true), ("partition", false, false));
+    let (named, named_idle) = (("partition", true, true), ("partition", true, false));
+    for (faults, verdict, reason) in [
+        (
+            &[kill, idle][..],
+            Verdict::Valid,
+            "1 of 2 faults took effect (no observed effect: F1 partition)",
+        ),
+        (&[kill, idle, idle], Verdict::Unknown, "only 1 of 3 drawn faults took effect; fault F1"),
+        (&[kill, named, named_idle], Verdict::Valid, "2 of 3 faults took effect"),
+        (&[kill, kill, named_idle], Verdict::Unknown, "no partition took effect; fault F2"),
+    ] {
+        let results = with_drawn(faults);
+        assert_eq!(results.verdict, verdict, "{}", results.reason);
+        assert!(results.reason.contains(reason), "{}", results.reason);
+    }
+}
+
+/// One operation for each outcome.
+fn operations(f: &'static str, outcomes: impl IntoIterator<Item = Outcome>) -> Vec<Event> {
+    let events = outcomes.into_iter().zip(100..).flat_map(|(outcome, process)| {
+        let (process, call) = (Process(process), Call::new(f, ()));
+        [Event::Invoke { process, node: None, call }, Event::Complete { process, outcome }]
+    });
+    events.collect()
+}
+
+fn history(events: Vec<Event>) -> History {
+    History::from_events((1..).map(Time).zip(events)).unwrap()
+}
+
+#[test]
+fn a_history_in_which_nothing_succeeded_is_unknown() {
+    let outcomes = [Outcome::Fail("refused".into()), Outcome::Info("timeout".into())];
+    let history = history(operations("write", outcomes));
+    let results = judge(&history, None, &[], vec![Finding::valid("x", "fine")], None);
+    assert_eq!(results.verdict, Verdict::Unknown);
+    assert!(results.reason.starts_with("none of 2 operations succeeded (errors: 1 × refused"));
+    assert!(!advice(&results).unwrap().contains("run"));
+}
+
+#[test]
+fn a_valid_run_mentions_operations_that_rarely_succeeded() {
+    let mut events = good();
+    let mismatch = |got: i32| Outcome::Fail(format!("mismatch: expected 0, got {got}").into());
+    events.splice(1..1, operations("write", (1..=20).map(mismatch)));
+    let results = judged(events, &plan(vec![]));
+    assert_eq!(results.verdict, Verdict::Valid);
+    let said = "only 1 of 21 write operations succeeded (errors: 20 × mismatch: expected 0, got 1)";
+    assert!(results.reason.ends_with(said), "{}", results.reason);
+}
+
+#[test]
+fn an_aborted_read_of_an_operation_that_never_succeeded_suspects_the_client() {
+    let reason = |outcomes: &[Outcome]| {
+        let history = history(operations("write", outcomes.to_vec()));
+        let mut findings = found(&["aborted-read"]).findings;
+        findings[0].anomalies[0].ops = vec![history.row(0).id()];
+        judge(&history, None, &[], findings, None).reason
+    };
+    let outcomes = [Outcome::Fail("http-200".into()), Outcome::Ok(Value::Nil)];
+    assert!(
+        reason(&outcomes[..1]).contains("the rule that records it as `fail` is probably wrong")
+    );
+    assert!(!reason(&outcomes).contains("probably wrong"));
 }
 
 #[test]

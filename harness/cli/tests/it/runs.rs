@@ -77,6 +77,40 @@ fn an_interrupted_run_heals_checks_and_reports() {
 }
 
 #[test]
+fn a_drawn_fault_without_effect_is_listed_and_a_scheduled_one_makes_the_run_unknown() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    let plan = |faults: &str| {
+        let args =
+            ["plan", "crdt", "--time", "15s", "--seed", "9091", "--faults", faults, "--json"];
+        let plan: serde_json::Value =
+            serde_json::from_str(&danso(dir.path(), &args).exits(0).out).unwrap();
+        let schedule = plan["schedule"].as_array().unwrap().iter();
+        let effects = schedule.map(|fault| fault["args"]["effect"].as_str().unwrap().to_owned());
+        effects.collect::<std::collections::BTreeSet<_>>()
+    };
+    assert_eq!(plan("auto"), ["optional".to_owned()].into());
+    assert_eq!(plan("kill"), ["some".to_owned()].into());
+    let run = |effect: &str| {
+        let fault = |at: &str, check: &str| {
+            format!(
+                "[[fault]]\nkind = 'custom'\nargs = {{ inject = 'true', heal = 'true', nodes = 'none', \
+                 check = '{check}', at = ['{at}'], for = '100ms', effect = '{effect}' }}\n"
+            )
+        };
+        let test =
+            "workload = 'register'\nload = { time = '3s', rate = 100 }\n[target]\nkind = 'noop'\n";
+        let test = format!("{test}{}{}", fault("100ms", "true"), fault("1s", "false"));
+        std::fs::write(dir.path().join("t.toml"), test).unwrap();
+        danso(dir.path(), &["run", "t.toml"])
+    };
+    run("optional").exits(0).says("1 of 2 faults took effect (no observed effect: F1 custom)");
+    danso(dir.path(), &["check", "danso-runs/latest"]).exits(0);
+    run("each").exits(2).says("fault F1 (custom) had no observed effect");
+    run("never").exits(254).says("expected each, some or optional");
+}
+
+#[test]
 fn two_runs_at_once_do_not_disturb_each_other() {
     let _turn = turn();
     for network in ["auto", "proxy", "none"] {

@@ -1,0 +1,126 @@
+//! Whether the faults of a run took effect often enough for it to have tested them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use danso_engine::nemesis::RequiredEffect;
+use danso_vocab::results::FaultReport;
+use danso_vocab::{Injection, Plan, Start};
+
+/// With this many kinds of faults in effect, a run has tested the system even if one more kind had
+/// no chance to take effect.
+const MANY_KINDS: usize = 4;
+/// How long after a fault its nodes may still have nothing to do: they start, or wait for a leader.
+const RECOVERY: Duration = Duration::from_millis(500);
+/// The maximum number of faults without effect that the reason of a valid run names.
+const MAX_LISTED: usize = 8;
+
+/// Each planned injection with its result.
+fn planned<'a>(
+    plan: &'a Plan,
+    faults: &'a [FaultReport],
+) -> impl Iterator<Item = (&'a Injection, &'a FaultReport)> + Clone {
+    plan.schedule.injections.iter().zip(faults)
+}
+
+/// Why the faults have not tested the system; empty if they have.
+pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
+    let mut missing = described(required_without_effect(plan, faults));
+    let drawn = planned(plan, faults)
+        .map(|(injection, fault)| (RequiredEffect::from_fault(&injection.fault), fault))
+        .filter(|(required, _)| *required != RequiredEffect::Each);
+    let without = || drawn.clone().map(|(_, fault)| fault).filter(|fault| !fault.bit);
+    let total = drawn.clone().count();
+    let effective = total - without().count();
+    if effective * 2 < total {
+        missing.push(format!("only {effective} of {total} drawn faults took effect"));
+        missing.extend(described(without()));
+        return missing;
+    }
+    let mut named = BTreeMap::<&str, Vec<&FaultReport>>::new();
+    for (_, fault) in drawn.filter(|(required, _)| *required == RequiredEffect::Some) {
+        named.entry(&fault.kind).or_default().push(fault);
+    }
+    for (kind, of_kind) in named {
+        if !faults.iter().any(|fault| fault.bit && fault.kind == kind) {
+            missing.push(format!("no {kind} took effect"));
+            missing.extend(described(of_kind));
+        }
+    }
+    missing
+}
+
+/// The effects of the faults of a valid run, as part of its reason.
+pub(super) fn summary(faults: &[FaultReport]) -> String {
+    let without: Vec<_> = faults.iter().filter(|fault| !fault.bit).collect();
+    let (total, effective) = (faults.len(), faults.len() - without.len());
+    let mut summary = format!("{effective} of {total} faults took effect");
+    if !without.is_empty() {
+        let named = without.iter().take(MAX_LISTED).map(|f| format!("{} {}", f.id, f.kind));
+        let mut named: Vec<_> = named.collect();
+        if without.len() > MAX_LISTED {
+            named.push(format!("{} more", without.len() - MAX_LISTED));
+        }
+        summary += &format!(" (no observed effect: {})", named.join(", "));
+    }
+    summary
+}
+
+/// Scheduled faults without an observed effect, except those that another fault explains. Of faults
+/// that wait for the same log line one is enough: how often a node prints it cannot be known. A
+/// fault that began and was never healed always counts, even if danso drew it.
+fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec<&'a FaultReport> {
+    let trigger = |(injection, fault): (&'a Injection, &'a FaultReport)| match &injection.start {
+        Start::At(_) => None,
+        Start::OnLog { text, .. } => Some((&fault.kind, text)),
+    };
+    let effective = planned(plan, faults).filter(|(_, fault)| fault.bit);
+    let triggered: BTreeSet<_> = effective.filter_map(trigger).collect();
+    let without = planned(plan, faults).filter(|&(injection, fault)| {
+        let open = fault.start.is_some() && fault.stop.is_none();
+        let excused = || {
+            RequiredEffect::from_fault(&injection.fault) != RequiredEffect::Each
+                || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))
+                || masked(fault, faults)
+        };
+        !fault.bit && (open || !excused())
+    });
+    without.map(|(_, fault)| fault).collect()
+}
+
+/// Whether another fault explains why this one had no effect, as a paused node sends no packets that
+/// a partition could drop: one that took effect on the same node at the same time or just before. A
+/// fault of the same kind must have taken effect at another time, so that the run has tested this
+/// kind, unless it has tested many.
+pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
+    let Some((start, stop)) = fault.start.zip(fault.stop) else { return false };
+    let masks = |other: &&FaultReport| {
+        other.nodes.iter().any(|node| fault.nodes.contains(node))
+            && other.start.is_some_and(|began| began <= stop)
+            && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
+    };
+    let effective = || faults.iter().filter(|other| other.bit);
+    let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
+    (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
+}
+
+/// A sentence for each of these faults without effect. Faults of one kind that failed in the same
+/// way are reported as one: an interrupted run has many.
+fn described<'a>(faults: impl IntoIterator<Item = &'a FaultReport>) -> Vec<String> {
+    let mut alike = Vec::<(&FaultReport, usize)>::new();
+    for fault in faults {
+        let same = |f: &FaultReport| f.kind == fault.kind && f.effect == fault.effect;
+        match alike.iter_mut().find(|(first, _)| same(first)) {
+            Some((_, more)) => *more += 1,
+            None => alike.push((fault, 0)),
+        }
+    }
+    let words = alike.into_iter().map(|(first, more)| {
+        let FaultReport { id, kind, effect, .. } = first;
+        match more {
+            0 => format!("fault {id} ({kind}) had no observed effect: {effect}"),
+            n => format!("fault {id} ({kind}) and {n} more had no observed effect: {effect}"),
+        }
+    });
+    words.collect()
+}
