@@ -1,5 +1,11 @@
 //! Arrows between boxes: chooses curves that do not cross other boxes.
 
+/// The length of a vector, but never 0, so that it can be a divisor. `f64::hypot` would make the
+/// binary need glibc 2.35.
+pub(super) fn length(dx: f64, dy: f64) -> f64 {
+    (dx * dx + dy * dy).sqrt().max(1e-9)
+}
+
 /// A box of the drawing.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Rect {
@@ -58,7 +64,7 @@ impl Curve {
 
     fn between(from: &Rect, to: &Rect, bend: f64) -> Curve {
         let (dx, dy) = (to.x - from.x, to.y - from.y);
-        let length = dx.hypot(dy).max(1e-9);
+        let length = length(dx, dy);
         let middle = ((from.x + to.x) / 2.0, (from.y + to.y) / 2.0);
         let control = (middle.0 + dy / length * bend, middle.1 - dx / length * bend);
         Curve { from: from.exit(control), control, to: to.exit(control) }

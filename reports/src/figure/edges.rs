@@ -4,7 +4,7 @@ use danso_vocab::figure::Edge;
 use danso_vocab::lean::SortOn;
 use maud::{Markup, html};
 
-use super::bend::{Curve, Rect};
+use super::bend::{Curve, Rect, length};
 use super::graph::{Drawn, Part, px};
 use crate::{Record, inert, link};
 
@@ -60,7 +60,7 @@ pub(super) fn arrow(edge: &Edge, curve: &Curve) -> Markup {
 /// A triangle at the end, pointing along the curve.
 fn head(curve: &Curve) -> String {
     let (dx, dy) = (curve.to.0 - curve.control.0, curve.to.1 - curve.control.1);
-    let length = dx.hypot(dy).max(1e-9);
+    let length = length(dx, dy);
     let (ux, uy) = (dx / length, dy / length);
     let (x, y) = curve.to;
     let side = |turn: f64| (x - 10.0 * ux - turn * 4.5 * uy, y - 10.0 * uy + turn * 4.5 * ux);

@@ -47,6 +47,8 @@ pub(super) fn page_of(file: File, len: u64) -> Response<Body> {
 /// Any file, as a download that the browser does not display.
 pub(super) fn download(name: &str, mut file: File, len: u64, asked: &HeaderMap) -> Response<Body> {
     let range = asked.get(header::RANGE).and_then(|range| range.to_str().ok());
+    // Files have no validators here, so no `If-Range` matches (RFC 9110, 13.1.5).
+    let range = range.filter(|_| !asked.contains_key(header::IF_RANGE));
     let part = match range.map(|range| part(range, len)) {
         None | Some(Part::All) => None,
         Some(Part::Of(from, to)) => Some((from, to)),

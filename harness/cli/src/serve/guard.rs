@@ -33,7 +33,11 @@ pub(super) async fn answer(app: Arc<App>, bound: IpAddr, request: Parts) -> Resp
         Some((status, words)) => refusal(status, &words),
         None => pages::answer(app, request).await,
     };
+    let is_method_refused = response.status() == StatusCode::METHOD_NOT_ALLOWED;
     let headers = response.headers_mut();
+    if is_method_refused {
+        headers.insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
+    }
     for (name, value) in ALWAYS {
         headers.insert(name, HeaderValue::from_static(value));
     }
