@@ -77,6 +77,9 @@ pub(crate) struct RunArgs {
     /// checked again after the run.
     #[arg(long)]
     pub(crate) check_live: bool,
+    /// Delete the data folders of the nodes after a valid run. History, logs and report stay.
+    #[arg(long)]
+    pub(crate) discard_data: bool,
     #[command(flatten)]
     pub(crate) limits: LimitArgs,
 }

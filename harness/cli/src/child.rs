@@ -15,6 +15,8 @@ use danso_vocab::{Plan, Results, codec};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use crate::github;
+
 /// How long a child may take to heal and to write its report after SIGINT.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The polling interval.
@@ -81,6 +83,9 @@ pub(crate) fn command<'a>(
     let since = Instant::now();
     let mut command = Command::new(exe);
     command.args(words).stdin(Stdio::null()).stdout(output).stderr(errors);
+    for variable in github::VARIABLES {
+        command.env_remove(variable);
+    }
     // A Ctrl-C at the terminal goes to this process only, which forwards it once.
     command.process_group(0);
     let parent = nix::unistd::getpid();

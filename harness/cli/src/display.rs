@@ -13,6 +13,7 @@ use danso_vocab::{Plan, Progress, Results, Value};
 
 use crate::load::Loaded;
 use crate::status_line::StatusLine;
+use crate::terminal::{self, say};
 use crate::{judge, record};
 
 /// How often a terminal is refreshed.
@@ -20,11 +21,11 @@ const TICK: Duration = Duration::from_millis(250);
 /// How often a line is printed if the output is not a terminal.
 const LINE: Duration = Duration::from_secs(5);
 
-/// Prints an error and what to do next, in one line.
+/// Prints an error and what to do next.
 pub(crate) fn error(error: &anyhow::Error) {
     let red = std::io::stderr().is_terminal();
     let (on, off) = if red { ("\u{1b}[1;31m", "\u{1b}[0m") } else { ("", "") };
-    eprintln!("{on}error:{off} {error:#}");
+    eprintln!("{on}error:{off} {}", terminal::message(&format!("{error:#}")));
 }
 
 /// How long checking may take before its progress is shown.
@@ -142,10 +143,10 @@ pub(crate) fn count(number: usize, thing: &str) -> String {
 /// Prints the most important results.
 pub(crate) fn print_summary(loaded: &Loaded, results: &Results) {
     let record = record::record(loaded, results, &[]);
-    println!("{}", danso_reports::text(&record).trim_end());
+    println!("{}", terminal::lines(&danso_reports::text(&record)));
     let expected = loaded.plan.as_ref().and_then(|plan| judge::expectation::outcome(plan, results));
     if let Some(words) = expected {
-        println!("expected    {words}");
+        say!("expected    {words}");
     }
     if let Some(advice) = judge::advice(results) {
         println!("{advice}");

@@ -3,6 +3,7 @@
 
 use std::fs::OpenOptions;
 use std::io::Write;
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context;
 use danso_reports::github;
@@ -15,36 +16,56 @@ fn is_here() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true")
 }
 
-/// Until it is dropped, the runner does not execute workflow commands in the output.
-pub(crate) struct CommandsPaused(Option<String>);
+/// The variables by which a runner identifies itself and takes the summary. Runs that danso starts
+/// itself do not inherit them: their output goes to files, and their parent reports for them.
+pub(crate) const VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
-impl CommandsPaused {
-    /// Starts, if a GitHub runner executes this process.
-    ///
-    /// # Errors
-    /// If the machine has no randomness: the token that ends it must be unpredictable.
-    pub(crate) fn new() -> anyhow::Result<CommandsPaused> {
-        if !is_here() {
-            return Ok(CommandsPaused(None));
-        }
-        let mut bytes = [0; 16];
-        getrandom::fill(&mut bytes)
-            .map_err(|e| anyhow::anyhow!("cannot draw an unpredictable word: {e}"))?;
-        let word: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        println!("::stop-commands::{word}");
-        Ok(CommandsPaused(Some(word)))
+/// Where to print the commands that stop and resume workflow commands.
+#[derive(Clone, Copy)]
+pub(crate) enum Stream {
+    Stdout,
+    /// For commands whose standard output may be read by programs.
+    Stderr,
+}
+
+/// While workflow commands are stopped: the token that resumes them, and where to print it.
+static STOPPED: Mutex<Option<(String, Stream)>> = Mutex::new(None);
+
+fn print_command(command: &str, stream: Stream) {
+    match stream {
+        Stream::Stdout => println!("{command}"),
+        Stream::Stderr => eprintln!("{command}"),
     }
 }
 
-impl Drop for CommandsPaused {
-    fn drop(&mut self) {
-        if let Some(word) = &self.0 {
-            println!("::{word}::");
-        }
+/// If a GitHub runner executes this process, it ignores workflow commands in the output from now
+/// on, until [`resume_commands`].
+///
+/// # Errors
+/// If the machine has no randomness: the token that resumes them must be unpredictable.
+pub(crate) fn stop_commands(stream: Stream) -> anyhow::Result<()> {
+    if !is_here() {
+        return Ok(());
+    }
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes)
+        .map_err(|e| anyhow::anyhow!("cannot draw an unpredictable word: {e}"))?;
+    let token: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    print_command(&format!("::stop-commands::{token}"), stream);
+    *STOPPED.lock().unwrap_or_else(PoisonError::into_inner) = Some((token, stream));
+    Ok(())
+}
+
+/// Ends the effect of [`stop_commands`], if that is in force.
+pub(crate) fn resume_commands() {
+    let stopped = STOPPED.lock().unwrap_or_else(PoisonError::into_inner).take();
+    if let Some((token, stream)) = stopped {
+        print_command(&format!("::{token}::"), stream);
     }
 }
 
 /// Prints annotations and adds to the step's summary, if a GitHub runner executes this process.
+/// Workflow commands are resumed for that, so no foreign text may be printed afterwards.
 ///
 /// # Errors
 /// If the summary cannot be written.
@@ -52,6 +73,7 @@ pub(crate) fn tell(suite: &Suite) -> anyhow::Result<()> {
     if !is_here() {
         return Ok(());
     }
+    resume_commands();
     print!("{}", github::annotations(suite));
     let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|file| !file.is_empty()) else {
         return Ok(());

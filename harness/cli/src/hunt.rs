@@ -36,7 +36,7 @@ use crate::args::TestArgs;
 use crate::exit::{Exit, usage};
 use crate::signals::listen_for_signals;
 use crate::spec::is_test_file;
-use crate::{display, draw, github};
+use crate::{display, draw};
 
 /// The options of the command line.
 pub(crate) struct Options {
@@ -73,7 +73,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<Exit> {
         let out = options.out.display();
         usage(format!("--out {out}: {e}; name a folder that can be written"))
     })?;
-    let hushed = github::CommandsPaused::new()?;
     let interrupt = Interrupt::default();
     listen_for_signals(&interrupt)?;
     let hunt = Hunt {
@@ -88,7 +87,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<Exit> {
     let search = Search::new(subject, corpus, options.guided, seed);
     let hunt = runner::run(options, &site, search, store.as_ref(), hunt, &interrupt)?;
     screen::summary(&hunt, site.root());
-    drop(hushed);
     Ok(Exit::from_verdict(hunt.verdict))
 }
 

@@ -35,6 +35,7 @@ mod signals;
 mod spec;
 mod status_line;
 mod suite;
+mod terminal;
 mod testing;
 mod unrecorded;
 mod watch;
@@ -44,6 +45,7 @@ use std::process::ExitCode;
 use clap::Parser;
 
 use cli::{Cli, Command, MaelstromCommand};
+use github::Stream;
 
 pub use danso_checkers as checkers;
 pub use danso_engine::target;
@@ -78,7 +80,30 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return exit::of_clap(&error),
     };
-    let result = match cli.command {
+    let result = stop_workflow_commands(&cli.command).and_then(|()| execute(cli.command));
+    danso_adapters::disconnect_hosts();
+    let exit = result.unwrap_or_else(|error| {
+        display::error(&error);
+        exit::of_error(&error)
+    });
+    github::resume_commands();
+    exit.code()
+}
+
+/// Keeps a GitHub runner from executing foreign text in the output of a command, its error included.
+fn stop_workflow_commands(command: &Command) -> anyhow::Result<()> {
+    match command {
+        // The output of a node is its log.
+        Command::Node { .. } => Ok(()),
+        Command::Run(_) | Command::Suite(_) | Command::Hunt(_) | Command::Maelstrom { .. } => {
+            github::stop_commands(Stream::Stdout)
+        }
+        _ => github::stop_commands(Stream::Stderr),
+    }
+}
+
+fn execute(command: Command) -> anyhow::Result<exit::Exit> {
+    match command {
         Command::Run(args) => commands::run::run(&args),
         Command::Check(args) => commands::check::check(&args),
         Command::Verify(args) => commands::verify::verify(&args),
@@ -99,14 +124,6 @@ pub fn main() -> ExitCode {
         Command::New { what, name, from } => commands::new::new(what, &name, from.as_deref()),
         Command::Help { topic } => commands::help::help(&topic),
         Command::Node { target, args } => commands::node::node(&target, args),
-    };
-    danso_adapters::disconnect_hosts();
-    match result {
-        Ok(exit) => exit.code(),
-        Err(error) => {
-            display::error(&error);
-            exit::of_error(&error).code()
-        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use anyhow::Context;
+use danso_engine::redact;
 use danso_engine::site::Site;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
@@ -59,12 +60,15 @@ fn filter() -> Targets {
     })
 }
 
-/// Writes to all open logs.
+/// Writes to all open logs, without secrets.
 struct Copies;
 
 impl Write for Copies {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        let failed = open().iter_mut().filter_map(|(_, file)| file.write_all(line).err()).last();
+        let text = String::from_utf8_lossy(line);
+        let text = redact::text(&text);
+        let write = |(_, file): &mut (u64, File)| file.write_all(text.as_bytes()).err();
+        let failed = open().iter_mut().filter_map(write).last();
         failed.map_or(Ok(line.len()), Err)
     }
 

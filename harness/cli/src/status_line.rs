@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use crate::terminal::{self, say_on_stderr};
+
 /// See the [module](self). Where stderr is not a terminal, it becomes a new line now and then.
 pub(crate) struct StatusLine {
     bar: ProgressBar,
@@ -37,10 +39,10 @@ impl StatusLine {
             return;
         }
         if self.moving {
-            self.bar.set_message(text());
+            self.bar.set_message(terminal::line(text()));
             self.bar.tick();
         } else {
-            eprintln!("{}", text());
+            say_on_stderr!("{}", text());
             self.printed = Instant::now();
         }
     }

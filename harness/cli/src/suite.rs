@@ -41,6 +41,8 @@ pub(crate) struct Options {
     pub(crate) junit: Option<PathBuf>,
     /// Whether to keep the run folders of tests that passed.
     pub(crate) keep_passed: bool,
+    /// Whether to delete the data folders of the nodes after a valid run.
+    pub(crate) discard_data: bool,
 }
 
 /// A suite as read from its file.
@@ -91,14 +93,12 @@ pub(crate) fn list(options: &Options) -> anyhow::Result<Exit> {
 /// Runs a suite.
 pub(crate) fn run(options: &Options) -> anyhow::Result<Exit> {
     let planned = Planned::new(options)?;
-    let hushed = github::CommandsPaused::new()?;
     let interrupt = Interrupt::default();
     listen_for_signals(&interrupt)?;
     let previous = store::previous(&options.out, &planned.name);
     let store = Store::create(&options.out, &planned.name, options.junit.clone())?;
     let suite = runner::run(options, planned, previous.as_ref(), &store, &interrupt)?;
     screen::summary(&suite, store.root());
-    drop(hushed);
     github::tell(&suite)?;
     Ok(exit(&suite))
 }

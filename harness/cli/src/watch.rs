@@ -17,6 +17,7 @@ use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 use crate::check::Budget;
 use crate::exit::usage;
 use crate::load;
+use crate::terminal::say_on_stderr;
 
 /// The shortest pause between two checks.
 const REST: Duration = Duration::from_millis(250);
@@ -121,7 +122,7 @@ fn follow(
         match seen {
             Ok(reason) => {
                 stop_load.raise(&reason);
-                eprintln!("{reason}");
+                say_on_stderr!("{reason}");
                 return reason;
             }
             // An interrupted check has not covered all of it.

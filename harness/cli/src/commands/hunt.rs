@@ -25,7 +25,7 @@ Exit codes: 0 no anomaly, 1 an anomaly was found, 2 unknown: interrupted, or too
 pub(crate) struct HuntArgs {
     #[command(flatten)]
     test: TestArgs,
-    /// Start no more clusters after this time.
+    /// Start no more clusters after this time, not even to shrink an anomaly.
     #[arg(long, value_name = "TIME", default_value = "10m")]
     budget: String,
     /// Clusters that run at once. Default: as many as do not compete for processors.

@@ -12,6 +12,7 @@ pub(crate) use self::flags::MaelstromArgs;
 use crate::args::{LimitArgs, RunArgs, TestArgs};
 use crate::child::{self, Order};
 use crate::exit::{Exit, usage};
+use crate::terminal::say;
 use crate::{display, draw, signals};
 
 /// Writes the test file, prints its name and runs it.
@@ -23,8 +24,8 @@ pub(crate) fn test(args: &MaelstromArgs) -> anyhow::Result<Exit> {
     };
     std::fs::create_dir_all(&args.out).map_err(unwritable)?;
     std::fs::write(&file, written.text).map_err(unwritable)?;
-    written.notes.iter().for_each(|note| println!("note: {note}"));
-    println!("test file   {}", file.display());
+    written.notes.iter().for_each(|note| say!("note: {note}"));
+    say!("test file   {}", file.display());
     if args.test_count > 1 {
         return repeat(args, &file);
     }
@@ -50,7 +51,7 @@ fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
     let first = args.seed.map_or_else(draw::fresh_seed, Ok)?;
     for number in 0..args.test_count {
         let seed = first.wrapping_add(number.into());
-        println!("test {} of {}, seed {seed}", number + 1, args.test_count);
+        say!("test {} of {}, seed {seed}", number + 1, args.test_count);
         let mut words =
             vec![file.to_string_lossy().into_owned(), "--seed".into(), seed.to_string()];
         words.extend(args.network.iter().flat_map(|word| ["--network".into(), word.clone()]));
@@ -70,10 +71,10 @@ fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
             }
         }
         if let Some(signal) = interrupt.raised() {
-            println!("{signal}: {} of {} tests were run", number + 1, args.test_count);
+            say!("{signal}: {} of {} tests were run", number + 1, args.test_count);
             return Ok(Exit::Unknown);
         }
     }
-    println!("{} of {} tests are valid", args.test_count, args.test_count);
+    say!("{} of {} tests are valid", args.test_count, args.test_count);
     Ok(Exit::Valid)
 }

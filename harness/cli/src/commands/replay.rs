@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::exit::{Exit, usage};
 use crate::parts::Parts;
 use crate::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::terminal::say;
 use crate::{display, signals};
 
 /// Examples of `--help`.
@@ -55,8 +56,8 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     runnable(&plan, &args.run)?;
     let wanted = original.as_ref().map(anomalies).unwrap_or_default();
     if !args.json {
-        println!("{}", display::headline(&plan));
-        println!("{}", before(original.as_ref(), &wanted));
+        say!("{}", display::headline(&plan));
+        say!("{}", before(original.as_ref(), &wanted));
     }
     let interrupt = Interrupt::default();
     signals::listen_for_signals(&interrupt)?;
@@ -74,7 +75,7 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     };
     let shown = |attempt: &Attempt| {
         if !args.json {
-            println!("{}", line(attempt, args.times));
+            say!("{}", line(attempt, args.times));
         }
     };
     let attempts = repeat.run(shown, |attempt| args.until_found && found(attempt))?;
@@ -82,9 +83,9 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     if args.json {
         println!("{:#}", as_json(&attempts, &rates, &out));
     } else {
-        summary(&rates, &attempts).iter().for_each(|line| println!("{line}"));
+        summary(&rates, &attempts).iter().for_each(|line| say!("{line}"));
         if let Some(why) = interrupt.raised() {
-            println!("interrupted {why}: {} of {} runs were made", attempts.len(), args.times);
+            say!("interrupted {why}: {} of {} runs were made", attempts.len(), args.times);
         }
     }
     let worst = attempts.iter().map(exit).max();

@@ -8,12 +8,13 @@ use crate::exit::Exit;
 use crate::launch;
 use crate::load;
 use crate::record::html;
+use crate::terminal::say;
 
 /// Writes `report.html` again; checks first if there are no results yet.
 pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
     let loaded = load::load_run(&args.run)?;
     for notice in &loaded.notices {
-        println!("note: {notice}");
+        say!("note: {notice}");
     }
     let results = match &loaded.results {
         Some(results) => results.clone(),
@@ -22,6 +23,6 @@ pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
     let site = loaded.site.as_ref().context("a run folder has a place")?;
     let html = html(&loaded, &results)?;
     load::write_whole(&site.report(), html.as_bytes())?;
-    println!("report: {}", site.report().display());
+    say!("report: {}", site.report().display());
     Ok(Exit::Valid)
 }

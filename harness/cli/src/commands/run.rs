@@ -4,7 +4,8 @@ use std::path::Path;
 
 use danso_engine::network::{self, Choice, NetworkError};
 use danso_engine::progress::Interrupt;
-use danso_vocab::{Plan, codec};
+use danso_engine::site::Site;
+use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::args::{RunArgs, TestArgs};
 use crate::check::Budget;
@@ -13,6 +14,7 @@ use crate::launch::Launch;
 use crate::parts::Parts;
 use crate::spec::{Spec, is_test_file};
 use crate::suite::single;
+use crate::terminal::say;
 use crate::{display, draw, github, signals};
 
 /// Runs a test.
@@ -20,11 +22,10 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let budget = Budget::from_args(&args.limits)?;
     let plan = plan(&args.test)?;
     let parts = Parts::new(&plan)?;
-    let hushed = github::CommandsPaused::new()?;
-    println!("{}", display::headline(&plan));
+    say!("{}", display::headline(&plan));
     parts.target.fits().map_err(usage)?;
     for reason in &plan.left_out {
-        println!("left out: {reason}");
+        say!("left out: {reason}");
     }
     // Before any thread is started: a rootless network moves this process into a namespace.
     let choice: Choice = plan.network.parse().map_err(|e: NetworkError| usage(e.to_string()))?;
@@ -48,12 +49,26 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     .run(&prepared)?;
     display::print_summary(&ended.loaded, &ended.results);
     ended.whole()?;
-    println!("report      {}", ended.site.report().display());
-    drop(hushed);
+    say!("report      {}", ended.site.report().display());
+    if args.discard_data && ended.results.verdict == Verdict::Valid {
+        discard_data(&ended.site, &plan);
+    }
     let mut suite = single::of_run(&plan, &ended.loaded, &ended.results);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::tell(&suite)?;
     Ok(Exit::from_verdict(ended.results.verdict))
+}
+
+/// Deletes the data folders of the nodes. A folder that stays does not change the verdict.
+fn discard_data(site: &Site, plan: &Plan) {
+    for folder in NodeId::all(plan.target.nodes()).into_iter().map(|node| site.data(node)) {
+        match std::fs::remove_dir_all(&folder) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                say!("note: --discard-data: {}: {error}; remove it by hand", folder.display());
+            }
+            _ => {}
+        }
+    }
 }
 
 /// The requested plan: drawn, or read from a plan.json.

@@ -61,6 +61,9 @@ pub(crate) struct SuiteArgs {
     /// Which run folders to keep. `failed` deletes those of tests that passed.
     #[arg(long, value_enum, default_value = "all")]
     keep: Keep,
+    /// Delete the data folders of the nodes after each valid run.
+    #[arg(long)]
+    discard_data: bool,
     /// List the tests without running them.
     #[arg(long)]
     list: bool,
@@ -103,6 +106,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         out: args.out.clone(),
         junit: args.junit.clone(),
         keep_passed: args.keep == Keep::All,
+        discard_data: args.discard_data,
     };
     if args.list { suite::list(&options) } else { suite::run(&options) }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_vocab::lean::IntoTree;
@@ -17,10 +17,11 @@ const TRIES: &str = "2";
 const CONFIRM: &str = "3";
 /// The name of the smallest history, in the run folder.
 const SMALLEST: &str = "shrunk.jsonl";
-/// Time to look for it.
+/// The longest time to look for it, and the time that it gets if the budget is spent.
 const OF_HISTORY: Duration = Duration::from_secs(60);
-/// Time besides the search for a smaller plan: the first runs and the last ones.
-const BESIDE_SEARCH: Duration = Duration::from_secs(600);
+const OF_HISTORY_AT_LEAST: Duration = Duration::from_secs(2);
+/// How long the run may take that is in progress when the budget is spent, if it hangs.
+const LAST_RUN: Duration = Duration::from_secs(300);
 
 /// The identities of all anomalies in these results. An anomaly has one name whatever its keys and
 /// values are; a node can crash for different reasons.
@@ -62,7 +63,8 @@ pub(super) fn free_file(folder: &Path, stem: &str) -> PathBuf {
 }
 
 /// Repeats a run with smaller and smaller plans, by `danso shrink --schedule`, and writes the
-/// smallest one that still shows its anomaly to `test`. `out` is a folder for this alone.
+/// smallest one that still shows its anomaly to `test`. `out` is a folder for this alone. The
+/// search takes at most `budget`, and no run starts after `deadline`.
 ///
 /// # Errors
 /// If danso cannot start itself, or `out` cannot be written.
@@ -71,16 +73,20 @@ pub(super) fn shrink(
     test: &Path,
     out: &Path,
     budget: Duration,
+    deadline: Instant,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Smallest> {
     std::fs::create_dir_all(out)?;
-    let history = shrink_history(run, out, interrupt)?;
+    let left = || deadline.saturating_duration_since(Instant::now());
+    let history =
+        shrink_history(run, out, left().clamp(OF_HISTORY_AT_LEAST, OF_HISTORY), interrupt)?;
+    let limit = format!("--time-limit={}ms", left().as_millis());
     let search = format!("--budget={}ms", budget.as_millis());
-    let flags = ["--schedule", "--tries", TRIES, "--confirm", CONFIRM, &search, "--test"];
+    let flags = ["--schedule", "--tries", TRIES, "--confirm", CONFIRM, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let printed = out.join("shrink.txt");
-    child::command(words, &printed, Some(budget + BESIDE_SEARCH), interrupt)?;
+    child::command(words, &printed, Some(left() + LAST_RUN), interrupt)?;
     let said = std::fs::read(&printed).unwrap_or_default();
     Ok(Smallest { history, ..smallest(test, &String::from_utf8_lossy(&said)) })
 }
@@ -90,11 +96,12 @@ pub(super) fn shrink(
 fn shrink_history(
     run: &Path,
     out: &Path,
+    timeout: Duration,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Option<PathBuf>> {
     let file = run.join(SMALLEST);
     let words = [OsStr::new("shrink"), run.as_os_str(), OsStr::new("--out"), file.as_os_str()];
-    child::command(words, &out.join("history.txt"), Some(OF_HISTORY), interrupt)?;
+    child::command(words, &out.join("history.txt"), Some(timeout), interrupt)?;
     Ok(Some(file).filter(|file| file.is_file()))
 }
 

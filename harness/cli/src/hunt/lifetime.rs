@@ -45,7 +45,7 @@ pub(super) fn run(
     let Proposal { plan, live } = proposal;
     let file = out.join("plan.json");
     child::write_plan(&plan, &file)?;
-    let mut args = vec![file.to_string_lossy().into_owned()];
+    let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
     let timeout = Some(plan.load.time * 3 + BESIDE_LOAD);
     let ended = child::run(&Order { args: &args, out, timeout }, interrupt)?;

@@ -81,8 +81,10 @@ pub(super) fn run(
             {
                 let (say, run, test) = (say.clone(), round.run_folder(i), round.test_file(i));
                 let out = site.root().join(format!("s{}", i + 1));
+                let deadline = round.since + options.budget;
                 scope.spawn(move || {
-                    let shrunk = finding::shrink(&run, &test, &out, options.shrink, interrupt);
+                    let shrunk =
+                        finding::shrink(&run, &test, &out, options.shrink, deadline, interrupt);
                     // The receiver outlives all threads.
                     let _ = say.send(match shrunk {
                         Ok(smallest) => Said::Shrunk(i, smallest),
@@ -327,7 +329,9 @@ impl Round<'_> {
         if let Some(file) = smallest.file {
             let file = file.to_string_lossy().into_owned();
             found.reproduce = display::shell(["danso", "run", &file]);
-            self.screen.print(&format!("test        {file}: {}", found.recurs));
+            let recurs = Some(&*found.recurs).filter(|recurs| !recurs.is_empty());
+            let recurs = recurs.unwrap_or("no time was left to confirm it");
+            self.screen.print(&format!("test        {file}: {recurs}"));
             found.test = Some(file);
         } else {
             self.screen.print(&format!("no test     {}", found.recurs));

@@ -8,6 +8,7 @@ use danso_reports::hunt::{Found, Hunt};
 use danso_reports::inert_line;
 
 use crate::status_line::StatusLine;
+use crate::terminal::{self, say};
 
 /// How often a line is printed if the output is not a terminal.
 const LINE: Duration = Duration::from_secs(30);
@@ -25,7 +26,7 @@ impl Screen {
     }
 
     pub(super) fn print(&self, line: &str) {
-        self.0.print(line);
+        self.0.print(&terminal::line(line));
     }
 
     pub(super) fn found(&self, found: &Found) {
@@ -67,24 +68,24 @@ pub(super) fn summary(hunt: &Hunt, root: &Path) {
     println!();
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), REASON);
-        println!("anomaly     {names}, in {} of {} lifetimes", found.times, hunt.lifetimes.total());
-        println!("            {}", inert_line(&found.reason, REASON));
+        say!("anomaly     {names}, in {} of {} lifetimes", found.times, hunt.lifetimes.total());
+        say!("            {}", inert_line(&found.reason, REASON));
         if let Some(test) = &found.test {
-            println!("            test       {test}");
+            say!("            test       {test}");
         }
         if !found.recurs.is_empty() {
-            println!("            recurs in  {}", inert_line(&found.recurs, REASON));
+            say!("            recurs in  {}", inert_line(&found.recurs, REASON));
         }
         if let Some(folder) = &found.folder {
-            println!("            report     {}", root.join(folder).join("report.html").display());
+            say!("            report     {}", root.join(folder).join("report.html").display());
         }
         if let Some(history) = &found.history {
-            println!("            shrunk     {}", root.join(history).display());
+            say!("            shrunk     {}", root.join(history).display());
         }
-        println!("            reproduce  {}", inert_line(&found.reproduce, 2000));
+        say!("            reproduce  {}", inert_line(&found.reproduce, 2000));
     }
     let counts = hunt.lifetimes;
-    println!(
+    say!(
         "lifetimes   {} in {:.1} s: {} valid, {} invalid, {} unknown, {} failed",
         counts.total(),
         hunt.took.as_secs_f64(),
@@ -93,16 +94,16 @@ pub(super) fn summary(hunt: &Hunt, root: &Path) {
         counts.unknown,
         counts.failed
     );
-    println!("behaviours  {}", behaviours(hunt));
+    say!("behaviours  {}", behaviours(hunt));
     let (tried, of) = hunt.combinations();
-    println!(
+    say!(
         "faults      {tried} of {of} combinations of a fault and a role took effect{}",
         missing(hunt)
     );
-    println!("verdict     {}", hunt.verdict);
-    println!("reason      {}", inert_line(&hunt.reason, REASON));
-    println!("reproduce   {}", inert_line(&hunt.reproduce, 2000));
-    println!("report      {}", root.join("report.html").display());
+    say!("verdict     {}", hunt.verdict);
+    say!("reason      {}", inert_line(&hunt.reason, REASON));
+    say!("reproduce   {}", inert_line(&hunt.reproduce, 2000));
+    say!("report      {}", root.join("report.html").display());
 }
 
 /// Some of the combinations that did not take effect.

@@ -15,6 +15,7 @@ use super::test_file;
 use crate::commands::replay;
 use crate::exit::{Exit, usage};
 use crate::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::terminal::{say, say_on_stderr};
 use crate::{child, display, load, signals, spec};
 
 /// How to shrink a plan.
@@ -32,6 +33,10 @@ pub(crate) struct RerunArgs {
     /// With --schedule: time limit of the search, as in 5m; the confirmation follows.
     #[arg(long, value_name = "TIME", default_value = "5m", requires = "schedule")]
     budget: String,
+    /// With --schedule: start no run after this time, not even to confirm the result. The search
+    /// then takes at most two thirds of it.
+    #[arg(long, value_name = "TIME", requires = "schedule")]
+    time_limit: Option<String>,
     /// With --schedule: the test file to write.
     #[arg(long, value_name = "FILE.toml", default_value = "shrunk.toml", requires = "schedule")]
     test: PathBuf,
@@ -46,6 +51,9 @@ pub(crate) struct RerunArgs {
 /// If the run has no plan or no anomaly, or the plan cannot be run here.
 pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
     let budget = spec::duration("--budget", &args.budget).map_err(usage)?;
+    let limit = args.time_limit.as_deref().map(|limit| spec::duration("--time-limit", limit));
+    let limit = limit.transpose().map_err(usage)?;
+    let began = Instant::now();
     if args.test.extension().is_none_or(|extension| extension != "toml") {
         return Err(usage(format!("--test {}: test files end in .toml", args.test.display())));
     }
@@ -60,8 +68,8 @@ pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         return Err(usage(format!("{run}: its verdict is {verdict}: there is no anomaly to keep")));
     }
     replay::runnable(&original, run)?;
-    println!("{}", display::headline(&original));
-    println!("to recur    {}", wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or "));
+    say!("{}", display::headline(&original));
+    say!("to recur    {}", wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or "));
     let interrupt = Interrupt::default();
     signals::listen_for_signals(&interrupt)?;
     let out = replay::folder(&args.runs, "shrink", &original);
@@ -71,14 +79,16 @@ pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         needed: args.tries,
         out: &out,
         interrupt: &interrupt,
-        until: Instant::now() + budget,
+        until: began + budget,
+        deadline: limit.map(|limit| began + limit),
         count: 0,
         recurred: None,
         accepted: Vec::new(),
     };
     let plan = in_milliseconds(&original);
-    if !runner.begin(&plan)? {
-        println!(
+    // Without the time to find out, the plan of the run is still a test.
+    if !runner.begin(&plan)? && !runner.is_late() {
+        say!(
             "the plan as it is did not show it again in {} runs: raise --tries, or see how often \
              it does with `danso replay {}`",
             args.tries,
@@ -86,11 +96,12 @@ pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         );
         return Ok(Exit::Unknown);
     }
-    runner.until = Instant::now() + budget;
+    let search_ends = limit.map(|limit| began + limit * 2 / 3);
+    runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| came_to_light(folder, names));
     let smallest = minimize(&plan, at, |plan| runner.answer(plan))?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
-    println!("smallest    {}{why}", described(&smallest));
+    say!("smallest    {}{why}", described(&smallest));
     let Confirmed { plan: mut small, rate, folder } = runner.confirm(smallest, args.confirm)?;
     expect(&mut small, &wanted);
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
@@ -107,7 +118,10 @@ struct Runner<'a> {
     needed: u32,
     out: &'a Path,
     interrupt: &'a Interrupt,
+    /// When the search ends.
     until: Instant,
+    /// No run starts after this.
+    deadline: Option<Instant>,
     count: u32,
     /// The last run folder in which it recurred, and the anomalies found there.
     recurred: Option<(PathBuf, BTreeSet<String>)>,
@@ -116,6 +130,10 @@ struct Runner<'a> {
 }
 
 impl Runner<'_> {
+    fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
     /// Why no further plan is tried.
     fn over(&self) -> Option<&'static str> {
         if self.interrupt.raised().is_some() {
@@ -127,6 +145,9 @@ impl Runner<'_> {
     /// Runs the plan unchanged; returns whether the anomaly recurs at all. Its frequency determines
     /// the requirement for smaller plans: one that shows it by chance would mislead the search.
     fn begin(&mut self, plan: &Plan) -> anyhow::Result<bool> {
+        if self.is_late() {
+            return Ok(false);
+        }
         let found = self.tried(plan, true)?;
         self.needed = found.clamp(1, self.tries / 2 + 1);
         Ok(found > 0)
@@ -139,7 +160,7 @@ impl Runner<'_> {
         let found = self.tried(plan, false)?;
         Ok(match found >= self.needed {
             true => Answer::Recurs,
-            false if self.interrupt.raised().is_some() => Answer::Over,
+            false if self.interrupt.raised().is_some() || self.is_late() => Answer::Over,
             false => Answer::Gone,
         })
     }
@@ -161,7 +182,7 @@ impl Runner<'_> {
                 counted.fetch_add(1, Ordering::Relaxed);
                 let reported = hits.load(Ordering::Relaxed) >= self.needed
                     || misses.load(Ordering::Relaxed) > tries - self.needed;
-                reported && !all
+                reported && !all || self.is_late()
             },
         )?;
         let hit: Vec<&Attempt> = attempts.iter().filter(|attempt| found(attempt)).collect();
@@ -176,7 +197,7 @@ impl Runner<'_> {
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
         let often = hit.len() as u32;
         let word = if said.is_empty() { "gone".to_owned() } else { said.join(", ") };
-        println!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}");
+        say!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}");
         let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
         match folder.filter(|_| often >= self.needed || all) {
             Some(folder) => {
@@ -199,7 +220,7 @@ impl Runner<'_> {
         // The folder of the plan they belong to.
         let plan = folder.ancestors().find(|above| above.parent() == Some(&out));
         if let Some(Err(error)) = plan.map(std::fs::remove_dir_all) {
-            eprintln!("note: {}: {error}: remove it by hand", folder.display());
+            say_on_stderr!("note: {}: {error}: remove it by hand", folder.display());
         }
     }
 
@@ -211,7 +232,7 @@ impl Runner<'_> {
         let mut candidate = best.plan.clone();
         for step in 0..=TAKEN_BACK {
             let Some((rate, folder)) = self.confirmed(&candidate, times, step)? else { break };
-            println!("recurs in   {rate}: {}", described(&candidate));
+            say!("recurs in   {rate}: {}", described(&candidate));
             if best.rate.is_none_or(|before| before.share() < rate.share()) {
                 best = Confirmed { plan: candidate, rate: Some(rate), folder };
             }
@@ -219,20 +240,21 @@ impl Runner<'_> {
                 break;
             }
             let Some(before) = self.accepted.pop() else { break };
-            println!("that is too rarely for a test: taking back the last step");
+            say!("that is too rarely for a test: taking back the last step");
             candidate = before;
         }
         Ok(best)
     }
 
-    /// How often a plan shows the anomaly, and a run in which it did; `None` if interrupted.
+    /// How often a plan shows the anomaly, and a run in which it did; `None` if interrupted or
+    /// out of time.
     fn confirmed(
         &self,
         plan: &Plan,
         times: u32,
         step: usize,
     ) -> anyhow::Result<Option<(Rate, Option<PathBuf>)>> {
-        if self.interrupt.raised().is_some() {
+        if self.interrupt.raised().is_some() || self.is_late() {
             return Ok(None);
         }
         let out = self.out.join(format!("confirmed-{}", step + 1));
@@ -240,9 +262,9 @@ impl Runner<'_> {
         let found = |names: &BTreeSet<String>| !names.is_disjoint(self.wanted);
         let shown = |attempt: &Attempt| {
             let word = if found(&attempt.anomalies()) { "recurred" } else { "gone" };
-            println!("  confirming, run {} of {times}: {word}", attempt.number);
+            say!("  confirming, run {} of {times}: {word}", attempt.number);
         };
-        let attempts = repeat.run(shown, |_| false)?;
+        let attempts = repeat.run(shown, |_| self.is_late())?;
         let counted = attempts.iter().filter(|attempt| attempt.ended.results.is_some());
         let hits = || attempts.iter().filter(|attempt| found(&attempt.anomalies()));
         let rate = Rate { found: hits().count() as u32, of: counted.count() as u32 };
@@ -316,7 +338,7 @@ fn heading(
     ));
     lines.push(match rate {
         Some(rate) => format!("It then recurred in {rate}."),
-        None => "Interrupted before its recurrences were counted.".to_owned(),
+        None => "Stopped before its recurrences were counted.".to_owned(),
     });
     lines
 }
@@ -326,23 +348,18 @@ fn stored(small: &Plan, args: &RerunArgs, heading: &[String]) -> anyhow::Result<
     match test_file::write(small, &args.test, heading) {
         Ok(text) => {
             load::write_whole(&args.test, text.as_bytes())?;
-            println!("test file   {}", args.test.display());
-            println!(
-                "run         {}",
-                display::shell(["danso", "run", &args.test.to_string_lossy()])
-            );
+            say!("test file   {}", args.test.display());
+            say!("run         {}", display::shell(["danso", "run", &args.test.to_string_lossy()]));
         }
         Err(why) => {
             let file = args.test.with_extension("json");
             child::write_plan(small, &file)?;
-            println!("note: no test file: {why:#}");
+            say!("note: no test file: {why:#}");
             if let Some(dir) = small.target.options.get("dir").and_then(Value::str) {
-                println!(
-                    "note: its paths begin at {dir}: a test file in there could say it (--test)"
-                );
+                say!("note: its paths begin at {dir}: a test file in there could say it (--test)");
             }
-            println!("plan        {}", file.display());
-            println!("run         {}", display::shell(["danso", "run", &file.to_string_lossy()]));
+            say!("plan        {}", file.display());
+            say!("run         {}", display::shell(["danso", "run", &file.to_string_lossy()]));
         }
     }
     Ok(())

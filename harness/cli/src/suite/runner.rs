@@ -165,7 +165,8 @@ fn tries(
     case: &Case,
     say: &mpsc::Sender<Said>,
 ) -> anyhow::Result<()> {
-    let words = case.words();
+    let mut words = case.words();
+    words.extend(options.discard_data.then(|| "--discard-data".to_owned()));
     let usual = 3 * case.load + Duration::from_secs(180);
     let timeout = case.timeout.or(options.timeout).unwrap_or(usual);
     let mut attempt = 0;

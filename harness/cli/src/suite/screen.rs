@@ -10,6 +10,7 @@ use danso_vocab::lean::VecMap;
 
 use super::Options;
 use crate::status_line::StatusLine;
+use crate::terminal::{self, say};
 
 /// How often a line is printed if the output is not a terminal.
 const LINE: Duration = Duration::from_secs(30);
@@ -25,7 +26,7 @@ pub(super) struct Screen {
 impl Screen {
     pub(super) fn new(suite: &Suite, options: &Options) -> Screen {
         let budget = options.budget.map_or_else(String::new, |b| format!(", for {b:?}"));
-        println!(
+        say!(
             "suite {}: {} tests, seed {}, {} at once{budget}",
             shown(&suite.name),
             suite.tests.len(),
@@ -81,7 +82,10 @@ fn line(test: &Test) -> String {
     let flaky = test.flakiness().map_or_else(String::new, |flaky| format!("  {flaky}:"));
     let reason = match test.outcome {
         Outcome::Passed => String::new(),
-        _ => format!("{flaky}  {}", danso_reports::inert_line(&test.reason, REASON)),
+        _ => terminal::line(format_args!(
+            "{flaky}  {}",
+            danso_reports::inert_line(&test.reason, REASON)
+        )),
     };
     format!("{} {time:>9}    {}{reason}", word(test.outcome), shown(&test.name))
 }
@@ -108,7 +112,7 @@ fn word(outcome: Outcome) -> String {
 }
 
 fn shown(text: &str) -> String {
-    danso_reports::inert_line(text, 200)
+    terminal::line(danso_reports::inert_line(text, 200))
 }
 
 /// The last lines: failures come last.
@@ -116,23 +120,23 @@ pub(super) fn summary(suite: &Suite, root: &Path) {
     println!();
     for test in suite.bad().into_iter().rev() {
         println!("{} {}", word(test.outcome), shown(&test.name));
-        println!("        {}", danso_reports::inert_line(&test.reason, 1000));
+        say!("        {}", danso_reports::inert_line(&test.reason, 1000));
         if let Some(flaky) = test.flakiness() {
-            println!("        {flaky}, all with seed {}", test.seed);
+            say!("        {flaky}, all with seed {}", test.seed);
         }
         let folder = || test.decisive().and_then(|tried| tried.folder.clone());
         if let Some(report) = test.report() {
-            println!("        report     {}", root.join(report).display());
+            say!("        report     {}", root.join(report).display());
         } else if let Some(folder) = folder() {
-            println!("        folder     {}", root.join(folder).display());
+            say!("        folder     {}", root.join(folder).display());
         }
-        println!("        reproduce  {}", danso_reports::inert_line(&test.reproduce, 2000));
+        say!("        reproduce  {}", danso_reports::inert_line(&test.reproduce, 2000));
     }
-    println!("index       {}", root.join("index.html").display());
-    println!("junit       {}", root.join("junit.xml").display());
-    println!("reproduce   {}", danso_reports::inert_line(&suite.reproduce, 2000));
+    say!("index       {}", root.join("index.html").display());
+    say!("junit       {}", root.join("junit.xml").display());
+    say!("reproduce   {}", danso_reports::inert_line(&suite.reproduce, 2000));
     if let State::CutShort(why) = &suite.state {
-        println!("cut short   {}", shown(why));
+        say!("cut short   {}", shown(why));
     }
-    println!("{} in {:.1} s", suite.counts(), suite.took.as_secs_f64());
+    say!("{} in {:.1} s", suite.counts(), suite.took.as_secs_f64());
 }

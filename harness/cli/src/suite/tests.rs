@@ -29,6 +29,7 @@ fn options(file: &Path) -> Options {
         out: PathBuf::new(),
         junit: None,
         keep_passed: true,
+        discard_data: false,
     }
 }
 

@@ -138,14 +138,21 @@ impl Ran {
     }
 }
 
+/// A command whose output is the same whether or not a GitHub runner executes the tests.
+fn outside_of_github(program: &str) -> Command {
+    let mut command = Command::new(program);
+    command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+    command
+}
+
 /// Runs danso in `dir`.
 pub(crate) fn danso(dir: &Path, args: &[&str]) -> Ran {
-    Ran::new(&Command::new(DANSO).args(args).current_dir(dir).output().unwrap())
+    Ran::new(&outside_of_github(DANSO).args(args).current_dir(dir).output().unwrap())
 }
 
 /// Starts danso in `dir`.
 pub(crate) fn start(dir: &Path, args: &[&str]) -> Child {
-    Command::new(DANSO)
+    outside_of_github(DANSO)
         .args(args)
         .current_dir(dir)
         .stdout(Stdio::piped())
@@ -156,7 +163,7 @@ pub(crate) fn start(dir: &Path, args: &[&str]) -> Child {
 
 /// Runs a shell script in `dir` with `$DANSO` set.
 pub(crate) fn shell(dir: &Path, script: &str) -> Ran {
-    let mut command = Command::new("bash");
+    let mut command = outside_of_github("bash");
     command.args(["-ec", script]).current_dir(dir).env("DANSO", DANSO);
     Ran::new(&command.output().unwrap())
 }

@@ -1,7 +1,10 @@
 //! Failures of the environment: one clear line, the right exit code, no data lost.
 
 mod clients;
+mod responses;
+mod startup;
 mod systems;
+mod text;
 
 use std::net::TcpListener;
 

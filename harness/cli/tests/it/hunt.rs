@@ -37,6 +37,31 @@ fn a_planted_bug_is_found_and_becomes_a_test() {
 }
 
 #[test]
+fn no_run_starts_after_the_budget_to_shrink_an_anomaly() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    // The first run spends the budget, and has an anomaly: no echo is answered with its value.
+    let test = r#"
+        workload = "echo"
+        load = { processes = 1, rate = 20, time = "2s" }
+        faults = "none"
+        [target]
+        kind = "process"
+        nodes = 1
+        command = ["sh", "-c", "echo start >> {dir}/starts; echo up; exec sleep 1000"]
+        ready = "log up"
+        [client]
+        kind = "command"
+        command = ["sed", "-u", 's/^.*"op":\([0-9]*\).*/{"op":\1,"type":"ok"}/']
+    "#;
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    let said = danso(dir.path(), &["hunt", "t.toml", "--budget", "200ms", "--jobs", "1"]);
+    said.exits(1).says("no time was left to confirm it");
+    assert_eq!(std::fs::read_to_string(dir.path().join("starts")).unwrap(), "start\n");
+    danso(dir.path(), &["plan", stored(dir.path())["found"][0]["test"].as_str().unwrap()]).exits(0);
+}
+
+#[test]
 fn a_corpus_is_continued() {
     if !nightly() {
         return;

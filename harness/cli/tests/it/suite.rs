@@ -189,6 +189,8 @@ fn github_gets_annotations() {
     let summary = read(dir.path().join("summary.md"));
     assert!(summary.contains("## ❌ mixed: 1 failed, 2 passed, 1 skipped"), "{summary}");
     assert!(summary.contains("danso run noop --workload register"), "{summary}");
+    let headings = summary.lines().filter(|line| line.starts_with("## "));
+    assert_eq!(headings.count(), 1, "the runs of a suite add no summaries: {summary}");
     // Outside of GitHub no runner executes commands.
     assert!(!danso(dir.path(), &["suite", "s.toml"]).out.contains("::"));
 }

@@ -14,8 +14,14 @@ def flood(out):
         out.write(b"noise " * 1000 + b"\n")
 
 
-def answer(connection):
-    if MODE == "huge":
+def answer(connection, request):
+    if MODE == "fixed":
+        body = os.environ["BODY"].encode()
+        connection.sendall(HEAD + b"%d\r\n\r\n" % len(body) + body)
+    elif MODE == "repeat":
+        print(request.decode(), flush=True)
+        connection.sendall(HEAD + b"%d\r\n\r\n" % len(request) + request)
+    elif MODE == "huge":
         connection.sendall(HEAD + b"1000000000\r\n\r\n")
         for _ in range(1000):
             connection.sendall(b"7" * 1_000_000)
@@ -54,7 +60,7 @@ def serve(connection):
         if b"/health" in request:
             connection.sendall(HEAD + b"2\r\n\r\nok")
         else:
-            answer(connection)
+            answer(connection, request)
             if MODE != "late":
                 return connection.close()
 

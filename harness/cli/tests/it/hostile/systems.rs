@@ -10,7 +10,7 @@ use crate::harness::{danso, latest, project, results, start, turn};
 const MEMORY: u64 = 200 << 10;
 
 /// A test of `server.py`.
-fn test() -> String {
+pub(super) fn test() -> String {
     let server = project().join("harness/cli/tests/it/hostile/server.py");
     format!(
         r#"
