@@ -61,7 +61,10 @@ pub(crate) fn recipe(plan: &TargetPlan) -> Result<Arc<dyn Target>, String> {
         if let Some(dir) = plan.options.get("dir").and_then(Value::str) {
             boxed::restore(Path::new(dir))?;
         }
-        let declared = (kind.build)(&plan.options, Some(plan.nodes()));
+        let mut settings = plan.options.clone();
+        let seeds = plan.seeds.iter().map(|seed| Value::Int(seed.cast_signed())).collect();
+        settings.insert(danso_adapters::SEEDS.to_owned(), Value::List(seeds));
+        let declared = (kind.build)(&settings, Some(plan.nodes()));
         return declared.map(|d| d.target).map_err(|mistake| mistake.to_string());
     }
     (target(&plan.name)?.build)(&plan.options)
@@ -324,6 +327,11 @@ pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Resu
     let nodes = NodeId::all(count);
     let network = if spec.network == "auto" { network } else { spec.network.as_str() };
     let (mut schedule, left_out) = faults(spec, network, &nodes, &*target, &rng)?;
+    // Only a target that the file describes knows its folder.
+    if let Some(dir) = spec.dir().filter(|_| !spec.declared) {
+        let value = |name: &str| (name == "dir").then(|| dir.clone());
+        schedule.injections.iter_mut().for_each(|i| nemesis::fill_commands(&mut i.fault, value));
+    }
     if let Some(rate) = spec.fault_ok_rate {
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }

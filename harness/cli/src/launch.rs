@@ -211,13 +211,8 @@ fn site(out: &Path, plan: &Plan) -> anyhow::Result<Site> {
     let unwritable = |e: std::io::Error| {
         usage(format!("--out {}: {e}; name a folder that can be written", out.display()))
     };
-    let name: String = plan
-        .name
-        .chars()
-        .map(|c| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' })
-        .collect();
-    let name = if name.trim_matches('.').is_empty() { "run" } else { &name };
-    let site = Site::create(out, name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
+    let name = crate::run_name::folder(out, plan);
+    let site = Site::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
     std::fs::write(site.plan(), codec::plan::write(plan)).map_err(unwritable)?;
     Ok(site)
 }

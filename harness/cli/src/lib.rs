@@ -29,6 +29,7 @@ mod order;
 mod parts;
 mod record;
 mod repeat;
+mod run_name;
 mod serve;
 mod shrink;
 mod signals;

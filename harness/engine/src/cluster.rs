@@ -13,19 +13,19 @@ use tokio::sync::RwLock;
 use crate::access;
 use crate::clock::Clocks;
 use crate::disk::Disks;
+use crate::leaders::{self, Leaders};
 use crate::network::{Link, Network, NetworkError, Party, Policy};
 use crate::process::cgroup::Groups;
 use crate::process::{LoweredLimits, Order, Supervisor};
 use crate::progress::lock;
 use crate::site::Site;
-use crate::target::{Member, StopPolicy, Target};
+use crate::target::{Fut, Member, StopPolicy, Target};
+use crate::tmp::PrivateTmp;
 
 /// How often a starting node is checked for readiness.
 const ASK_EVERY: Duration = Duration::from_millis(20);
 /// How long one readiness check may take; a target may have a shorter timeout.
 const QUESTION: Duration = Duration::from_secs(6);
-/// How long it may take to find the current leaders.
-const LEADERS: Duration = Duration::from_secs(2);
 /// How long a target's hook may take.
 const HOOK_PATIENCE: Duration = Duration::from_secs(15);
 
@@ -47,11 +47,13 @@ pub struct Cluster {
     pub tight: LoweredLimits,
     /// Their control groups, if any fault needs them.
     pub groups: Option<Groups>,
+    /// Their temporary folders, if these are private.
+    pub(crate) tmp: Option<Arc<PrivateTmp>>,
+    pub(crate) leaders: Leaders,
     pub(crate) site: Site,
     layers: Mutex<Layers>,
     holds: Mutex<VecMap<(NodeId, Hold), u32>>,
     starts: Mutex<VecMap<NodeId, Arc<RwLock<()>>>>,
-    winner: Mutex<Option<NodeId>>,
 }
 
 /// The policies that active faults apply to links, one layer for each fault.
@@ -108,17 +110,34 @@ impl Cluster {
             clocks: Clocks::default(),
             tight: LoweredLimits::default(),
             groups: None,
+            tmp: None,
+            leaders: Leaders::default(),
             site,
             layers: Mutex::default(),
             holds: Mutex::default(),
             starts: Mutex::default(),
-            winner: Mutex::default(),
         })
     }
 
     /// All members' names.
     pub fn nodes(&self) -> Vec<NodeId> {
         self.members.iter().map(|m| m.id).collect()
+    }
+
+    /// The nodes that clients send their requests to; at least one.
+    pub fn homes(&self) -> Vec<NodeId> {
+        let homes: Vec<_> =
+            self.nodes().into_iter().filter(|n| self.target.has_clients(*n)).collect();
+        if homes.is_empty() { self.nodes() } else { homes }
+    }
+
+    /// Runs `work`, whose shell commands are for these nodes, or for the whole cluster if there are
+    /// none. That decides which temporary files the commands see.
+    pub(crate) async fn for_nodes<T>(&self, nodes: &[NodeId], work: Fut<'_, T>) -> T {
+        match &self.tmp {
+            Some(tmp) => tmp.scope(nodes, work).await,
+            None => work.await,
+        }
     }
 
     /// The member called `node`.
@@ -174,17 +193,19 @@ impl Cluster {
         order.network = self.network.namespace(node);
         if let Some(disk) = self.disks.get(node) {
             (order.users, order.mounts) = (disk.users(), disk.mounts());
+        } else if let Some(namespace) = self.tmp.as_ref().and_then(|tmp| tmp.namespace(node)) {
+            (order.users, order.mounts) = (namespace.users(), Some(namespace.mounts()));
         }
         order.group = self.network.group(node);
         self.clocks.equip(node, &mut order).map_err(|e| format!("{node}: {e}"))?;
         order.hosts = Some(self.names(node, &logs)?);
         if order.network.is_some() {
-            // The machine's name servers are unreachable from there: an empty file avoids the
-            // timeouts.
-            let no_resolver = logs.join("resolv.conf");
-            std::fs::write(&no_resolver, "")
-                .map_err(|e| format!("{}: {e}", no_resolver.display()))?;
-            order.resolv = Some(no_resolver);
+            // The machine's name servers are unreachable from there. This one refuses at once, and
+            // libevent rejects a file without any.
+            let resolv = logs.join("resolv.conf");
+            std::fs::write(&resolv, "nameserver 127.0.0.1\n")
+                .map_err(|e| format!("{}: {e}", resolv.display()))?;
+            order.resolv = Some(resolv);
         }
         self.processes.start(node, order, &logs).map_err(|e| format!("{node}: {e}"))?;
         Ok(true)
@@ -213,7 +234,8 @@ impl Cluster {
         let since = Instant::now();
         let mut last = None;
         loop {
-            let answer = tokio::time::timeout(QUESTION, self.target.ready(member)).await;
+            let asked = self.for_nodes(std::slice::from_ref(&node), self.target.ready(member));
+            let answer = tokio::time::timeout(QUESTION, asked).await;
             let silent = answer.is_err();
             match answer {
                 Ok(Ok(())) => return Ok(since.elapsed()),
@@ -223,7 +245,7 @@ impl Cluster {
             let ours = self.target.command(member)?.is_some();
             if ours && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
-                let words = stderr.lines().last().unwrap_or("it printed nothing");
+                let words = stderr.lines().last().unwrap_or("no error message");
                 return Err(format!("{node} ended before it served: {words}"));
             }
             if since.elapsed() > patience {
@@ -236,14 +258,51 @@ impl Cluster {
         }
     }
 
+    /// Waits until these nodes are ready for the first time.
+    ///
+    /// # Errors
+    /// Why one is not, followed by the last lines of its output.
+    pub(crate) async fn started(&self, nodes: &[NodeId]) -> Result<(), String> {
+        let ready = nodes.iter().map(|node| self.ready(*node, self.target.patience_of(*node)));
+        let failed = nodes.iter().zip(join_all(ready).await);
+        let failed = failed.filter_map(|(node, ready)| Some((*node, ready.err()?)));
+        // A node that has ended may be the reason why the others are not ready.
+        let Some((node, mut error)) = failed.min_by_key(|(n, _)| self.processes.pid(*n).is_some())
+        else {
+            return Ok(());
+        };
+        let lines = self.member(node)?.printed.last_lines();
+        error.extend(lines.iter().map(|line| format!("\n  {node} {line}")));
+        Err(error)
+    }
+
     /// The current leaders; `None` if they cannot be determined in time.
     pub(crate) async fn leaders(&self) -> Option<Vec<NodeId>> {
-        let asked = self.target.primaries(&self.members);
-        let leads = tokio::time::timeout(LEADERS, asked).await.ok()?;
-        if let Some(first) = leads.first() {
-            *lock(&self.winner) = Some(*first);
+        let probes = self.members.iter().filter_map(|member| {
+            let probe =
+                self.for_nodes(std::slice::from_ref(&member.id), self.target.is_primary(member)?);
+            Some((member.id, Box::pin(probe) as Fut<'_, _>))
+        });
+        let mut probes: Vec<_> = probes.collect();
+        if !probes.is_empty() {
+            let is_down = |node| self.target.starts() && self.processes.pid(node).is_none();
+            probes.retain(|(node, _)| !self.is_held(*node, Hold::Paused) && !is_down(*node));
+            return self.leaders.find(probes).await;
         }
-        Some(leads)
+        let ask =
+            |members| tokio::time::timeout(leaders::USUAL_TIMEOUT, self.target.primaries(members));
+        let running = self.members.iter().filter(|m| !self.is_held(m.id, Hold::Paused));
+        let running: Vec<_> = running.cloned().collect();
+        let found = match ask(&self.members).await {
+            Ok(found) => found,
+            // The target waits for a paused node.
+            Err(_) if (1..self.members.len()).contains(&running.len()) => {
+                ask(&running).await.ok()?
+            }
+            Err(_) => return None,
+        };
+        self.leaders.remember(&found);
+        Some(found)
     }
 
     /// The current leaders, as far as they can be determined.
@@ -253,7 +312,7 @@ impl Cluster {
 
     /// The last leader that was found.
     pub fn winner(&self) -> Option<NodeId> {
-        *lock(&self.winner)
+        self.leaders.last()
     }
 
     /// Performs one of the target's hooks on `node`.
@@ -262,7 +321,7 @@ impl Cluster {
     /// One line: the target's error, or that it took too long.
     pub async fn hook(&self, hook: &str, node: NodeId) -> Result<String, String> {
         let done = self.target.hook(hook, self.member(node)?, &self.members);
-        let done = tokio::time::timeout(HOOK_PATIENCE, done).await;
+        let done = tokio::time::timeout(HOOK_PATIENCE, self.for_nodes(&[node], done)).await;
         let done = done.unwrap_or_else(|_| Err(format!("no answer within {HOOK_PATIENCE:?}")));
         done.map_err(|e| format!("{hook} {node}: {e}"))
     }
@@ -380,8 +439,8 @@ impl Cluster {
     /// Stops all processes with the target's stop signal; kills those that exceed its grace period.
     pub async fn down(&self) {
         self.processes.close();
-        let StopPolicy { signal, grace } = self.target.farewell();
         let stopping = self.members.iter().map(|m| async move {
+            let StopPolicy { signal, grace } = self.target.stop_policy(m.id);
             if let Err(error) = self.processes.stop(m.id, signal, grace).await {
                 tracing::warn!(%error, node = %m.id, "could not be stopped");
             }

@@ -25,10 +25,12 @@ pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
         let (data, seen) = (&member.data, cluster.data(member.id));
         for pattern in cluster.target.logs(member) {
             // Processes outside the node may see its data under another path.
-            let pattern = match Path::new(&pattern).strip_prefix(data) {
-                Ok(rest) => seen.join(rest).to_string_lossy().into_owned(),
-                Err(_) => pattern,
+            let path = match (Path::new(&pattern).strip_prefix(data), &cluster.tmp) {
+                (Ok(rest), _) => seen.join(rest),
+                (Err(_), Some(tmp)) => tmp.seen(member.id, Path::new(&pattern)),
+                (Err(_), None) => pattern.into(),
             };
+            let pattern = path.to_string_lossy().into_owned();
             let found = match glob::glob(&pattern) {
                 Ok(found) => found.flatten().filter(|path| path.is_file()),
                 Err(error) => {

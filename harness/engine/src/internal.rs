@@ -16,6 +16,7 @@ const HELPERS: &[(&str, Helper)] = &[
     ("warden", crate::process::warden),
     ("janitor", crate::process::cgroup::serve),
     ("disk", crate::disk::helper),
+    ("tmp", crate::tmp::helper),
     ("enter", crate::disk::enter),
     ("clocked", crate::clock::helper::clocked),
     ("clocks", crate::clock::remote::clocks),

@@ -78,7 +78,7 @@ pub(crate) struct Worker {
 
 impl Worker {
     pub(crate) fn new(index: u32, context: WorkerContext) -> Worker {
-        let nodes = context.cluster.nodes();
+        let nodes = context.cluster.homes();
         let node = nodes[index as usize % nodes.len()];
         Worker { index, context, process: Process(index), node, client: None, quick_failures: 0 }
     }

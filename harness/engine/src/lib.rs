@@ -9,6 +9,9 @@
 //! | [`network`] | addresses, and links that can be cut |
 //! | [`process`] | starts, watches, pauses and kills node processes |
 //! | [`clock`], [`disk`] | separate clocks and disks for nodes |
+//! | `tmp` | a private `/tmp`, `/dev/shm` and `/run` for each node |
+//! | [`names`] | the values of `{addr}` and other names in commands |
+//! | `leaders` | asks the nodes which of them lead |
 //! | [`cluster`] | a running target: its members, processes and network |
 //! | [`remote`] | nodes on other machines |
 //! | [`platform`] | nodes that another system runs and injects faults into |
@@ -21,6 +24,7 @@
 //! | `interpreter` | workers that drive clients from generators |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
+//! | [`warning`] | problems of a run that do not decide its verdict |
 //! | [`task`] | starts tasks and threads |
 //! | [`site`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
 
@@ -34,7 +38,11 @@ pub mod disk;
 mod helper;
 pub mod internal;
 mod interpreter;
+mod leaders;
 mod machines;
+mod member;
+mod mount_namespace;
+pub mod names;
 mod need;
 pub mod nemesis;
 pub mod network;
@@ -54,7 +62,9 @@ pub mod site;
 mod startup;
 pub mod target;
 pub mod task;
+mod tmp;
 mod trial;
 pub mod undo;
+pub mod warning;
 
 pub use run::{Facts, RunError, Setup, run};

@@ -52,6 +52,7 @@ pub use self::active::{Active, Effect};
 pub use self::aim::aim;
 pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
+pub use self::custom::fill_commands;
 pub use self::required::RequiredEffect;
 pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};

@@ -1,11 +1,12 @@
-//! Prepares what the faults of a schedule need: separate clocks, disks and control groups.
+//! Prepares what the faults of a schedule need: separate clocks, disks and control groups; and
+//! the private temporary folders of nodes.
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use danso_vocab::lean::{IntoTree, VecMap};
-use danso_vocab::{NodeId, Schedule};
+use danso_vocab::{NodeId, Note, Schedule};
 use futures_util::future::join_all;
 
 use crate::clock::Clocks;
@@ -16,18 +17,21 @@ use crate::machines::{Remote, RemoteHelper};
 use crate::need::Need;
 use crate::nemesis;
 use crate::process::cgroup::{Controller, Groups};
-use crate::task;
+use crate::tmp::{self, PrivateTmp};
+use crate::{task, warning};
 
 impl Cluster {
     /// Prepares what the faults of `schedule` need of the cluster, before anything is started.
+    /// Returns warnings.
     ///
     /// # Errors
     /// If something is not available.
-    pub fn prepare(&mut self, schedule: &Schedule) -> io::Result<()> {
+    pub fn prepare(&mut self, schedule: &Schedule) -> io::Result<Vec<Note>> {
         if self.network.remote().is_some() {
             // The machines are not ready yet: see `prepare_remote`.
-            return Ok(());
+            return Ok(Vec::new());
         }
+        let warning = self.prepare_tmp(schedule);
         if nemesis::needed(schedule, Need::Clock) {
             let way = crate::clock::way().map_err(|e| io::Error::other(e.to_string()))?;
             self.clocks = Clocks::create(&self.site, &self.nodes(), way)?;
@@ -36,7 +40,8 @@ impl Cluster {
             && let Some(first) = self.members.first()
         {
             let place = |node| (node, self.site.data(node), self.site.node(node).join("disk.log"));
-            self.disks = Disks::open(&first.exe, way, self.nodes().into_iter().map(place))?;
+            let parent = |node| self.tmp.as_ref()?.namespace(node);
+            self.disks = Disks::open(&first.exe, way, self.nodes().into_iter().map(place), parent)?;
         }
         let wanted = [(Need::Cpu, Controller::Cpu), (Need::Memory, Controller::Memory)];
         let wanted = wanted.into_iter().filter(|(need, _)| nemesis::needed(schedule, *need));
@@ -46,10 +51,43 @@ impl Cluster {
         {
             self.groups = Some(Groups::new(&first.exe, &self.nodes(), &controllers)?);
         }
-        Ok(())
+        Ok(warning.iter().map(|text| warning::note(text)).collect())
     }
 
-    /// The same for nodes on other machines.
+    /// Gives the nodes private temporary folders if the target asks for them. Returns a warning.
+    fn prepare_tmp(&mut self, schedule: &Schedule) -> Option<String> {
+        let (first, nodes) = (self.members.first()?, self.members.len() as u16);
+        let mut shared = self.target.private_tmp().filter(|_| nodes > 1)?;
+        let misplaced = shared.iter().find(|folder| tmp::is_private(folder)).map(|folder| {
+            format!(
+                "the folder of the test is {}, of which each node has a private copy, so what \
+                 nodes write to {{dir}} ends with the run; move the test to a folder of its own",
+                folder.display()
+            )
+        });
+        if schedule.injections.iter().any(|injection| injection.fault.is_custom()) {
+            // Their commands run there.
+            shared.extend(std::env::current_dir());
+        }
+        let one_user = self.members.iter().all(|member| {
+            let user = self.target.command(member).ok().flatten().and_then(|c| c.user);
+            user.is_none() && self.network.group(member.id).is_none()
+        });
+        match PrivateTmp::create(&first.exe, &self.site, nodes, shared, one_user) {
+            Ok(tmp) => {
+                self.tmp = Some(Arc::new(tmp));
+                misplaced
+            }
+            Err(error) => Some(format!(
+                "the nodes share /tmp, /dev/shm and /run, and may replace each other's sockets \
+                 and lock files there, because private folders are not possible here ({error}); \
+                 run as root or allow user namespaces (in a container: --cap-add SYS_ADMIN), or \
+                 set `private-tmp = false` in [target] to accept this"
+            )),
+        }
+    }
+
+    /// Like [`Cluster::prepare`], for nodes on other machines.
     ///
     /// # Errors
     /// If something is not available there.

@@ -23,9 +23,10 @@ use crate::redact;
 use crate::resilience::RetryPolicy;
 use crate::schedule::{self, Context, Source};
 use crate::site::Site;
-use crate::target::{Connect, Member, Printed, Startup, Target};
+use crate::target::{Connect, Fut, Member, Printed, Startup, Target};
 use crate::task;
 use crate::undo::{self, UndoLog};
+use crate::warning;
 
 /// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
 const LONGEST_SILENCE: Duration = Duration::from_secs(120);
@@ -137,7 +138,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, site).map_err(internal)?;
-    cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
+    let warnings = cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
     let cluster = Arc::new(cluster);
     let control = setup.network.runtime(Party::Control);
     let retry_policy =
@@ -149,7 +150,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
     // The conductor's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
     control.spawn(task::boxed(async move {
-        let result = conductor.conduct().await;
+        let result = conductor.conduct(warnings).await;
         let result = match conductor.recorder.finish() {
             Err(error) if result.is_ok() => Err(RunError::Recording(error)),
             _ => result,
@@ -190,26 +191,28 @@ struct Controller {
 }
 
 impl Controller {
-    async fn conduct(&self) -> Result<Facts, RunError> {
+    async fn conduct(&self, mut warnings: Vec<Note>) -> Result<Facts, RunError> {
+        warnings.iter().for_each(|warning| self.note(warning.clone()));
         let elsewhere = self.setup.network.remote().is_some();
         let listener = observe::nodes(elsewhere, self.recorder.clone());
         self.cluster.processes.listen(Some(listener));
-        let result = match self.settle().await {
+        let mut result = match self.settle().await {
             Ok(()) => self.phases().await,
             Err(error) => Err(RunError::Start(error)),
         };
         let since = Instant::now();
         self.setup.monitor.enter("stopping");
-        if self.set_up.load(Ordering::Relaxed) {
-            let done = self.setup.target.teardown(&self.cluster.members);
-            let done = tokio::time::timeout(SETUP, done).await;
-            match done.unwrap_or_else(|_| Err(format!("no end after {SETUP:?}"))) {
-                Ok(()) => {}
-                Err(error) => {
-                    tracing::warn!(error, "teardown");
-                    self.note(Note::new("teardown-failed", error));
-                }
-            }
+        if let Some(text) = self.cluster.leaders.warning() {
+            self.note(warning::note(&text));
+        }
+        if self.set_up.load(Ordering::Relaxed)
+            && let Err(error) =
+                self.for_cluster(self.setup.target.teardown(&self.cluster.members)).await
+        {
+            tracing::warn!(error, "teardown");
+            let warning = warning::teardown_failed(&error);
+            self.note(warning.clone());
+            warnings.push(warning);
         }
         self.cluster.down().await;
         collect(&self.cluster, &self.setup.site).await;
@@ -219,11 +222,22 @@ impl Controller {
         });
         let left = self.leave().await;
         self.cluster.processes.listen(None);
+        // Such a run has no report that would show the warnings.
+        if let Err(RunError::Start(error)) = &mut result {
+            let texts = warnings.iter().filter_map(warning::text);
+            error.extend(texts.map(|text| format!("\n  warning: {text}")));
+        }
         let mut facts = result?;
         redacted?;
         facts.teardown = since.elapsed();
         facts.left = left;
         Ok(facts)
+    }
+
+    /// Runs the target's setup or teardown.
+    async fn for_cluster(&self, work: Fut<'_, Result<(), String>>) -> Result<(), String> {
+        let done = tokio::time::timeout(SETUP, self.cluster.for_nodes(&[], work)).await;
+        done.unwrap_or_else(|_| Err(format!("no end after {SETUP:?}")))
     }
 
     /// Creates what the run needs on other machines.
@@ -322,10 +336,7 @@ impl Controller {
                     elsewhere.push(*node);
                 }
             }
-            let patience = target.patience();
-            for served in join_all(stage.iter().map(|n| self.cluster.ready(*n, patience))).await {
-                served?;
-            }
+            self.cluster.started(&stage).await?;
             // For nodes without processes started by danso, no other component records this.
             for node in elsewhere {
                 self.note(Note::new(note::NODE_UP, ()).nodes([node]));
@@ -334,10 +345,8 @@ impl Controller {
         let took = since.elapsed();
         tracing::info!(after = ?took, "all nodes serve");
         self.set_up.store(true, Ordering::Relaxed);
-        let setup = tokio::time::timeout(SETUP, target.setup(&self.cluster.members)).await;
-        setup
-            .unwrap_or_else(|_| Err(format!("no end after {SETUP:?}")))
-            .map_err(|e| format!("setup: {e}"))?;
+        let setup = self.for_cluster(target.setup(&self.cluster.members)).await;
+        setup.map_err(|e| format!("setup: {e}"))?;
         // A power failure must lose what the load wrote, not the files of a new database.
         let disks = self.cluster.disks.clone();
         let synced = task::spawn_blocking(move || disks.sync()).await;
@@ -441,7 +450,7 @@ impl Controller {
             let generator = generators(WorkerInfo {
                 worker: index as u32,
                 workers: count,
-                nodes: self.plan.target.nodes(),
+                nodes: self.cluster.homes().len() as u16,
             });
             let rng = Rng::new(self.plan.load.streams[index]).split(label);
             working.spawn_on(worker.work(generator, rng, pace.clone()), &clients);
@@ -465,8 +474,7 @@ impl Controller {
             }
         }
         let nodes = self.cluster.nodes();
-        let patience = self.recovery();
-        let recovering = join_all(nodes.iter().map(|n| self.cluster.ready(*n, patience)));
+        let recovering = join_all(nodes.iter().map(|n| self.cluster.ready(*n, self.recovery(*n))));
         let recovered = tokio::select! {
             recovered = recovering => recovered,
             () = self.setup.interrupt.wait() => return,
@@ -478,12 +486,12 @@ impl Controller {
         }
     }
 
-    /// How long nodes may take to become ready after healing. A connection that was cut stays
+    /// How long a node may take to become ready after healing. A connection that was cut stays
     /// silent after its link is restored for up to as long as it had been cut: its kernel doubles
     /// the time between retransmissions, up to two minutes.
-    fn recovery(&self) -> Duration {
+    fn recovery(&self, node: NodeId) -> Duration {
         let lasted = self.plan.schedule.injections.iter().map(|i| i.lasts).max();
-        self.setup.target.patience() + lasted.unwrap_or_default().min(LONGEST_SILENCE)
+        self.setup.target.patience_of(node) + lasted.unwrap_or_default().min(LONGEST_SILENCE)
     }
 
     async fn closing(&self, workers: Vec<Worker>) -> Result<(), RunError> {

@@ -235,7 +235,14 @@ impl Context {
     }
 
     async fn inject(&self, injection: &Injection, nodes: Vec<NodeId>) -> Result<Active, Seen> {
-        let (id, fault) = (injection.id, &injection.fault);
+        let (id, mut fault) = (injection.id, injection.fault.clone());
+        // Before the undo log is written: `heal` may have to run without this cluster.
+        if let Ok(member) = self.cluster.member(nodes.first().copied().unwrap_or(NodeId(1))) {
+            nemesis::fill_commands(&mut fault, |name| {
+                self.cluster.target.placeholder(name, member)
+            });
+        }
+        let fault = &fault;
         let Some(nemesis) = nemesis::find(&fault.kind) else {
             return Err(self.failed(injection, nemesis::unknown_kind(&fault.kind)));
         };
@@ -267,7 +274,7 @@ impl Context {
                 let note = note.nodes(active.nodes.clone()).fault(id);
                 self.recorder.record(&Event::Note(note));
                 let names: Vec<_> = active.nodes.iter().map(NodeId::to_string).collect();
-                let words = format!("{} {}", fault.kind, names.join(","));
+                let words = format!("{} {}", fault.label(), names.join(","));
                 tracing::info!("{id} {words}");
                 self.monitor.fault(id, Some(words));
                 Ok(active)
@@ -287,11 +294,14 @@ impl Context {
                 tracing::info!("{} healed: {}", injection.id, effect.words);
                 let words = effect.words.as_str().into();
                 let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
-                let value = Value::from_entries([
+                let mut value = Value::from_entries([
                     ("bit", effect.observed.into()),
                     ("effect", words),
                     (note::TOOK, took.into()),
                 ]);
+                if let (true, Value::Map(value)) = (injection.fault.is_unchecked(), &mut value) {
+                    value.insert("checked".to_owned(), false.into());
+                }
                 let note = Note::new(note::HEAL, value).nodes(nodes).fault(injection.id);
                 self.recorder.record(&Event::Note(note));
                 self.undone(injection);

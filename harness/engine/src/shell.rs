@@ -1,5 +1,6 @@
 //! [`run`]: runs the user's own commands. They run in the network of the caller's runtime: on
-//! [`Party::Control`](crate::network::Party) they reach every node.
+//! [`Party::Control`](crate::network::Party) they reach every node. If nodes have private
+//! temporary folders, a command sees those of the node that the engine has called the target for.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -9,6 +10,9 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
+
+use crate::mount_namespace::MountNamespace;
+use crate::tmp::View;
 
 /// Bytes of a command's output that are kept.
 const OUTPUT: u64 = 65_536;
@@ -26,6 +30,21 @@ pub async fn run(
     dir: Option<&Path>,
     patience: Duration,
 ) -> Result<String, String> {
+    let view = View::open().await;
+    let view = view.map_err(|e| format!("`{command}` cannot see the files of the nodes: {e}"))?;
+    let output = run_in(view.namespace.as_ref(), command, env, dir, patience).await;
+    let closed = view.close().await;
+    closed.map_err(|e| format!("`{command}`: its temporary files cannot be kept: {e}"))?;
+    output
+}
+
+async fn run_in(
+    namespace: Option<&MountNamespace>,
+    command: &str,
+    env: &[(String, String)],
+    dir: Option<&Path>,
+    patience: Duration,
+) -> Result<String, String> {
     let mut shell = Command::new("/bin/sh");
     shell
         .args(["-c", command])
@@ -37,6 +56,9 @@ pub async fn run(
         .kill_on_drop(true);
     if let Some(dir) = dir {
         shell.current_dir(dir);
+    }
+    if let Some(namespace) = namespace {
+        namespace.enter_before(shell.as_std_mut());
     }
     // The thread that forks is a worker of the controller's runtime and runs as long as that
     // runtime.

@@ -1,19 +1,17 @@
 //! [`Target`]: the definition of one kind of system; [`Client`]: one connection to it.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use nix::sys::signal::Signal;
 
 pub use crate::command::{Fut, NodeCommand};
-use crate::network::{Network, Party};
+pub use crate::member::{Member, Printed};
+use crate::names;
+use crate::network::Party;
 use crate::platform::Platform;
 use crate::remote::Hosts;
 pub use crate::startup::Startup;
@@ -102,6 +100,12 @@ pub trait Target: Send + Sync {
         Duration::from_secs(15)
     }
 
+    /// The same for one node, if it differs between nodes.
+    fn patience_of(&self, node: NodeId) -> Duration {
+        let _ = node;
+        self.patience()
+    }
+
     /// After how long without messages other nodes replace a node or continue without it, if that
     /// is known. Automatically drawn faults last longer than that.
     fn failure_timeout(&self) -> Option<Duration> {
@@ -111,6 +115,29 @@ pub trait Target: Send + Sync {
     /// How to stop a node.
     fn farewell(&self) -> StopPolicy {
         StopPolicy::default()
+    }
+
+    /// The same for one node, if it differs between nodes.
+    fn stop_policy(&self, node: NodeId) -> StopPolicy {
+        let _ = node;
+        self.farewell()
+    }
+
+    /// `Some` gives each node a `/tmp`, `/dev/shm` and `/run` of its own, in which only the run
+    /// folder and these folders are shared. The target's own code and its clients then cannot open
+    /// files or sockets that nodes create there, so the default is `None`.
+    fn private_tmp(&self) -> Option<Vec<PathBuf>> {
+        None
+    }
+
+    /// What `{name}` stands for in a command of a custom fault that affects `node`; `None` if it is
+    /// not a name of this target.
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        let port = *self.ports().first()?;
+        Some(match names::value(name, node, Party::Control, &|_| port)? {
+            Value::Str(text) => text,
+            value => value.to_string(),
+        })
     }
 
     /// Prepares the system once all nodes are ready, before the load. Called from
@@ -153,6 +180,14 @@ pub trait Target: Send + Sync {
     /// The current leaders, as reported by the nodes themselves. Called from [`Party::Control`].
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>>;
 
+    /// Asks one node whether it leads; the error is its answer otherwise. If this is `Some` for any
+    /// node, the engine uses it in place of [`Target::primaries`], and a node that does not answer
+    /// does not delay the others. Called from [`Party::Control`].
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        let _ = node;
+        None
+    }
+
     /// The actions on a running node other than starting and killing it: names for
     /// [`Target::hook`], such as `leave` and `join`.
     fn hooks(&self) -> &'static [&'static str] {
@@ -170,9 +205,24 @@ pub trait Target: Send + Sync {
         Box::pin(async move { Err(format!("{} has no hook `{hook}`", self.name())) })
     }
 
+    /// Whether clients send requests to `node`. [`Target::connect`] is called only for such nodes.
+    fn has_clients(&self, node: NodeId) -> bool {
+        let _ = node;
+        true
+    }
+
     /// A client for `process` that contacts `node` first. Cheap and without I/O: the first call
     /// opens the connection. Runs on the runtime of [`Party::Clients`].
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client>;
+}
+
+/// [`Target::primaries`] for a target that implements [`Target::is_primary`].
+pub fn probed_primaries<'a>(target: &'a dyn Target, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
+    let probe = move |node: &'a Member| async move {
+        target.is_primary(node)?.await.ok().map(|()| node.id)
+    };
+    let answers = futures_util::future::join_all(nodes.iter().map(probe));
+    Box::pin(async { answers.await.into_iter().flatten().collect() })
 }
 
 /// One connection, one call at a time. It cannot return an error: a table next to the
@@ -193,89 +243,6 @@ pub trait Client: Send {
 
 /// Creates clients in place of [`Target::connect`].
 pub type Connect = Arc<dyn Fn(&[Member], NodeId, Process) -> Box<dyn Client> + Send + Sync>;
-
-/// A member of a cluster, as passed to its target.
-#[derive(Clone)]
-pub struct Member {
-    /// Its name.
-    pub id: NodeId,
-    /// All members' names.
-    pub all: Vec<NodeId>,
-    /// Its own data directory, kept across restarts.
-    pub data: PathBuf,
-    /// A directory for its configuration, which faults of its disk do not affect.
-    pub conf: PathBuf,
-    /// Its output.
-    pub printed: Printed,
-    /// Its seed, for its own random choices.
-    pub seed: u64,
-    /// The danso binary itself, for bundled nodes.
-    pub exe: PathBuf,
-    /// The target's options.
-    pub options: Arc<BTreeMap<String, Value>>,
-    /// The network it belongs to.
-    pub network: Arc<dyn Network>,
-}
-
-impl Member {
-    /// The address it listens on for `port`.
-    pub fn listen(&self, port: u16) -> SocketAddr {
-        self.network.listen(self.id, port)
-    }
-
-    /// The address at which it reaches `port` of its peer `to`.
-    pub fn peer(&self, to: NodeId, port: u16) -> SocketAddr {
-        self.network.address(Party::Node(self.id), to, port)
-    }
-
-    /// The address at which `from` reaches its `port`.
-    pub fn reached_from(&self, from: Party, port: u16) -> SocketAddr {
-        self.network.address(from, self.id, port)
-    }
-}
-
-/// What a node has printed since its last start.
-#[derive(Clone, Debug, Default)]
-pub struct Printed {
-    folder: PathBuf,
-    /// The offset in each of [`OUTPUTS`] where the output of the last start begins, in bytes.
-    from: Arc<[AtomicU64; 2]>,
-}
-
-/// The files of a node's output, in the folder of its logs.
-const OUTPUTS: [&str; 2] = ["stdout.log", "stderr.log"];
-/// How much of each file is searched, in bytes.
-const LOOK: u64 = 1 << 20;
-
-impl Printed {
-    /// The output of a node whose logs are in `folder`.
-    pub fn new(folder: PathBuf) -> Printed {
-        Printed { folder, from: Arc::default() }
-    }
-
-    /// Records where the output of the next start begins. Called just before that start.
-    pub(crate) fn mark(&self) {
-        for (name, from) in OUTPUTS.iter().zip(self.from.iter()) {
-            let length = std::fs::metadata(self.folder.join(name)).map_or(0, |m| m.len());
-            from.store(length, Ordering::Relaxed);
-        }
-    }
-
-    /// Whether `text` occurs in the first mebibyte of either output since the last start.
-    pub fn says(&self, text: &str) -> bool {
-        OUTPUTS.iter().zip(self.from.iter()).any(|(name, from)| {
-            let read = || -> std::io::Result<Vec<u8>> {
-                let mut file = File::open(self.folder.join(name))?;
-                file.seek(SeekFrom::Start(from.load(Ordering::Relaxed)))?;
-                let mut bytes = Vec::new();
-                file.take(LOOK).read_to_end(&mut bytes)?;
-                Ok(bytes)
-            };
-            // The file may not exist yet: then the node has printed nothing.
-            read().is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
-        })
-    }
-}
 
 /// How to stop a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

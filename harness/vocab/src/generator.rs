@@ -35,12 +35,13 @@ pub struct WorkerInfo {
     pub worker: u32,
     /// All workers.
     pub workers: u32,
-    /// The nodes of the cluster.
+    /// The nodes that have clients: all of the cluster, or those of the clients' role.
     pub nodes: u16,
 }
 
 impl WorkerInfo {
-    /// The node that this worker sends its first request to.
+    /// The node that this worker sends its first request to. If clients use only one role, this is
+    /// its number among the nodes of that role.
     pub fn home(self) -> NodeId {
         NodeId((self.worker % u32::from(self.nodes.max(1))) as u16 + 1)
     }

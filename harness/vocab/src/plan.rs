@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{Schedule, Value, Verdict};
+use crate::{Fault, Schedule, Value, Verdict};
 
 /// A complete plan. Stored as `plan.json` it suffices to repeat the run: the seed is kept for
 /// people, next to the values that were drawn from it.
@@ -29,6 +29,53 @@ pub struct Plan {
     pub left_out: Vec<String>,
     /// The expectations for a good run.
     pub expect: Expect,
+}
+
+impl Plan {
+    /// The system under test as its user calls it. For a target that a test file describes, this is
+    /// the program that all nodes run, or else the name of the test.
+    pub fn system(&self) -> String {
+        let options = &self.target.options;
+        if !options.contains_key("dir") {
+            return self.target.name.clone();
+        }
+        let common = options.get("command");
+        let roles = options.get("role").and_then(Value::list).unwrap_or_default();
+        let mut programs = roles.iter().map(|role| program(role.get("command").or(common)?));
+        let first = programs.next().unwrap_or_else(|| program(common?));
+        first.filter(|_| programs.all(|other| other == first)).unwrap_or(&self.name).to_owned()
+    }
+}
+
+/// The file name of the program in a command, or of the script that an interpreter runs.
+fn program(command: &Value) -> Option<&str> {
+    const INTERPRETERS: [&str; 9] =
+        ["sh", "bash", "dash", "env", "python", "node", "ruby", "perl", "java"];
+    let is_interpreter = |name: &&str| {
+        INTERPRETERS.contains(&name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'))
+    };
+    let words = command.list()?.iter().map_while(Value::str);
+    let words = words.take_while(|word| !word.starts_with('-'));
+    let name = words.filter_map(|word| word.rsplit('/').next()).find(|name| !is_interpreter(name));
+    name.filter(|name| !name.is_empty() && !name.contains(['{', '=']))
+}
+
+impl Fault {
+    /// Whether the user's own commands inject it.
+    pub fn is_custom(&self) -> bool {
+        self.kind == "custom"
+    }
+
+    /// Its name for users: the one they gave to a custom fault, or else its kind.
+    pub fn label(&self) -> &str {
+        let name = self.args.get("name").and_then(Value::str);
+        name.filter(|_| self.is_custom()).unwrap_or(&self.kind)
+    }
+
+    /// Whether nothing observes its effect: a custom fault without `check`.
+    pub fn is_unchecked(&self) -> bool {
+        self.is_custom() && self.args.get("check").is_none()
+    }
 }
 
 /// The system under test.

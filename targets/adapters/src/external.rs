@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::shell;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
+use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use serde::Deserialize;
@@ -18,8 +18,10 @@ use crate::ask::Ask;
 use crate::client::{self, ClientProtocol};
 use crate::earlier::Earlier;
 use crate::mistake::read;
+use crate::names;
 use crate::place::{Host, Place};
 use crate::process::duration;
+use crate::setting::Strings;
 use crate::template::Template;
 use crate::{Declared, Kind, Mistake, Settings, own};
 
@@ -39,8 +41,8 @@ const SETUP: Duration = Duration::from_secs(100);
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The pause before a failed read is retried.
 const AGAIN: Duration = Duration::from_millis(200);
-/// Names of a node that is already running.
-const NAMES: &[&str] = &["id", "name", "ip", "port", "addr", "dir", "prefix"];
+/// Names in addition to those of addresses.
+const NAMES: &[&str] = &["dir", "prefix"];
 
 /// The value of a name for a node.
 type ValueOf = Arc<dyn Fn(&str, NodeId) -> Value + Send + Sync>;
@@ -66,9 +68,9 @@ struct Table {
     primary: Option<String>,
     patience: Option<String>,
     #[serde(default)]
-    setup: Vec<String>,
+    setup: Strings,
     #[serde(default)]
-    teardown: Vec<String>,
+    teardown: Strings,
 }
 
 struct External {
@@ -143,13 +145,8 @@ pub(crate) fn build_with(
     if let Some(nodes) = nodes.filter(|nodes| *nodes != count) {
         return Err(Mistake::new(format!("{nodes} nodes, but {count} addresses")).at("addresses"));
     }
-    let known = |name: &str| {
-        let all = [NAMES, more.names].concat();
-        if all.contains(&name) {
-            return Ok(());
-        }
-        Err(format!("there is no `{{{name}}}`; there are: {}", all.join(", ")))
-    };
+    let others = [NAMES, more.names].concat();
+    let known = |name: &str| names::known_to_running(name, count.into(), &others);
     let ask = |text: &Option<String>, at: &str| {
         let new = |text: &String| Ask::new(text, &known)?.secured(&settings);
         let ask = text.as_ref().map(new).transpose();
@@ -172,8 +169,8 @@ pub(crate) fn build_with(
         patience: patience
             .map_err(|e| Mistake::new(e).at("patience"))?
             .unwrap_or(Duration::from_secs(15)),
-        setup: commands(&table.setup, "setup")?,
-        teardown: commands(&table.teardown, "teardown")?,
+        setup: commands(table.setup.as_slice(), "setup")?,
+        teardown: commands(table.teardown.as_slice(), "teardown")?,
         dir,
         addresses,
         dialect,
@@ -187,13 +184,10 @@ pub(crate) fn build_with(
 
 impl External {
     fn value(&self, name: &str, node: NodeId) -> Result<Value, String> {
-        let (host, port) = &self.addresses[node.index()];
+        if let Some(value) = names::of_running(name, node, &self.addresses) {
+            return Ok(value);
+        }
         Ok(match name {
-            "id" => Value::Int(node.0.into()),
-            "name" => Value::Str(node.to_string()),
-            "ip" => Value::Str(host.clone()),
-            "port" => Value::Int((*port).into()),
-            "addr" => Value::Str(format!("{host}:{port}")),
             "dir" => Value::Str(self.dir.to_string_lossy().into_owned()),
             "prefix" => Value::Str(self.earlier.prefix()),
             _ => match &self.more.value {
@@ -323,13 +317,15 @@ impl Target for External {
     }
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        Box::pin(async {
-            let Some(ask) = &self.primary else { return Vec::new() };
-            let asked = nodes
-                .iter()
-                .map(|node| async { self.ask(ask, node.id).await.is_ok().then_some(node.id) });
-            futures_util::future::join_all(asked).await.into_iter().flatten().collect()
-        })
+        probed_primaries(self, nodes)
+    }
+
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        Some(Box::pin(self.ask(self.primary.as_ref()?, node.id)))
+    }
+
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        names::placeholder(name, &|_| Ok(()), &|name| self.value(name, node.id))
     }
 
     fn connect(&self, _: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {

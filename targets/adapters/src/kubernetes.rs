@@ -234,6 +234,14 @@ impl Target for Kubernetes {
         self.inner.primaries(nodes)
     }
 
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        self.inner.is_primary(node)
+    }
+
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        self.inner.placeholder(name, node)
+    }
+
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
         self.inner.connect(nodes, node, process)
     }

@@ -28,6 +28,7 @@ mod process;
 mod program;
 mod reading;
 mod secret;
+mod setting;
 mod ssh;
 mod template;
 mod tls;
@@ -62,6 +63,9 @@ pub struct Kind {
 /// `client` and `dir`.
 pub type Settings = BTreeMap<String, Value>;
 
+/// The setting with the seeds of all nodes, which are added when a plan is run.
+pub const SEEDS: &str = "node seeds";
+
 /// A target as described.
 #[derive(Clone)]
 pub struct Declared {
@@ -77,6 +81,7 @@ pub struct Declared {
 fn own(settings: &Settings) -> (PathBuf, Value) {
     let mut own = settings.clone();
     own.remove("client");
+    own.remove(SEEDS);
     let dir = own.remove("dir");
     let dir = dir.as_ref().and_then(Value::str).unwrap_or(".").into();
     (dir, Value::Map(own))

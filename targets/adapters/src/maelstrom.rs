@@ -114,7 +114,11 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<Declared, Mistake> {
     let nodes = nodes.or(named.and_then(|count| u16::try_from(count).ok()));
     let speech =
         client::RequestCodec { words, naming: naming.clone(), definite: Arc::new(table.definite) };
-    let inner = process::build_with(&others, nodes, || Ok((Arc::new(speech), None)))?;
+    let roles = others.get("role").and_then(Value::list).unwrap_or_default();
+    if roles.iter().any(|role| role.get("ports").is_some()) {
+        return Err(of("all nodes use one port: leave `ports` out of the roles".into(), "role"));
+    }
+    let inner = process::build_with(&others, nodes, |_| Ok((Arc::new(speech), None)))?;
     if let Some(named) = named.filter(|named| *named != usize::from(inner.nodes)) {
         return Err(of(format!("{named} names, but {} nodes", inner.nodes), "names"));
     }
@@ -222,8 +226,16 @@ impl Target for Maelstrom {
         self.inner.patience().max(PATIENCE)
     }
 
-    fn farewell(&self) -> StopPolicy {
-        self.inner.farewell()
+    fn patience_of(&self, node: NodeId) -> Duration {
+        self.inner.patience_of(node).max(PATIENCE)
+    }
+
+    fn stop_policy(&self, node: NodeId) -> StopPolicy {
+        self.inner.stop_policy(node)
+    }
+
+    fn private_tmp(&self) -> Option<Vec<PathBuf>> {
+        self.inner.private_tmp()
     }
 
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -254,6 +266,14 @@ impl Target for Maelstrom {
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
         self.inner.primaries(nodes)
+    }
+
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        self.inner.is_primary(node)
+    }
+
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        self.inner.placeholder(name, node)
     }
 
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {

@@ -13,11 +13,17 @@
 //!
 //! `[target.lists]` defines more: `cluster = { each = "{name}=http://{addr:2380}", join = "," }`.
 
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use danso_engine::names::{self, other_node};
 use danso_engine::network::Party;
 use danso_engine::target::Member;
 use danso_vocab::{NodeId, Value};
 
+use crate::Settings;
 use crate::mistake::near;
+use crate::template::Template;
 
 /// Names of a node itself.
 pub(crate) const OWN: &[&str] = &[
@@ -100,56 +106,154 @@ impl Roster {
         };
         (1..=self.count()).contains(&node.0).then_some((node, of))
     }
+}
+
+/// An entry of `[target.lists]`.
+#[derive(Debug)]
+pub(crate) struct List {
+    pub(crate) each: Template,
+    /// Whether the node that receives the list is left out.
+    pub(crate) others: bool,
+    pub(crate) join: String,
+    /// The role of its nodes, as a position, if it has only one.
+    pub(crate) role: Option<usize>,
+}
+
+/// The values of the names of a target whose nodes danso starts.
+#[derive(Debug)]
+pub(crate) struct Names {
+    /// The folder of the test file.
+    pub(crate) dir: PathBuf,
+    pub(crate) roster: Roster,
+    /// The first port of each role.
+    pub(crate) first_ports: Vec<u16>,
+    /// The seed of each node, if the target is built for a run.
+    pub(crate) seeds: Vec<u64>,
+    pub(crate) lists: BTreeMap<String, List>,
+}
+
+impl Names {
+    /// The port that the address of `node` has unless another one is named.
+    pub(crate) fn first_port(&self, node: NodeId) -> u16 {
+        self.first_ports[self.roster.role(node).0]
+    }
 
     /// The value of a name for `me`, as `party` sees the nodes: the node itself for its own
-    /// arguments, the controller for requests to it. `None` for a list.
-    pub(crate) fn value(&self, name: &str, me: &Member, party: Party, first: u16) -> Option<Value> {
-        let text = |text: String| Some(Value::Str(text));
-        if let Some((node, of)) = self.other(name) {
-            return of_node(of, me, node, party, first);
-        }
-        match name {
-            "role" => text(self.roles[self.role(me.id).0].0.clone()),
-            "index" => Some(Value::Int(self.role(me.id).1.into())),
-            "peers" | "all" => {
-                let who = me.all.iter().filter(|id| name == "all" || **id != me.id);
-                let addresses = who.filter_map(|id| of_node("addr", me, *id, party, first));
-                let addresses: Vec<_> = addresses.map(|a| crate::template::plain(&a)).collect();
-                text(addresses.join(","))
-            }
-            "data" => text(me.data.to_string_lossy().into_owned()),
-            "conf" => text(me.conf.to_string_lossy().into_owned()),
-            "nodes" => Some(Value::Int(me.all.len() as i64)),
-            // Small enough for programs that parse it into 31 bits.
-            "seed" => Some(Value::Int((me.seed & 0x7fff_ffff) as i64)),
-            _ => of_node(name, me, me.id, party, first),
-        }
+    /// arguments, the controller for requests to it.
+    ///
+    /// # Errors
+    /// If there is no such name.
+    pub(crate) fn value(&self, name: &str, me: &Member, party: Party) -> Result<Value, String> {
+        let Some(list) = self.lists.get(name).filter(|_| name != "dir") else {
+            return self.single(name, me, party);
+        };
+        let nodes = me.all.iter().filter(|id| {
+            !(list.others && **id == me.id)
+                && list.role.is_none_or(|role| self.roster.role(**id).0 == role)
+        });
+        let entries = nodes.map(|id| {
+            let member = self.member(*id, me);
+            list.each.fill(None, &|name| self.single(name, &member, party))
+        });
+        Ok(Value::Str(entries.collect::<Result<Vec<_>, _>>()?.join(&list.join)))
+    }
+
+    /// The same for a name other than that of a list.
+    fn single(&self, name: &str, me: &Member, party: Party) -> Result<Value, String> {
+        let (role, index) = self.roster.role(me.id);
+        let common = |name: &str| names::value(name, me, party, &|node| self.first_port(node));
+        let value = match (name, self.roster.other(name)) {
+            ("dir", _) => Some(Value::Str(self.dir.to_string_lossy().into_owned())),
+            ("role", _) => Some(Value::Str(self.roster.roles[role].0.clone())),
+            ("index", _) => Some(Value::Int(index.into())),
+            (_, Some((node, of))) => common(&format!("node:{}.{of}", node.0)),
+            (_, None) => common(name),
+        };
+        value.ok_or_else(|| format!("there is no `{{{name}}}`"))
+    }
+
+    /// The member `id` of the cluster that `me` belongs to.
+    fn member(&self, id: NodeId, me: &Member) -> Member {
+        let folder = match me.network.remote() {
+            Some(remote) => remote.folder(id),
+            None => me.data.parent().unwrap_or(Path::new("")).with_file_name(id.to_string()),
+        };
+        let seed = self.seeds.get(id.index()).copied().unwrap_or(me.seed);
+        Member { id, data: folder.join("data"), conf: folder.join("conf"), seed, ..me.clone() }
     }
 }
 
-/// A value of `node`, as `party` sees it; for a node itself, its listen address.
-pub(crate) fn of_node(
-    of: &str,
-    me: &Member,
-    node: NodeId,
-    party: Party,
-    first: u16,
-) -> Option<Value> {
-    let (word, port) = of.split_once(':').unwrap_or((of, ""));
-    let port = if port.is_empty() { first } else { port.parse().ok()? };
-    let address = || match party {
-        Party::Node(from) if from == node => me.listen(port),
-        Party::Node(_) => me.peer(node, port),
-        party => me.network.address(party, node, port),
-    };
-    Some(match word {
-        "id" => Value::Int(node.0.into()),
-        "name" => Value::Str(node.to_string()),
-        "ip" => Value::Str(address().ip().to_string()),
-        "port" => Value::Int(address().port().into()),
-        "addr" => Value::Str(address().to_string()),
+/// The value of a name for the node `me` of a system that is already running, whose nodes have
+/// these hosts and ports.
+pub(crate) fn of_running(name: &str, me: NodeId, nodes: &[(String, u16)]) -> Option<Value> {
+    let address = |(host, port): &(String, u16)| format!("{host}:{port}");
+    if matches!(name, "peers" | "all") {
+        let nodes = nodes.iter().zip(1..).filter(|(_, id)| name == "all" || *id != me.0);
+        return Some(Value::Str(
+            nodes.map(|(node, _)| address(node)).collect::<Vec<_>>().join(","),
+        ));
+    }
+    if name == "nodes" {
+        return Some(Value::Int(nodes.len() as i64));
+    }
+    let (id, name) = other_node(name).unwrap_or((me, name));
+    let node = nodes.get(usize::from(id.0).checked_sub(1)?)?;
+    Some(match name {
+        "id" => Value::Int(id.0.into()),
+        "name" => Value::Str(id.to_string()),
+        "ip" => Value::Str(node.0.clone()),
+        "port" => Value::Int(node.1.into()),
+        "addr" => Value::Str(address(node)),
         _ => return None,
     })
+}
+
+/// Checks that a system of `nodes` nodes that is already running has this name, or that it is one
+/// of `more`.
+///
+/// # Errors
+/// If not: the known names.
+pub(crate) fn known_to_running(name: &str, nodes: usize, more: &[&str]) -> Result<(), String> {
+    let nodes = vec![(String::new(), 0); nodes];
+    if more.contains(&name) || of_running(name, NodeId(1), &nodes).is_some() {
+        return Ok(());
+    }
+    Err(format!(
+        "there is no `{{{name}}}`; there are: id, name, ip, port, addr, peers, all, nodes, {}, \
+         node:N.ip, node:N.addr …",
+        more.join(", ")
+    ))
+}
+
+/// Checks that the settings of a client program can have this name: `dir`, or one that
+/// [`Place::value`](crate::place::Place::value) has.
+///
+/// # Errors
+/// If not: the known names.
+pub(crate) fn known_to_client(settings: &Settings, name: &str) -> Result<(), String> {
+    if let Some(addresses) = settings.get("addresses").and_then(Value::list) {
+        return known_to_running(name, addresses.len(), &["dir"]);
+    }
+    let count = |nodes: Option<&Value>| u16::try_from(nodes?.int()?).ok();
+    let role =
+        |role: &Value| Some((role.get("name")?.str()?.to_owned(), count(role.get("nodes"))?));
+    let roles = match settings.get("role").and_then(Value::list) {
+        Some(roles @ [_, ..]) => roles.iter().filter_map(role).collect(),
+        _ => vec![("node".to_owned(), count(settings.get("nodes")).unwrap_or(1))],
+    };
+    let lists = settings.get("lists").and_then(Value::map).into_iter().flat_map(BTreeMap::keys);
+    Roster { roles }.knows(name, &lists.cloned().collect::<Vec<_>>())
+}
+
+/// What `{text}` stands for, if `text` is a name that is `known`, with or without filters.
+pub(crate) fn placeholder(
+    text: &str,
+    known: &dyn Fn(&str) -> Result<(), String>,
+    value: &dyn Fn(&str) -> Result<Value, String>,
+) -> Option<String> {
+    let template = Template::new(&format!("{{{text}}}"), known).ok()?;
+    template.names().next()?;
+    template.fill(None, value).ok()
 }
 
 /// The number after a separator.

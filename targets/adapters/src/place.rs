@@ -1,8 +1,12 @@
 //! [`Place`]: the nodes that a client can reach, and their addresses.
 
+use std::sync::Arc;
+
 use danso_engine::network::Party;
 use danso_engine::target::Member;
-use danso_vocab::{NodeId, Process};
+use danso_vocab::{NodeId, Process, Value};
+
+use crate::names::{Names, of_running};
 
 /// A client's view of the cluster.
 #[derive(Clone)]
@@ -15,7 +19,40 @@ pub(crate) struct Place {
     pub(crate) process: Process,
 }
 
-/// A node as one party reaches it.
+impl Place {
+    /// The addresses of all nodes of the cluster, also of those that it may not use. `port` applies
+    /// to those that it may use; the others have their first port.
+    pub(crate) fn addresses(&self, port: Option<u16>) -> Vec<(NodeId, String)> {
+        let Some(Way::Ours(member, names)) = self.hosts.first().map(|host| &host.way) else {
+            return self.hosts.iter().map(|host| (host.id, host.address(port))).collect();
+        };
+        let address = |id: NodeId| {
+            let port = port.filter(|_| self.hosts.iter().any(|host| host.id == id));
+            member.network.address(Party::Clients, id, port.unwrap_or(names.first_port(id)))
+        };
+        member.all.iter().map(|id| (*id, address(*id).to_string())).collect()
+    }
+
+    /// The value of a name such as `addr` or `hotel:1.addr` for its own node, as clients reach the
+    /// nodes. A system that is already running has no `dir` here.
+    ///
+    /// # Errors
+    /// If there is no such name.
+    pub(crate) fn value(&self, name: &str) -> Result<Value, String> {
+        let home = self.hosts.get(self.home).ok_or("the client has no node")?;
+        if let Way::Ours(member, names) = &home.way {
+            return names.value(name, member, Party::Clients);
+        }
+        let nodes = self.hosts.iter().filter_map(|host| match &host.way {
+            Way::Ours(..) => None,
+            Way::Theirs(host, port) => Some((host.clone(), *port)),
+        });
+        let value = of_running(name, home.id, &nodes.collect::<Vec<_>>());
+        value.ok_or_else(|| format!("there is no `{{{name}}}`"))
+    }
+}
+
+/// A node as clients reach it.
 #[derive(Clone)]
 pub(crate) struct Host {
     /// The node.
@@ -25,16 +62,16 @@ pub(crate) struct Host {
 
 #[derive(Clone)]
 enum Way {
-    /// A node danso starts, through danso's network, and its first port.
-    Ours(Member, Party, u16),
+    /// A node danso starts, through danso's network.
+    Ours(Member, Arc<Names>),
     /// A node that danso does not manage: host and port.
     Theirs(String, u16),
 }
 
 impl Host {
-    /// A node that danso starts, as `party` reaches it; `first` is its first port.
-    pub(crate) fn ours(member: &Member, party: Party, first: u16) -> Host {
-        Host { id: member.id, way: Way::Ours(member.clone(), party, first) }
+    /// A node that danso starts.
+    pub(crate) fn ours(member: &Member, names: &Arc<Names>) -> Host {
+        Host { id: member.id, way: Way::Ours(member.clone(), names.clone()) }
     }
 
     /// A node that danso does not manage.
@@ -45,8 +82,9 @@ impl Host {
     /// Its address, `host:port`; with its first port if none is given.
     pub(crate) fn address(&self, port: Option<u16>) -> String {
         match &self.way {
-            Way::Ours(member, party, first) => {
-                member.reached_from(*party, port.unwrap_or(*first)).to_string()
+            Way::Ours(member, names) => {
+                let port = port.unwrap_or(names.first_port(self.id));
+                member.reached_from(Party::Clients, port).to_string()
             }
             Way::Theirs(host, usual) => format!("{host}:{}", port.unwrap_or(*usual)),
         }

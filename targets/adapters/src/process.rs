@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use danso_engine::network::Party;
 use danso_engine::shell;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
-use danso_vocab::lean::VecMap;
+use danso_engine::target::{
+    Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
+};
 use danso_vocab::{NodeId, Process, Value};
 
+use self::table::Order;
 pub(crate) use self::table::build_with;
-use self::table::{Of, Order};
 use crate::ask::Ask;
 use crate::client::{self, ClientProtocol};
-use crate::names::{Roster, of_node};
+use crate::names::{self, Names};
 use crate::place::{Host, Place};
 use crate::template::Template;
 use crate::{Kind, program};
@@ -27,7 +28,7 @@ pub(crate) const KIND: Kind = Kind {
     name: "process",
     about: "programs that danso starts, one per node",
     network: "auto",
-    build: |settings, nodes| build_with(settings, nodes, || client::build(settings)),
+    build: |settings, nodes| build_with(settings, nodes, client::build),
 };
 
 /// How long a setup command may take.
@@ -40,6 +41,10 @@ struct Recipe {
     workdir: Option<Template>,
     files: Vec<(String, Template)>,
     ready: Option<Ask>,
+    primary: Option<Ask>,
+    ports: Vec<u16>,
+    patience: Duration,
+    stop: StopPolicy,
     /// The user that runs the program.
     user: Option<String>,
     logs: Vec<Template>,
@@ -65,76 +70,46 @@ impl Recipe {
 }
 
 struct Described {
-    dir: PathBuf,
+    names: Arc<Names>,
+    /// The ports of all roles.
     ports: Vec<u16>,
     order: Order,
-    roster: Roster,
-    lists: VecMap<String, (Template, Of, String, Option<usize>)>,
     recipes: Vec<Recipe>,
     setup: Vec<Template>,
     teardown: Vec<Template>,
-    primary: Option<Ask>,
     /// The commands of the actions that nodes support.
     hooks: Vec<(&'static str, Template)>,
     hook_names: &'static [&'static str],
-    patience: Duration,
-    farewell: StopPolicy,
+    private_tmp: bool,
     dialect: Arc<dyn ClientProtocol>,
     clients_of: Option<usize>,
 }
 
 impl Described {
-    fn recipe(&self, node: &Member) -> &Recipe {
-        &self.recipes[self.roster.role(node.id).0]
+    fn recipe(&self, node: NodeId) -> &Recipe {
+        &self.recipes[self.names.roster.role(node).0]
     }
 
-    fn first(&self) -> u16 {
-        self.ports[0]
-    }
-
-    /// The value of a name for `node`, seen by `party`.
-    fn value(&self, name: &str, node: &Member, party: Party) -> Result<Value, String> {
-        if name == "dir" {
-            return Ok(Value::Str(self.dir.to_string_lossy().into_owned()));
-        }
-        let Some((each, of, join, role)) = self.lists.get(name) else {
-            let value = self.roster.value(name, node, party, self.first());
-            return value.ok_or_else(|| format!("there is no `{{{name}}}`"));
-        };
-        let mut texts = Vec::new();
-        for id in &node.all {
-            let left_out = *of == Of::Others && *id == node.id;
-            if left_out || role.is_some_and(|role| self.roster.role(*id).0 != role) {
-                continue;
-            }
-            texts.push(each.fill(None, &|name| {
-                let of_it = of_node(name, node, *id, party, self.first());
-                let (role, index) = self.roster.role(*id);
-                match name {
-                    "index" => Ok(Value::Int(index.into())),
-                    "role" => Ok(Value::Str(self.roster.roles[role].0.clone())),
-                    _ => of_it.map_or_else(|| self.value(name, node, party), Ok),
-                }
-            })?);
-        }
-        Ok(Value::Str(texts.join(join)))
+    /// The value of a name for `node`, as the controller reaches the nodes.
+    fn value(&self, name: &str, node: &Member) -> Result<Value, String> {
+        self.names.value(name, node, Party::Control)
     }
 
     /// A template filled in for `node` itself to read.
     fn reported(&self, template: &Template, node: &Member) -> Result<String, String> {
-        template.fill(None, &|name| self.value(name, node, Party::Node(node.id)))
+        template.fill(None, &|name| self.names.value(name, node, Party::Node(node.id)))
     }
 
     async fn ask(&self, ask: &Ask, node: &Member) -> Result<(), String> {
-        ask.of(Some(node), &self.dir, &|name| self.value(name, node, Party::Control)).await
+        ask.of(Some(node), &self.names.dir, &|name| self.value(name, node)).await
     }
 
     /// Runs commands one after another, as seen from the first node by the controller.
     async fn run(&self, commands: &[Template], nodes: &[Member]) -> Result<(), String> {
         let Some(first) = nodes.first() else { return Ok(()) };
         for command in commands {
-            let command = command.fill(None, &|name| self.value(name, first, Party::Control))?;
-            let said = shell::run(&command, &[], Some(&self.dir), SETUP).await?;
+            let command = command.fill(None, &|name| self.value(name, first))?;
+            let said = shell::run(&command, &[], Some(&self.names.dir), SETUP).await?;
             tracing::info!(command, said, "ran");
         }
         Ok(())
@@ -154,13 +129,13 @@ impl Target for Described {
         for recipe in &self.recipes {
             // A command that depends on the node can only be checked once the node is known.
             let here = |name: &str| match name {
-                "dir" => Ok(Value::Str(self.dir.to_string_lossy().into_owned())),
+                "dir" => Ok(Value::Str(self.names.dir.to_string_lossy().into_owned())),
                 _ => Err(String::new()),
             };
             if let Ok(word) = recipe.command[0].fill(None, &here) {
                 let path = recipe.env.iter().find(|(name, _)| name == "PATH");
                 let path = path.and_then(|(_, text)| text.fill(None, &here).ok());
-                program::exists(&program::resolve(&word, &self.dir), path.as_deref())
+                program::exists(&program::resolve(&word, &self.names.dir), path.as_deref())
                     .map_err(|e| format!("target.command: {e}"))?;
             }
             recipe.uid().map_err(|e| format!("target.user: {e}"))?;
@@ -171,7 +146,9 @@ impl Target for Described {
     /// Nodes contact each other if they receive each other's addresses.
     fn expects_peer_traffic(&self) -> bool {
         let others = |name: &str| {
-            matches!(name, "peers" | "all") || name.contains('.') || self.lists.contains_key(name)
+            matches!(name, "peers" | "all")
+                || name.contains('.')
+                || self.names.lists.contains_key(name)
         };
         let tells = |text: &Template| text.names().any(others);
         // The effect of these commands on the nodes is unknown.
@@ -183,12 +160,12 @@ impl Target for Described {
     }
 
     fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        let recipe = self.recipe(node);
+        let recipe = self.recipe(node.id);
         let mut words = Vec::new();
         for word in &recipe.command {
             words.push(self.reported(word, node)?);
         }
-        let program = program::resolve(&words.remove(0), &self.dir);
+        let program = program::resolve(&words.remove(0), &self.names.dir);
         let env =
             recipe.env.iter().map(|(name, text)| Ok((name.clone(), self.reported(text, node)?)));
         let dir = recipe.workdir.as_ref().map(|text| self.reported(text, node)).transpose()?;
@@ -196,13 +173,13 @@ impl Target for Described {
             program,
             args: words,
             env: env.collect::<Result<_, String>>()?,
-            dir: dir.map(|dir| self.dir.join(dir)),
+            dir: dir.map(|dir| self.names.dir.join(dir)),
             user: recipe.uid()?,
         }))
     }
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
-        let files = self.recipe(node).files.iter();
+        let files = self.recipe(node.id).files.iter();
         files.map(|(name, text)| Ok((node.conf.join(name), self.reported(text, node)?))).collect()
     }
 
@@ -210,20 +187,34 @@ impl Target for Described {
         match self.order {
             Order::Together => vec![nodes.to_vec()],
             Order::OneByOne => nodes.iter().map(|n| vec![*n]).collect(),
-            Order::ByRole => (0..self.roster.roles.len()).map(|r| self.roster.of(r)).collect(),
+            Order::ByRole => (0..self.recipes.len()).map(|r| self.names.roster.of(r)).collect(),
         }
     }
 
     fn patience(&self) -> Duration {
-        self.patience
+        self.recipes.iter().map(|recipe| recipe.patience).max().unwrap_or_default()
     }
 
-    fn farewell(&self) -> StopPolicy {
-        self.farewell
+    fn patience_of(&self, node: NodeId) -> Duration {
+        self.recipe(node).patience
+    }
+
+    fn stop_policy(&self, node: NodeId) -> StopPolicy {
+        self.recipe(node).stop
+    }
+
+    fn private_tmp(&self) -> Option<Vec<PathBuf>> {
+        self.private_tmp.then(|| vec![self.names.dir.clone()])
+    }
+
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        let lists: Vec<_> = self.names.lists.keys().cloned().collect();
+        let known = |name: &str| self.names.roster.knows(name, &lists);
+        names::placeholder(name, &known, &|name| self.value(name, node))
     }
 
     fn logs(&self, node: &Member) -> Vec<String> {
-        let logs = self.recipe(node).logs.iter();
+        let logs = self.recipe(node.id).logs.iter();
         logs.filter_map(|text| self.reported(text, node).ok()).collect()
     }
 
@@ -237,7 +228,7 @@ impl Target for Described {
 
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
-            match &self.recipe(node).ready {
+            match &self.recipe(node.id).ready {
                 Some(ask) => self.ask(ask, node).await,
                 None => Ok(()),
             }
@@ -245,13 +236,11 @@ impl Target for Described {
     }
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        Box::pin(async {
-            let Some(ask) = &self.primary else { return Vec::new() };
-            let asked = nodes
-                .iter()
-                .map(|node| async { self.ask(ask, node).await.is_ok().then_some(node.id) });
-            futures_util::future::join_all(asked).await.into_iter().flatten().collect()
-        })
+        probed_primaries(self, nodes)
+    }
+
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        Some(Box::pin(self.ask(self.recipe(node.id).primary.as_ref()?, node)))
     }
 
     fn hooks(&self) -> &'static [&'static str] {
@@ -267,20 +256,20 @@ impl Target for Described {
         Box::pin(async move {
             let command = self.hooks.iter().find(|(name, _)| *name == hook);
             let (_, command) = command.ok_or_else(|| format!("target.hooks has no `{hook}`"))?;
-            let command = command.fill(None, &|name| self.value(name, node, Party::Control))?;
-            shell::run(&command, &[], Some(&self.dir), SETUP).await
+            let command = command.fill(None, &|name| self.value(name, node))?;
+            shell::run(&command, &[], Some(&self.names.dir), SETUP).await
         })
     }
 
+    fn has_clients(&self, node: NodeId) -> bool {
+        self.clients_of.is_none_or(|role| self.names.roster.role(node).0 == role)
+    }
+
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
-        let role = |id| self.clients_of.is_none_or(|role| self.roster.role(id).0 == role);
-        let hosts: Vec<Host> = nodes
-            .iter()
-            .filter(|member| role(member.id))
-            .map(|member| Host::ours(member, Party::Clients, self.first()))
-            .collect();
+        let members = nodes.iter().filter(|member| self.has_clients(member.id));
+        let hosts: Vec<Host> = members.map(|member| Host::ours(member, &self.names)).collect();
         let home = hosts.iter().position(|host| host.id == node);
-        let home = home.unwrap_or(node.index() % hosts.len().max(1));
+        let home = home.expect("the engine connects clients only to nodes that have clients");
         self.dialect.client(Place { hosts, home, process })
     }
 }

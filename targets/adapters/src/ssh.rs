@@ -31,7 +31,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::remote::{Hosts, Remote};
-use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
+use danso_engine::target::{
+    Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
+};
 use danso_vocab::{NodeId, Process, Value};
 use serde::Deserialize;
 
@@ -187,8 +189,16 @@ impl Target for Ssh {
         self.inner.patience()
     }
 
-    fn farewell(&self) -> StopPolicy {
-        self.inner.farewell()
+    fn patience_of(&self, node: NodeId) -> Duration {
+        self.inner.patience_of(node)
+    }
+
+    fn stop_policy(&self, node: NodeId) -> StopPolicy {
+        self.inner.stop_policy(node)
+    }
+
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        self.inner.placeholder(name, &self.there(node).ok()?.0)
     }
 
     fn logs(&self, node: &Member) -> Vec<String> {
@@ -208,15 +218,16 @@ impl Target for Ssh {
     }
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        Box::pin(async {
-            match self.all(nodes) {
-                Ok(nodes) => self.inner.primaries(&nodes).await,
-                Err(error) => {
-                    tracing::warn!(error, "primaries");
-                    Vec::new()
-                }
-            }
-        })
+        probed_primaries(self, nodes)
+    }
+
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        // Whether the node has a probe does not depend on its folders.
+        drop(self.inner.is_primary(node)?);
+        Some(Box::pin(async {
+            let (there, _) = self.there(node)?;
+            self.inner.is_primary(&there).ok_or("it has no probe")?.await
+        }))
     }
 
     fn hooks(&self) -> &'static [&'static str] {
@@ -230,6 +241,10 @@ impl Target for Ssh {
         all: &'a [Member],
     ) -> Fut<'a, Result<String, String>> {
         Box::pin(async { self.inner.hook(hook, &self.there(node)?.0, &self.all(all)?).await })
+    }
+
+    fn has_clients(&self, node: NodeId) -> bool {
+        self.inner.has_clients(node)
     }
 
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {

@@ -79,7 +79,7 @@ fn schedule(plan: &Plan) -> Vec<String> {
             Nodes::These(none) if none.is_empty() => String::new(),
             nodes => format!(" {nodes}"),
         };
-        format!("{} {}{shape}{nodes} {start} for {:?}", i.id, i.fault.kind, i.lasts)
+        format!("{} {}{shape}{nodes} {start} for {:?}", i.id, i.fault.label(), i.lasts)
     };
     plan.schedule.injections.iter().map(line).collect()
 }

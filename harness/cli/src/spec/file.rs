@@ -147,11 +147,18 @@ impl Spec {
             usage(format!("{}: missing table [target]: it names the system to test", places.at(0)))
         })?;
         spec.places = Some(places);
-        spec.describe(target, file.client.take(), path)?;
+        spec.describe(target, file.client.take())?;
         // Without any, no fault is injected.
         spec.faults = Faults::Requests(Vec::new());
         spec.take(file)?;
         Ok(spec)
+    }
+
+    /// The folder of the test file, if there is one.
+    pub(crate) fn dir(&self) -> Option<String> {
+        let file = std::path::absolute(&self.places.as_ref()?.file).ok();
+        let folder = file.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
+        Some(folder.to_string_lossy().into_owned())
     }
 
     /// Applies the settings of `--set` as if they were in the test file.
@@ -206,7 +213,8 @@ impl Spec {
         }
         if let Some(Chosen::Custom(tables)) = &chosen {
             for (name, args) in tables {
-                let args = values(args).map_err(|m| self.mistaken(m, &["faults", name]))?;
+                let mut args = values(args).map_err(|m| self.mistaken(m, &["faults", name]))?;
+                args.entry("name".to_owned()).or_insert_with(|| name.as_str().into());
                 requests.push(Request { kind: "custom".to_owned(), args });
                 places.push(vec!["faults".to_owned(), name.clone()]);
             }
@@ -263,7 +271,6 @@ impl Spec {
         &mut self,
         mut target: toml::Table,
         client: Option<toml::Table>,
-        path: &str,
     ) -> anyhow::Result<()> {
         let about = |name: &str| Some(setting(&["target", name]));
         self.target = match target.remove("kind") {
@@ -291,10 +298,7 @@ impl Spec {
                     format!("unknown field `{own}`: templates have {{dir}}, clients [client]");
                 return Err(self.blame(about(own), &why));
             }
-            let folder = std::path::absolute(path).ok();
-            let folder = folder.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
-            let folder = folder.to_string_lossy().into_owned();
-            target.insert("dir".to_owned(), folder.into());
+            target.insert("dir".to_owned(), self.dir().unwrap_or_default().into());
             if let Some(client) = client {
                 target.insert("client".to_owned(), client.into());
             }

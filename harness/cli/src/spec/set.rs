@@ -49,6 +49,10 @@ impl Spec {
         // A bare word is text; everything else is read as TOML.
         let parsed = toml::from_str::<toml::Table>(&format!("v = {text}"));
         let value = || match parsed.as_ref().ok().and_then(|table| table.get("v")) {
+            // A variable gets the text as it was typed: 1.10 is not 1.1 there.
+            Some(value) if matches!(words[..], [.., "env", _]) && !value.is_str() => {
+                Ok(Value::Str(text.to_owned()))
+            }
             Some(value) => value_of(value).map_err(|m| wrong(m.to_string())),
             None => Ok(Value::Str(text.to_owned())),
         };

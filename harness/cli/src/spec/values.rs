@@ -11,10 +11,24 @@ use danso_vocab::lean::IntoTree;
 /// # Errors
 /// If one cannot be converted: its name, and the reason.
 pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Mistake> {
-    let value = |(name, value): (&String, _)| {
-        Ok((name.clone(), value_of(value).map_err(|mistake| mistake.at(name))?))
+    let value = |(name, value): (&String, &toml::Value)| {
+        let value = match value {
+            toml::Value::Table(variables) if name == "env" => environment(variables),
+            value => value_of(value),
+        };
+        Ok((name.clone(), value.map_err(|mistake| mistake.at(name))?))
     };
     table.iter().map(value).try_into_tree()
+}
+
+/// Environment variables, whose fractions and dates become text.
+fn environment(variables: &toml::Table) -> Result<Value, Mistake> {
+    let text = |(name, value): (&String, &toml::Value)| match value {
+        toml::Value::Float(number) => (name.clone(), format!("{number:?}").into()),
+        toml::Value::Datetime(date) => (name.clone(), date.to_string().into()),
+        value => (name.clone(), value.clone()),
+    };
+    values(&variables.iter().map(text).collect()).map(Value::Map)
 }
 
 /// A single one.

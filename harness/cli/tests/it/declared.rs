@@ -1,6 +1,10 @@
 //! Systems described in a test file: every key of the kinds `process` and `external` works as
 //! documented.
 
+mod roles;
+mod tmp;
+mod warnings;
+
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -29,6 +33,27 @@ fn folder(test: &str) -> tempfile::TempDir {
     std::fs::copy(store, dir.path().join("received.py")).unwrap();
     std::fs::write(dir.path().join("t.toml"), COMMON.to_owned() + test).unwrap();
     dir
+}
+
+/// A folder in `/tmp` with this test, whose client needs no server, and the scripts of tests.
+fn scripted(test: &str) -> tempfile::TempDir {
+    const START: &str = r#"
+        workload = "unique-ids"
+        load = { processes = 4, rate = 40, time = "500ms", timeout = "20s" }
+        client = { kind = "command", command = ["sh", "{dir}/ids.sh"] }
+    "#;
+    let dir = tempfile::tempdir_in("/tmp").unwrap();
+    for name in ["ids.sh", "sockets.py"] {
+        let script = project().join("harness/cli/tests/it/declared").join(name);
+        std::fs::copy(script, dir.path().join(name)).unwrap();
+    }
+    std::fs::write(dir.path().join("t.toml"), START.to_owned() + test).unwrap();
+    dir
+}
+
+/// The warnings in the history of a run.
+fn warnings(run: &Path) -> Vec<String> {
+    notes(run, "warning").iter().map(|note| note["value"].to_string()).collect()
 }
 
 fn read(path: impl AsRef<Path>) -> String {

@@ -52,7 +52,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("\"{addr}\"]", "\"{node:4.addr}\"]", "8:30", &["no `{node:4.addr}`", "node:N.addr"]),
     ("\"{addr}\"]", "\"{addr|bse64}\"]", "8:30", &["no filter", "did you mean `base64`?"]),
     ("\"{id}\" }\nfiles", "\"{iid}\" }\nfiles", "9:13", &["did you mean `{id}`?"]),
-    ("A = \"{id}\"", "A = 3", "9:13", &["integer `3`", "expected a string"]),
+    ("A = \"{id}\"", "A = [3]", "9:13", &["expected a string, a number or a boolean"]),
     ("{ x = \"{peers}\" }", "{ \"../x\" = \"\" }", "10:20", &["leads out of the folder"]),
     ("\"{peers}\"", "\"@nothing.conf\"", "10:15", &["nothing.conf: No such file"]),
     ("\"GET http:", "\"PING http:", "11:9", &["is not a question", "tcp {addr}"]),
@@ -125,7 +125,7 @@ fn faults_and_clients_are_blamed_where_they_stand() {
     blamed(&tcp.replace("\"G\"", "\"G\\nH\""), "21:17", &["more than a line"]);
     let command = RIGHT.split("[client]").next().unwrap().to_owned();
     let command = command + "[client]\nkind = \"command\"\ncommand = [\"sh\", \"{key}\"]\n";
-    blamed(&command, "20:18", &["only `{dir}`"]);
+    blamed(&command, "20:18", &["there is no `{key}`", "node:N.addr"]);
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn settings_of_the_command_line_are_blamed_themselves() {
     set("target.env.MODE=fast").exits(0).says("MODE = \"fast\"");
     set("target.nodes=5").exits(0).says("5 nodes of process");
     set("client.headers.a=b").exits(0).says("a = \"b\"");
-    set("target.env.MODE=3").exits(254).says("--set target.env.MODE: invalid type: integer");
+    set("target.workdir=3").exits(254).says("--set target.workdir: invalid type: integer");
     set("target.evn.MODE=x").exits(254).says("--set target.evn.MODE").says("did you mean `env`?");
     set("target.kind=external").exits(254).says("another test file");
     set("options.x=3").exits(254).says("write target.NAME");

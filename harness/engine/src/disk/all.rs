@@ -8,6 +8,7 @@ use danso_vocab::NodeId;
 use danso_vocab::lean::VecMap;
 
 use super::{Disk, Way};
+use crate::mount_namespace::MountNamespace;
 
 /// The disks of a cluster. Those on other machines are added when these are ready.
 #[derive(Clone, Debug, Default)]
@@ -15,19 +16,21 @@ pub struct Disks(OnceLock<VecMap<NodeId, Arc<Disk>>>);
 
 impl Disks {
     /// Opens a disk for each node, of the given kind. Each item is a node, its data directory
-    /// (created if missing) and a log file for the output of the helper.
+    /// (created if missing) and a log file for the output of the helper. `parent` returns the mount
+    /// namespace that a node has without its disk, if that is not the controller's.
     ///
     /// # Errors
     /// Names the node whose disk cannot be opened, and the reason.
-    pub fn open(
+    pub(crate) fn open<'a>(
         exe: &Path,
         way: Way,
         nodes: impl IntoIterator<Item = (NodeId, PathBuf, PathBuf)>,
+        parent: impl Fn(NodeId) -> Option<&'a MountNamespace>,
     ) -> io::Result<Disks> {
         let mut disks = VecMap::new();
         for (node, data, log) in nodes {
             std::fs::create_dir_all(&data)?;
-            let disk = Disk::open_as(exe, &data, &log, way)
+            let disk = Disk::open_within(parent(node), exe, &data, &log, way)
                 .map_err(|e| io::Error::new(e.kind(), format!("{node}: {e}")))?;
             disks.insert(node, Arc::new(disk));
         }

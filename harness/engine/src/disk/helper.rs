@@ -14,7 +14,6 @@ use danso_vocab::{Rng, Value};
 use fuser::{Config, INodeNo, Notifier, Session, SessionACL};
 use nix::fcntl::{OFlag, open};
 use nix::mount::{MsFlags, mount};
-use nix::sched::{CloneFlags, unshare};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
@@ -30,7 +29,6 @@ use crate::internal::tools::{Args, complain};
 
 /// Threads that answer requests of the kernel.
 const THREADS: usize = 4;
-const NONE: Option<&str> = None;
 
 /// The helper's `main`.
 pub(crate) fn helper(args: Args) -> ExitCode {
@@ -53,7 +51,7 @@ fn work(announce: Option<&Path>) -> Result<(), String> {
         Wish::Serve { data, trash, controller } => {
             serve(Path::new(&data), Path::new(&trash), controller).map(Served::Store)
         }
-        Wish::Image { data, image, bytes, controller } => begin(part_as_root, controller)
+        Wish::Image { data, image, bytes, controller } => begin(false, controller)
             .and_then(|()| Image::mount(Path::new(&data), Path::new(&image), bytes))
             .map(Served::Image),
         _ => return Err("the first wish must be to serve".to_owned()),
@@ -119,7 +117,7 @@ struct Server {
 
 /// Mounts the file system over its own backing directory, in a separate mount namespace.
 fn serve(data: &Path, trash: &Path, controller: i32) -> Result<Server, String> {
-    begin(part, controller)?;
+    begin(true, controller)?;
     nix::sys::stat::umask(Mode::empty());
     let (_, most) = getrlimit(Resource::RLIMIT_NOFILE).during("read the limit of open files")?;
     // Each file in the kernel's inode cache needs a descriptor here.
@@ -153,35 +151,14 @@ fn serve(data: &Path, trash: &Path, controller: i32) -> Result<Server, String> {
 }
 
 /// Enters a separate mount namespace and ensures that this process dies with the controller.
-fn begin(part: fn() -> io::Result<()>, controller: i32) -> Result<(), String> {
-    part().during("make a mount namespace")?;
+/// `or_user` allows a user namespace, in which block devices cannot be mounted.
+fn begin(or_user: bool, controller: i32) -> Result<(), String> {
+    crate::mount_namespace::create(or_user).during("make a mount namespace")?;
     // Entering a new user namespace may have cleared the parent-death signal set before exec.
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL).during("ask for a signal")?;
     if controller != STARTER && getppid().as_raw() != controller {
         return Err("the controller is gone".to_owned());
     }
-    Ok(())
-}
-
-/// Like [`part`], but never with a user namespace: a process that is privileged only in one may not
-/// mount block devices.
-fn part_as_root() -> io::Result<()> {
-    unshare(CloneFlags::CLONE_NEWNS)?;
-    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
-    Ok(())
-}
-
-/// Enters a separate mount namespace: mounts of the machine still propagate into it, its own mounts
-/// do not propagate out. Creates a user namespace too if that is necessary.
-fn part() -> io::Result<()> {
-    if unshare(CloneFlags::CLONE_NEWNS).is_err() {
-        let (user, group) = (geteuid(), getegid());
-        unshare(CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWNS)?;
-        std::fs::write("/proc/self/setgroups", "deny")?;
-        std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
-        std::fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
-    }
-    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     Ok(())
 }
 

@@ -1,8 +1,7 @@
 //! [`Disk`]: a node's disk as seen by the controller: a helper process and a socket to it.
 
-use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -14,6 +13,7 @@ use super::pages::Keep;
 use super::rules::{Rule, Tally};
 use super::store::Loss;
 use crate::helper::Helper;
+use crate::mount_namespace::MountNamespace;
 
 /// The maximum size of a disk on a loop device, in bytes.
 const IMAGE_SIZE: u64 = 256 << 20;
@@ -35,15 +35,7 @@ pub struct Disk {
     way: Way,
     helper: Helper,
     /// `None` if the helper runs on another machine.
-    namespaces: Option<Namespaces>,
-}
-
-/// The namespaces of a helper on this machine.
-#[derive(Debug)]
-struct Namespaces {
-    mounts: OwnedFd,
-    /// The user namespace, if the helper needed one.
-    users: Option<OwnedFd>,
+    namespace: Option<MountNamespace>,
 }
 
 /// The number of an active rule.
@@ -65,9 +57,23 @@ impl Disk {
     /// # Errors
     /// As [`Disk::open`].
     pub fn open_as(exe: &Path, data: &Path, log: &Path, way: Way) -> io::Result<Disk> {
+        Disk::open_within(None, exe, data, log, way)
+    }
+
+    /// Like [`Disk::open_as`]; processes that see the disk also see the mounts of `parent`.
+    pub(crate) fn open_within(
+        parent: Option<&MountNamespace>,
+        exe: &Path,
+        data: &Path,
+        log: &Path,
+        way: Way,
+    ) -> io::Result<Disk> {
         let data = data.canonicalize()?;
         let mut command = Command::new(exe);
         command.args([crate::internal::tools::WORD, "disk"]);
+        if let Some(parent) = parent {
+            parent.enter_before(&mut command);
+        }
         let helper = Helper::start(command, log)?;
         let controller = std::process::id().cast_signed();
         let serve = match way {
@@ -82,10 +88,8 @@ impl Disk {
             },
         };
         ask(&helper, &serve)?;
-        let pid = helper.pid();
-        let mounts = File::open(format!("/proc/{pid}/ns/mnt"))?.into();
-        let namespaces = Some(Namespaces { mounts, users: foreign(pid)? });
-        Ok(Disk { data, way, helper, namespaces })
+        let namespace = Some(MountNamespace::open(helper.pid(), "ns/mnt")?);
+        Ok(Disk { data, way, helper, namespace })
     }
 
     /// Opens the disk of a node on another machine, where `data` is its directory. `command`
@@ -97,22 +101,22 @@ impl Disk {
         let helper = Helper::start(command, log)?;
         let (data, trash) = (data.to_owned(), text(&trash(data))?);
         ask(&helper, &Wish::Serve { data: text(&data)?, trash, controller: STARTER })?;
-        Ok(Disk { data, way: Way::Fuse, helper, namespaces: None })
+        Ok(Disk { data, way: Way::Fuse, helper, namespace: None })
     }
 
     /// Whether the disk is on this machine.
     pub(crate) fn is_here(&self) -> bool {
-        self.namespaces.is_some()
+        self.namespace.is_some()
     }
 
     /// The mount namespace that a process must enter to see the disk, if it is on this machine.
     pub fn mounts(&self) -> Option<RawFd> {
-        self.namespaces.as_ref().map(|namespaces| namespaces.mounts.as_raw_fd())
+        self.namespace.as_ref().map(MountNamespace::mounts)
     }
 
     /// The user namespace that a process must enter first, if any.
     pub fn users(&self) -> Option<RawFd> {
-        self.namespaces.as_ref()?.users.as_ref().map(AsRawFd::as_raw_fd)
+        self.namespace.as_ref()?.users()
     }
 
     /// The data directory.
@@ -261,15 +265,6 @@ fn image(data: &Path) -> PathBuf {
 fn text(path: &Path) -> io::Result<String> {
     let text = path.to_str().map(str::to_owned);
     text.ok_or_else(|| io::Error::other(format!("{} is not UTF-8", path.display())))
-}
-
-/// The helper's user namespace, if it is not ours.
-fn foreign(pid: i32) -> io::Result<Option<OwnedFd>> {
-    let path = format!("/proc/{pid}/ns/user");
-    if std::fs::read_link(&path)? == std::fs::read_link("/proc/self/ns/user")? {
-        return Ok(None);
-    }
-    Ok(Some(File::open(path)?.into()))
 }
 
 fn ask(helper: &Helper, wish: &Wish) -> io::Result<Value> {

@@ -1,17 +1,22 @@
 //! `custom`: a user-defined fault, with commands that inject it, heal it and check that it is
 //! active. For systems danso does not start and faults it does not know.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::{NodeId, Nodes, Value};
+use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::Nemesis;
 use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
-use crate::shell;
+use crate::cluster::Cluster;
+use crate::{names, shell};
 
 /// How long a command may take by default.
 const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The arguments that are shell commands.
+const COMMANDS: [&str; 3] = ["inject", "heal", "check"];
 
 /// See the [module](self).
 pub(super) static CUSTOM: Nemesis = Nemesis {
@@ -32,6 +37,7 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
             ("inject", "the shell command that does it"),
             ("heal", "the shell command that undoes it; must do no harm if run twice"),
             ("check", "a shell command that succeeds while it is in force (default: none)"),
+            ("name", "its name in reports (default: the NAME of [faults.NAME], or custom)"),
             ("patience", "how long each may take (default: 10s)"),
         ],
         read,
@@ -49,10 +55,25 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let heal = command(args, "heal")?.ok_or_else(|| missing("heal"))?;
     let check = command(args, "check")?;
     let patience = args.time("patience", |_| PATIENCE)?;
-    inject(move |_, nodes| {
-        let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
-        run(nodes, Shell { nodes: names.join(" "), patience }, [start, heal], check)
-    })
+    if let Some(name) = args.args.get("name") {
+        name.str().ok_or_else(|| format!("name = {name} is not a text"))?;
+        args.keep("name", name.clone());
+    }
+    inject(move |cluster, nodes| run(Shell { cluster, nodes, patience }, [start, heal], check))
+}
+
+/// Fills in those names in the commands of a custom fault that have a `value`.
+pub fn fill_commands(fault: &mut Fault, value: impl Fn(&str) -> Option<String>) {
+    let is_custom = fault.is_custom();
+    let Value::Map(args) = &mut fault.args else { return };
+    for (name, command) in args {
+        if let Value::Str(command) = command
+            && is_custom
+            && COMMANDS.contains(&name.as_str())
+        {
+            *command = names::fill(command, &value);
+        }
+    }
 }
 
 fn command(args: &mut Choices<'_>, name: &str) -> Result<Option<String>, String> {
@@ -64,20 +85,22 @@ fn command(args: &mut Choices<'_>, name: &str) -> Result<Option<String>, String>
 
 /// Runs the commands of one injection.
 struct Shell {
-    nodes: String,
+    cluster: Arc<Cluster>,
+    nodes: Vec<NodeId>,
     patience: Duration,
 }
 
 impl Shell {
     async fn run(&self, name: &str, command: &str) -> Result<String, String> {
-        let env = [("DANSO_NODES".to_owned(), self.nodes.clone())];
-        let done = shell::run(command, &env, None, self.patience).await;
+        let names: Vec<_> = self.nodes.iter().map(NodeId::to_string).collect();
+        let env = [("DANSO_NODES".to_owned(), names.join(" "))];
+        let work = Box::pin(shell::run(command, &env, None, self.patience));
+        let done = self.cluster.for_nodes(&self.nodes, work).await;
         done.map_err(|error| format!("{name}: {error}"))
     }
 }
 
 async fn run(
-    nodes: Vec<NodeId>,
     shell: Shell,
     [start, heal]: [String; 2],
     check: Option<String>,
@@ -95,13 +118,15 @@ async fn run(
         None => None,
     };
     let detail = Value::from_entries([("said", output.into())]);
-    Ok(Active::new(nodes, detail, async move {
+    Ok(Active::new(shell.nodes.clone(), detail, async move {
         shell.run("heal", &heal).await?;
         let (observed, words) = match seen {
             Some(Ok(seen)) if seen.is_empty() => (true, "the check succeeded".to_owned()),
             Some(Ok(seen)) => (true, seen),
             Some(Err(error)) => (false, error),
-            None => (true, "the command succeeded; there is no check of its effect".to_owned()),
+            None => {
+                (true, "not checked: the command succeeded, but there is no `check`".to_owned())
+            }
         };
         Ok(Effect { observed, words })
     }))

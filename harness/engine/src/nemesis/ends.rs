@@ -39,7 +39,7 @@ pub(super) async fn end(cluster: &Cluster, node: NodeId, how: How) -> Option<Str
     let ended = match how {
         How::Kill => cluster.processes.kill(node).await,
         How::Stop(grace) => {
-            let signal = cluster.target.farewell().signal;
+            let signal = cluster.target.stop_policy(node).signal;
             cluster.processes.stop(node, signal, grace).await
         }
     };

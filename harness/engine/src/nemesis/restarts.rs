@@ -115,7 +115,7 @@ async fn roll(
         ended.extend(take_down(&cluster, &[*node], how).await);
         let_up(&cluster, &[*node]).await?;
         tokio::select! {
-            served = cluster.ready(*node, SERVES) => {
+            served = cluster.ready(*node, SERVES.max(cluster.target.patience_of(*node))) => {
                 if let Err(reason) = served {
                     tracing::info!(%node, reason, "goes on to the next all the same");
                 }

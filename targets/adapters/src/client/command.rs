@@ -27,7 +27,6 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Startup};
 use danso_engine::task;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
 use nix::sys::signal::Signal;
 use serde::Deserialize;
@@ -39,8 +38,9 @@ use self::running::{DIED, Running};
 use super::{ClientProtocol, Row};
 use crate::mistake::read;
 use crate::place::Place;
+use crate::setting::Text;
 use crate::template::Template;
-use crate::{Mistake, Settings, program};
+use crate::{Mistake, Settings, names, program};
 
 /// The registry's row.
 pub(super) const ROW: Row = Row {
@@ -64,7 +64,7 @@ const LONGEST_REST: Duration = Duration::from_secs(2);
 struct Table {
     command: Vec<String>,
     #[serde(default)]
-    env: BTreeMap<String, String>,
+    env: BTreeMap<String, Text>,
     port: Option<u16>,
 }
 
@@ -72,9 +72,9 @@ struct Commands(Arc<Shared>);
 
 /// The data that all programs of a run share.
 struct Shared {
-    program: PathBuf,
-    args: Vec<String>,
-    env: BTreeMap<String, String>,
+    program: Template,
+    args: Vec<Template>,
+    env: BTreeMap<String, Template>,
     dir: PathBuf,
     port: Option<u16>,
     deaths: Mutex<Deaths>,
@@ -98,32 +98,25 @@ impl Commands {
     fn new(table: &Value, settings: &Settings) -> Result<Commands, Mistake> {
         let table: Table = read(table)?;
         let dir = PathBuf::from(settings.get("dir").and_then(Value::str).unwrap_or("."));
-        let known = |name: &str| match name {
-            "dir" => Ok(()),
-            _ => Err(format!(
-                "there is no `{{{name}}}` here, only `{{dir}}`: the program receives the rest \
-                 with each operation"
-            )),
+        let template = |text: &str, at: &str| {
+            let template = Template::new(text, &|name| names::known_to_client(settings, name));
+            template.map_err(|e| Mistake::new(e).at(at))
         };
-        let fill = |text: &String, at: &str| -> Result<String, Mistake> {
-            let template = Template::new(text, &known);
-            let filled = template
-                .and_then(|t| t.fill(None, &|_| Ok(Value::Str(dir.to_string_lossy().into()))));
-            filled.map_err(|e| Mistake::new(e).at(at))
+        let word = |(i, word): (usize, &String)| {
+            template(word, &i.to_string()).map_err(|m| m.at("command"))
         };
-        let word = |(i, word)| fill(word, &format!("{i}")).map_err(|m| m.at("command"));
         let words = table.command.iter().enumerate().map(word);
         let mut words = words.collect::<Result<Vec<_>, _>>()?;
         if words.is_empty() {
             return Err(Mistake::new("the program is missing").at("command"));
         }
-        let program = program::resolve(&words.remove(0), &dir);
-        let env =
-            table.env.iter().map(|(name, text)| fill(text, "env").map(|it| (name.clone(), it)));
+        let env = table.env.iter().map(|(name, text)| {
+            Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
+        });
         Ok(Commands(Arc::new(Shared {
-            program,
+            program: words.remove(0),
             args: words,
-            env: env.try_into_tree()?,
+            env: env.collect::<Result<_, Mistake>>()?,
             dir,
             port: table.port,
             deaths: Mutex::default(),
@@ -139,8 +132,11 @@ impl ClientProtocol for Commands {
     }
 
     fn fits(&self) -> Result<(), String> {
-        let path = self.0.env.get("PATH").map(String::as_str);
-        program::exists(&self.0.program, path).map_err(|e| format!("client.command: {e}"))
+        // A program that depends on the node can only be checked once the node is known.
+        let Ok(word) = self.0.fill(&self.0.program, None) else { return Ok(()) };
+        let path = self.0.env.get("PATH").and_then(|path| self.0.fill(path, None).ok());
+        program::exists(&program::resolve(&word, &self.0.dir), path.as_deref())
+            .map_err(|e| format!("client.command: {e}"))
     }
 
     fn client(&self, place: Place) -> Box<dyn Client> {
@@ -149,6 +145,14 @@ impl ClientProtocol for Commands {
 }
 
 impl Shared {
+    /// A word of the command or a variable, for the client at `place`.
+    fn fill(&self, text: &Template, place: Option<&Place>) -> Result<String, String> {
+        text.fill(None, &|name| match name {
+            "dir" => Ok(Value::Str(self.dir.to_string_lossy().into())),
+            _ => place.ok_or("the node is not known yet")?.value(name),
+        })
+    }
+
     fn deaths(&self) -> MutexGuard<'_, Deaths> {
         self.deaths.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -172,11 +176,16 @@ impl Shared {
     }
 
     /// Starts a program. It does not outlive the controller.
-    fn start(self: &Arc<Self>, process: Process) -> Result<Running, String> {
-        let mut command = Command::new(&self.program);
+    fn start(self: &Arc<Self>, place: &Place) -> Result<Running, String> {
+        let fill = |text| self.fill(text, Some(place));
+        let mut command = Command::new(program::resolve(&fill(&self.program)?, &self.dir));
+        for arg in &self.args {
+            command.arg(fill(arg)?);
+        }
+        for (name, text) in &self.env {
+            command.env(name, fill(text)?);
+        }
         command
-            .args(&self.args)
-            .envs(&self.env)
             .current_dir(&self.dir)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -190,7 +199,7 @@ impl Shared {
         }
         let mut child = command.spawn().map_err(|e| e.to_string())?;
         if let Some(errors) = child.stderr.take() {
-            task::spawn(log(errors, process, self.clone()));
+            task::spawn(log(errors, place.process, self.clone()));
         }
         Running::new(child, self.announces.clone()).ok_or_else(|| "it has no pipes".to_owned())
     }
@@ -245,7 +254,7 @@ impl Asker {
         if let Some(how) = self.shared.resting() {
             return Err(Outcome::Fail(format!("unasked after {how}").into()));
         }
-        self.shared.start(self.place.process).map_err(|error| {
+        self.shared.start(&self.place).map_err(|error| {
             let how = format!("client-not-started: {error}");
             self.shared.died(&how);
             Outcome::Fail(how.into())

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::StopPolicy;
-use danso_vocab::lean::VecMap;
+use danso_vocab::Value;
 use nix::sys::signal::Signal;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -15,9 +15,10 @@ use super::{Described, Recipe, duration};
 use crate::ask::Ask;
 use crate::client::ClientProtocol;
 use crate::mistake::{no_such, read};
-use crate::names::Roster;
+use crate::names::{self, Names, Roster};
+use crate::setting::{Strings, Text};
 use crate::template::Template;
-use crate::{Declared, Mistake, Settings, own};
+use crate::{Declared, Mistake, SEEDS, Settings, own};
 
 /// `[target]` of kind `process`.
 #[derive(Debug, Deserialize)]
@@ -33,21 +34,23 @@ struct Table {
     #[serde(default)]
     start: Order,
     #[serde(default)]
-    lists: VecMap<String, List>,
+    lists: BTreeMap<String, List>,
     #[serde(default)]
-    setup: Vec<String>,
+    setup: Strings,
     #[serde(default)]
-    teardown: Vec<String>,
+    teardown: Strings,
     primary: Option<String>,
     #[serde(default)]
     hooks: BTreeMap<String, String>,
     patience: Option<String>,
-    stop: Option<Stop>,
+    #[serde(default)]
+    stop: Stop,
+    private_tmp: Option<bool>,
     #[serde(default)]
     role: Vec<Role>,
     command: Option<Vec<String>>,
     #[serde(default)]
-    env: BTreeMap<String, String>,
+    env: BTreeMap<String, Text>,
     workdir: Option<String>,
     #[serde(default)]
     files: BTreeMap<String, String>,
@@ -63,9 +66,15 @@ struct Table {
 struct Role {
     name: String,
     nodes: u16,
+    #[serde(default)]
+    ports: Vec<u16>,
+    primary: Option<String>,
+    patience: Option<String>,
+    #[serde(default)]
+    stop: Stop,
     command: Option<Vec<String>>,
     #[serde(default)]
-    env: BTreeMap<String, String>,
+    env: BTreeMap<String, Text>,
     workdir: Option<String>,
     #[serde(default)]
     files: BTreeMap<String, String>,
@@ -98,14 +107,14 @@ struct List {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Of {
+enum Of {
     #[default]
     All,
     Others,
 }
 
 /// `stop = { signal = "SIGINT", grace = "5s" }`.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct Stop {
     signal: Option<String>,
@@ -123,12 +132,15 @@ const HOOKS: [&str; 6] = ["leave", "join", "equivocate", "replay", "withhold", "
 pub(crate) fn build_with(
     settings: &Settings,
     nodes: Option<u16>,
-    client: impl FnOnce() -> Result<(Arc<dyn ClientProtocol>, Option<String>), Mistake>,
+    client: impl FnOnce(&Settings) -> Result<(Arc<dyn ClientProtocol>, Option<String>), Mistake>,
 ) -> Result<Declared, Mistake> {
     let (_, own) = own(settings);
     let table: Table = read(&own).map_err(|mistake| mistake.in_target())?;
     let roster = roster(&table, nodes).map_err(Mistake::in_target)?;
-    let (dialect, role) = client()?;
+    // The settings of a client may name nodes.
+    let mut with_nodes = settings.clone();
+    with_nodes.insert("nodes".to_owned(), Value::Int(roster.count().into()));
+    let (dialect, role) = client(&with_nodes)?;
     let clients_of = role
         .map(|name| {
             let found = roster.roles.iter().position(|(role, _)| *role == name);
@@ -138,10 +150,14 @@ pub(crate) fn build_with(
             })
         })
         .transpose()?;
+    if let Some((name, 0)) = clients_of.map(|role| &roster.roles[role]) {
+        let why = format!("the role `{name}` has no nodes, so clients cannot use it");
+        return Err(Mistake::new(why).at("role").at("client"));
+    }
     let speaks = dialect.speaks();
     let target =
         describe(table, settings, roster, dialect, clients_of).map_err(Mistake::in_target)?;
-    let nodes = target.roster.count();
+    let nodes = target.names.roster.count();
     Ok(Declared { target: Arc::new(target), nodes, speaks })
 }
 
@@ -177,7 +193,7 @@ fn describe(
     let single = |name: &str| roster.knows(name, &[]);
     let template =
         |text: &str, at: &str| Template::new(text, &known).map_err(|e| Mistake::new(e).at(at));
-    let mut lists = VecMap::new();
+    let mut lists = BTreeMap::new();
     for (name, list) in &table.lists {
         let each = Template::new(&list.each, &single);
         let each = each.map_err(|e| Mistake::new(e).at("each").at(name).at("lists"))?;
@@ -188,7 +204,8 @@ fn describe(
             found.ok_or_else(|| Mistake::new(why).at("role").at(name).at("lists"))
         });
         let join = list.join.clone().unwrap_or_else(|| ",".to_owned());
-        lists.insert(name.clone(), (each, list.of, join, role.transpose()?));
+        let (others, role) = (list.of == Of::Others, role.transpose()?);
+        lists.insert(name.clone(), names::List { each, others, join, role });
     }
     let whole = Role {
         command: table.command.clone(),
@@ -198,15 +215,24 @@ fn describe(
         ready: table.ready.clone(),
         user: table.user.clone(),
         logs: table.logs.clone(),
+        ports: table.ports.clone(),
+        primary: table.primary.clone(),
+        patience: table.patience.clone(),
+        stop: table.stop.clone(),
         ..Role::default()
     };
-    let recipes = match table.role.as_slice() {
-        [] => vec![recipe(&whole, &whole, settings, &known)?],
+    // An error in a common setting is reported at its own place, not at the first role's.
+    probe(whole.primary.as_ref(), settings, &known).map_err(|m| m.at("primary"))?;
+    patience(whole.patience.as_ref())?;
+    let stop = stop_policy(&whole.stop, StopPolicy::default())?;
+    let recipes: Vec<Recipe> = match table.role.as_slice() {
+        [] => vec![recipe(&whole, &whole, stop, settings, &known)?],
         roles => roles
             .iter()
             .enumerate()
             .map(|(i, role)| {
-                recipe(role, &whole, settings, &known).map_err(|m| m.at(&i.to_string()).at("role"))
+                recipe(role, &whole, stop, settings, &known)
+                    .map_err(|m| m.at(&i.to_string()).at("role"))
             })
             .collect::<Result<_, _>>()?,
     };
@@ -215,9 +241,6 @@ fn describe(
             |(i, text): (usize, &String)| template(text, &i.to_string()).map_err(|m| m.at(at));
         list.iter().enumerate().map(read).collect()
     };
-    let ask = |text: &str| Ask::new(text, &known)?.secured(settings);
-    let primary = table.primary.as_deref().map(ask);
-    let primary = primary.transpose().map_err(|e| Mistake::new(e).at("primary"))?;
     let hook = |(name, text): (&String, &String)| {
         let known = HOOKS.into_iter().find(|known| known == name);
         let known = known.ok_or_else(|| Mistake::new(no_such("hook", name, &HOOKS)).at(name))?;
@@ -225,23 +248,26 @@ fn describe(
     };
     let hooks = table.hooks.iter().map(hook).collect::<Result<Vec<_>, Mistake>>();
     let hooks = hooks.map_err(|m| m.at("hooks"))?;
-    let patience = table.patience.as_ref().map(|text| duration(text));
-    let patience = patience.transpose().map_err(|e| Mistake::new(e).at("patience"))?;
+    let mut ports = Vec::new();
+    for port in recipes.iter().flat_map(|recipe| &recipe.ports) {
+        if !ports.contains(port) {
+            ports.push(*port);
+        }
+    }
+    let first_ports = recipes.iter().map(|recipe| recipe.ports[0]).collect();
+    let seeds = settings.get(SEEDS).and_then(Value::list).unwrap_or_default().iter();
+    let seeds = seeds.filter_map(Value::int).map(i64::cast_unsigned).collect();
     Ok(Described {
-        ports: if table.ports.is_empty() { vec![7_000] } else { table.ports.clone() },
+        ports,
         order: table.start,
-        setup: commands(&table.setup, "setup")?,
-        teardown: commands(&table.teardown, "teardown")?,
-        primary,
+        setup: commands(table.setup.as_slice(), "setup")?,
+        teardown: commands(table.teardown.as_slice(), "teardown")?,
         // Targets are built a few times and exist until the end.
         hook_names: hooks.iter().map(|(name, _)| *name).collect::<Vec<_>>().leak(),
         hooks,
-        patience: patience.unwrap_or(Duration::from_secs(15)),
-        farewell: farewell(table.stop.as_ref()).map_err(|m| m.at("stop"))?,
-        dir,
-        lists,
+        private_tmp: table.private_tmp.unwrap_or(true),
+        names: Arc::new(Names { dir, roster, first_ports, seeds, lists }),
         recipes,
-        roster,
         dialect,
         clients_of,
     })
@@ -250,6 +276,7 @@ fn describe(
 fn recipe(
     role: &Role,
     whole: &Role,
+    stop: StopPolicy,
     settings: &Settings,
     known: &dyn Fn(&str) -> Result<(), String>,
 ) -> Result<Recipe, Mistake> {
@@ -279,7 +306,10 @@ fn recipe(
         };
         written.push((name.clone(), Template::new(&text, known).map_err(wrong)?));
     }
-    let ready = or(&role.ready, &whole.ready).map(|text| Ask::new(&text, known)?.secured(settings));
+    let probe = |own: &Option<String>, all: &Option<String>, at: &str| {
+        probe(own.as_ref().or(all.as_ref()), settings, known).map_err(|m| m.at(at))
+    };
+    let ports = [&role.ports, &whole.ports].into_iter().find(|ports| !ports.is_empty());
     let logs = if role.logs.is_empty() { &whole.logs } else { &role.logs };
     Ok(Recipe {
         command: command
@@ -289,28 +319,47 @@ fn recipe(
             .collect::<Result<_, _>>()?,
         env: env
             .iter()
-            .map(|(name, text)| Ok((name.clone(), template(text, name).map_err(|m| m.at("env"))?)))
+            .map(|(name, text)| {
+                Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
+            })
             .collect::<Result<_, Mistake>>()?,
         workdir: or(&role.workdir, &whole.workdir)
             .map(|text| template(&text, "workdir"))
             .transpose()?,
         files: written,
-        ready: ready.transpose().map_err(|e| Mistake::new(e).at("ready"))?,
+        ready: probe(&role.ready, &whole.ready, "ready")?,
+        primary: probe(&role.primary, &whole.primary, "primary")?,
+        ports: ports.cloned().unwrap_or_else(|| vec![7_000]),
+        patience: patience(role.patience.as_ref().or(whole.patience.as_ref()))?,
+        stop: stop_policy(&role.stop, stop)?,
         user: or(&role.user, &whole.user),
         logs: logs.iter().map(|text| template(text, "logs")).collect::<Result<_, _>>()?,
     })
 }
 
-fn farewell(stop: Option<&Stop>) -> Result<StopPolicy, Mistake> {
-    let mut farewell = StopPolicy::default();
-    if let Some(name) = stop.and_then(|s| s.signal.as_ref()) {
+fn probe(
+    text: Option<&String>,
+    settings: &Settings,
+    known: &dyn Fn(&str) -> Result<(), String>,
+) -> Result<Option<Ask>, Mistake> {
+    Ok(text.map(|text| Ask::new(text, known)?.secured(settings)).transpose()?)
+}
+
+fn patience(text: Option<&String>) -> Result<Duration, Mistake> {
+    let patience = text.map_or(Ok(Duration::from_secs(15)), |text| duration(text));
+    patience.map_err(|e| Mistake::new(e).at("patience"))
+}
+
+/// `policy` with the entries that `stop` has.
+fn stop_policy(stop: &Stop, mut policy: StopPolicy) -> Result<StopPolicy, Mistake> {
+    if let Some(name) = &stop.signal {
         let full = if name.starts_with("SIG") { name.clone() } else { format!("SIG{name}") };
         let signal: Result<Signal, _> = full.parse();
         let why = format!("there is no signal `{name}`: write SIGTERM, SIGINT, SIGQUIT");
-        farewell.signal = signal.map_err(|_| Mistake::new(why).at("signal"))?;
+        policy.signal = signal.map_err(|_| Mistake::new(why).at("signal").at("stop"))?;
     }
-    if let Some(text) = stop.and_then(|s| s.grace.as_ref()) {
-        farewell.grace = duration(text).map_err(|e| Mistake::new(e).at("grace"))?;
+    if let Some(text) = &stop.grace {
+        policy.grace = duration(text).map_err(|e| Mistake::new(e).at("grace").at("stop"))?;
     }
-    Ok(farewell)
+    Ok(policy)
 }

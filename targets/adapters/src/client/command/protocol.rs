@@ -10,7 +10,7 @@ const WORDS: usize = 200;
 
 /// The line that requests an operation.
 pub(super) fn question(number: i64, call: &Call, place: &Place, port: Option<u16>) -> String {
-    let addresses = place.hosts.iter().map(|h| (h.id.to_string(), h.address(port).into()));
+    let addresses = place.addresses(port).into_iter().map(|(id, to)| (id.to_string(), to.into()));
     let home = place.hosts.get(place.home);
     let line = Value::from_entries([
         ("op", number.into()),

@@ -1,0 +1,93 @@
+//! Names in braces, such as `{addr}`, that every target with nodes of danso's own has.
+
+use danso_vocab::{NodeId, Value};
+
+use crate::member::Member;
+use crate::network::Party;
+
+/// The value of a name for the node `me`, with addresses as `party` uses them. `first_port`
+/// returns the first port of a node.
+pub fn value(
+    name: &str,
+    me: &Member,
+    party: Party,
+    first_port: &dyn Fn(NodeId) -> u16,
+) -> Option<Value> {
+    let text = |text: String| Some(Value::Str(text));
+    if let Some((node, name)) = other_node(name) {
+        return me.all.contains(&node).then(|| of_node(name, me, node, party, first_port(node)))?;
+    }
+    match name {
+        "peers" | "all" => {
+            let nodes = me.all.iter().filter(|id| name == "all" || **id != me.id);
+            let addresses = nodes.map(|id| address(me, *id, party, first_port(*id)).to_string());
+            text(addresses.collect::<Vec<_>>().join(","))
+        }
+        "data" => text(me.data.to_string_lossy().into_owned()),
+        "conf" => text(me.conf.to_string_lossy().into_owned()),
+        "nodes" => Some(Value::Int(me.all.len() as i64)),
+        // Small enough for programs that parse it into 31 bits.
+        "seed" => Some(Value::Int((me.seed & 0x7fff_ffff) as i64)),
+        _ => of_node(name, me, me.id, party, first_port(me.id)),
+    }
+}
+
+/// The node and the name in `node:2.ip`.
+pub fn other_node(name: &str) -> Option<(NodeId, &str)> {
+    let (number, name) = name.strip_prefix("node:")?.split_once('.')?;
+    Some((NodeId(number.parse().ok()?), name))
+}
+
+/// The address of `node` as `party` uses it; for the node itself, the one it listens on.
+fn address(me: &Member, node: NodeId, party: Party, port: u16) -> std::net::SocketAddr {
+    match party {
+        Party::Node(from) if from == node => me.network.listen(node, port),
+        party => me.network.address(party, node, port),
+    }
+}
+
+fn of_node(name: &str, me: &Member, node: NodeId, party: Party, first: u16) -> Option<Value> {
+    let (word, port) = name.split_once(':').unwrap_or((name, ""));
+    let port = if port.is_empty() { first } else { port.parse().ok()? };
+    let address = || address(me, node, party, port);
+    Some(match word {
+        "id" if word == name => Value::Int(node.0.into()),
+        "name" if word == name => Value::Str(node.to_string()),
+        "ip" => Value::Str(address().ip().to_string()),
+        "port" => Value::Int(address().port().into()),
+        "addr" => Value::Str(address().to_string()),
+        _ => return None,
+    })
+}
+
+/// A shell command with those names in braces filled in that have a `value`. All other braces
+/// belong to the command, as do those of `${name}` and of curl's `%{name}`.
+pub fn fill(command: &str, value: impl Fn(&str) -> Option<String>) -> String {
+    let mut parts = command.split('{');
+    let mut before = parts.next().unwrap_or_default();
+    let mut filled = before.to_owned();
+    for part in parts {
+        let name = part.split_once('}').filter(|_| !before.ends_with(['$', '%']));
+        match name.and_then(|(name, rest)| Some(value(name)? + rest)) {
+            Some(text) => filled += &text,
+            None => filled += &format!("{{{part}"),
+        }
+        before = part;
+    }
+    filled
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_with_a_value_are_filled_in() {
+        let filled = |command| fill(command, |name| (name == "ip").then(|| "{1}".to_owned()));
+        assert_eq!(filled("ping {ip}{ip} {{ip}}"), "ping {1}{1} {{1}}");
+        assert_eq!(filled(r#"{"to":"{ip}"}"#), r#"{"to":"{1}"}"#);
+        for command in ["${ip} %{ip} { ip } {ip", "awk '{print}' {a,b} {} }{", "f() { :; }", ""] {
+            assert_eq!(filled(command), command);
+        }
+    }
+}
