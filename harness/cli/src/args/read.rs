@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
-use danso_vocab::codec::history::{FileFormat, Order, ReadOptions, TimeUnit};
+use clap::{Args, ValueEnum};
+use danso_vocab::codec::history::{FieldRole, FileFormat, Order, ReadOptions, TimeUnit};
 
 /// How to read histories that danso did not record.
 #[derive(Args, Clone, Default)]
 pub(crate) struct ReadArgs {
-    /// The format: jsonl, edn, txt, log, kv, json, records or csv. Default: detected.
+    /// The format: jsonl, edn, txt, log, kv, json, records, csv or plume. Default: detected.
     /// gzip and zstd files are always decompressed.
     #[arg(long, value_name = "FORMAT")]
     pub(crate) format: Option<FileFormat>,
@@ -24,15 +24,25 @@ pub(crate) struct ReadArgs {
     #[arg(long)]
     pub(crate) strict_fail: bool,
     /// What determines the order of events: the lines of the file, or their timestamps. Without it,
-    /// the lines, unless they contradict the timestamps.
-    #[arg(long, value_name = "lines|time")]
-    pub(crate) order: Option<Order>,
+    /// the lines, unless they contradict the timestamps. `process`: there is no common clock, only
+    /// the order within each process is known.
+    #[arg(long, value_name = "lines|time|process", hide_possible_values = true)]
+    pub(crate) order: Option<OrderArg>,
     /// The unit of timestamps: s, ms, us or ns. Without it, the unit is detected.
     #[arg(long, value_name = "UNIT")]
     pub(crate) time_unit: Option<TimeUnit>,
     /// Treat operation FROM as TO, as in `--as publish=enqueue`. May be repeated.
     #[arg(long = "as", value_name = "FROM=TO", value_parser = renaming)]
     pub(crate) rename: Vec<(String, String)>,
+    /// Say what a field or column means, as in `--field received=result`. May be repeated.
+    ///
+    /// NAME is a bare name or a path such as Output.Value. ROLE is process, f, key, value, old, new,
+    /// result, found, input, output, start, end, latency, status, ok, error, node, operations or
+    /// ignore; in events also type, time or index. NAME:VALUE=OUTCOME gives one value of a field the
+    /// outcome ok, fail, info or missing, as in `--field timed_out:true=info` or
+    /// `--field applied:false=fail`.
+    #[arg(long = "field", value_name = "NAME=ROLE")]
+    pub(crate) fields: Vec<FieldRole>,
     /// Read several files as one history ordered by time, for example one file per client. A
     /// folder stands for all histories in it.
     #[arg(long)]
@@ -42,6 +52,14 @@ pub(crate) struct ReadArgs {
     pub(crate) more: Vec<PathBuf>,
 }
 
+/// The argument of `--order`.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum OrderArg {
+    Lines,
+    Time,
+    Process,
+}
+
 impl ReadArgs {
     /// The options of the readers.
     pub(crate) fn options(&self) -> ReadOptions {
@@ -49,9 +67,15 @@ impl ReadArgs {
         options.format = self.format;
         options.lenient = self.lenient;
         options.independent = self.independent;
-        options.order = self.order;
+        options.order = match self.order {
+            Some(OrderArg::Lines) => Some(Order::Lines),
+            Some(OrderArg::Time) => Some(Order::Time),
+            Some(OrderArg::Process) | None => None,
+        };
+        options.process_order = self.order == Some(OrderArg::Process);
         options.time_unit = self.time_unit;
         options.rename = self.rename.clone();
+        options.fields = self.fields.clone();
         options
     }
 

@@ -19,6 +19,7 @@
 mod assemble;
 mod comment;
 mod edn;
+mod fields;
 mod format;
 mod independent;
 mod intake;
@@ -35,6 +36,7 @@ mod source;
 mod text;
 mod time;
 
+pub use fields::FieldRole;
 pub use format::{FileFormat, Format, sniff};
 pub use options::{Order, ReadOptions, TimeUnit};
 pub use order::Disorder;
@@ -270,6 +272,9 @@ fn complete(
 /// of records.
 fn detect(source: &mut Source<'_>, options: &ReadOptions) -> Result<FileFormat, ReadError> {
     source.stop = options.stop.clone();
+    if let Some(format) = records::detect(source.peek()?, options) {
+        return Ok(format);
+    }
     match options.format {
         Some(FileFormat::Events(Format::Json | Format::Jsonl))
             if records::is_record(source.peek()?) =>

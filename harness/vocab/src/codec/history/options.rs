@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use super::{FileFormat, Options, Tail};
+use super::{FieldRole, FileFormat, Options, Tail};
 
 /// All options for reading a history. New ones are added here; [`Options`] keeps its fields.
 #[derive(Clone, Debug, Default)]
@@ -22,10 +22,13 @@ pub struct ReadOptions {
     pub time_unit: Option<TimeUnit>,
     /// Operation names to replace: from, to.
     pub rename: Vec<(String, String)>,
-    /// Only the order of the operations of each process is known: see [`History::has_real_time`](crate::History::has_real_time).
+    /// Only the order of the operations of each process is known: see
+    /// [`History::has_real_time`](crate::History::has_real_time).
     pub process_order: bool,
     /// Tripped when reading must give up.
     pub stop: crate::Stop,
+    /// What fields or columns mean whose names danso does not know, or takes for something else.
+    pub fields: Vec<FieldRole>,
 }
 
 impl From<Options> for ReadOptions {

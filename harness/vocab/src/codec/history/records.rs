@@ -1,8 +1,10 @@
 //! Histories with one record per operation: client, operation, result, start and end.
 //!
 //! Applications log this way, and so do Porcupine and etcd's robustness tests. A record is a JSON
-//! object or a row of a table. Its fields are recognized by their usual names ([`column`]),
-//! outcomes by their usual words ([`outcome`]), times in any unit ([`stamp`]).
+//! object or a row of a table. Its fields are recognized by their usual names ([`column`]) or named
+//! by the user ([`gather`]), outcomes by their usual words ([`outcome`]), times in any unit
+//! ([`stamp`], [`span`]). Some fields can only be interpreted when all records are known: flags of
+//! success ([`flag`]) and Go's zero values ([`zero`]).
 //!
 //! Each record is complete, so their order in the file does not matter: operations are ordered by
 //! time only ([`order`]). That needs all of them in memory, at 56 bytes each.
@@ -10,15 +12,25 @@
 mod cell;
 mod collect;
 mod column;
+mod detect;
 mod etcd;
+mod flag;
+mod gather;
 mod json;
+mod node;
 mod object;
 mod order;
 mod outcome;
+mod record;
 mod row;
+mod rows;
+mod span;
 mod stamp;
 mod store;
 mod table;
+mod values;
+mod wrapper;
+mod zero;
 
 #[cfg(test)]
 mod tests;
@@ -26,21 +38,12 @@ mod tests;
 use std::io::Read;
 
 use super::source::Source;
-use super::{FileFormat, Loaded, Order, ReadOptions};
-use crate::History;
+use super::{FileFormat, Format, Loaded, Order, ReadOptions};
 use crate::codec::ReadError;
-use collect::Collector;
+use collect::{Collected, Collector};
 use row::Fault;
 
-/// Whether bytes begin with a JSON object that is a record, not an event.
-pub(super) fn is_record(bytes: &[u8]) -> bool {
-    json::is_record(bytes)
-}
-
-/// Whether bytes begin with a table of records.
-pub(super) fn is_table(bytes: &[u8]) -> bool {
-    table::Layout::detect(bytes).is_some()
-}
+pub(super) use detect::{detect, is_record, is_table};
 
 /// Reads the records of one file.
 pub(super) fn read(
@@ -48,10 +51,10 @@ pub(super) fn read(
     format: FileFormat,
     options: &ReadOptions,
 ) -> Result<Loaded, ReadError> {
-    let mut collector = Collector::new(options);
+    let mut collector = Collector::new(options)?;
     file(source, format, &mut collector, options)?;
-    let (history, notices) = collector.finish().map_err(Fault::error)?;
-    Ok(loaded(history, notices, format, options, false))
+    let collected = collector.finish().map_err(Fault::error)?;
+    Ok(loaded(collected, format, options, false))
 }
 
 /// Reads all records of a file.
@@ -67,23 +70,9 @@ fn file(
         return Err(ReadError::whole(message.to_owned()));
     }
     if format == FileFormat::Csv {
-        table::read(source, collector)?;
+        table::read(source, collector, options)?;
     } else {
-        collector.open(false);
-        let mut records = json::Records::default();
-        loop {
-            let (bytes, last) = (source.rest(), source.ended());
-            match records.chunk(bytes, last, source.line(0), collector) {
-                Ok(_) if last => break,
-                Ok(done) => {
-                    source.consume(done);
-                    // A long record is parsed again only when twice as much of it is available.
-                    let rest = source.rest().len();
-                    source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
-                }
-                Err(trouble) => return Err(source.error(trouble.at, trouble.message)),
-            }
-        }
+        json::read(source, collector, options)?;
     }
     collector.close().map_err(Fault::error)
 }
@@ -107,7 +96,7 @@ pub fn read_merged<R: Read>(
     inputs: impl IntoIterator<Item = R>,
     options: &ReadOptions,
 ) -> Result<Loaded, MergeError> {
-    let mut collector = Collector::new(options);
+    let mut collector = Collector::new(options).map_err(|error| MergeError { input: 0, error })?;
     let mut formats = Vec::new();
     for (input, bytes) in inputs.into_iter().enumerate() {
         let format = one(bytes, &mut collector, options);
@@ -115,10 +104,10 @@ pub fn read_merged<R: Read>(
     }
     let fault = |fault: Fault| MergeError { input: fault.source, error: fault.error() };
     let native = collector.native;
-    let (history, notices) = collector.finish().map_err(fault)?;
+    let collected = collector.finish().map_err(fault)?;
     let same = formats.iter().all(|format| *format == formats[0]);
     let format = formats.first().copied().filter(|_| same).unwrap_or(FileFormat::Records);
-    Ok(loaded(history, notices, format, options, native))
+    Ok(loaded(collected, format, options, native))
 }
 
 /// Adds a file of any format.
@@ -138,17 +127,14 @@ fn one(
     let by_time = "events are taken in the order of their timestamps, not of their lines";
     let by_time = loaded.disorder.is_some().then(|| by_time.to_owned());
     for notice in loaded.notices.into_iter().chain(by_time) {
-        if !collector.notices.contains(&notice) {
-            collector.notices.push(notice);
-        }
+        collector.note(notice);
     }
     collector.store.add(&loaded.history).map_err(ReadError::whole)?;
     Ok(format)
 }
 
 fn loaded(
-    mut history: History,
-    mut notices: Vec<String>,
+    Collected { mut history, mut notices, begins_with_zero }: Collected,
     format: FileFormat,
     options: &ReadOptions,
     native: bool,
@@ -157,5 +143,6 @@ fn loaded(
         history.split_keys();
     }
     super::complete(&mut history, &mut notices, options.independent, native);
-    Loaded { history, format: format.nearest(), notices, torn_bytes: 0, disorder: None }
+    let format = if begins_with_zero { Format::Kv } else { format.nearest() };
+    Loaded { history, format, notices, torn_bytes: 0, disorder: None }
 }

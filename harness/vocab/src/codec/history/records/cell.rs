@@ -2,8 +2,6 @@
 
 use std::borrow::Cow;
 
-use super::column::{COLUMNS, Column, Name};
-use crate::codec::history::TimeUnit;
 use crate::codec::json;
 use crate::history::token::{Datum, Token, Tokens};
 
@@ -68,16 +66,34 @@ impl<'a> Cell<'a> {
                 "`{text}` is a rounded number: format the column as a number without decimals, or as text, and export the file again"
             ));
         }
-        // Text that serde_json reads but that is not a value of danso, such as 1.5, stays text.
-        let begins = text.starts_with(['"', '[', '{', '-', 't', 'f', 'n'])
-            || text.starts_with(|c: char| c.is_ascii_digit());
-        let exponent = !text.starts_with(['"', '[', '{']) && text.contains(['e', 'E']);
-        let word = matches!(text, "true" | "false" | "null");
-        let json = begins && (word || !exponent);
-        Ok(match json && (simple(text).is_some() || json::from_str(text).is_ok()) {
-            true => Cell::Json(text),
-            false => Cell::Text(text),
-        })
+        let json = match text.as_bytes()[0] {
+            _ if simple(text).is_some() => true,
+            // One that is too large is rejected when it is used.
+            b'[' | b'{' => serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok(),
+            b'"' => json::from_str(text).is_ok(),
+            // `1e5` is more likely a hexadecimal id than a number.
+            b'-' | b'0'..=b'9' => {
+                let id = text.contains(['e', 'E']) && !text.contains(['.', '-']);
+                !id && json::from_str(text).is_ok()
+            }
+            _ => false,
+        };
+        Ok(if json { Cell::Json(text) } else { Cell::Text(text) })
+    }
+
+    /// Whether it is what Go writes for a field that was not set: `""`, `0` or `false`.
+    pub(super) fn is_zero(self) -> bool {
+        matches!(self, Cell::Json("\"\"" | "0" | "false"))
+    }
+
+    /// Whether it is nil or zero.
+    pub(super) fn is_blank(self) -> bool {
+        self.is_nil() || self.is_zero()
+    }
+
+    /// Whether it is a list or a map.
+    pub(super) fn is_compound(self) -> bool {
+        matches!(self, Cell::Json(raw) if raw.starts_with(['[', '{']))
     }
 
     /// Whether there is no value.
@@ -111,7 +127,7 @@ impl<'a> Cell<'a> {
     /// Passes the value to `take`.
     ///
     /// # Errors
-    /// If it is not a value of danso, such as a fraction.
+    /// If it is not JSON, or too large.
     pub(super) fn value<T>(self, take: impl FnOnce(Datum<'_, '_>) -> T) -> Result<T, String> {
         let lent = |token| Datum::Lent(Tokens(std::slice::from_ref(token)));
         Ok(match self {
@@ -159,65 +175,6 @@ pub(super) fn brief(text: &str) -> String {
     match text.char_indices().nth(SHOWN) {
         None => text.to_owned(),
         Some((end, _)) => format!("{}…", &text[..end]),
-    }
-}
-
-/// The fields of one record.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Record<'a> {
-    cells: [Cell<'a>; COLUMNS],
-    ranks: [u8; COLUMNS],
-    units: [Option<TimeUnit>; COLUMNS],
-}
-
-/// What was done with a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Added {
-    /// It is used, or does not matter.
-    Fine,
-    /// Another field is used instead, or its meaning is not clear.
-    Ignored,
-    /// The record has the same field twice.
-    Twice,
-}
-
-impl<'a> Record<'a> {
-    /// Adds a field.
-    pub(super) fn add(&mut self, name: Name, cell: Cell<'a>) -> Added {
-        let Name::Known { column, rank, unit } = name else {
-            return if name == Name::Doubtful { Added::Ignored } else { Added::Fine };
-        };
-        let at = column as usize;
-        let had = self.cells[at] != Cell::Absent;
-        if had && self.ranks[at] == rank {
-            return Added::Twice;
-        }
-        // In a table, all columns are in every row.
-        let better = rank < self.ranks[at] && !cell.is_nil();
-        if !had || better || self.cells[at].is_nil() && !cell.is_nil() {
-            (self.cells[at], self.ranks[at], self.units[at]) = (cell, rank, unit);
-        }
-        if had { Added::Ignored } else { Added::Fine }
-    }
-
-    pub(super) fn get(&self, column: Column) -> Cell<'a> {
-        self.cells[column as usize]
-    }
-
-    /// The unit in the name of a column.
-    pub(super) fn unit(&self, column: Column) -> Option<TimeUnit> {
-        self.units[column as usize]
-    }
-
-    /// Takes a field of another record, if it has one.
-    pub(super) fn take(&mut self, other: &Record<'a>, column: Column) {
-        if other.get(column) != Cell::Absent {
-            self.cells[column as usize] = other.get(column);
-        }
-    }
-
-    pub(super) fn set(&mut self, column: Column, cell: Cell<'a>) {
-        self.cells[column as usize] = cell;
     }
 }
 

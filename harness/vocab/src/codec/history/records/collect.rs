@@ -5,96 +5,93 @@ use std::collections::BTreeSet;
 
 use rustc_hash::FxHashMap;
 
-use super::cell::{Added, Cell, Record, brief};
-use super::column::{Column, Name};
+use super::cell::{Cell, brief};
+use super::column::Column;
 use super::etcd::{self, Etcd};
-use super::object::fields;
+use super::flag::{Flags, Occurrence};
+use super::gather::{Gatherer, Meaning, Scope};
+use super::node::{self, Nodes};
 use super::order::arrange;
-use super::outcome::{outcome, stated};
+use super::outcome::{Stated, explained, stated};
+use super::record::{Problem, Record};
 use super::row::{Deed, Fault, NONE, OPEN, Row};
-use super::stamp::Stamps;
+use super::span::{NO_END, Spans};
+use super::stamp::Commas;
 use super::store::Store;
+use super::values::{Parts, parts};
+use super::zero::Zeros;
+use crate::codec::ReadError;
 use crate::codec::history::ReadOptions;
-use crate::{NodeId, Status};
-
-/// Operations whose only value is their result, where a record has one value.
-const ANSWERS: [&str; 15] = [
-    "read", "get", "r", "peek", "dequeue", "deq", "drain", "pop", "poll", "receive", "take",
-    "front", "top", "generate", "leader",
-];
-
-/// Operations whose only value is their argument.
-const GIVEN: [&str; 14] = [
-    "write",
-    "w",
-    "put",
-    "append",
-    "add",
-    "insert",
-    "enqueue",
-    "enq",
-    "push",
-    "send",
-    "increment",
-    "inc",
-    "decrement",
-    "dec",
-];
-
-/// Why a record was rejected.
-#[derive(Debug)]
-pub(super) struct Problem {
-    /// The field that is wrong.
-    pub(super) column: Option<Column>,
-    pub(super) message: String,
-}
-
-impl Problem {
-    fn at(column: Column, message: impl Into<String>) -> Problem {
-        Problem { column: Some(column), message: message.into() }
-    }
-}
+use crate::codec::history::fields::{
+    Doubt, Facts, Fields, Mark, Place, Role, Summary, digest, words,
+};
+use crate::history::token::Datum;
+use crate::{History, IllFormed, Marks, Status, Value};
 
 /// Collects the operations of files.
 pub(super) struct Collector<'o> {
     options: &'o ReadOptions,
     pub(super) store: Store,
-    stamps: Stamps,
+    pub(super) fields: Fields,
+    meanings: Vec<Option<Meaning>>,
+    spans: Spans,
+    flags: Flags,
+    zeros: Zeros,
+    nodes: Nodes,
     /// Operation names as written in files, and their ids.
     names: FxHashMap<String, u32>,
-    /// Fields that are not used, though the user may expect it.
-    ignored: BTreeSet<String>,
     /// Words of a table that were read as nil.
     pub(super) missing: BTreeSet<&'static str>,
-    /// A word other than `fail` that was read as `fail`.
-    failed: Option<String>,
+    /// Outcomes in the file whose meaning is not obvious.
+    notable: BTreeSet<(Mark, String)>,
     etcd: Etcd,
-    pub(super) notices: Vec<String>,
+    notices: Vec<String>,
     /// Whether danso itself wrote all files so far.
     pub(super) native: bool,
 }
 
+/// The operations of all files.
+pub(super) struct Collected {
+    pub(super) history: History,
+    pub(super) notices: Vec<String>,
+    /// Whether a missing key reads as Go's zero value.
+    pub(super) begins_with_zero: bool,
+}
+
 impl<'o> Collector<'o> {
-    pub(super) fn new(options: &'o ReadOptions) -> Self {
-        Collector {
+    /// # Errors
+    /// If the options contradict each other.
+    pub(super) fn new(options: &'o ReadOptions) -> Result<Self, ReadError> {
+        Ok(Collector {
             options,
             store: Store::new(),
-            stamps: Stamps::default(),
+            fields: Fields::new(&options.fields)?,
+            meanings: Vec::new(),
+            spans: Spans::default(),
+            flags: Flags::default(),
+            zeros: Zeros::default(),
+            nodes: Nodes::default(),
             names: FxHashMap::default(),
-            ignored: BTreeSet::new(),
             missing: BTreeSet::new(),
-            failed: None,
+            notable: BTreeSet::new(),
             etcd: Etcd::default(),
             notices: Vec::new(),
             native: true,
-        }
+        })
     }
 
     /// Starts another file: the records that follow belong to it.
-    pub(super) fn open(&mut self, decimal_comma: bool) {
+    pub(super) fn open(&mut self, commas: Commas) {
         self.native = false;
-        self.stamps = Stamps::new(self.options.time_unit, decimal_comma);
+        self.spans = Spans::new(self.options, commas);
         self.store.open();
+    }
+
+    /// Adds a notice. Merged files usually have the same ones.
+    pub(super) fn note(&mut self, notice: String) {
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
     }
 
     /// Ends the current file.
@@ -102,128 +99,241 @@ impl<'o> Collector<'o> {
     /// # Errors
     /// The first record that cannot be right.
     pub(super) fn close(&mut self) -> Result<(), Fault> {
-        let unit = self.store.close(&self.stamps)?;
-        let local = "dates without a time zone are read as UTC".to_owned();
-        let names: Vec<&str> = self.ignored.iter().map(String::as_str).collect();
-        let ignored = format!("these fields are not used: {}", names.join(", "));
+        let mut notices = self.spans.settle(&mut self.store, &mut self.fields)?;
+        notices.extend(self.flags.settle(&mut self.store, &self.fields)?);
         let missing: Vec<&str> = std::mem::take(&mut self.missing).into_iter().collect();
-        let empty = format!("cells with {} are read as empty", missing.join(", "));
-        let failed = self.failed.take().map(|word| {
-            format!(
-                "operations with the outcome `{}` did not take effect; where that is not certain, write `info`",
-                brief(&word)
-            )
-        });
-        let notices = [
-            unit,
-            self.stamps.local.then_some(local),
-            (!names.is_empty()).then_some(ignored),
-            (!missing.is_empty()).then_some(empty),
-            failed,
-        ];
-        for notice in notices.into_iter().flatten() {
-            // Merged files usually have the same notices.
-            if !self.notices.contains(&notice) {
-                self.notices.push(notice);
-            }
+        if !missing.is_empty() {
+            notices.push(format!("cells with {} are read as empty", missing.join(", ")));
         }
-        self.ignored.clear();
+        let notable = Vec::from_iter(std::mem::take(&mut self.notable));
+        for same in notable.chunk_by(|(a, _), (b, _)| a == b) {
+            let words: Vec<&str> = same.iter().map(|(_, word)| word.as_str()).collect();
+            notices.push(explained(&words.join("`, `"), same[0].0));
+        }
+        notices.into_iter().for_each(|notice| self.note(notice));
         Ok(())
     }
 
-    /// Records what was done with a field.
-    ///
-    /// # Errors
-    /// If a record has it twice.
-    pub(super) fn added(&mut self, name: &str, added: Added) -> Result<(), Problem> {
-        const MANY: usize = 20;
-        match added {
-            Added::Twice => {
-                let message = format!("`{}` is here twice: remove one", brief(name));
-                Err(Problem { column: None, message })
-            }
-            Added::Ignored if self.ignored.len() < MANY && !self.ignored.contains(name) => {
-                self.ignored.insert(name.to_owned());
-                Ok(())
-            }
-            _ => Ok(()),
-        }
+    /// The reader of fields.
+    pub(super) fn gatherer(&mut self) -> Gatherer<'_> {
+        Gatherer { fields: &mut self.fields, meanings: &mut self.meanings }
     }
 
     /// Adds a record.
     ///
     /// # Errors
     /// If it lacks a required field, or one is ambiguous.
-    pub(super) fn take(&mut self, given: &Record<'_>, line: u32) -> Result<(), Problem> {
-        let mut record = *given;
-        if record.get(Column::F).is_nil()
-            && let Some(input) = record.get(Column::Arg).object()
+    pub(super) fn take(&mut self, record: &mut Record<'_>, line: u32) -> Result<(), Problem> {
+        if record.has(Column::Input)
+            || record.has(Column::Output)
+            || record.get(Column::Arg).object().is_some()
         {
-            if etcd::is_request(input) {
-                return self.etcd(&record, input, line);
+            let named = !record.get(Column::F).is_nil();
+            if !named
+                && let Some(input) =
+                    record.get(Column::Input).object().filter(|input| etcd::is_request(input))
+            {
+                return self.etcd(record, input, line);
             }
-            self.unfold(&mut record, input)?;
+            let f = named
+                .then(|| self.name(record))
+                .transpose()?
+                .map(|f| self.store.fs.get(f).as_str());
+            let keyed = f.is_some_and(|f| {
+                words::reads(f) || matches!(f, "write" | "put" | "append" | "delete" | "cas")
+            });
+            self.gatherer().unfold(record, keyed)?;
         }
-        self.kind(&mut record);
-        let (start, end) = self.times(&record)?;
-        let f = self.name(&record)?;
-        let (status, reason) = stated(&record).map_err(|message| {
-            let column = if record.get(Column::Status).is_nil() {
-                Column::Succeeded
-            } else {
-                Column::Status
-            };
-            Problem::at(column, message)
-        })?;
-        if status == Some(Status::Fail) && self.failed.is_none() {
-            let word = record.get(Column::Status).text().filter(|word| word != "fail");
-            self.failed = word.map(Cow::into_owned);
-        }
-        let status = match (status, end) {
-            (Some(Status::Ok), OPEN) => {
-                return Err(Problem::at(
-                    Column::Start,
-                    "this operation has the outcome ok, but no end: add when it ended, or leave the outcome empty if it is not known",
-                ));
+        self.kind(record)?;
+        let (start, end) = self.spans.read(record, line, &mut self.store, &mut self.fields)?;
+        let f = self.name(record)?;
+        let name = self.store.fs.get(f);
+        let mut stated = stated(record, name, &self.fields)?;
+        let is_false = stated.flag == Some(false) || record.flags.iter().any(|(.., value)| !value);
+        let status = match (stated.status, end) {
+            (Some(Status::Ok), OPEN) if !is_false => {
+                let hint = if record.has(Column::End) {
+                    String::new()
+                } else {
+                    self.fields.suggest(Role::End)
+                };
+                return Err(Problem::at(Column::End, format!("{NO_END}{hint}")));
             }
-            (None, OPEN) => Status::Info,
+            // The flag for refusals may just not have been set.
+            (Some(Status::Fail), OPEN)
+                if record.get(Column::Status).is_nil() && record.mark.is_some() =>
+            {
+                Status::Info
+            }
+            (None | Some(Status::Ok), OPEN) => Status::Info,
             (status, _) => status.unwrap_or(Status::Ok),
         };
-        let (arg, answer) = self.values(&record, f, status)?;
-        let key = match record.get(Column::Key) {
-            key if key.is_nil() => NONE,
-            key => self.value(Column::Key, key)?,
-        };
-        let old = record.get(Column::Old);
-        let arg = match arg {
-            Cell::Json(pair) if pair.starts_with('[') => self.value(Column::Arg, arg)?,
-            _ if old != Cell::Absent && self.store.fs.get(f) == "cas" => {
-                let old =
-                    old.value(|datum| datum.value()).map_err(|m| Problem::at(Column::Old, m))?;
-                let new =
-                    arg.value(|datum| datum.value()).map_err(|m| Problem::at(Column::Arg, m))?;
-                self.store.value(crate::history::token::Datum::Given([old, new].into()))
+        let certain = status == Status::Ok && !is_false && !stated.missing;
+        let mut parts = parts(record, name, certain, &mut self.fields)?;
+        if stated.missing {
+            parts.ret = Cell::Empty;
+        }
+        let found = self.found(record, f, &mut parts)?;
+        if self.store.fs.get(f) == "cas"
+            && stated.flag.is_some()
+            && !record.has(Column::Result)
+            && record.has(Column::Returned)
+        {
+            // The flag says whether it swapped, and the value of the output is that of reads.
+            parts.ret =
+                Some(parts.ret).filter(|ret| *ret != Cell::Json("false")).unwrap_or(Cell::Empty);
+        }
+        let key = self.key(record)?;
+        let arg = match parts.old {
+            Some(old) => {
+                let value = |column, cell: Cell<'_>| {
+                    cell.value(|datum| datum.value()).map_err(|m| Problem::at(column, m))
+                };
+                let pair = [value(Column::Old, old)?, value(Column::Arg, parts.arg)?];
+                self.store.value(Datum::Given(pair.into()))
             }
-            _ => self.value(Column::Arg, arg)?,
+            None => self.value(Column::Arg, parts.arg)?,
         };
         let ret = match status {
-            Status::Ok => self.value(Column::Result, answer)?,
-            _ => reason.map_or(NONE, |reason| self.reason(&reason)),
+            Status::Ok => self.value(Column::Result, parts.ret)?,
+            _ => stated.reason.as_ref().map_or(NONE, |reason| self.store.reason(reason)),
         };
-        self.push(&record, line, (start, end), Deed { f, key, arg, ret, status }, true);
+        self.zeros.present |= record.unfolded || parts.has_zero;
+        if status == Status::Ok
+            && !found
+            && parts.ret.is_zero()
+            && words::reads(self.store.fs.get(f))
+        {
+            self.zeros.read.get_or_insert(ret);
+        }
+        if let Some((word, mark)) = stated.notable.take().filter(|_| self.notable.len() < 32) {
+            self.notable.insert((mark, word));
+        }
+        self.defer(record, &stated);
+        self.push(record, line, (start, end), Deed { f, key, arg, ret, status }, true);
+        self.survey(record, &parts, stated.status.is_some());
         Ok(())
     }
 
-    fn value(&mut self, column: Column, cell: Cell<'_>) -> Result<u32, Problem> {
-        cell.value(|datum| self.store.value(datum)).map_err(|message| Problem::at(column, message))
+    /// Keeps what only the whole file can decide about the next row.
+    fn defer(&mut self, record: &Record<'_>, stated: &Stated) {
+        let row = self.store.current().len();
+        if stated.status == Some(Status::Ok) {
+            self.spans.succeeded(row);
+        }
+        let (nested, beside_errors) =
+            (record.unfolded, record.has(Column::Error) || record.has_marks);
+        let own = stated.flag.map(|value| {
+            let given = record.is_given(Column::Succeeded).then_some(Status::Info);
+            (record.entry(Column::Succeeded).id, given, value)
+        });
+        let marked = record.flags.iter().map(|(id, mark, value)| {
+            (*id, Some(if *mark == Mark::Fail { Status::Fail } else { Status::Info }), *value)
+        });
+        for (id, given, value) in marked.chain(own) {
+            self.flags.add(row, &Occurrence { id, given, value, nested, beside_errors });
+        }
     }
 
-    fn reason(&mut self, reason: &str) -> u32 {
-        self.store.reasons.intern_ref(reason).unwrap_or(NONE)
+    /// Applies a field that says whether a read found a value. Returns whether it says so.
+    fn found<'a>(
+        &mut self,
+        record: &Record<'a>,
+        f: u32,
+        parts: &mut Parts<'a>,
+    ) -> Result<bool, Problem> {
+        let entry = record.entry(Column::Found);
+        let Some(text) = entry.cell.text() else { return Ok(false) };
+        let (name, given) = (self.store.fs.get(f).as_str(), record.is_given(Column::Found));
+        // `found: 1` may as well be the value that was found.
+        let has_value = [Column::Arg, Column::Result, Column::Returned]
+            .into_iter()
+            .any(|column| !record.get(column).is_nil());
+        let is_value = |truth: &bool| *truth && text == "1" && !has_value && !given;
+        match words::truth(&text).filter(|truth| !is_value(truth)) {
+            Some(truth) if name == "contains" && !record.has(Column::Result) => {
+                parts.ret = Cell::Json(if truth { "true" } else { "false" });
+            }
+            Some(truth) if words::answers(name) => {
+                self.zeros.has_found = true;
+                if truth {
+                    return Ok(true);
+                }
+                if !parts.ret.is_blank() && parts.ret != Cell::Json("-1") {
+                    let value = brief(&parts.ret.text().unwrap_or_default());
+                    let message = format!(
+                        "this `{name}` found nothing, but returned `{value}`: correct one of the two, or give the flag the role `ignore` with --field"
+                    );
+                    return Err(Problem::at(Column::Found, message));
+                }
+                parts.ret = Cell::Empty;
+            }
+            Some(_) => {}
+            None if given => {
+                return Err(Problem::at(
+                    Column::Found,
+                    format!("`{}` is neither true nor false", brief(&text)),
+                ));
+            }
+            None => self.fields.unused_in_record(entry.id, Some(&text)),
+        }
+        Ok(false)
+    }
+
+    /// Passes what the last row says to the statistics on unused fields.
+    fn survey(&mut self, record: &Record<'_>, parts: &Parts<'_>, stated: bool) {
+        let Some(row) = self.store.rows.last() else { return };
+        let hash = |cell: Cell<'_>| cell.text().map(|text| digest(&text));
+        let store = &self.store;
+        self.fields.record(|| Facts {
+            f: store.fs.get(row.f),
+            status: Some(row.status),
+            stated,
+            client: Some(row.client).filter(|client| *client != NONE),
+            key: (row.key != NONE).then_some(u64::from(row.key)),
+            arg: hash(parts.arg),
+            ret: hash(parts.ret),
+            has_result_field: (record.has(Column::Result) || record.has(Column::Returned))
+                && !record.lacks_result,
+            compound: parts.arg.is_compound()
+                && !matches!(store.fs.get(row.f).as_str(), "cas" | "write" | "put" | "enqueue")
+                || words::answers(store.fs.get(row.f)) && !parts.arg.is_blank(),
+            span: Some((row.start, if row.end == OPEN { row.start } else { row.end })),
+            place: Place { source: store.sources.len() - 1, line: row.line },
+        });
+    }
+
+    fn value(&mut self, column: Column, cell: Cell<'_>) -> Result<u32, Problem> {
+        let id = cell
+            .value(|datum| self.store.value(datum))
+            .map_err(|message| Problem::at(column, message))?;
+        match id {
+            NONE => Err(Problem::whole(IllFormed::TooMany("values").to_string())),
+            id => Ok(id),
+        }
+    }
+
+    /// The key: a list if the user named several fields.
+    fn key(&mut self, record: &mut Record<'_>) -> Result<u32, Problem> {
+        record.keys.retain(|(_, cell)| !cell.is_nil());
+        record.keys.sort_by_key(|(option, _)| *option);
+        // One name may be that of a field in the input and in the output.
+        record.keys.dedup_by_key(|(option, _)| *option);
+        match record.keys.as_slice() {
+            [] if record.get(Column::Key).is_nil() => Ok(NONE),
+            [] => self.value(Column::Key, record.get(Column::Key)),
+            [(_, cell)] => self.value(Column::Key, *cell),
+            several => {
+                let each = several.iter().map(|(_, cell)| cell.value(|datum| datum.value()));
+                let parts = each.collect::<Result<Vec<Value>, String>>();
+                let parts = parts.map_err(|message| Problem::at(Column::Key, message))?;
+                Ok(self.store.value(Datum::Given(Value::List(parts))))
+            }
+        }
     }
 
     /// Adds an operation; `own` if it belongs to the client that the record names.
-    pub(super) fn push(
+    fn push(
         &mut self,
         record: &Record<'_>,
         line: u32,
@@ -233,109 +343,55 @@ impl<'o> Collector<'o> {
     ) {
         let client = record.get(Column::Process).text().filter(|_| own);
         let client = client.map_or(NONE, |name| self.store.client(&name));
-        let node = record.get(Column::Node).text().and_then(|node| {
-            let number = node.strip_prefix('n').unwrap_or(&node);
-            format!("n{number}").parse::<NodeId>().ok()
-        });
-        let Deed { f, key, arg, ret, status } = deed;
+        let mut node = 0;
+        if let Some(name) = record.get(Column::Node).text().filter(|name| !name.is_empty()) {
+            match node::parse(&name) {
+                _ if record.is_given(Column::Node) => self.nodes.add(self.store.rows.len(), &name),
+                Some(id) => node = id.0,
+                None => self.fields.harmless(record.entry(Column::Node).id),
+            }
+        }
+        let (Deed { f, key, arg, ret, status }, marks) = (deed, Marks::default());
         // The time of a failure does not matter.
         let end = if status == Status::Fail && end == OPEN { start } else { end };
-        let node = node.map_or(0, |node| node.0);
-        self.store.rows.push(Row { start, end, client, f, key, arg, ret, line, node, status });
-    }
-
-    /// Porcupine keeps operation, key and value together in the input, and the result in the
-    /// output.
-    fn unfold<'a>(&mut self, record: &mut Record<'a>, input: &'a str) -> Result<(), Problem> {
-        let inner = self.inner(input)?;
-        for column in [Column::F, Column::Key, Column::Old, Column::Type] {
-            record.take(&inner, column);
-        }
-        record.set(Column::Arg, inner.get(Column::Arg));
-        let Some(output) = record.get(Column::Result).object() else { return Ok(()) };
-        let inner = self.inner(output)?;
-        for column in [Column::Status, Column::Succeeded, Column::Error] {
-            if record.get(column).is_nil() {
-                record.take(&inner, column);
-            }
-        }
-        let answer = match (inner.get(Column::Result), inner.get(Column::Arg)) {
-            (Cell::Absent, Cell::Absent) => Cell::Empty,
-            (Cell::Absent, value) => value,
-            (result, _) => result,
-        };
-        record.set(Column::Result, answer);
-        Ok(())
-    }
-
-    fn inner<'a>(&mut self, object: &'a str) -> Result<Record<'a>, Problem> {
-        let mut record = Record::default();
-        let mut twice = Ok(());
-        let read = fields(object, |name, cell| {
-            if let Err(problem) = self.added(name, record.add(Name::new(name), cell)) {
-                twice = Err(problem);
-            }
+        self.store.rows.push(Row {
+            start,
+            end,
+            client,
+            f,
+            key,
+            arg,
+            ret,
+            line,
+            node,
+            status,
+            marks,
         });
-        twice?;
-        match read {
-            Some(()) => Ok(record),
-            None => Err(Problem::at(Column::Arg, "this is not a JSON object")),
-        }
     }
 
     /// A `type` is an outcome, or else the name of the operation.
-    fn kind(&mut self, record: &mut Record<'_>) {
-        let kind = record.get(Column::Type);
-        if kind.is_nil() {
-            return;
-        }
-        let named = !record.get(Column::F).is_nil();
-        match outcome(kind).is_some() {
+    fn kind(&mut self, record: &mut Record<'_>) -> Result<(), Problem> {
+        let kind = record.entry(Column::Type);
+        let Some(text) = kind.cell.text() else { return Ok(()) };
+        match words::outcome(&text).is_some() {
             true if record.get(Column::Status).is_nil() => record.set(Column::Status, kind),
-            false if !named => record.set(Column::F, kind),
-            _ => {
-                self.ignored.insert("type".to_owned());
-            }
+            false if record.get(Column::F).is_nil() => record.set(Column::F, kind),
+            _ => self.gatherer().unused(record, Scope::Record, kind.id, kind.cell)?,
         }
-    }
-
-    /// When it started and ended.
-    fn times(&mut self, record: &Record<'_>) -> Result<(u64, u64), Problem> {
-        let mut start = self.time(record, Column::Start)?;
-        if let Some(factor) = self.stamps.rescale() {
-            self.store.rescale(factor);
-        }
-        let end = match record.get(Column::End).text().as_deref() {
-            // No time, as Jepsen writes it.
-            Some("-1") => OPEN,
-            _ => self.time(record, Column::End)?,
-        };
-        if let Some(factor) = self.stamps.rescale() {
-            self.store.rescale(factor);
-            start = start.saturating_mul(factor);
-        }
-        match start {
-            OPEN => Err(Problem::at(
-                Column::Start,
-                "this operation has no start: add when it was called, as `start`",
-            )),
-            _ => Ok((start, end)),
-        }
-    }
-
-    fn time(&mut self, record: &Record<'_>, column: Column) -> Result<u64, Problem> {
-        let Some(text) = record.get(column).text() else { return Ok(OPEN) };
-        let time = self.stamps.read(&text, record.unit(column));
-        time.map_err(|message| Problem::at(column, message))
+        Ok(())
     }
 
     /// The id of the operation's name.
     fn name(&mut self, record: &Record<'_>) -> Result<u32, Problem> {
-        let Some(text) = record.get(Column::F).text() else {
-            return Err(Problem::at(
-                Column::Start,
-                "this operation has no name: add it as `f`, such as read or write",
-            ));
+        let Some(text) = record.get(Column::F).text().filter(|text| !text.trim().is_empty()) else {
+            let hint = match self.fields.suggest(Role::F) {
+                _ if record.has(Column::F) => String::new(),
+                hint if hint.is_empty() && record.unfolded => "; if Go wrote this file, export the fields of the input and the output (`Op`, not `op`): json.Marshal leaves out the others".to_owned(),
+                hint => hint,
+            };
+            let message =
+                format!("this operation has no name: add it as `f`, such as read or write{hint}");
+            return Err(Problem::at(Column::F, message));
         };
         if let Some(id) = self.names.get(text.as_ref()) {
             return Ok(*id);
@@ -347,91 +403,78 @@ impl<'o> Collector<'o> {
         };
         let lower = lower(plain);
         let name = renamed(plain).or_else(|| renamed(&lower)).unwrap_or_else(|| lower.into_owned());
-        if name.bytes().all(|b| b.is_ascii_digit()) {
+        if name.bytes().all(|b| b.is_ascii_digit()) || matches!(name.as_str(), "true" | "false") {
+            let (name, what) =
+                (brief(&name), if name.ends_with('e') { "truth value" } else { "number" });
             return Err(Problem::at(
                 Column::F,
                 format!(
-                    "the operation `{name}` has a number instead of a name: say what it is, as in --as {name}=read"
+                    "the operation `{name}` has a {what} instead of a name: say what it is, as in --as {name}=read"
                 ),
             ));
         }
-        let id = self.store.fs.intern_ref(&name).unwrap_or(NONE);
+        let id = self.store.f(&name);
+        if id > u32::from(u16::MAX) {
+            return Err(Problem::at(
+                Column::F,
+                IllFormed::TooMany("names of operations").to_string(),
+            ));
+        }
         self.names.insert(text.into_owned(), id);
         Ok(id)
     }
 
-    /// The argument and the result.
-    fn values<'a>(
-        &self,
-        record: &Record<'a>,
-        f: u32,
-        status: Status,
-    ) -> Result<(Cell<'a>, Cell<'a>), Problem> {
-        let f = self.store.fs.get(f).as_str();
-        let (value, result) = (record.get(Column::Arg), record.get(Column::Result));
-        let answers = ANSWERS.contains(&f);
-        if result == Cell::Absent {
-            // One value: the result of a read, the argument of a write. Where it may be either, it
-            // is both, as in Jepsen's files.
-            return Ok(match () {
-                () if answers => (Cell::Empty, value),
-                () if GIVEN.contains(&f) || record.get(Column::Old) != Cell::Absent => {
-                    (value, Cell::Empty)
-                }
-                () => (value, value),
-            });
-        }
-        let plain = !matches!(value, Cell::Json(raw) if raw.starts_with(['[', '{']));
-        if matches!(f, "read" | "get" | "r") && !value.is_nil() && plain && status == Status::Ok {
-            return match value == result {
-                true => Ok((Cell::Empty, result)),
-                false => Err(Problem::at(
-                    Column::Arg,
-                    format!(
-                        "`{f}` has both a value and a result, but a read takes no value: what it returned belongs into `result`, its object into `key`, and whether it succeeded into `status`"
-                    ),
-                )),
-            };
-        }
-        if record.get(Column::Status).is_nil()
-            && !answers
-            && let Some(Status::Fail | Status::Info) = outcome(result)
-            && let Some(text) = result.text().filter(|text| text != "false")
-        {
-            return Err(Problem::at(
-                Column::Result,
-                format!(
-                    "the result `{}` of `{f}` looks like an outcome: name the field `status`",
-                    brief(&text)
-                ),
-            ));
-        }
-        Ok((value, result))
-    }
-
     /// Adds a request of etcd's own tests.
     fn etcd(&mut self, record: &Record<'_>, input: &str, line: u32) -> Result<(), Problem> {
-        let times = self.times(record)?;
-        let output = record.get(Column::Result).object().unwrap_or("{}");
+        let times = self.spans.read(record, line, &mut self.store, &mut self.fields)?;
+        let output = record.get(Column::Output).object().unwrap_or("{}");
         let deeds =
             self.etcd.take(&mut self.store, input, output).map_err(|(input, message)| {
-                Problem::at(if input { Column::Arg } else { Column::Result }, message)
+                Problem::at(if input { Column::Input } else { Column::Output }, message)
             })?;
+        if times.0 == times.1 && record.has(Column::Latency) && !record.has(Column::End) {
+            return Err(Problem::whole("a request to etcd needs `Call` and `Return`"));
+        }
         // The effects of one request on several keys happen at the same time.
         let own = deeds.len() == 1;
-        for deed in deeds {
+        for mut deed in deeds {
+            if times.1 == OPEN && deed.status == Status::Ok {
+                (deed.status, deed.ret) = (Status::Info, NONE);
+            }
             self.push(record, line, times, deed, own);
         }
+        self.fields.skip_record();
         Ok(())
     }
 
     /// All files were read.
-    pub(super) fn finish(mut self) -> Result<(crate::History, Vec<String>), Fault> {
-        self.etcd.settle(&mut self.store, &mut self.notices);
-        let mut notices = self.notices;
-        self.store.compare(&mut notices)?;
-        let history = arrange(&mut self.store, &mut notices)?;
-        Ok((history, notices))
+    ///
+    /// # Errors
+    /// If they do not make a history, or unused fields probably carry meaning.
+    pub(super) fn finish(self) -> Result<Collected, Fault> {
+        let Collector {
+            options, mut store, mut fields, mut etcd, mut notices, zeros, nodes, ..
+        } = self;
+        let whole = |message| Fault { source: 0, line: 1, message };
+        fields.finish().map_err(|error| whole(error.message))?;
+        etcd.settle(&mut store, &mut notices);
+        store.compare(&mut notices)?;
+        notices.extend(nodes.settle(&mut store.rows).map_err(whole)?);
+        let operations = store.rows.iter().map(|row| Summary {
+            f: store.fs.get(row.f),
+            status: row.status,
+            arg: store.values.get(row.arg),
+            ret: match row.status {
+                Status::Ok => store.values.get(row.ret),
+                _ => Cow::Owned(Value::Nil),
+            },
+        });
+        notices.extend(fields.close_records(operations).map_err(|Doubt { place, message }| {
+            Fault { source: place.source, line: place.line, message }
+        })?);
+        let begins_with_zero = zeros.settle(&mut store, &mut notices);
+        let history = arrange(&mut store, &mut notices, &options.stop)?;
+        Ok(Collected { history, notices, begins_with_zero })
     }
 }
 

@@ -1,6 +1,7 @@
 //! [`Column`]: the meaning of a field or a column of a record, by its name.
 
-use super::super::TimeUnit;
+use crate::codec::history::TimeUnit;
+use crate::codec::history::fields::{Role, plain};
 
 /// What a record can contain about its operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,12 +16,24 @@ pub(super) enum Column {
     Arg,
     /// The value a compare-and-set expects, where it has a column of its own.
     Old,
+    /// The value that a compare-and-set stores, where it has a column of its own.
+    New,
     /// What the operation returned.
     Result,
+    /// The value inside an output, which may have a result as well.
+    Returned,
+    /// Whether a read found a value.
+    Found,
+    /// An object that is the argument, or contains operation, key and argument.
+    Input,
+    /// An object that is the result, or contains result and outcome.
+    Output,
     /// When the client called.
     Start,
     /// When the client received the response.
     End,
+    /// The time from start to end.
+    Latency,
     /// The outcome: ok, fail, info or another usual word.
     Status,
     /// The outcome as a truth value: `ok`, `success`.
@@ -42,19 +55,17 @@ pub(super) enum Name {
     /// One of the columns that are used.
     Known {
         column: Column,
-        /// Among the names of one column, the lowest rank wins.
+        /// Among the names of one column, the lowest rank wins; [`GIVEN`] is the lowest.
         rank: u8,
         /// The unit, if the name ends with it: `start_ms`.
         unit: Option<TimeUnit>,
     },
-    /// It is not used, but the user may expect that it is.
-    Doubtful,
-    /// It does not matter.
+    /// It is not used.
     Other,
 }
 
 /// All names, in lower case and without separators.
-const NAMES: [(Column, &[&str]); 10] = [
+const NAMES: [(Column, &[&str]); 12] = [
     (
         Column::Process,
         &[
@@ -101,12 +112,12 @@ const NAMES: [(Column, &[&str]); 10] = [
             "request",
             "param",
             "params",
-            "new",
-            "newvalue",
             "v",
         ],
     ),
     (Column::Old, &["old", "oldvalue", "expected", "expectedvalue"]),
+    (Column::New, &["new", "newvalue"]),
+    (Column::Found, &["found", "exists"]),
     (
         Column::Result,
         &[
@@ -149,42 +160,82 @@ const UNITS: [(&str, TimeUnit); 14] = [
     ("ms", TimeUnit::Millis),
     ("s", TimeUnit::Seconds),
 ];
-/// Names that may mean a time of the operation, but not which one.
-const DOUBTFUL: [&str; 8] =
-    ["time", "timestamp", "ts", "date", "duration", "latency", "elapsed", "took"];
+const LATENCIES: [&str; 4] = ["latency", "duration", "elapsed", "took"];
+
+/// The rank of a field whose role the user gave.
+pub(super) const GIVEN: u8 = 0;
 
 impl Name {
     /// What this name means. `Client ID`, `client_id` and `clientId` are the same.
     pub(super) fn new(name: &str) -> Name {
-        let plain: String =
-            name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect();
-        for (column, names) in NAMES {
-            if let Some(rank) = names.iter().position(|known| *known == plain) {
-                return Name::Known { column, rank: rank as u8, unit: None };
-            }
-        }
-        if let Some(rank) = NODES.iter().position(|known| *known == plain) {
-            return Name::Known { column: Column::Node, rank: rank as u8, unit: None };
-        }
-        let time = |plain: &str, unit| {
-            let base = TIMES.iter().find_map(|word| plain.strip_suffix(word)).unwrap_or(plain);
-            let columns = [(Column::Start, &STARTS[..]), (Column::End, &ENDS[..])];
-            columns.iter().find_map(|(column, names)| {
-                let rank = names.iter().position(|known| *known == base)? as u8;
-                Some(Name::Known { column: *column, rank, unit })
-            })
+        let plain = if name.len() <= 64 { plain(name) } else { String::new() };
+        let find = |column, names: &[&str], name: &str, unit| {
+            let rank = names.iter().position(|known| *known == name)? as u8 + 1;
+            Some(Name::Known { column, rank, unit })
+        };
+        let time = |name: &str, unit| {
+            let base = TIMES.iter().find_map(|word| name.strip_suffix(word)).unwrap_or(name);
+            find(Column::Start, &STARTS, base, unit)
+                .or_else(|| find(Column::End, &ENDS, base, unit))
+                .or_else(|| find(Column::Latency, &LATENCIES, base, unit))
         };
         let with_unit =
             || UNITS.iter().find_map(|(word, unit)| time(plain.strip_suffix(word)?, Some(*unit)));
-        let doubtful = || {
-            let units = UNITS.iter().filter_map(|(word, _)| plain.strip_suffix(word));
-            units.chain([plain.as_str()]).any(|plain| DOUBTFUL.contains(&plain))
-        };
-        time(&plain, None).or_else(with_unit).unwrap_or(match doubtful() {
-            true => Name::Doubtful,
-            false => Name::Other,
-        })
+        let known = NAMES.iter().find_map(|(column, names)| find(*column, names, &plain, None));
+        known
+            .or_else(|| find(Column::Node, &NODES, &plain, None))
+            .or_else(|| time(&plain, None))
+            .or_else(with_unit)
+            .unwrap_or(Name::Other)
     }
+
+    /// The meaning of a field that the user gave this role, and maybe a unit. `None` for roles that
+    /// are not columns.
+    pub(super) fn given(name: &str, role: Role, unit: Option<TimeUnit>) -> Option<Name> {
+        let column = match role {
+            Role::Process => Column::Process,
+            Role::F => Column::F,
+            Role::Key => Column::Key,
+            Role::Value => Column::Arg,
+            Role::Old => Column::Old,
+            Role::New => Column::New,
+            Role::Result => Column::Result,
+            Role::Found => Column::Found,
+            Role::Input => Column::Input,
+            Role::Output => Column::Output,
+            Role::Start => Column::Start,
+            Role::End => Column::End,
+            Role::Latency => Column::Latency,
+            Role::Status => Column::Status,
+            Role::Succeeded => Column::Succeeded,
+            Role::Error => Column::Error,
+            Role::Node => Column::Node,
+            Role::Type => Column::Type,
+            Role::Time | Role::Index | Role::Operations | Role::Ignore | Role::Marks => {
+                return None;
+            }
+        };
+        Some(Name::Known { column, rank: GIVEN, unit: unit.or_else(|| unit_of(name)) })
+    }
+
+    /// Its column, if it is used.
+    pub(super) fn column(self) -> Option<Column> {
+        match self {
+            Name::Known { column, .. } => Some(column),
+            Name::Other => None,
+        }
+    }
+}
+
+/// The unit that is the last word of a name: `sent_ms` and `sentMs` have one, `params` has none.
+fn unit_of(name: &str) -> Option<TimeUnit> {
+    let name = name.trim_end_matches(|c: char| !c.is_alphanumeric());
+    UNITS.iter().find_map(|(word, unit)| {
+        let (before, last) = name.split_at_checked(name.len().checked_sub(word.len())?)?;
+        let apart = !before.ends_with(char::is_alphabetic)
+            || before.ends_with(char::is_lowercase) && last.starts_with(char::is_uppercase);
+        (apart && last.eq_ignore_ascii_case(word)).then_some(*unit)
+    })
 }
 
 #[cfg(test)]
@@ -192,10 +243,7 @@ mod tests {
     use super::*;
 
     fn column(name: &str) -> Option<Column> {
-        match Name::new(name) {
-            Name::Known { column, .. } => Some(column),
-            Name::Doubtful | Name::Other => None,
-        }
+        Name::new(name).column()
     }
 
     #[test]
@@ -225,7 +273,10 @@ mod tests {
         assert_eq!(unit("return_time_s"), Some(TimeUnit::Seconds));
         assert_eq!(unit("callTimeNs"), Some(TimeUnit::Nanos));
         assert_eq!(unit("start"), None);
-        assert_eq!(Name::new("duration_ms"), Name::Doubtful);
+        assert_eq!(column("duration_ms"), Some(Column::Latency));
+        let units = ["sent_ms", "sentMs", "t0 (µs)", "params", "status"].map(unit_of);
+        let (millis, micros) = (Some(TimeUnit::Millis), Some(TimeUnit::Micros));
+        assert_eq!(units, [millis, millis, micros, None, None]);
         assert_eq!(Name::new("comment"), Name::Other);
         assert_eq!(Name::new(""), Name::Other);
     }

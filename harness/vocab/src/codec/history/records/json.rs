@@ -1,25 +1,62 @@
 //! Records as JSON objects: one per line, in an array, or one after the other.
 
-use super::cell::{Cell, Record};
-use super::collect::{Collector, Problem};
-use super::column::{Column, Name};
+use super::cell::Cell;
+use super::collect::Collector;
+use super::detect::{comment, preamble};
+use super::gather::{Meaning, Scope};
 use super::object::fields;
+use super::record::{Problem, Record};
+use super::stamp::Commas;
+use super::wrapper;
 use crate::codec::ReadError;
-use crate::codec::history::Trouble;
-use crate::codec::history::json::{Ahead, Objects, extent};
+use crate::codec::history::fields::{FieldId, MOST_FIELDS};
+use crate::codec::history::json::{Ahead, Objects};
+use crate::codec::history::source::Source;
+use crate::codec::history::{ReadOptions, Trouble};
+
+/// Reads all records of a file.
+pub(super) fn read(
+    source: &mut Source<'_>,
+    collector: &mut Collector<'_>,
+    options: &ReadOptions,
+) -> Result<(), ReadError> {
+    collector.open(Commas::Ambiguous);
+    let comments = preamble(source.peek()?);
+    source.consume(comments);
+    let mut records = Records::default();
+    if wrapper::is_wrapper(source.peek()?, options) {
+        let mut each = |bytes: &[u8], line: usize, collector: &mut Collector<'_>| {
+            records.object(bytes, line, collector)
+        };
+        return wrapper::read(source, collector, options, &mut each);
+    }
+    loop {
+        let (bytes, last) = (source.rest(), source.ended());
+        match records.chunk(bytes, last, source.line(0), collector) {
+            Ok(_) if last => return Ok(()),
+            Ok(done) => {
+                source.consume(done);
+                // A long record is parsed again only when twice as much of it is available.
+                let rest = source.rest().len();
+                source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
+            }
+            Err(trouble) => return Err(source.error(trouble.at, trouble.message)),
+        }
+    }
+}
 
 /// Reads records.
 #[derive(Default)]
-pub(super) struct Records {
+struct Records {
     objects: Objects,
     /// The names of the fields of the last record, and their meanings: most records have the same.
-    habit: Vec<(String, Name)>,
+    habit: Vec<(String, (FieldId, Meaning))>,
 }
 
 impl Records {
     /// Reads the complete records of `bytes`; `line` is the number of their first line. Returns how
     /// many bytes were read.
-    pub(super) fn chunk(
+    fn chunk(
         &mut self,
         bytes: &[u8],
         last: bool,
@@ -28,53 +65,79 @@ impl Records {
     ) -> Result<usize, Trouble> {
         let (mut at, mut counted, mut line) = (0, 0, line);
         loop {
-            let object = match self.objects.next(bytes, at, last)? {
-                Ahead::Object(object) => object,
-                Ahead::Rest(done) => return Ok(done),
+            let object = match self.objects.next(bytes, at, last) {
+                Ok(Ahead::Object(object)) => object,
+                Ok(Ahead::Rest(done)) => return Ok(done),
+                Err(trouble) => {
+                    let rest = &bytes[trouble.at..];
+                    match memchr::memchr(b'\n', rest) {
+                        None if !last && (comment(rest) || rest == b"/") => return Ok(trouble.at),
+                        _ if !comment(rest) => return Err(trouble),
+                        end => at = trouble.at + end.unwrap_or(rest.len()),
+                    }
+                    continue;
+                }
             };
             line += memchr::memchr_iter(b'\n', &bytes[counted..object.start]).count();
             counted = object.start;
             at = object.end;
-            let text = std::str::from_utf8(&bytes[object.clone()]).map_err(|error| {
-                Trouble::at(
-                    object.start + error.valid_up_to(),
-                    "this is not UTF-8: convert the file",
-                )
-            })?;
-            self.one(text, line as u32, collector)
+            self.object(&bytes[object.clone()], line, collector)
                 .map_err(|(within, message)| Trouble::at(object.start + within, message))?;
         }
     }
 
     /// Reads one object. An error contains the position in it.
-    fn one(
+    fn object(
         &mut self,
-        text: &str,
-        line: u32,
+        bytes: &[u8],
+        line: usize,
         collector: &mut Collector<'_>,
     ) -> Result<(), (usize, String)> {
+        let text = std::str::from_utf8(bytes).map_err(|error| {
+            (error.valid_up_to(), "this is not UTF-8: convert the file".to_owned())
+        })?;
         let mut record = Record::default();
-        let mut place = 0;
-        let mut twice = Ok(());
+        let (mut place, mut added) = (0, Ok(()));
         let read = fields(text, |name, cell| {
-            match self.habit.get_mut(place) {
-                Some((known, _)) if known == name => {}
-                Some(known) => *known = (name.to_owned(), Name::new(name)),
-                None => self.habit.push((name.to_owned(), Name::new(name))),
+            if added.is_ok() {
+                let field = self.field(place, name, collector);
+                added = field.and_then(|field| {
+                    collector.gatherer().add(&mut record, Scope::Record, field, cell)
+                });
+                place += 1;
             }
-            let added = record.add(self.habit[place].1, cell);
-            if let Err(problem) = collector.added(name, added) {
-                twice = Err(problem);
-            }
-            place += 1;
         });
         let result = match read {
-            Some(()) => twice.and_then(|()| collector.take(&record, line)),
+            Some(()) => added.and_then(|()| collector.take(&mut record, line as u32)),
             None => return Err(malformed(text)),
         };
         result.map_err(|Problem { column, message }| {
             (column.map_or(0, |column| offset(text, record.get(column))), message)
         })
+    }
+
+    /// The field with this name, which is at this position of its record.
+    fn field(
+        &mut self,
+        place: usize,
+        name: &str,
+        collector: &mut Collector<'_>,
+    ) -> Result<(FieldId, Meaning), Problem> {
+        if let Some((_, field)) = self.habit.get(place).filter(|(known, _)| known == name) {
+            return Ok(*field);
+        }
+        let id = collector.fields.id(FieldId::TOP, name).filter(|_| place < MOST_FIELDS);
+        let id = id.ok_or_else(|| {
+            Problem::whole(format!(
+                "records have more than {MOST_FIELDS} fields: remove those that do not matter"
+            ))
+        })?;
+        let field = (id, collector.gatherer().meaning(id, name)?);
+        match self.habit.get_mut(place) {
+            Some(known) => *known = (name.to_owned(), field),
+            None => self.habit.push((name.to_owned(), field)),
+        }
+        Ok(field)
     }
 }
 
@@ -100,27 +163,4 @@ fn malformed(object: &str) -> (usize, String) {
             ((before + error.column - 1).min(object.len()), error.message)
         }
     }
-}
-
-/// Whether bytes begin with a record of a whole operation, not with an event.
-pub(super) fn is_record(bytes: &[u8]) -> bool {
-    let Some(open) = memchr::memchr(b'{', bytes) else { return false };
-    let bytes = &bytes[open..];
-    let object = &bytes[..extent(bytes).unwrap_or(bytes.len())];
-    let text = match std::str::from_utf8(object) {
-        Ok(text) => text,
-        Err(error) => std::str::from_utf8(&object[..error.valid_up_to()]).unwrap_or_default(),
-    };
-    let (mut start, mut end, mut event, mut time) = (false, false, false, false);
-    // If the object is longer than that, its first fields decide.
-    let _ = fields(text, |name, cell| {
-        let known =
-            |wanted| matches!(Name::new(name), Name::Known { column, .. } if column == wanted);
-        start |= known(Column::Start);
-        end |= known(Column::End);
-        event |= name == "type"
-            && cell.text().is_some_and(|kind| kind.trim_start_matches(':') == "invoke");
-        time |= name == "time" || name == "index";
-    });
-    start && !event && (end || !time)
 }

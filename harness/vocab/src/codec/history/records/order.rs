@@ -7,7 +7,9 @@ use super::row::{Fault, NONE, OPEN, Row};
 use super::store::{Store, lent};
 use crate::history::{Begin, End};
 use crate::lean::SortOn;
-use crate::{History, HistoryBuilder, IllFormed, Process, Status, Time};
+use crate::{History, HistoryBuilder, IllFormed, Process, Status, Stop, Time};
+
+const SECOND: u64 = 1_000_000_000;
 
 /// An event: its time, and its place among those of the same time.
 ///
@@ -24,7 +26,11 @@ fn parts((time, code): Event) -> (u64, usize, bool) {
 }
 
 /// Makes a history of all rows.
-pub(super) fn arrange(store: &mut Store, notices: &mut Vec<String>) -> Result<History, Fault> {
+pub(super) fn arrange(
+    store: &mut Store,
+    notices: &mut Vec<String>,
+    stop: &Stop,
+) -> Result<History, Fault> {
     let mut notes = std::mem::take(&mut store.notes);
     notes.sort_on(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
@@ -43,7 +49,13 @@ pub(super) fn arrange(store: &mut Store, notices: &mut Vec<String>) -> Result<Hi
         times.fold((u64::MAX, 0), |(min, max), time| (min.min(time), max.max(time)));
     // If all times are equal, everything is concurrent.
     let frozen = first == last && rows.len() > 1;
+    let proceed = |row: usize| match stop.is_tripped() {
+        true => Err(fault(row, "reading was stopped here".to_owned())),
+        false => Ok(()),
+    };
+    proceed(0)?;
     let events = events(rows, frozen);
+    proceed(0)?;
     let clients = Clients::new(store, &events, frozen).map_err(|at| {
         fault(at, "a lock belongs to its client, but this client has overlapping operations, or an earlier one whose outcome is unknown: give every thread, and every client after an unknown outcome, an id of its own".to_owned())
     })?;
@@ -53,13 +65,14 @@ pub(super) fn arrange(store: &mut Store, notices: &mut Vec<String>) -> Result<Hi
         rounded(rows, notices);
         clients.notes(store, notices);
     }
-    // Dates count from the first one.
-    let zero = if store.dated() { first } else { 0 };
+    // Dates and monotonic clocks do not count from the start of the test.
+    let zero = if first >= SECOND && !rows.is_empty() { first } else { 0 };
     let time = |ns: u64| Time(ns.saturating_sub(zero));
     let mut builder = HistoryBuilder::new();
     let mut seats = Seats { clients, own: FxHashMap::default() };
     for event in events {
         let (ns, at, end) = parts(event);
+        proceed(at)?;
         while let Some((ns, note)) = notes.next_if(|(time, _)| *time <= ns) {
             builder.note(time(ns), note).map_err(|error| fault(at, error.to_string()))?;
         }
@@ -106,7 +119,9 @@ fn begin(
     let arg = store.token(row.arg);
     let (key, arg) = (key.as_ref().map(lent), lent(&arg));
     let call = Begin { process, node: row.node(), f: store.fs.get(row.f), key, arg };
-    builder.begin(time, call).map(drop)
+    builder.begin(time, call)?;
+    builder.mark(row.marks);
+    Ok(())
 }
 
 fn finish(

@@ -1,120 +1,179 @@
-//! The outcome of an operation, in the words that applications use.
+//! The outcome of an operation, in the words and codes that applications use.
 
-use super::cell::{Cell, Record, brief};
+use super::cell::brief;
 use super::column::Column;
+use super::record::{Problem, Record};
 use crate::Status;
+use crate::codec::history::fields::{Fields, Mark, option, words};
 
-/// The outcome that a word stands for.
-fn word(text: &str) -> Option<Status> {
-    let plain: String = text
-        .trim_start_matches(':')
-        .chars()
-        .filter(|c| c.is_alphanumeric())
-        .flat_map(char::to_lowercase)
-        .collect();
-    Some(match plain.as_str() {
-        "ok" | "success" | "successful" | "succeeded" | "true" | "yes" | "done" | "completed" => {
-            Status::Ok
-        }
-        "fail" | "failed" | "failure" | "rejected" | "refused" | "aborted" => Status::Fail,
-        "info" | "unknown" | "indeterminate" | "timeout" | "timedout" | "error" | "err"
-        | "false" | "no" | "exception" | "pending" | "crashed" | "cancelled" | "canceled"
-        | "lost" | "unavailable" => Status::Info,
-        _ => return None,
-    })
+/// The outcome that a record states.
+#[derive(Debug, Default)]
+pub(super) struct Stated {
+    pub(super) status: Option<Status>,
+    pub(super) reason: Option<String>,
+    /// Whether it is a read that found nothing.
+    pub(super) missing: bool,
+    /// The value of a field such as `ok`. What false means is decided later.
+    pub(super) flag: Option<bool>,
+    /// The word or code of its status, if users should know how that was read.
+    pub(super) notable: Option<(String, Mark)>,
 }
 
-/// The outcome that a cell names, if it is one.
-pub(super) fn outcome(cell: Cell<'_>) -> Option<Status> {
-    cell.text().and_then(|text| word(&text))
+/// What an HTTP status says about an operation (RFC 9110, RFC 6585).
+fn http(code: u16, f: &str) -> Mark {
+    match code {
+        200..=299 => Mark::Ok,
+        404 | 410 if words::answers(f) => Mark::Missing,
+        // The response to a second attempt, after the first one has removed the object.
+        404 | 410 if matches!(f, "delete" | "remove") => Mark::Info,
+        400..=407 | 409..=417 | 421..=423 | 426 | 428 | 429 | 431 => Mark::Fail,
+        // A gateway may give up while the server continues, and 303 follows a request that worked.
+        _ => Mark::Info,
+    }
 }
 
-/// Whether a cell means that there was no error.
+/// Whether the content of a field for errors means that there was none.
 fn is_success(text: &str) -> bool {
-    matches!(
-        text.to_lowercase().as_str(),
-        "" | "none" | "nil" | "null" | "<nil>" | "no" | "false" | "0" | "-" | "ok"
-    )
+    let words = ["", "none", "nil", "null", "<nil>", "no", "false", "0", "-", "ok"];
+    words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
-/// The outcome that a record states, and the reason.
+fn mark(status: Status) -> Mark {
+    match status {
+        Status::Ok => Mark::Ok,
+        Status::Fail => Mark::Fail,
+        Status::Info => Mark::Info,
+    }
+}
+
+/// The outcome in the field `status`, and whether users should know how it was read.
+fn status(text: &str, f: &str) -> Option<(Mark, bool)> {
+    if let Some(status) = words::outcome(text) {
+        return Some((mark(status), status == Status::Fail && text != "fail"));
+    }
+    if let Some(code) = words::http_status(text) {
+        let mark = http(code, f);
+        return Some((mark, mark != Mark::Ok || code == 202));
+    }
+    match text {
+        // What curl writes if there was no response.
+        "000" => Some((Mark::Info, true)),
+        _ if words::is_not_found(text) => Some((http(404, f), true)),
+        _ => None,
+    }
+}
+
+/// The outcome that a record of the operation `f` states.
 ///
 /// # Errors
 /// If it uses an unknown word.
-pub(super) fn stated(record: &Record<'_>) -> Result<(Option<Status>, Option<String>), String> {
+pub(super) fn stated(record: &Record<'_>, f: &str, fields: &Fields) -> Result<Stated, Problem> {
     let error = record.get(Column::Error).text().filter(|text| !is_success(text));
-    let error = error.map(|text| text.into_owned());
-    let status = record.get(Column::Status);
-    let status = match status.text() {
-        Some(text) => match word(&text) {
-            Some(status) => Some((status, text)),
-            // Of HTTP statuses only success is certain.
-            None if text.len() == 3 && text.starts_with('2') && text.parse::<u16>().is_ok() => {
-                Some((Status::Ok, text))
+    let unknown = |column: Column, text: &str, what: &str| {
+        let marked = format!("{}:{}", fields.path(record.entry(column).id), brief(text));
+        Problem::at(column, format!("{what}; say which it is, as in {}", option(&marked, "info")))
+    };
+    let mut stated = Stated::default();
+    let mut said: Option<(Mark, String)> = None;
+    let mut say = |mark: Mark, text: &str| {
+        if said.as_ref().is_none_or(|(other, _)| *other < mark) {
+            said = Some((mark, if mark == Mark::Ok { String::new() } else { text.to_owned() }));
+        }
+    };
+    let word = record.get(Column::Status).text().filter(|text| !text.is_empty());
+    if let Some(text) = &word {
+        let (mark, notable) = status(text, f).ok_or_else(|| {
+            let expected = "expected ok, fail (it did not take effect) or info (unknown)";
+            unknown(Column::Status, text, &format!("unknown outcome `{}`: {expected}", brief(text)))
+        })?;
+        stated.notable = notable.then(|| (brief(text), mark));
+        say(mark, text);
+    }
+    if let Some(text) = record.get(Column::Succeeded).text().filter(|text| !text.is_empty()) {
+        stated.flag = words::truth(&text);
+        match (stated.flag, words::outcome(&text)) {
+            (Some(true), _) => say(Mark::Ok, &text),
+            (Some(false), _) => {}
+            (None, Some(status)) => say(mark(status), &text),
+            (None, None) => {
+                let what = format!("`{}` is neither true nor false", brief(&text));
+                return Err(unknown(Column::Succeeded, &text, &what));
             }
-            None => {
-                return Err(format!(
-                    "unknown outcome `{}`: expected ok, fail (it did not take effect) or info (unknown)",
-                    brief(&text)
-                ));
-            }
-        },
-        None => None,
+        }
+    }
+    match &record.mark {
+        Some((Mark::Missing, _)) if !words::answers(f) => {}
+        // A flag for refusals may be set because the request ended with an error.
+        Some((Mark::Fail, text))
+            if error.is_some() && word.is_none() && is_timeout(error.as_deref()) =>
+        {
+            say(Mark::Info, text)
+        }
+        Some((mark, text)) => say(*mark, text),
+        None => {}
+    }
+    let not_found = |text: &str| words::is_not_found(text) || words::http_status(text) == Some(404);
+    let mark = match &said {
+        _ if words::answers(f) && error.as_deref().is_some_and(not_found) => {
+            stated.notable = error.as_deref().map(|text| (brief(text), Mark::Missing));
+            Some(Mark::Missing)
+        }
+        Some((mark, _)) => Some(*mark),
+        None => error.is_some().then_some(Mark::Info),
     };
-    let succeeded = || match record.get(Column::Succeeded).text() {
-        None => Ok(None),
-        Some(text) => match (text.as_ref(), word(&text)) {
-            ("1", _) => Ok(Some((Status::Ok, text))),
-            ("0", _) => Ok(Some((Status::Info, text))),
-            (_, Some(status)) => Ok(Some((status, text))),
-            _ => Err(format!("`{}` is neither true nor false", brief(&text))),
-        },
-    };
-    let status = match status {
-        Some(status) => Some(status),
-        None => succeeded()?,
-    };
-    Ok(match status {
-        Some((Status::Ok, _)) => (Some(Status::Ok), error),
-        Some((status, text)) => (Some(status), error.or_else(|| Some(text.into_owned()))),
-        None => (error.is_some().then_some(Status::Info), error),
-    })
+    stated.missing = mark == Some(Mark::Missing);
+    stated.flag = stated.flag.filter(|_| !stated.missing);
+    stated.status = mark.map(|mark| match mark {
+        Mark::Ok | Mark::Missing => Status::Ok,
+        Mark::Fail => Status::Fail,
+        Mark::Info => Status::Info,
+    });
+    stated.reason = error.map(|text| text.into_owned()).or(said.map(|(_, text)| text));
+    Ok(stated)
+}
+
+fn is_timeout(error: Option<&str>) -> bool {
+    let error = brief(error.unwrap_or_default()).to_lowercase();
+    ["timeout", "timed out", "deadline"].iter().any(|word| error.contains(word))
+}
+
+/// How a word or code was read, for a note.
+pub(super) fn explained(word: &str, mark: Mark) -> String {
+    match mark {
+        Mark::Ok => format!(
+            "operations with the outcome `{word}` count as complete; where they may take effect later, give it the outcome `info` with --field"
+        ),
+        Mark::Missing => format!("reads with the outcome `{word}` found nothing and return nil"),
+        Mark::Fail => format!(
+            "operations with the outcome `{word}` did not take effect; where that is not certain, write `info`"
+        ),
+        Mark::Info => {
+            format!("operations with the outcome `{word}` may or may not have taken effect")
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::column::Name;
     use super::*;
 
-    fn of(fields: &[(&str, &'static str)]) -> Result<Option<Status>, String> {
-        let mut record = Record::default();
-        for (name, text) in fields {
-            record.add(Name::new(name), Cell::of_table(text)?);
-        }
-        stated(&record).map(|(status, _)| status)
-    }
-
     #[test]
-    fn outcomes_are_known_by_their_usual_words() {
-        for (status, words) in [
-            (Status::Ok, "ok OK :ok Success true 200 201"),
-            (Status::Fail, "fail failed rejected"),
-            (Status::Info, "info timeout timed_out ERROR false unknown"),
+    fn outcomes_are_known_by_their_usual_words_and_codes() {
+        for (mark, f, words) in [
+            (Mark::Ok, "write", "ok OK :ok Success true 200 201 204.0"),
+            (Mark::Fail, "write", "fail failed rejected 400 403 404 409 412 429 NOT_FOUND"),
+            (Mark::Info, "write", "info timeout timed_out ERROR false unknown"),
+            (Mark::Info, "write", "000 100 303 408 499 500 502 503 504"),
+            (Mark::Missing, "read", "404 410 not_found ErrNoKey"),
+            (Mark::Info, "delete", "404"),
         ] {
             for word in words.split(' ') {
-                assert_eq!(of(&[("status", word)]), Ok(Some(status)), "{word}");
+                assert_eq!(status(word, f).map(|(mark, _)| mark), Some(mark), "{word}");
             }
         }
-        assert_eq!(of(&[("ok", "1")]), Ok(Some(Status::Ok)));
-        assert_eq!(of(&[("success", "0")]), Ok(Some(Status::Info)));
-        assert_eq!(of(&[("error", "no route to host")]), Ok(Some(Status::Info)));
-        assert_eq!(of(&[("error", "None")]), Ok(None));
-        assert_eq!(of(&[("error", "")]), Ok(None));
-        assert_eq!(of(&[("ok", "true"), ("error", "stale")]), Ok(Some(Status::Ok)));
-        assert_eq!(of(&[]), Ok(None));
-        for word in ["404", "0", "maybe"] {
-            assert!(of(&[("status", word)]).unwrap_err().contains("expected ok"), "{word}");
+        assert_eq!(status("503 Service Unavailable", "read"), Some((Mark::Info, true)));
+        for word in ["0", "maybe", "600", "2000"] {
+            assert_eq!(status(word, "read"), None, "{word}");
         }
-        assert!(of(&[("ok", "maybe")]).is_err());
     }
 }

@@ -1,7 +1,7 @@
 //! [`Row`]: one operation in numbers.
 
 use crate::codec::ReadError;
-use crate::{NodeId, Status};
+use crate::{Marks, NodeId, Status};
 
 /// No client, key, or reason.
 pub(super) const NONE: u32 = u32::MAX;
@@ -24,6 +24,7 @@ pub(super) struct Row {
     pub(super) line: u32,
     pub(super) node: u16,
     pub(super) status: Status,
+    pub(super) marks: Marks,
 }
 
 impl Row {

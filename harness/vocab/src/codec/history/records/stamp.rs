@@ -6,14 +6,31 @@ use super::row::OPEN;
 use crate::codec::history::TimeUnit;
 use crate::codec::history::time::{Clock, since_1970};
 
+/// What a comma in a number is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Commas {
+    /// It cannot be known.
+    #[default]
+    Ambiguous,
+    /// A decimal point, as in files separated by semicolons.
+    Decimal,
+    /// A decimal point if some number shows it, as `12,5` does and `12,500` does not.
+    Detected,
+}
+
 /// Reads the times of one file.
 #[derive(Debug, Default)]
 pub(super) struct Stamps {
     clock: Clock,
     /// Whether the user named the unit.
     named: bool,
-    /// Whether commas are decimal points, as in files separated by semicolons.
-    decimal_comma: bool,
+    commas: Commas,
+    /// The first number with a comma, as long as all such commas may separate thousands.
+    pub(super) grouped: Option<String>,
+    /// The unit in the name of a column.
+    column: Option<TimeUnit>,
+    /// There was a date, or a number followed by its unit.
+    spelled: bool,
     /// There was a decimal comma, and a decimal point.
     comma: bool,
     point: bool,
@@ -26,9 +43,9 @@ pub(super) struct Stamps {
 const EXPECTED: &str = "expected a number or a date such as 2026-11-21T21:54:11.123Z";
 
 impl Stamps {
-    pub(super) fn new(unit: Option<TimeUnit>, decimal_comma: bool) -> Stamps {
+    pub(super) fn new(unit: Option<TimeUnit>, commas: Commas) -> Stamps {
         let (clock, named) = (Clock::new(unit), unit.is_some());
-        Stamps { clock, named, decimal_comma, ..Stamps::default() }
+        Stamps { clock, named, commas, ..Stamps::default() }
     }
 
     /// Reads a time; `unit` is the one in the name of the column. [`OPEN`] means never: Porcupine
@@ -46,6 +63,7 @@ impl Stamps {
             return Ok(OPEN);
         }
         let time = if let Some(unit) = unit.filter(|_| !self.named && !text.contains(':')) {
+            self.column = Some(unit);
             let unit = match unit {
                 TimeUnit::Seconds => "s",
                 TimeUnit::Millis => "ms",
@@ -53,7 +71,7 @@ impl Stamps {
                 TimeUnit::Nanos => "ns",
             };
             self.number(text)?;
-            self.clock.text(&format!("{text}{unit}"))
+            self.clock.text(&format!("{}{unit}", text.replace(',', ".")))
         } else if whole {
             self.whole = true;
             self.clock.text(text)
@@ -69,10 +87,12 @@ impl Stamps {
             }
             let time = date.get(19..).unwrap_or_default();
             self.local |= !time.contains(['Z', 'z', '+', '-']);
+            self.spelled = true;
             self.clock.text(&date)
         } else {
             self.number(text)?;
-            self.clock.text(text)
+            self.spelled |= text.ends_with('s');
+            self.clock.text(&text.replace(',', "."))
         };
         match time {
             Some(time) => Ok(time),
@@ -82,25 +102,34 @@ impl Stamps {
     }
 
     /// Rejects numbers that are rounded, or have separators between thousands.
-    fn number(&mut self, text: &str) -> Result<(), String> {
+    pub(super) fn number(&mut self, text: &str) -> Result<(), String> {
         let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
         let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
         let before = mantissa.find(['.', ',']).unwrap_or(digits);
         let exponent: i64 = exponent.parse().unwrap_or(0);
-        if is_rounded(text) || before as i64 + exponent > digits as i64 {
+        if is_rounded(text) || (before as i64).saturating_add(exponent) > digits as i64 {
             return Err(format!(
-                "`{text}` is a rounded time: format the column as a number without exponent, and export the file again"
+                "`{}` is a rounded time: format the column as a number without exponent, and export the file again",
+                brief(text)
             ));
         }
         let groups = mantissa.split(['.', ',', '\'', ' ', '\u{a0}', '\u{202f}']).count();
+        if let Some((whole, rest)) = mantissa.split_once(',')
+            && self.commas == Commas::Detected
+        {
+            if whole.len() > 3 || whole.starts_with('0') || rest.len() != 3 {
+                self.grouped = None;
+            } else if !self.comma {
+                self.grouped = Some(text.to_owned());
+            }
+        }
         self.comma |= mantissa.contains(',');
         self.point |= mantissa.contains('.');
         let numeric = !text.contains(|c: char| c.is_alphabetic() || c == '/');
-        let ambiguous = mantissa.contains(',') && !self.decimal_comma || self.comma && self.point;
+        let ambiguous =
+            mantissa.contains(',') && self.commas == Commas::Ambiguous || self.comma && self.point;
         if numeric && (groups > 2 || ambiguous) {
-            return Err(format!(
-                "`{text}` may have separators between thousands: write it without them and with a decimal point"
-            ));
+            return Err(thousands(text));
         }
         Ok(())
     }
@@ -110,20 +139,43 @@ impl Stamps {
         self.clock.rescale()
     }
 
+    /// The nanoseconds that 1 stands for in the file, given the factor of [`Stamps::finish`]. `None`
+    /// if its times are not plain numbers.
+    pub(super) fn unit(&self, factor: u64) -> Option<u64> {
+        match self.column {
+            Some(unit) => Some(unit.nanos()),
+            None if self.spelled && !self.named => None,
+            None => Some(self.clock.scale.unwrap_or(factor)),
+        }
+    }
+
     /// Nanoseconds per unit read, given the least and the greatest time; and a notice for the user.
     pub(super) fn finish(&self, least: u64, greatest: u64) -> (u64, Option<String>) {
         let scale = self.clock.finish(least, greatest);
         if self.named || !(self.whole || self.clock.pointed) {
             return (scale, None);
         }
-        let unit = match self.clock.scale.unwrap_or(scale) {
-            1 => "nanoseconds",
-            1_000 => "microseconds",
-            1_000_000 => "milliseconds",
-            _ => "seconds",
-        };
+        let unit = unit_name(self.clock.scale.unwrap_or(scale));
         let since = if is_date(least.saturating_mul(scale)) { " since 1970" } else { "" };
         (scale, Some(format!("times are read as {unit}{since}; --time-unit overrides")))
+    }
+}
+
+/// The message for a number whose commas or points may separate thousands.
+pub(super) fn thousands(text: &str) -> String {
+    format!(
+        "`{}` may have separators between thousands: write it without them and with a decimal point",
+        brief(text)
+    )
+}
+
+/// The name of a unit, given its nanoseconds.
+pub(super) fn unit_name(nanos: u64) -> &'static str {
+    match nanos {
+        1 => "nanoseconds",
+        1_000 => "microseconds",
+        1_000_000 => "milliseconds",
+        _ => "seconds",
     }
 }
 
@@ -158,7 +210,7 @@ mod tests {
             let error = Stamps::default().read(text, None).unwrap_err();
             assert!(error.contains(why), "{text}: {error}");
         }
-        let mut german = Stamps::new(None, true);
+        let mut german = Stamps::new(None, Commas::Decimal);
         assert_eq!(german.read("12,5", None), Ok(12_500_000_000));
         assert!(german.read("1.250", None).unwrap_err().contains("thousands"));
     }

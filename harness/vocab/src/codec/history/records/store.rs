@@ -80,18 +80,49 @@ impl Store {
         }
     }
 
-    /// Ends the current file: converts its times to ns. Returns a notice for the user.
+    /// The rows of the current file.
+    pub(super) fn current(&mut self) -> &mut [Row] {
+        let first = self.sources.last().map_or(0, |source| source.first_row);
+        &mut self.rows[first..]
+    }
+
+    /// An error in a line of the current file.
+    pub(super) fn fault(&self, line: u32, message: String) -> Fault {
+        Fault { source: self.sources.len().saturating_sub(1), line, message }
+    }
+
+    /// The value with this id, if it is `""`, `0` or `false`.
+    pub(super) fn zero(&self, id: u32) -> Option<Value> {
+        let value = (id != NONE && !self.values.is_transaction(id)).then(|| self.values.get(id))?;
+        let zero = matches!(*value, Value::Int(0) | Value::Bool(false)) || value.str() == Some("");
+        zero.then(|| value.into_owned())
+    }
+
+    /// The id of nil.
+    pub(super) fn nil(&mut self) -> u32 {
+        self.value(Datum::Lent(Tokens::NIL))
+    }
+
+    /// The id of the reason why an operation did not succeed.
+    pub(super) fn reason(&mut self, reason: &str) -> u32 {
+        self.reasons.intern_ref(reason).unwrap_or(NONE)
+    }
+
+    /// Ends the current file: converts its times to ns. Returns the factor, and a notice for the
+    /// user.
     ///
     /// # Errors
     /// If an operation ended before it began.
-    pub(super) fn close(&mut self, stamps: &Stamps) -> Result<Option<String>, Fault> {
+    pub(super) fn close(&mut self, stamps: &Stamps) -> Result<(u64, Option<String>), Fault> {
         let index = self.sources.len().saturating_sub(1);
         let first = self.sources.last().map_or(0, |source| source.first_row);
         let times = || {
             let times = self.rows[first..].iter().flat_map(|row| [row.start, row.end]);
             times.filter(|time| *time != OPEN)
         };
-        let (Some(least), Some(greatest)) = (times().min(), times().max()) else { return Ok(None) };
+        let (Some(least), Some(greatest)) = (times().min(), times().max()) else {
+            return Ok((1, None));
+        };
         let (scale, notice) = stamps.finish(least, greatest);
         if scale != 1 {
             self.rescale(scale);
@@ -107,7 +138,7 @@ impl Store {
                 return Err(Fault { source: index, line: row.line, message });
             }
         }
-        Ok(notice)
+        Ok((scale, notice))
     }
 
     /// Records whether the times of the current file are dates.
@@ -151,6 +182,7 @@ impl Store {
                 line: op.id().0,
                 node: op.node().map_or(0, |node| node.0),
                 status: op.status(),
+                marks: op.marks(),
             };
             self.rows.push(row);
         }
@@ -200,11 +232,6 @@ impl Store {
     /// The file that a row belongs to.
     pub(super) fn source_of(&self, row: usize) -> usize {
         self.sources.partition_point(|source| source.first_row <= row).saturating_sub(1)
-    }
-
-    /// Whether times are dates.
-    pub(super) fn dated(&self) -> bool {
-        self.sources.iter().any(|source| source.dates == Some(true))
     }
 
     /// The value with this id, in the form that a builder takes.

@@ -1,15 +1,19 @@
 //! Records as rows of a table: CSV as spreadsheets and programs export it.
 
-use std::io::{self, Read};
+use std::collections::BTreeSet;
 
-use csv::{ByteRecord, ReaderBuilder};
-
-use super::cell::{Cell, Record, brief, no_value};
-use super::collect::{Collector, Problem};
-use super::column::{Column, Name};
+use super::cell::{Cell, brief, no_value};
+use super::collect::Collector;
+use super::column::Column;
+use super::detect::{column, comment};
+use super::gather::{Meaning, Scope};
+use super::record::{Problem, Record};
+use super::rows::{Progress, Rows};
+use super::stamp::Commas;
 use crate::codec::ReadError;
+use crate::codec::history::ReadOptions;
+use crate::codec::history::fields::{FieldId, words};
 use crate::codec::history::source::Source;
-use crate::lean::SortOn;
 
 /// Rows above the header, such as titles.
 const ABOVE: usize = 30;
@@ -23,214 +27,223 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// Finds the header in the beginning of a file: the row that names most columns.
-    pub(super) fn detect(bytes: &[u8]) -> Option<Layout> {
+    /// Finds the header in the beginning of a file: the row that names most columns, or else a row
+    /// of names above one that looks like an operation.
+    pub(super) fn detect(bytes: &[u8], options: &ReadOptions) -> Option<Layout> {
         let named = bytes.strip_prefix(b"sep=").and_then(|rest| rest.first());
-        let mut best: Option<(usize, Layout)> = None;
+        let (mut best, mut likely): (Option<(usize, Layout)>, _) = (None, None);
         for delimiter in named.into_iter().copied().chain(*b",;\t") {
-            let mut reader = reader(delimiter, bytes);
-            let mut row = ByteRecord::new();
+            let (mut rows, mut rest) = (Rows::new(delimiter), bytes);
+            // The number of cells of the row before, if they are all names.
+            let mut names = None;
             for above in 0..ABOVE {
-                if !reader.read_byte_record(&mut row).unwrap_or(false) {
+                if !rows.next_of(&mut rest) {
                     break;
                 }
-                let mut known: Vec<Column> = row.iter().filter_map(column).collect();
-                known.sort_on(|column| *column as usize);
-                known.dedup();
-                if known.len() > best.map_or(2, |(count, _)| count) {
-                    best = Some((known.len(), Layout { delimiter, above }));
+                let cells =
+                    rows.cells().map(|cell| std::str::from_utf8(cell).unwrap_or_default().trim());
+                let known = cells.clone().filter_map(|cell| column(cell, options));
+                let known = known.map(|column| column as usize).collect::<BTreeSet<usize>>().len();
+                if known > best.map_or(2, |(count, _)| count) {
+                    best = Some((known, Layout { delimiter, above }));
                 }
+                let numbers = cells
+                    .clone()
+                    .filter(|cell| cell.starts_with(|c: char| c.is_ascii_digit()))
+                    .count();
+                let operation = |cell: &str| words::answers(cell) || words::stores(cell);
+                if names == Some(cells.len())
+                    && numbers >= 2
+                    && cells.clone().any(|cell| operation(&cell.to_lowercase()))
+                {
+                    likely.get_or_insert(Layout { delimiter, above: above - 1 });
+                }
+                names = (numbers == 0).then_some(cells.len());
             }
         }
-        best.map(|(_, layout)| layout)
+        best.map(|(_, layout)| layout).or(likely)
     }
 }
 
-fn column(cell: &[u8]) -> Option<Column> {
-    match Name::new(std::str::from_utf8(cell).ok()?) {
-        Name::Known { column, .. } => Some(column),
-        _ => None,
-    }
+fn error(line: usize, message: impl Into<String>) -> ReadError {
+    ReadError { line: line.max(1), column: 1, message: message.into() }
 }
 
-fn reader<R: Read>(delimiter: u8, input: R) -> csv::Reader<R> {
-    ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).from_reader(input)
-}
-
-/// Bytes for the table's reader.
-struct Input<'s, 'r> {
-    source: &'s mut Source<'r>,
-    /// The number of quotes so far.
-    quotes: usize,
-    failed: &'s mut Option<ReadError>,
-}
-
-impl Read for Input<'_, '_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if let Err(error) = self.source.fill_to(1) {
-            *self.failed = Some(error);
-            return Err(io::ErrorKind::Other.into());
-        }
-        let rest = self.source.rest();
-        let len = rest.len().min(buffer.len());
-        buffer[..len].copy_from_slice(&rest[..len]);
-        self.quotes += memchr::memchr_iter(b'"', &rest[..len]).count();
-        self.source.consume(len);
-        Ok(len)
-    }
-}
-
-fn error(line: u64, message: impl Into<String>) -> ReadError {
-    ReadError { line: line.max(1) as usize, column: 1, message: message.into() }
+/// A column of the table.
+struct Heading {
+    text: Vec<u8>,
+    id: FieldId,
+    meaning: Meaning,
+    /// Whether the header leaves its name empty.
+    nameless: bool,
 }
 
 /// Reads a whole table.
 pub(super) fn read(
     source: &mut Source<'_>,
     collector: &mut Collector<'_>,
+    options: &ReadOptions,
 ) -> Result<(), ReadError> {
-    let layout = Layout::detect(source.peek()?).ok_or_else(|| {
+    let layout = Layout::detect(source.peek()?, options).ok_or_else(|| {
         error(
             1,
-            "there is no row that names the columns: process, f, key, value, result, start, end",
+            "there is no row that names the columns: process, f, key, value, result, start, end; --field NAME=ROLE says what other names mean",
         )
     })?;
-    collector.open(layout.delimiter == b';');
-    let mut failed = None;
-    let input = Input { source, quotes: 0, failed: &mut failed };
-    let result = rows(reader(layout.delimiter, input), layout, collector);
-    match failed {
-        Some(error) => Err(error),
-        None => result,
-    }
-}
-
-fn rows(
-    mut reader: csv::Reader<Input<'_, '_>>,
-    layout: Layout,
-    collector: &mut Collector<'_>,
-) -> Result<(), ReadError> {
-    let mut row = ByteRecord::new();
-    let mut header = ByteRecord::new();
-    let mut names: Vec<(String, Name)> = Vec::new();
+    collector.open(match layout.delimiter {
+        b',' => Commas::Ambiguous,
+        b';' => Commas::Decimal,
+        _ => Commas::Detected,
+    });
+    let mut rows = Rows::new(layout.delimiter);
+    let mut header: Vec<Heading> = Vec::new();
     let mut number = 0;
-    let mut last = 1;
-    loop {
-        let more = reader.read_byte_record(&mut row).map_err(|e| error(last, e.to_string()))?;
-        if !more {
-            break;
-        }
+    while let Some(line) = next(source, &mut rows)? {
         number += 1;
-        last = row.position().map_or(last, csv::Position::line);
-        let blank = row.iter().all(|cell| cell.trim_ascii().is_empty());
-        if reader.get_ref().is_open(&row) {
-            return Err(error(
-                last,
-                "a quote is opened in this row and never closed: close it, or write \"\" for a quote within a cell",
-            ));
-        }
-        if number <= layout.above || blank || row == header {
+        let mut filled = rows.cells().filter(|cell| !cell.trim_ascii().is_empty());
+        let blank = filled.next().is_none_or(|first| comment(first) && filled.next().is_none());
+        let repeated = || rows.cells().eq(header.iter().map(|heading| heading.text.as_slice()));
+        if number <= layout.above || blank || repeated() {
             continue;
         }
-        if names.is_empty() {
-            names = row.iter().map(name).collect();
-            header.clone_from(&row);
-            checked(&names, last)?;
-            continue;
+        if header.is_empty() {
+            header = headings(&rows, collector).map_err(|problem| error(line, problem.message))?;
+        } else {
+            one(&rows, &header, line, collector)?;
         }
-        one(&row, &names, last, collector)?;
     }
     Ok(())
 }
 
-impl Input<'_, '_> {
-    /// Whether a quote was opened in this row, the last one, and never closed: then everything
-    /// that follows is one cell.
-    fn is_open(&self, row: &ByteRecord) -> bool {
-        let broken = || row.iter().next_back().is_some_and(|cell| cell.contains(&b'\n'));
-        let ended = self.source.ended() && self.source.rest().is_empty();
-        self.quotes % 2 == 1 && ended && broken()
+/// Reads the next row. Returns the line in which it begins.
+fn next(source: &mut Source<'_>, rows: &mut Rows) -> Result<Option<usize>, ReadError> {
+    loop {
+        source.fill_to(1)?;
+        match source.rest().iter().take_while(|byte| matches!(byte, b'\r' | b'\n')).count() {
+            0 => break,
+            empty => source.consume(empty),
+        }
+    }
+    let line = source.line(0);
+    loop {
+        source.fill_to(1)?;
+        let ended = source.rest().is_empty();
+        // A line break ends the last row, unless it is inside quotes.
+        let input = if ended { b"\n" } else { source.rest() };
+        let (progress, read) = rows.parse(input).map_err(|message| error(line, message))?;
+        if !ended {
+            source.consume(read);
+        }
+        match progress {
+            Progress::Row => return Ok(Some(line)),
+            Progress::Partial if !ended || read == 0 => {}
+            _ if rows.parse(&[]) == Ok((Progress::End, 0)) => return Ok(None),
+            _ => {
+                return Err(error(
+                    line,
+                    "a quote is opened in this row and never closed: close it, or write \"\" for a quote within a cell",
+                ));
+            }
+        }
     }
 }
 
-fn name(cell: &[u8]) -> (String, Name) {
-    let text = String::from_utf8_lossy(cell).trim().to_owned();
-    let name = Name::new(&text);
-    (text, name)
+fn headings(rows: &Rows, collector: &mut Collector<'_>) -> Result<Vec<Heading>, Problem> {
+    let mut header = Vec::new();
+    for (number, cell) in (1..).zip(rows.cells()) {
+        let text = String::from_utf8_lossy(cell);
+        let nameless = text.trim().is_empty();
+        let name = if nameless { format!("column{number}") } else { text.trim().to_owned() };
+        let id = collector.fields.id(FieldId::TOP, &name);
+        let id = id.ok_or_else(|| {
+            Problem::whole("there are too many columns: remove those that do not matter")
+        })?;
+        let meaning = collector.gatherer().meaning(id, &name)?;
+        header.push(Heading { text: cell.to_vec(), id, meaning, nameless });
+    }
+    Ok(header)
 }
 
-/// Rejects a header without the columns that every operation needs.
-fn checked(names: &[(String, Name)], line: u64) -> Result<(), ReadError> {
-    let has = |wanted: &[Column]| {
-        let known =
-            |name: &Name| matches!(name, Name::Known { column, .. } if wanted.contains(column));
-        names.iter().any(|(_, name)| known(name))
-    };
-    let doubtful = names.iter().find(|(_, name)| *name == Name::Doubtful);
-    let hint = doubtful
-        .map_or(String::new(), |(name, _)| format!("; `{name}` does not say which of them it is"));
-    if !has(&[Column::Start]) || !has(&[Column::End]) {
-        return Err(error(
-            line,
-            format!("every operation needs the columns `start` and `end`{hint}"),
-        ));
+/// The content of a cell in a column with this meaning.
+fn content<'a>(
+    text: &'a str,
+    column: Option<Column>,
+    collector: &mut Collector<'_>,
+) -> Result<Cell<'a>, String> {
+    use Column::{Arg, End, Found, Input, Key, Latency, New, Old, Output, Start, Succeeded};
+    let may_lack = matches!(
+        column,
+        Some(Arg | Old | New | Column::Result | Input | Output | End | Latency | Found | Succeeded)
+    );
+    if let Some(word) = no_value(text).filter(|_| may_lack || column.is_none()) {
+        collector.missing.extend(may_lack.then_some(word));
+        return Ok(Cell::Empty);
     }
-    if !has(&[Column::F, Column::Type, Column::Arg]) {
-        return Err(error(line, "no column names the operations: call it `f`"));
+    let text = text.trim();
+    match column {
+        _ if text.is_empty() => Ok(Cell::Empty),
+        Some(Start | End | Latency) => Ok(Cell::Text(text)),
+        // As names, 1.1 and 1.10 differ.
+        Some(Key)
+            if text.split_once('.').is_some_and(|(whole, rest)| {
+                whole.parse::<i64>().is_ok()
+                    && !rest.contains('E')
+                    && rest.bytes().any(|b| b != b'0')
+            }) =>
+        {
+            Ok(Cell::Text(text))
+        }
+        Some(_) => Cell::of_table(text),
+        // What is not used cannot be wrong.
+        None if text.starts_with('{') => Ok(Cell::of_table(text).unwrap_or(Cell::Text(text))),
+        None => Ok(Cell::Text(text)),
     }
-    Ok(())
 }
 
 fn one(
-    row: &ByteRecord,
-    names: &[(String, Name)],
-    line: u64,
+    rows: &Rows,
+    header: &[Heading],
+    line: usize,
     collector: &mut Collector<'_>,
 ) -> Result<(), ReadError> {
     let mut record = Record::default();
-    for (at, cell) in row.iter().enumerate() {
+    // Some programs leave out the empty cells at the end of a row.
+    let lacking = std::iter::repeat_n(&b""[..], header.len().saturating_sub(rows.cells().len()));
+    for (at, cell) in rows.cells().chain(lacking).enumerate() {
         let Ok(text) = std::str::from_utf8(cell) else {
             return Err(error(line, "this is not UTF-8: export the table as CSV in UTF-8"));
         };
-        let Some((name, meaning)) = names.get(at) else {
-            if text.trim().is_empty() {
-                continue;
+        let heading = match header.get(at) {
+            Some(heading) if !heading.nameless || !text.trim().is_empty() => heading,
+            _ if text.trim().is_empty() => continue,
+            _ => {
+                return Err(error(
+                    line,
+                    format!(
+                        "this row has {} cells, but the header has {}: put cells that contain separators in quotes",
+                        rows.cells().len(),
+                        header.len()
+                    ),
+                ));
             }
-            return Err(error(
-                line,
-                format!(
-                    "this row has {} cells, but the header has {}: put cells that contain separators in quotes",
-                    row.len(),
-                    names.len()
-                ),
-            ));
         };
-        if *meaning == Name::Other {
-            continue;
-        }
-        let may_lack = matches!(
-            meaning,
-            Name::Known { column: Column::Arg | Column::Old | Column::Result | Column::End, .. }
+        let cell = content(text, heading.meaning.name.column(), collector).map_err(|message| {
+            error(line, format!("{}: {message}", brief(collector.fields.path(heading.id))))
+        })?;
+        let added = collector.gatherer().add(
+            &mut record,
+            Scope::Record,
+            (heading.id, heading.meaning),
+            cell,
         );
-        let missing = no_value(text).filter(|_| may_lack);
-        let cell = match (missing, meaning) {
-            (Some(word), _) => {
-                collector.missing.insert(word);
-                Cell::Empty
-            }
-            (None, Name::Known { column: Column::Start | Column::End, .. }) => {
-                if text.trim().is_empty() { Cell::Empty } else { Cell::Text(text) }
-            }
-            _ => Cell::of_table(text).map_err(|m| error(line, format!("{}: {m}", brief(name))))?,
-        };
-        let added = record.add(*meaning, cell);
-        collector.added(name, added).map_err(|problem| error(line, problem.message))?;
+        added.map_err(|problem| error(line, problem.message))?;
     }
-    collector.take(&record, line as u32).map_err(|Problem { column, message }| {
-        let known =
-            |name: &Name| matches!(name, Name::Known { column: c, .. } if Some(*c) == column);
-        match names.iter().find(|(_, name)| known(name)) {
-            Some((name, _)) => error(line, format!("{}: {message}", brief(name))),
+    collector.take(&mut record, line as u32).map_err(|Problem { column, message }| {
+        match column.filter(|column| record.has(*column)) {
+            Some(column) => error(
+                line,
+                format!("{}: {message}", brief(collector.fields.path(record.entry(column).id))),
+            ),
             None => error(line, message),
         }
     })
@@ -243,13 +256,15 @@ mod tests {
     #[test]
     fn the_header_is_found_under_titles() {
         let found = |text: &str| {
-            Layout::detect(text.as_bytes()).map(|l| (char::from(l.delimiter), l.above))
+            Layout::detect(text.as_bytes(), &ReadOptions::default())
+                .map(|l| (char::from(l.delimiter), l.above))
         };
         assert_eq!(found("process,f,value,start,end\n0,read,1,2,3\n"), Some((',', 0)));
         assert_eq!(found("Load test;;;\n;;;\nClient;Op;Value;Begin;End\n"), Some((';', 2)));
         assert_eq!(found("client\top\tstart\tend\n"), Some(('\t', 0)));
         assert_eq!(found("sep=|\nclient|op|start|end\n"), Some(('|', 1)));
         assert_eq!(found("\"client\",\"op\",\"start\",\"end\"\r\n"), Some((',', 0)));
+        assert_eq!(found("who,verb,t0,t1\n1,write,5,6\n"), Some((',', 0)));
         assert_eq!(found("hello, world, this is, text"), None);
         assert_eq!(found(""), None);
     }

@@ -2,6 +2,9 @@
 
 mod etcd;
 mod events;
+mod fields;
+mod forms;
+mod go;
 mod meaning;
 mod refused;
 
@@ -14,6 +17,28 @@ fn with(text: &str, options: &ReadOptions) -> Result<Loaded, ReadError> {
 
 fn read(text: &str) -> Loaded {
     with(text, &ReadOptions::default()).unwrap_or_else(|error| panic!("{error}\n{text}"))
+}
+
+/// The options with these arguments of `--field`, separated by spaces.
+fn named(fields: &str) -> ReadOptions {
+    let fields = fields.split_whitespace().map(|field| field.parse().unwrap()).collect();
+    ReadOptions { fields, ..ReadOptions::default() }
+}
+
+/// The message that a file is rejected with.
+fn rejected(text: &str, fields: &str) -> String {
+    match with(text, &named(fields)) {
+        Ok(loaded) => panic!("read {:?} {:?} from\n{text}", shown(&loaded), loaded.notices),
+        Err(error) => error.message,
+    }
+}
+
+/// The operations of a file without processes and times, separated by semicolons.
+fn operations(text: &str, fields: &str) -> String {
+    let loaded = with(text, &named(fields)).unwrap_or_else(|error| panic!("{error}\n{text}"));
+    let each =
+        loaded.history.ops().map(|op| op.to_string().splitn(3, ' ').last().unwrap().to_owned());
+    each.collect::<Vec<_>>().join("; ")
 }
 
 /// Operations without their numbers, by invocation, each with when it began and ended.

@@ -1,0 +1,114 @@
+//! The usual words for operations, outcomes and truth values.
+
+use super::names::{plain, split};
+use crate::Status;
+
+/// Whether the only value of an operation is its result.
+pub(in super::super) fn answers(f: &str) -> bool {
+    reads(f) || removes(f) || matches!(f, "drain" | "generate" | "leader")
+}
+
+/// Whether an operation returns the value of an object.
+pub(in super::super) fn reads(f: &str) -> bool {
+    matches!(f, "read" | "get" | "r")
+}
+
+/// Whether an operation returns an element of a container, or nothing if it is empty.
+pub(in super::super) fn removes(f: &str) -> bool {
+    matches!(f, "peek" | "dequeue" | "deq" | "pop" | "poll" | "receive" | "take" | "front" | "top")
+}
+
+/// Whether an operation stores its argument, which it therefore needs.
+pub(in super::super) fn stores(f: &str) -> bool {
+    matches!(
+        f,
+        "write" | "w" | "put" | "append" | "add" | "insert" | "enqueue" | "enq" | "push" | "send"
+    )
+}
+
+/// Whether an operation changes a number by its argument, or else by 1.
+pub(in super::super) fn steps(f: &str) -> bool {
+    matches!(f, "increment" | "inc" | "decrement" | "dec")
+}
+
+/// The truth value that text stands for.
+pub(in super::super) fn truth(text: &str) -> Option<bool> {
+    let is = |words: [&str; 6]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is(["true", "1", "yes", "t", "y", "1.0"]) {
+        return Some(true);
+    }
+    is(["false", "0", "no", "f", "n", "0.0"]).then_some(false)
+}
+
+/// Whether text is the value that the user wrote. `true` and `false` include their other spellings.
+pub(super) fn same(given: &str, text: &str) -> bool {
+    given.eq_ignore_ascii_case(text) || given.parse().is_ok_and(|given| truth(text) == Some(given))
+}
+
+/// The outcome that a word stands for.
+pub(in super::super) fn outcome(text: &str) -> Option<Status> {
+    if text.len() > 32 {
+        return None;
+    }
+    Some(match plain(text).as_str() {
+        "ok" | "success" | "successful" | "succeeded" | "true" | "yes" | "done" | "completed" => {
+            Status::Ok
+        }
+        "fail" | "failed" | "failure" | "rejected" | "refused" | "aborted" => Status::Fail,
+        "info" | "unknown" | "indeterminate" | "timeout" | "timedout" | "error" | "err"
+        | "false" | "no" | "exception" | "pending" | "crashed" | "cancelled" | "canceled"
+        | "lost" | "unavailable" => Status::Info,
+        _ => return None,
+    })
+}
+
+/// Whether text says exactly that a key does not exist.
+pub(in super::super) fn is_not_found(text: &str) -> bool {
+    if text.len() > 32 {
+        return false;
+    }
+    let text = plain(text);
+    let text = text.strip_prefix("err").unwrap_or(&text);
+    matches!(text, "notfound" | "keynotfound" | "nokey" | "nosuchkey")
+}
+
+/// The HTTP status in `404`, `404.0`, `404 Not Found` or `HTTP 404`.
+pub(in super::super) fn http_status(text: &str) -> Option<u16> {
+    let text = text.strip_prefix("HTTP ").unwrap_or(text);
+    let (code, rest) = text.split_at_checked(3)?;
+    let whole = rest.is_empty() || rest == ".0" || rest.starts_with(' ');
+    code.parse().ok().filter(|code| whole && (100..600).contains(code))
+}
+
+/// Whether text reports success.
+pub(super) fn is_success(text: &str) -> bool {
+    let more = ["ack", "acked", "applied", "commit", "committed", "accepted", "none", "good"];
+    outcome(text) == Some(Status::Ok)
+        || more.iter().any(|word| word.eq_ignore_ascii_case(text))
+        || http_status(text).is_some_and(|code| code / 100 == 2)
+}
+
+/// Whether a sentence reports that a request failed or got no response.
+pub(super) fn reports_failure(text: &str) -> bool {
+    let text = text.chars().take(200).collect::<String>().to_ascii_lowercase();
+    ["timed out", "deadline exceeded", "failed", "refused", "connection reset", "no response"]
+        .iter()
+        .any(|phrase| text.contains(phrase))
+        || text == "timeout"
+}
+
+/// Whether text contains a word for a failure or an unknown outcome.
+pub(super) fn mentions_failure(text: &str) -> bool {
+    const WORDS: &str = "timeout timedout deadline expired fail failed failure error err exception \
+        refused rejected aborted abort denied conflict mismatch unavailable unreachable unknown \
+        indeterminate ambiguous maybe cancelled canceled lost dropped nack broken reset eof \
+        disconnected rollback etimedout econnreset econnrefused epipe";
+    let words = split(&text.chars().take(200).collect::<String>());
+    reports_failure(text) || words.iter().any(|word| WORDS.split_whitespace().any(|w| w == word))
+}
+
+/// Whether text is the level of a log entry.
+pub(super) fn is_level(text: &str) -> bool {
+    let levels = ["trace", "debug", "info", "notice", "warn", "warning", "error", "fatal"];
+    levels.iter().any(|level| level.eq_ignore_ascii_case(text))
+}
