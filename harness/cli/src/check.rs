@@ -1,8 +1,10 @@
 //! Running checkers within limits of time and memory.
 
+mod clockless;
+
 use std::collections::BTreeMap;
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use danso_vocab::{Checker, Finding, History, IsolationLevels, Limits, Name, Progress, Stop};
 
@@ -14,8 +16,10 @@ use crate::spec::duration;
 /// The limits of checking.
 #[derive(Clone, Debug)]
 pub(crate) struct Budget {
-    time: Duration,
-    memory: u64,
+    pub(crate) time: Duration,
+    /// When the time began to run. Without it, every piece of work has all of it.
+    began: Option<Instant>,
+    pub(crate) memory: u64,
     threads: usize,
     /// Whether to show progress on screen.
     shown: bool,
@@ -29,6 +33,7 @@ impl Budget {
     pub(crate) fn from_args(args: &LimitArgs) -> anyhow::Result<Budget> {
         Ok(Budget {
             time: duration("--timeout", &args.timeout).map_err(usage)?,
+            began: None,
             memory: size(&args.memory).map_err(usage)?,
             threads: args
                 .threads
@@ -45,6 +50,16 @@ impl Budget {
     /// As [`Budget::from_args`].
     pub(crate) fn silent(args: &LimitArgs) -> anyhow::Result<Budget> {
         Ok(Budget { shown: false, ..Budget::from_args(args)? })
+    }
+
+    /// The same limits with one deadline for all work from now on.
+    pub(crate) fn started(&self) -> Budget {
+        Budget { began: Some(Instant::now()), ..self.clone() }
+    }
+
+    /// The time until the deadline.
+    pub(crate) fn time_left(&self) -> Duration {
+        self.time.saturating_sub(self.began.map_or(Duration::ZERO, |began| began.elapsed()))
     }
 
     /// The limits except time.
@@ -86,7 +101,7 @@ pub(crate) fn within<T>(budget: &Budget, work: impl FnOnce(&Limits) -> T) -> T {
     let (done, waiting) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            if waiting.recv_timeout(budget.time) == Err(mpsc::RecvTimeoutError::Timeout) {
+            if waiting.recv_timeout(budget.time_left()) == Err(mpsc::RecvTimeoutError::Timeout) {
                 stop.trip();
             }
         });
@@ -102,10 +117,14 @@ fn guarded(
     limits: &Limits,
 ) -> (Finding, Option<IsolationLevels>) {
     let run = std::panic::AssertUnwindSafe(|| checker.check_levels(history, limits));
-    std::panic::catch_unwind(run).unwrap_or_else(|_| {
+    let (mut finding, mut levels) = std::panic::catch_unwind(run).unwrap_or_else(|_| {
         let why = "the checker itself failed (its message is on stderr); please report this";
         (Finding::unknown(checker.name(), why), None)
-    })
+    });
+    if !history.has_real_time() {
+        clockless::qualify(checker, &mut finding, levels.as_mut());
+    }
+    (finding, levels)
 }
 
 /// A size such as `512MiB`, `4GiB` or `1000000`.
@@ -167,11 +186,25 @@ mod tests {
 
     #[test]
     fn a_panic_is_unknown_and_time_runs_out() {
-        let budget =
-            Budget { time: Duration::from_millis(30), memory: 1 << 30, threads: 1, shown: true };
+        let budget = Budget {
+            time: Duration::from_millis(30),
+            began: None,
+            memory: 1 << 30,
+            threads: 1,
+            shown: true,
+        };
         let checkers: [Box<dyn Checker>; 2] = [Box::new(Panics), Box::new(Obeys)];
         let (findings, _) = check(&History::default(), &checkers, &budget);
         assert!(findings.iter().all(|f| f.verdict == danso_vocab::Verdict::Unknown));
+    }
+
+    #[test]
+    fn work_shares_the_deadline_of_a_started_budget() {
+        let args = LimitArgs { timeout: "20ms".to_owned(), ..LimitArgs::default() };
+        let budget = Budget::silent(&args).unwrap();
+        let started = budget.started();
+        within(&started, |limits| Obeys.check(&History::default(), limits));
+        assert_eq!((started.time_left(), budget.time_left()), (Duration::ZERO, budget.time));
     }
 
     #[test]

@@ -1,21 +1,24 @@
 //! Loads histories and run folders.
 
+mod limits;
 mod logs;
 mod merge;
 mod stamp;
+mod store;
 
-use std::fs::File;
-use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::Context;
 use danso_engine::site::Site;
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
-use danso_vocab::{History, Plan, Results};
+use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
 
 use crate::args::ReadArgs;
+use crate::check::Budget;
 use crate::exit::usage;
+use limits::Input;
 
 pub(crate) use logs::{TIME_ZERO, logs, read_log};
 
@@ -33,22 +36,68 @@ pub(crate) struct Loaded {
     pub(crate) notices: Vec<String>,
     /// Where the order of lines, which the history uses, contradicts that of timestamps.
     pub(crate) disorder: Option<Disorder>,
+    /// The limit that ended reading, if one did. The history is then empty.
+    pub(crate) unread: Option<String>,
 }
 
-/// Loads a run folder, a history file, or `-`; `options` apply to files.
+impl Loaded {
+    /// The verdict `unknown`, if a limit ended reading.
+    pub(crate) fn results_if_unread(&self) -> Option<Results> {
+        let reason = self.unread.clone()?;
+        Some(Results {
+            verdict: Verdict::Unknown,
+            findings: vec![Finding::unknown("reading", reason.clone())],
+            reason,
+            seed: self.plan.as_ref().map(|plan| plan.seed),
+            reproduce: String::new(),
+            levels: BTreeMap::new(),
+            faults: Vec::new(),
+            counts: BTreeMap::new(),
+            environment: BTreeMap::new(),
+            interrupted: None,
+        })
+    }
+}
+
+/// Loads a run folder, a store folder, a history file, or `-`; `options` apply to files.
+fn load(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
+    if !path.is_dir() {
+        return load_file(path, options);
+    }
+    match store::history(path) {
+        Some(file) => load_file(&file, options),
+        None => read_run(path, &options.stop),
+    }
+}
+
+/// Loads a history as the arguments say.
 ///
 /// # Errors
 /// If it cannot be read or is not a history: file, line, column and the fix.
-pub(crate) fn load(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
-    if path.is_dir() { load_run(path) } else { load_file(path, options) }
+pub(crate) fn load_as(path: &Path, args: &ReadArgs) -> anyhow::Result<Loaded> {
+    read_as(path, args, &Stop::new())
 }
 
-/// Loads the same as [`load`], with the options from the arguments.
+/// Loads like [`load_as`], but gives up at the limits; see [`Loaded::unread`].
 ///
 /// # Errors
-/// As [`load`].
-pub(crate) fn load_as(path: &Path, args: &ReadArgs) -> anyhow::Result<Loaded> {
-    let options = args.options();
+/// As [`load_as`].
+pub(crate) fn load_within(path: &Path, args: &ReadArgs, budget: &Budget) -> anyhow::Result<Loaded> {
+    let limit = match limits::within(budget, |stop| read_as(path, args, stop))? {
+        Ok(loaded) => return Ok(loaded),
+        Err(limit) => limit,
+    };
+    let mut loaded = match path.join("plan.json").exists() {
+        true => without_history(path)?,
+        false => of_history(path.display().to_string(), History::default()),
+    };
+    loaded.unread = Some(limit);
+    Ok(loaded)
+}
+
+fn read_as(path: &Path, args: &ReadArgs, stop: &Stop) -> anyhow::Result<Loaded> {
+    let mut options = args.options();
+    options.stop = stop.clone();
     let mut loaded = if args.merge {
         let paths = [&[path.to_owned()], args.more.as_slice()].concat();
         of_file(merge::name(&paths), merge::read(&paths, &options)?)
@@ -60,6 +109,9 @@ pub(crate) fn load_as(path: &Path, args: &ReadArgs) -> anyhow::Result<Loaded> {
             "expected one history, got {files} files: add --merge to read them as one"
         )));
     };
+    if options.process_order && loaded.history.has_real_time() {
+        loaded.history = loaded.history.without_real_time();
+    }
     if args.strict_fail {
         let refused = loaded.history.failed_as_observed("cas", "mismatch", is_mismatch);
         let notice = format!("{refused} refused cas count as having seen another value");
@@ -77,11 +129,7 @@ fn is_mismatch(reason: &str) -> bool {
 
 fn load_file(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
     let name = path.display().to_string();
-    let input: Box<dyn Read> = if name == "-" {
-        Box::new(std::io::stdin().lock())
-    } else {
-        Box::new(File::open(path).map_err(|e| usage(format!("{name}: {e}")))?)
-    };
+    let input = Input::open(path, &options.stop).map_err(|e| usage(format!("{name}: {e}")))?;
     let loaded = history::read_with(input, options).map_err(|e| usage(place(path, &e)))?;
     Ok(of_file(name, loaded))
 }
@@ -89,7 +137,22 @@ fn load_file(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
 /// A history that does not come from a run.
 fn of_file(name: String, loaded: history::Loaded) -> Loaded {
     let history::Loaded { history, format, notices, disorder, .. } = loaded;
-    Loaded { name, history, format, plan: None, results: None, site: None, notices, disorder }
+    Loaded { format, notices, disorder, ..of_history(name, history) }
+}
+
+/// A history in danso's own format, without anything that belongs to it.
+pub(crate) fn of_history(name: String, history: History) -> Loaded {
+    Loaded {
+        name,
+        history,
+        format: Format::Jsonl,
+        plan: None,
+        results: None,
+        site: None,
+        notices: Vec::new(),
+        disorder: None,
+        unread: None,
+    }
 }
 
 /// Loads a run folder.
@@ -97,27 +160,22 @@ fn of_file(name: String, loaded: history::Loaded) -> Loaded {
 /// # Errors
 /// If it has no readable history or plan.
 pub(crate) fn load_run(path: &Path) -> anyhow::Result<Loaded> {
-    if !path.join("plan.json").exists() {
-        return Err(usage(no_run(path)));
-    }
-    let site = Site::open(path.canonicalize().unwrap_or_else(|_| path.to_owned()));
-    let read = |file: PathBuf| {
-        std::fs::read(&file)
-            .map_err(|e| usage(format!("{}: {e}; is this a run folder?", file.display())))
-    };
-    let plan =
-        codec::plan::read(&read(site.plan())?).map_err(|e| usage(place(&site.plan(), &e)))?;
+    read_run(path, &Stop::new())
+}
+
+fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
+    let run = without_history(path)?;
+    let file = site(path).history();
     // A killed recorder leaves at most one truncated line, in danso's own format.
-    let options = Options {
+    let mut options = ReadOptions::from(Options {
         format: Some(Format::Jsonl),
         tail: Tail::Torn,
         independent: Some(false),
         lenient: false,
-    };
-    let recorded = File::open(site.history())
-        .map_err(|e| usage(format!("{}: {e}", site.history().display())))?;
-    let loaded =
-        history::read(recorded, &options).map_err(|e| usage(place(&site.history(), &e)))?;
+    });
+    options.stop = stop.clone();
+    let input = Input::open(&file, stop).map_err(|e| usage(format!("{}: {e}", file.display())))?;
+    let loaded = history::read_with(input, &options).map_err(|e| usage(place(&file, &e)))?;
     let mut notices = loaded.notices;
     if loaded.torn_bytes > 0 {
         notices.push(format!(
@@ -125,23 +183,31 @@ pub(crate) fn load_run(path: &Path) -> anyhow::Result<Loaded> {
             loaded.torn_bytes
         ));
     }
+    // There is no disorder: only the recorder writes and timestamps events.
+    Ok(Loaded { history: loaded.history, notices, ..run })
+}
+
+fn site(path: &Path) -> Site {
+    Site::open(path.canonicalize().unwrap_or_else(|_| path.to_owned()))
+}
+
+/// Loads everything in a run folder except its history.
+fn without_history(path: &Path) -> anyhow::Result<Loaded> {
+    if !path.join("plan.json").exists() {
+        return Err(usage(no_run(path)));
+    }
+    let site = site(path);
+    let plan = std::fs::read(site.plan())
+        .map_err(|e| usage(format!("{}: {e}; is this a run folder?", site.plan().display())))?;
+    let plan = codec::plan::read(&plan).map_err(|e| usage(place(&site.plan(), &e)))?;
     let results = match std::fs::read(site.results()) {
         Ok(bytes) => {
             Some(codec::results::read(&bytes).map_err(|e| usage(place(&site.results(), &e)))?)
         }
         Err(_) => None,
     };
-    Ok(Loaded {
-        name: path.display().to_string(),
-        history: loaded.history,
-        format: loaded.format,
-        plan: Some(plan),
-        results,
-        site: Some(site),
-        notices,
-        // Only the recorder writes and timestamps events.
-        disorder: None,
-    })
+    let empty = of_history(path.display().to_string(), History::default());
+    Ok(Loaded { plan: Some(plan), results, site: Some(site), ..empty })
 }
 
 /// Why this is not a run folder, and what to do with it instead.
@@ -155,10 +221,8 @@ fn no_run(path: &Path) -> String {
             "{name}: not a run folder; for a history write `danso check {name} --report FILE.html`"
         );
     }
-    const HISTORIES: [&str; 4] = ["history.edn", "history.jsonl", "history.json", "history.txt"];
-    let found = HISTORIES.iter().map(|name| path.join(name)).find(|file| file.is_file());
-    let fix = match found {
-        Some(file) => format!("did you mean {}?", file.display()),
+    let fix = match store::history(path) {
+        Some(file) => format!("did you mean `danso check {} --report FILE.html`?", file.display()),
         None => "name a history, or add --merge to read all in this folder as one".to_owned(),
     };
     format!("{name}: not a run folder: it has no plan.json; {fix}")

@@ -209,6 +209,9 @@ impl Selected {
     ) -> Option<&'static str> {
         let param = self.spec.initial().filter(|_| self.initial.is_none())?;
         let (value, note) = match (format, self.spec.name) {
+            _ if history.initial() == Some(&0.into()) => {
+                (0.into(), "keys begin with 0; --initial overrides")
+            }
             (Format::Kv, _) if (param.default)().is_nil() => {
                 (Value::from(""), "keys begin with empty text; --initial overrides")
             }

@@ -5,6 +5,7 @@ use danso_checkers::ties;
 use danso_vocab::codec::history::Disorder;
 use danso_vocab::{History, Verdict};
 
+use crate::check::Budget;
 use crate::exit::usage;
 use crate::load::Loaded;
 
@@ -15,13 +16,22 @@ use crate::load::Loaded;
 /// As `decide`, and if the verdict depends on the order and it is unknown which one is right.
 pub(crate) fn decide<T>(
     loaded: &mut Loaded,
+    budget: &Budget,
     verdict: impl Fn(&T) -> Verdict,
     mut decide: impl FnMut(&Loaded) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let mut decide = |loaded: &mut Loaded| decide_tied(loaded, &verdict, &mut decide);
+    if !loaded.history.has_real_time() {
+        return decide(loaded);
+    }
+    // Such a result says nothing about its order.
+    let is_late = |result: &T| verdict(result) == Verdict::Unknown && budget.time_left().is_zero();
+    let mut decide = |loaded: &mut Loaded| decide_tied(loaded, &verdict, is_late, &mut decide);
     let Some(disorder) = loaded.disorder.take() else { return decide(loaded) };
     let where_ = place(&disorder);
     let by_lines = decide(loaded)?;
+    if is_late(&by_lines) {
+        return Ok(by_lines);
+    }
     let Ok(timed) = loaded.history.by_time() else {
         if disorder.numbered {
             loaded.notices.push(format!(
@@ -36,6 +46,9 @@ pub(crate) fn decide<T>(
     };
     let lines = std::mem::replace(&mut loaded.history, timed);
     let by_time = decide(loaded)?;
+    if is_late(&by_time) && !disorder.numbered {
+        return Ok(by_time);
+    }
     let (in_lines, in_time) = (verdict(&by_lines), verdict(&by_time));
     if in_lines != in_time && !disorder.numbered {
         return Err(usage(format!(
@@ -66,6 +79,7 @@ pub(crate) fn decide<T>(
 fn decide_tied<T>(
     loaded: &mut Loaded,
     verdict: impl Fn(&T) -> Verdict,
+    is_late: impl Fn(&T) -> bool,
     decide: &mut impl FnMut(&Loaded) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let result = decide(loaded)?;
@@ -75,9 +89,15 @@ fn decide_tied<T>(
     let given = std::mem::take(&mut loaded.history);
     let untied = ties::untie(&given, result, verdict, |history| {
         loaded.history = history.clone();
-        decide(loaded)
+        match decide(loaded) {
+            Ok(result) if !is_late(&result) => Ok(result),
+            last => Err(last),
+        }
     });
-    let untied = untied?;
+    let untied = match untied {
+        Ok(untied) => untied,
+        Err(last) => return last,
+    };
     loaded.history = untied.history.unwrap_or(given);
     if untied.doubtful {
         return Err(usage(format!(

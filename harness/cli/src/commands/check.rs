@@ -81,7 +81,8 @@ fn check_one(
     budget: &Budget,
     mut selected: Option<Selected>,
 ) -> anyhow::Result<(Exit, Results)> {
-    let mut loaded = load::load_as(path, &args.read)?;
+    let budget = &budget.started();
+    let mut loaded = load::load_within(path, &args.read, budget)?;
     let is_open = selected.as_ref().is_some_and(Selected::lacks_initial);
     if let Some(selected) = &mut selected {
         let notice = selected.begin_as_usual(loaded.format, &loaded.history);
@@ -116,7 +117,10 @@ fn check_one(
         (None, None) => Err(usage(format!("{}: {}", loaded.name, model::which(&loaded.history)))),
     };
     let verdict = |results: &Results| results.verdict;
-    let (results, took) = display::timed(|| order::decide(&mut loaded, verdict, decide));
+    let (results, took) = display::timed(|| match loaded.results_if_unread() {
+        Some(results) => Ok(results),
+        None => order::decide(&mut loaded, budget, verdict, decide),
+    });
     let mut results = results?;
     let words: Vec<String> = std::env::args().skip(1).collect();
     results.reproduce =
@@ -132,7 +136,7 @@ fn check_one(
             .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     }
     let mut exit = Exit::from_verdict(results.verdict);
-    if let Some(file) = &args.certificate {
+    if let (Some(file), None) = (&args.certificate, &loaded.unread) {
         let selected = match selected {
             Some(selected) => selected,
             None => certificate::of_run(&loaded)?,
@@ -182,7 +186,10 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
 
 fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
     let operations = display::count(loaded.history.len(), "operation");
-    println!("{}: {operations}, checked in {took:.2?}", loaded.name);
+    match loaded.unread {
+        Some(_) => println!("{}: not checked", loaded.name),
+        None => println!("{}: {operations}, checked in {took:.2?}", loaded.name),
+    }
     for notice in &loaded.notices {
         println!("note: {notice}");
     }

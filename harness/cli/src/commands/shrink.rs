@@ -71,8 +71,18 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     if args.schedule {
         return rerun::shrink(&args.history, &args.rerun);
     }
-    let budget = Budget::from_args(&args.limits)?;
-    let mut loaded = load::load_as(&args.history, &args.read.and(&args.more))?;
+    let budget = Budget::from_args(&args.limits)?.started();
+    let mut loaded = load::load_within(&args.history, &args.read.and(&args.more), &budget)?;
+    if let Some(why) = &loaded.unread {
+        println!("{}: the verdict is unknown: {why}", loaded.name);
+        return Ok(Exit::Unknown);
+    }
+    if !loaded.history.has_real_time() {
+        return Err(usage(format!(
+            "{}: a history without a clock cannot be shrunk; `danso check` names the operations of each anomaly",
+            loaded.name
+        )));
+    }
     let mut selected = selected(&args.select, &loaded)?;
     loaded
         .notices
@@ -84,6 +94,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     {
         let found = order::decide(
             &mut loaded,
+            &budget,
             |found: &Vec<Finding>| found[0].verdict,
             |loaded| {
                 let found = within(&budget, |limits| checker.check(&loaded.history, limits));
@@ -222,15 +233,6 @@ fn report(args: &ShrinkArgs, small: Small) -> anyhow::Result<String> {
     results.reproduce =
         display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str)));
     results.environment = record::machine();
-    let loaded = Loaded {
-        name: args.out.display().to_string(),
-        history: small.history,
-        format: danso_vocab::codec::history::Format::Jsonl,
-        plan: None,
-        results: None,
-        site: None,
-        notices: Vec::new(),
-        disorder: None,
-    };
+    let loaded = load::of_history(args.out.display().to_string(), small.history);
     record::html(&loaded, &results)
 }

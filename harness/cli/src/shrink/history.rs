@@ -42,10 +42,14 @@ pub(crate) fn small(
     let part = restrict(history, &shrunk.rows, shrunk.upto);
     let part =
         part.ok_or_else(|| anyhow::anyhow!("what is left is not a history: please report"))?;
-    let (file, shift) = written(&part)?;
-    let timed = history.end() != Time::ZERO;
+    // The time of an invocation that was not recorded is that of another event.
+    let is_recorded = |op: Op<'_>| op.res_index() != Some(op.id().0);
+    let timed = part.history.end() != Time::ZERO
+        && shrunk.rows.iter().all(|row| is_recorded(history.row(*row as usize)));
+    let (file, shift) = written(&part, timed)?;
     let history = jsonl::read(&file, Tail::Strict).map_err(|e| usage(e.to_string()))?.history;
-    let finding = within(budget, |limits| checker.check(&history, limits));
+    // Shrinking may have used all the time, and its result is worth keeping.
+    let finding = within(&budget.started(), |limits| checker.check(&history, limits));
     let small = Small { shrunk, history, file, finding, shift, timed };
     anyhow::ensure!(
         small.anomaly().is_some(),
@@ -124,11 +128,10 @@ fn one_of(ids: &[String]) -> String {
 }
 
 /// The file of a part; and the offset of its numbers, since its first line is the format.
-fn written(part: &Restricted) -> std::io::Result<(Vec<u8>, u32)> {
+fn written(part: &Restricted, timed: bool) -> std::io::Result<(Vec<u8>, u32)> {
     let first = part.events.first().map_or(0, |(index, ..)| *index);
     let numbered = part.events.last().is_some_and(|(index, ..)| *index > 0);
     let shift = u32::from(numbered && first == 0);
-    let timed = part.history.end() != Time::ZERO;
     let mut writer = Writer::new(Vec::new())?;
     let mut ops = part.history.ops();
     for (at, (index, time, event)) in part.events.iter().enumerate() {

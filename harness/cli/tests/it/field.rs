@@ -1,5 +1,7 @@
 //! Histories from the field: the output of other tools, Windows and converters.
 
+mod limits;
+
 use std::path::Path;
 
 use crate::harness::{Ran, danso};

@@ -330,8 +330,8 @@ fn histories_of_transactions_lead_to_their_model() {
     let report = |path| danso(&project(), &["report", path]);
     report("nowhere").exits(254).says("No such file");
     report(txns).exits(254).says("danso check ci/examples/write-skew.edn --report");
-    let said = check(&[&folder, "--model", "list-append"]);
-    said.exits(254).says("not a run folder").says("did you mean").says("history.edn");
+    check(&[&folder, "--model", "list-append"]).exits(1).says("history.edn");
+    report(&folder).exits(254).says("not a run folder").says("did you mean").says("history.edn");
     check(&["ci/examples", "--model", "list-append"]).exits(254).says("--merge");
 }
 
