@@ -13,12 +13,13 @@ use crate::launch;
 use crate::load::{self, Loaded};
 use crate::model::{self, Selected};
 use crate::parts::change_params;
+use crate::terminal::{say, say_on_stderr};
 use crate::{certificate, check as checking, display, judge, order, record, unrecorded};
 
 /// Checks each history; returns the worst exit.
 pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     let args = &args.merged();
-    args.elle.notes().for_each(|note| eprintln!("note: {note}"));
+    args.elle.notes().for_each(|note| say_on_stderr!("note: {note}"));
     let budget = Budget::from_args(&args.limits)?;
     let selected = args.select.selected()?;
     if args.certificate.is_some() && args.histories.len() > 1 {
@@ -58,7 +59,9 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     let is_doubtful = matches!(worst, Exit::Invalid | Exit::Unknown);
     if many && is_doubtful && args.histories.iter().all(|path| !path.is_dir()) {
         let files = args.histories.len();
-        eprintln!("note: {files} histories were checked; --merge reads the files as one history");
+        say_on_stderr!(
+            "note: {files} histories were checked; --merge reads the files as one history"
+        );
     }
     Ok(worst)
 }
@@ -144,7 +147,7 @@ fn check_one(
         exit = exit.max(certificate::write(file, &loaded, &selected, &results, budget)?);
     }
     if args.json {
-        loaded.notices.iter().for_each(|notice| eprintln!("note: {}: {notice}", loaded.name));
+        loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
         if args.histories.len() == 1 {
             print!("{}", String::from_utf8_lossy(&codec::results::write(&results)));
         }
@@ -173,7 +176,9 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
                 || (op.arg_id() == read.ret_id().unwrap_or_default()
                     && op.inv_rank() < read.res_rank())
         };
-        let plain = read.ret().is_some_and(|ret| !ret.is_nil() && ret.list().is_none());
+        let plain = read
+            .ret()
+            .is_some_and(|ret| !ret.is_nil() && ret.list().is_none() && ret.map().is_none());
         plain && !history.ops().filter(updates).any(before)
     })?;
     let value = read.ret()?;
@@ -187,11 +192,11 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
 fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
     let operations = display::count(loaded.history.len(), "operation");
     match loaded.unread {
-        Some(_) => println!("{}: not checked", loaded.name),
-        None => println!("{}: {operations}, checked in {took:.2?}", loaded.name),
+        Some(_) => say!("{}: not checked", loaded.name),
+        None => say!("{}: {operations}, checked in {took:.2?}", loaded.name),
     }
     for notice in &loaded.notices {
-        println!("note: {notice}");
+        say!("note: {notice}");
     }
     display::print_summary(loaded, results);
 }

@@ -18,6 +18,7 @@ use crate::model::{self, ModelArgs, Selected};
 use crate::parts::exam;
 use crate::shrink::history::{Small, small};
 use crate::shrink::rerun::{self, RerunArgs};
+use crate::terminal::say;
 use crate::{display, judge, order, record, unrecorded};
 
 /// Examples of `--help`.
@@ -74,7 +75,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let budget = Budget::from_args(&args.limits)?.started();
     let mut loaded = load::load_within(&args.history, &args.read.and(&args.more), &budget)?;
     if let Some(why) = &loaded.unread {
-        println!("{}: the verdict is unknown: {why}", loaded.name);
+        say!("{}: the verdict is unknown: {why}", loaded.name);
         return Ok(Exit::Unknown);
     }
     if !loaded.history.has_real_time() {
@@ -102,7 +103,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             },
         )?;
         if found[0].verdict == Verdict::Unknown {
-            println!("{}: the verdict is unknown: {}", loaded.name, found[0].reason);
+            say!("{}: the verdict is unknown: {}", loaded.name, found[0].reason);
             return Ok(Exit::Unknown);
         }
     }
@@ -110,15 +111,15 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let small = match made? {
         Ok(small) => small,
         Err(Refusal::Valid) => {
-            println!("{}: it is valid, so there is nothing to shrink", loaded.name);
+            say!("{}: it is valid, so there is nothing to shrink", loaded.name);
             return Ok(Exit::Valid);
         }
         Err(Refusal::Unknown(why)) => {
-            println!("{}: the verdict is unknown: {why}", loaded.name);
+            say!("{}: the verdict is unknown: {why}", loaded.name);
             return Ok(Exit::Unknown);
         }
         Err(Refusal::Whole(why)) => {
-            println!("{}: it is invalid, but cannot be shrunk: {why}", loaded.name);
+            say!("{}: it is invalid, but cannot be shrunk: {why}", loaded.name);
             return Ok(Exit::Invalid);
         }
     };
@@ -167,38 +168,38 @@ fn print(
     args: &ShrinkArgs,
     model: &str,
 ) {
-    println!("{}: {}", loaded.name, display::count(loaded.history.len(), "operation"));
+    say!("{}: {}", loaded.name, display::count(loaded.history.len(), "operation"));
     for notice in &loaded.notices {
-        println!("note: {notice}");
+        say!("note: {notice}");
     }
     if small.shift > 0 {
-        println!("note: in the small history they are numbered one higher");
+        say!("note: in the small history they are numbered one higher");
     }
     if !small.timed {
-        println!("note: there are no times; those in the small history only keep the order");
+        say!("note: there are no times; those in the small history only keep the order");
     }
     let Some(anomaly) = small.anomaly() else { return };
     let on = anomaly.key.as_ref().map_or_else(String::new, |key| format!(" on {key}"));
     let (left, of, tried) = (small.history.len(), small.shrunk.of, small.shrunk.tried);
-    println!(
+    say!(
         "{}{on}: {left} of {of} operations show it ({tried} parts checked in {took:.2?})",
         anomaly.name
     );
     for line in small.lines() {
-        println!("  {line}");
+        say!("  {line}");
     }
-    println!("{}", anomaly.because);
+    say!("{}", anomaly.because);
     for line in &anomaly.explain {
-        println!("  {line}");
+        say!("  {line}");
     }
-    println!("minimal     {}", small.claim());
-    println!("shrunk      {}", args.out.display());
+    say!("minimal     {}", small.claim());
+    say!("shrunk      {}", args.out.display());
     let file = args.out.to_string_lossy();
     let words = args.select.words();
     let words = ["danso", "check", &file, "--model", model]
         .into_iter()
         .chain(words.iter().map(String::as_str));
-    println!("check       {}", display::shell(words));
+    say!("check       {}", display::shell(words));
 }
 
 fn as_json(small: &Small, out: &Path) -> serde_json::Value {
