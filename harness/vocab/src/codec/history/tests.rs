@@ -61,9 +61,10 @@ fn files(folder: &Path) -> Vec<PathBuf> {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             // What is known of the histories, short forms of some, and Elle's tests, most of which
-            // have completions only.
-            let about = [".md", ".tsv", "own-tests"].iter().any(|end| name.ends_with(end))
-                || ["disagreements-", "random-"].iter().any(|start| name.starts_with(start));
+            // have completions only. The published ones are large, and tests of the binary read them.
+            let about =
+                [".md", ".tsv", "own-tests", "published"].iter().any(|end| name.ends_with(end))
+                    || ["disagreements-", "random-"].iter().any(|start| name.starts_with(start));
             match path.is_dir() {
                 _ if about => {}
                 true => todo.push(path),
