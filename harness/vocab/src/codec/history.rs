@@ -31,10 +31,12 @@ mod plume;
 mod records;
 mod refusal;
 mod repair;
+mod roles;
 mod row;
 mod source;
 mod text;
 mod time;
+mod unused;
 
 pub use fields::FieldRole;
 pub use format::{FileFormat, Format, sniff};
@@ -44,6 +46,7 @@ pub use records::{MergeError, read_merged};
 
 use std::io::Read;
 
+use fields::Fields;
 use independent::Shape;
 use intake::{Finished, Intake};
 use repair::Remark;
@@ -106,7 +109,7 @@ trait Chunks {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
         idle: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble>;
 
@@ -148,7 +151,9 @@ pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, Read
     let mut source = Source::open(input)?;
     let mut loaded = match detect(&mut source, options)? {
         FileFormat::Events(format) => {
-            let (mut loaded, native) = read_events(&mut source, format, options)?;
+            let mut fields = Fields::new(&options.fields)?;
+            let (mut loaded, native) = read_events(&mut source, format, options, &mut fields)?;
+            fields.finish()?;
             complete(&mut loaded.history, &mut loaded.notices, options.independent, native);
             let least = loaded.history.ops().map(|op| op.inv_time().0).min().unwrap_or(0);
             if time::since_1970(least) == Some(TimeUnit::Nanos) {
@@ -156,7 +161,10 @@ pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, Read
             }
             loaded
         }
-        FileFormat::Plume => plume::read(&mut source)?,
+        FileFormat::Plume => {
+            Fields::new(&options.fields)?.finish()?;
+            plume::read(&mut source)?
+        }
         format => records::read(&mut source, format, options)?,
     };
     if options.process_order && loaded.history.has_real_time() {
@@ -171,6 +179,7 @@ fn read_events(
     source: &mut Source<'_>,
     format: Format,
     options: &ReadOptions,
+    fields: &mut Fields,
 ) -> Result<(Loaded, bool), ReadError> {
     let mut reader: Box<dyn Chunks> = match format {
         Format::Jsonl => Box::<json::Lines>::default(),
@@ -179,7 +188,7 @@ fn read_events(
         Format::Txt => Box::new(text::Lines::new(false)),
         Format::Log => Box::new(text::Lines::new(true)),
     };
-    let mut intake = Intake::new(options.clone(), format != Format::Jsonl);
+    let mut intake = Intake::new(options.clone(), format != Format::Jsonl, fields);
     let (comments, first) = comment::leading(source.peek()?);
     comments.into_iter().for_each(|at| intake.remark(Remark::Comment, at));
     intake.settle(|at| source.line(at));
@@ -198,6 +207,7 @@ fn read_events(
             result
         };
         intake.settle(|at| source.line(at));
+        intake.unused.settle(source.rest(), source.line(0));
         if let Some((at, refusal)) = intake.assembler.refused.take() {
             let rest = source.rest().get(at..).unwrap_or_default();
             let line = memchr::memchr(b'\n', rest).map_or(rest, |end| &rest[..end]);

@@ -3,9 +3,10 @@
 use super::intake::Intake;
 use super::row::{Field, Row};
 use super::{Chunks, Trouble};
+use crate::Value;
 use crate::codec::edn::{Edn, Fault};
 use crate::codec::quota::Quota;
-use crate::history::token::Tokens;
+use crate::history::token::{Token, Tokens};
 
 /// Reads maps, one after the other or in one vector or list.
 #[derive(Default)]
@@ -20,7 +21,7 @@ impl Chunks for Maps {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
         _: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble> {
         let (text, end) = text(bytes, last);
@@ -133,8 +134,8 @@ fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), Fault> {
         let (start, at) = (row.tokens.len(), edn.at);
         let field = field(edn, row)?;
         edn.form(&mut row.tokens)?;
-        match field.filter(|field| *field != Field::Format) {
-            None => row.tokens.truncate(start),
+        match field {
+            None => row.add_other(start),
             Some(field) => {
                 if !row.set(field, start) {
                     return edn.wrong(at, format!("`:{}` is here twice", field.name()));
@@ -144,15 +145,22 @@ fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), Fault> {
     }
 }
 
-/// Reads a key of an operation.
+/// Reads a key of an operation. An unknown one becomes a token.
 fn field<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<Option<Field>, Fault> {
-    if edn.blank()? == Some(b':') {
-        return Ok(Field::from_name(edn.word()?.trim_start_matches(':').as_bytes()));
+    let name = if edn.blank()? == Some(b':') {
+        Token::Str(edn.word()?.trim_start_matches(':'))
+    } else {
+        let mut form = Vec::new();
+        edn.form(&mut form)?;
+        Token::Owned(match Tokens(&form).value() {
+            text @ Value::Str(_) => text,
+            other => other.to_string().into(),
+        })
+    };
+    let text = Tokens(std::slice::from_ref(&name)).str().unwrap_or_default();
+    let field = Field::from_name(text.as_bytes()).filter(|field| *field != Field::Format);
+    if field.is_none() {
+        row.tokens.push(name);
     }
-    let start = row.tokens.len();
-    edn.form(&mut row.tokens)?;
-    let field =
-        Tokens(&row.tokens[start..]).str().and_then(|name| Field::from_name(name.as_bytes()));
-    row.tokens.truncate(start);
     Ok(field)
 }

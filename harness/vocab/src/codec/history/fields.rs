@@ -246,7 +246,6 @@ impl Fields {
 }
 
 /// For the readers of events, whose fields are not nested.
-#[allow(dead_code)]
 impl Fields {
     /// The role that the user gave the field of this name.
     pub(super) fn role(&mut self, name: &str) -> Option<Role> {

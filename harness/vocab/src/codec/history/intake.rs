@@ -3,12 +3,15 @@
 use std::borrow::Cow;
 
 use super::assemble::Assembler;
+use super::fields::Fields;
 use super::meaning::{Kind, Who, bare, index, split, strange_type, who};
 use super::order::{By, Disorder, Steps, Unordered};
 use super::refusal::Refusal;
 use super::repair::{First, Remark};
+use super::roles;
 use super::row::{Field, Row};
 use super::time::Clock;
+use super::unused::Unused;
 use super::{Order, ReadOptions, Tail, TimeUnit};
 use crate::codec::{FORMAT, ReadError};
 use crate::event::note;
@@ -17,7 +20,8 @@ use crate::history::{Begin, End, Part, ShortEvent, brief};
 use crate::{FaultId, History, NodeId, Note, Process, Time, Value};
 
 /// Builds the history.
-pub(super) struct Intake {
+pub(super) struct Intake<'f> {
+    pub(super) unused: Unused<'f>,
     pub(super) assembler: Assembler,
     options: ReadOptions,
     /// Whether a completion repeats the argument of its operation, as in Jepsen's files.
@@ -44,14 +48,15 @@ pub(super) struct Finished {
     pub(super) native: bool,
 }
 
-impl Intake {
-    pub(super) fn new(mut options: ReadOptions, repeats: bool) -> Self {
+impl<'f> Intake<'f> {
+    pub(super) fn new(mut options: ReadOptions, repeats: bool, fields: &'f mut Fields) -> Self {
         let mut assembler = Assembler::new(options.lenient, repeats);
         if options.process_order {
             (options.order, options.time_unit) = (Some(Order::Lines), Some(TimeUnit::Nanos));
             assembler.invocations_are_optional = true;
         }
         Intake {
+            unused: Unused::new(fields),
             assembler,
             clock: Clock::new(options.time_unit),
             options,
@@ -125,7 +130,7 @@ impl Intake {
         if order == Some(Order::Lines) {
             assembler.builder.untimed();
         }
-        let (notices, numbered) = (assembler.remarks.notices(), !assembler.unnumbered);
+        let (mut notices, numbered) = (assembler.remarks.notices(), !assembler.unnumbered);
         let mut history = assembler.builder.finish();
         if back {
             history = history.by_time().map_err(|error| {
@@ -142,11 +147,20 @@ impl Intake {
         if timed && unit != 1 {
             history.retime(|time| time.saturating_mul(unit));
         }
+        notices.extend(self.unused.close(&history)?);
         Ok(Finished { history, notices, disorder, native: self.native })
     }
 
     /// Adds the event at byte `at` of the current block.
     pub(super) fn take(&mut self, row: &Row<'_>, at: usize) -> Result<(), Refusal> {
+        if self.unused.fields.is_empty() {
+            return self.event(row, at);
+        }
+        let row = roles::apply(row, self.unused.fields)?;
+        self.event(&row, at)
+    }
+
+    fn event(&mut self, row: &Row<'_>, at: usize) -> Result<(), Refusal> {
         self.assembler.at = at;
         if let Some(format) = row.get(Field::Format) {
             self.format(format)?;
@@ -192,6 +206,7 @@ impl Intake {
     #[inline]
     pub(super) fn take_short(&mut self, event: &ShortEvent) -> bool {
         let plain = self.options.rename.is_empty()
+            && self.unused.fields.is_empty()
             && self.options.independent != Some(true)
             && !self.options.process_order;
         let Some(time) = self.clock.int(event.time).filter(|time| *time >= self.steps.latest())
@@ -292,6 +307,9 @@ impl Intake {
             _ => None,
         };
         self.assembler.marks = row.marks();
+        if !self.native {
+            self.unused.add(row, f, kind, process, self.assembler.at);
+        }
         if self.steps.see(time.0, part) {
             self.contradiction.note(self.assembler.at);
         }

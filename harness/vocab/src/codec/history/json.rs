@@ -32,7 +32,7 @@ impl Chunks for Lines {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
         idle: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble> {
         self.counted = Counted::default();
@@ -163,7 +163,7 @@ impl Chunks for Objects {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
         _: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble> {
         let mut at = 0;
@@ -216,7 +216,7 @@ fn one<'a>(
     text: Option<&'a str>,
     at: usize,
     row: &mut Row<'a>,
-    intake: &mut Intake,
+    intake: &mut Intake<'_>,
 ) -> Result<(), Trouble> {
     let fast = text.is_some_and(|text| scan::object(text, row));
     if !fast {
@@ -251,6 +251,8 @@ fn fields<'a>(parser: &mut Parser<'a>) -> Parsed<Row<'a>> {
     let mut row = Row::default();
     parser.entries(|parser, name| {
         let field = Field::from_name(name.as_bytes());
+        // Logs have messages in any encoding.
+        parser.is_lossy = field.is_none();
         let token = match (field, parser.peek()) {
             // The notation of a timestamp says something about its unit.
             (Some(Field::Time), Some(b'-' | b'0'..=b'9')) => {
@@ -262,7 +264,11 @@ fn fields<'a>(parser: &mut Parser<'a>) -> Parsed<Row<'a>> {
                 other => Token::Owned(other),
             },
         };
-        let Some(field) = field else { return Ok(()) };
+        let Some(field) = field else {
+            row.tokens.extend([Token::Owned(name.into_owned().into()), token]);
+            row.add_other(row.tokens.len() - 2);
+            return Ok(());
+        };
         row.tokens.push(token);
         if !row.set(field, row.tokens.len() - 1) {
             return Err(Failure::Other(format!("`{name}` is here twice")));

@@ -1,8 +1,12 @@
 //! What the fields of one event say: its type, process, index, key and value.
 
+use std::borrow::Cow;
+
 use super::ReadOptions;
 use super::refusal::Refusal;
 use super::row::{Field, Row};
+use crate::Value;
+use crate::codec::json;
 use crate::history::brief;
 use crate::history::token::Datum;
 
@@ -137,4 +141,9 @@ pub(super) fn who(row: &Row<'_>) -> Result<Who, Refusal> {
             "process `{process}` is neither a number nor \"nemesis\": number the clients 0, 1, 2, …"
         ),
     ))
+}
+
+/// A value as text: a string or keyword as it is, any other as JSON.
+pub(super) fn as_text(value: &Value) -> Cow<'_, str> {
+    value.str().map_or_else(|| json::to_string(value).into(), Cow::Borrowed)
 }

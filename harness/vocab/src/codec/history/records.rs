@@ -118,11 +118,15 @@ fn one(
 ) -> Result<FileFormat, ReadError> {
     let mut source = Source::open(input)?;
     let format = super::detect(&mut source, options)?;
+    if format == FileFormat::Plume {
+        let message = "files of Plume cannot be merged: put their lines into one file";
+        return Err(ReadError::whole(message.to_owned()));
+    }
     let FileFormat::Events(events) = format else {
         file(&mut source, format, collector, options)?;
         return Ok(format);
     };
-    let (loaded, native) = super::read_events(&mut source, events, options)?;
+    let (loaded, native) = super::read_events(&mut source, events, options, &mut collector.fields)?;
     collector.native &= native;
     let by_time = "events are taken in the order of their timestamps, not of their lines";
     let by_time = loaded.disorder.is_some().then(|| by_time.to_owned());

@@ -26,6 +26,24 @@ pub(super) enum Field {
 const FIELDS: usize = Field::Nodes as usize + 1;
 
 impl Field {
+    pub(super) const ALL: [Field; FIELDS] = [
+        Field::Format,
+        Field::Index,
+        Field::Time,
+        Field::Process,
+        Field::Type,
+        Field::F,
+        Field::Key,
+        Field::Value,
+        Field::Error,
+        Field::Node,
+        Field::Final,
+        Field::SeekToBeginning,
+        Field::RebalanceLog,
+        Field::Fault,
+        Field::Nodes,
+    ];
+
     pub(super) fn from_name(name: &[u8]) -> Option<Field> {
         Some(match name {
             b"index" => Field::Index,
@@ -98,7 +116,8 @@ impl Field {
 }
 
 /// The position of each field's value among the tokens; empty if the event does not have it.
-pub(super) type Spans = [(u32, u32); FIELDS];
+/// The last one is that of the event's other fields in [`Row::others`].
+pub(super) type Spans = [(u32, u32); FIELDS + 1];
 
 /// One event, not yet interpreted.
 #[derive(Debug, Default)]
@@ -107,6 +126,8 @@ pub(super) struct Row<'a> {
     /// [`Row::set`].
     pub(super) tokens: Vec<Token<'a>>,
     pub(super) spans: Spans,
+    /// The position among the tokens of each field of an unknown name: the name, then the value.
+    others: Vec<(u32, u32)>,
     /// The field at each position of the previous row: most likely this one has the same.
     pub(super) habit: [Option<Field>; FIELDS],
 }
@@ -114,7 +135,8 @@ pub(super) struct Row<'a> {
 impl<'a> Row<'a> {
     pub(super) fn clear(&mut self) {
         self.tokens.clear();
-        self.spans = [(0, 0); FIELDS];
+        self.others.clear();
+        self.spans = Spans::default();
     }
 
     /// Sets the tokens from `start` on as the value of `field`. False if it has a value already.
@@ -123,6 +145,32 @@ impl<'a> Row<'a> {
         let fresh = span.1 == 0;
         *span = (start as u32, self.tokens.len() as u32);
         fresh
+    }
+
+    /// Sets the tokens from `start` on as the name and the value of an unknown field.
+    pub(super) fn add_other(&mut self, start: usize) {
+        let (first, end) = &mut self.spans[FIELDS];
+        if *end == 0 {
+            *first = self.others.len() as u32;
+        }
+        self.others.push((start as u32, self.tokens.len() as u32));
+        *end = self.others.len() as u32;
+    }
+
+    /// The fields of unknown names.
+    pub(super) fn others(&self) -> impl Iterator<Item = (&str, Tokens<'_, 'a>)> {
+        let (first, end) = self.spans[FIELDS];
+        self.others[first as usize..end as usize].iter().map(|(start, end)| {
+            let (name, value) = self.tokens[*start as usize..*end as usize].split_at(1);
+            (Tokens(name).str().unwrap_or_default(), Tokens(value))
+        })
+    }
+
+    /// All fields with their names, even those that are nil.
+    pub(super) fn all(&self) -> impl Iterator<Item = (Option<Field>, &str, Tokens<'_, 'a>)> {
+        let known = Field::ALL.into_iter().filter(|field| self.spans[*field as usize].1 > 0);
+        let known = known.map(|field| (Some(field), field.name(), self.value(field)));
+        known.chain(self.others().map(|(name, value)| (None, name, value)))
     }
 
     /// The value of `field`; `None` if there is none or it is nil.
@@ -160,6 +208,6 @@ impl<'a> Row<'a> {
 
     /// An empty row for other bytes, which reuses the memory.
     pub(super) fn recycle<'b>(self) -> Row<'b> {
-        Row { tokens: recycle(self.tokens), spans: [(0, 0); FIELDS], habit: self.habit }
+        Row { tokens: recycle(self.tokens), habit: self.habit, ..Row::default() }
     }
 }

@@ -15,6 +15,7 @@ mod short;
 mod sound;
 mod spelling;
 mod transactions;
+mod unused;
 mod values;
 
 use std::path::{Path, PathBuf};

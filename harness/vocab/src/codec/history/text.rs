@@ -26,7 +26,7 @@ impl Chunks for Lines {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
         _: &mut dyn FnMut() -> bool,
     ) -> Result<usize, Trouble> {
         let mut at = 0;
@@ -72,7 +72,7 @@ impl Lines {
         line: &'a [u8],
         at: usize,
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
     ) -> Result<bool, Trouble> {
         if line.trim_ascii().is_empty() {
             return Ok(false);

@@ -44,13 +44,22 @@ pub(crate) struct Parser<'a> {
     pub(crate) at: usize,
     depth: u32,
     quota: Quota,
+    /// Whether strings that are not UTF-8 are read with replacement characters.
+    pub(crate) is_lossy: bool,
     /// Makes a value of the canonical text of a number that is not a 64-bit integer.
     pub(super) fraction: fn(String) -> Value,
 }
 
 impl<'a> Parser<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        Parser { bytes, at: 0, depth: 0, quota: Quota::default(), fraction: Value::Str }
+        Parser {
+            bytes,
+            at: 0,
+            depth: 0,
+            quota: Quota::default(),
+            is_lossy: false,
+            fraction: Value::Str,
+        }
     }
 
     /// Skips white space; returns the next byte.
@@ -187,13 +196,15 @@ impl<'a> Parser<'a> {
                 _ => return Err(Failure::Syntax),
             }
         }
-        let text = std::str::from_utf8(&self.bytes[start..self.at]).map_err(|error| {
-            self.at = start + error.valid_up_to();
-            Failure::Other("this is not UTF-8: convert the file".to_owned())
-        })?;
+        let text = std::str::from_utf8(&self.bytes[start..self.at]);
         self.at += 1;
-        if !escaped {
-            return Ok(text.into());
+        match text {
+            Ok(text) if !escaped => return Ok(text.into()),
+            Err(error) if !self.is_lossy => {
+                self.at = start + error.valid_up_to();
+                return Err(Failure::Other("this is not UTF-8: convert the file".to_owned()));
+            }
+            _ => {}
         }
         let mut quoted = serde_json::Deserializer::from_slice(&self.bytes[start - 1..self.at]);
         quoted.deserialize_bytes(Lossy).map(Cow::Owned).map_err(|_| Failure::Syntax)

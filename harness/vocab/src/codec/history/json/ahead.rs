@@ -47,7 +47,7 @@ struct Line {
 pub(super) fn lines<'a>(
     bytes: &'a [u8],
     row: &mut Row<'a>,
-    intake: &mut Intake,
+    intake: &mut Intake<'_>,
     idle: &mut dyn FnMut() -> bool,
 ) -> Result<Option<usize>, Trouble> {
     thread::scope(|scope| {
@@ -133,7 +133,7 @@ impl<'a> Section<'a> {
         &mut self,
         bytes: &'a [u8],
         row: &mut Row<'a>,
-        intake: &mut Intake,
+        intake: &mut Intake<'_>,
     ) -> Result<(), Trouble> {
         let mut added = 0;
         for Line { place, before, fields } in self.lines.drain(..) {
@@ -156,7 +156,7 @@ fn take_short<'a>(
     events: &[(usize, ShortEvent)],
     bytes: &'a [u8],
     row: &mut Row<'a>,
-    intake: &mut Intake,
+    intake: &mut Intake<'_>,
 ) -> Result<(), Trouble> {
     for (at, event) in events {
         if !intake.take_short(event) {

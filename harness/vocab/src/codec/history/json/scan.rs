@@ -37,13 +37,13 @@ impl<'a> Scan<'a> {
     fn object(&mut self, row: &mut Row<'a>) -> Option<()> {
         self.expect(b'{')?;
         for place in 0.. {
-            let field = self.field(row, place)?;
             let start = row.tokens.len();
+            let field = self.field(row, place)?;
             self.value(&mut row.tokens, 0)?;
             match field {
                 Some(field) if !row.set(field, start) => return None,
                 Some(_) => {}
-                None => row.tokens.truncate(start),
+                None => row.add_other(start),
             }
             match self.next()? {
                 b',' => {}
@@ -57,7 +57,7 @@ impl<'a> Scan<'a> {
             .then_some(())
     }
 
-    /// The name of the field at this place, and its colon.
+    /// The name of the field at this place, and its colon. An unknown name becomes a token.
     #[inline]
     fn field(&mut self, row: &mut Row<'a>, place: usize) -> Option<Option<Field>> {
         if self.bytes.get(self.at) == Some(&b' ') {
@@ -76,7 +76,11 @@ impl<'a> Scan<'a> {
     #[cold]
     fn other_field(&mut self, row: &mut Row<'a>, place: usize) -> Option<Option<Field>> {
         self.expect(b'"')?;
-        let field = Field::from_name(self.string()?.as_bytes());
+        let name = self.string()?;
+        let field = Field::from_name(name.as_bytes());
+        if field.is_none() {
+            row.tokens.push(Token::Str(name));
+        }
         self.expect(b':')?;
         if let Some(habit) = row.habit.get_mut(place) {
             *habit = field;

@@ -6,24 +6,9 @@ use super::*;
 use crate::NodeId;
 use crate::history::ShortWord;
 
-const FIELDS: [Field; 13] = [
-    Field::Format,
-    Field::Index,
-    Field::Time,
-    Field::Process,
-    Field::Type,
-    Field::F,
-    Field::Key,
-    Field::Value,
-    Field::Error,
-    Field::Node,
-    Field::Final,
-    Field::Fault,
-    Field::Nodes,
-];
-
 fn fields(row: &Row<'_>) -> Vec<Value> {
-    FIELDS.iter().map(|field| row.value(*field).value()).collect()
+    let others = row.others().flat_map(|(name, value)| [name.into(), value.value()]);
+    Field::ALL.iter().map(|field| row.value(*field).value()).chain(others).collect()
 }
 
 /// The fields of the event that a line begins with, if it is short.
@@ -42,7 +27,7 @@ fn short_fields(line: &str) -> Option<Vec<Value>> {
         Field::Node if event.node > 0 => NodeId(event.node).to_string().into(),
         _ => Value::Nil,
     };
-    Some(FIELDS.map(value).into())
+    Some(Field::ALL.map(value).into())
 }
 
 /// If a fast path accepts an object, the slow path reads the same. Returns whether the general fast

@@ -95,7 +95,7 @@ pub(super) fn edn(events: &[(Time, Event)], style: u8) -> String {
         if style & 1 == 1 {
             fields.reverse();
         }
-        out.push_str(if style & 2 == 2 { "#a/b {:other #{1 [2]} " } else { "{" });
+        out.push_str(if style & 2 == 2 { "#a/b {:debug #{1 [2]} " } else { "{" });
         for (name, value) in fields {
             out.push_str(name);
             out.push(' ');
