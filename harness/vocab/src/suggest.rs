@@ -3,11 +3,20 @@
 /// The number of known names up to which a message lists them even though it suggests one.
 const LISTED: usize = 12;
 
-/// The most similar known name, if `name` may be a misspelling of it.
+/// The most similar known name, if `name` may be a misspelling of it or one of its words.
 pub fn similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let nearest = known.iter().map(|k| (strsim::damerau_levenshtein(name, k), *k)).min();
+    let ranked = known.iter().map(|k| (strsim::damerau_levenshtein(name, k), *k));
     let is_near = |(distance, k): &(usize, &str)| *distance <= 1 + name.len().max(k.len()) / 3;
-    nearest.filter(is_near).map(|(_, known)| known)
+    let nearest = ranked.clone().min().filter(is_near);
+    let word = format!("-{name}-");
+    let containing: Vec<_> = ranked.filter(|(_, k)| format!("-{k}-").contains(&word)).collect();
+    let found = match nearest {
+        // A single wrong letter is more likely than a missing word.
+        Some((0 | 1, _)) => nearest,
+        Some(_) => containing.into_iter().min().or(nearest),
+        None => containing.first().copied().filter(|_| containing.len() == 1),
+    };
+    found.map(|(_, known)| known)
 }
 
 /// The message for an unknown name, in one line.
@@ -33,6 +42,16 @@ mod tests {
         assert_eq!(similar("dup_apply", &known), Some("dup-apply"));
         assert_eq!(similar("xyz", &known), None);
         assert_eq!(similar("xyz", &[]), None);
+    }
+
+    #[test]
+    fn a_name_that_contains_the_word_is_preferred() {
+        let known = ["bag", "saga-orders", "fifo-queue", "total-queue", "long-fork", "work"];
+        assert_eq!(similar("saga", &known), Some("saga-orders"));
+        assert_eq!(similar("orders", &known), Some("saga-orders"));
+        assert_eq!(similar("fork", &known), Some("work"), "one letter differs");
+        assert_eq!(similar("queue", &known), None, "several are equally likely");
+        assert_eq!(similar("rders", &known), None, "only whole words count");
     }
 
     #[test]
