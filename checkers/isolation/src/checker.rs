@@ -9,6 +9,7 @@ use danso_checkers_common::spec::{Made, whole};
 use danso_vocab::certificate::{Claim, Rejected, TxnCertifier, TxnProof};
 use danso_vocab::{Checker, Finding, History, IsolationLevels, Limits, Op, Params, Value};
 
+use super::initial::{self, Initial};
 use super::levels::{Requirement, Standing};
 use super::proof::{Subject, verify};
 use super::prove::prove;
@@ -21,6 +22,7 @@ use super::txns::Objects;
 pub struct Isolation<O> {
     pub(super) requirement: Requirement,
     pub(super) assumptions: Assumptions,
+    initial: Initial,
     objects: PhantomData<O>,
 }
 
@@ -45,7 +47,8 @@ pub struct Model {
     pub(super) proofs: Option<Objects>,
 }
 
-type Examine = fn(&History, Assumptions, &Limits, &mut Report<'_>) -> Result<Standing, String>;
+type Examine =
+    fn(&History, Assumptions, &Initial, &Limits, &mut Report<'_>) -> Result<Standing, String>;
 
 impl<O: Transactional> Isolation<O> {
     /// Requires these isolation levels, and the absence of these anomalies. Without any, it requires
@@ -58,17 +61,22 @@ impl<O: Transactional> Isolation<O> {
     }
 
     /// The checker with these parameters.
-    pub(super) fn make(params: &Params, assumptions: Assumptions) -> Made<dyn Checker>
+    pub(super) fn make(
+        params: &Params,
+        assumptions: Assumptions,
+        initial: Initial,
+    ) -> Made<dyn Checker>
     where
         O: 'static,
     {
         let requirement = Requirement::from_params(params)?;
-        whole(Isolation::<O> { requirement, assumptions, objects: PhantomData })
+        whole(Isolation::<O> { requirement, assumptions, initial, objects: PhantomData })
     }
 
     fn subject(&self) -> Result<Subject<'_>, &'static str> {
         let objects = O::MODEL.proofs.ok_or("there are no proofs about these objects")?;
-        Ok(Subject { objects, requirement: &self.requirement, assumptions: self.assumptions })
+        let Isolation { requirement, assumptions, initial, .. } = self;
+        Ok(Subject { objects, requirement, assumptions: *assumptions, initial })
     }
 }
 
@@ -77,6 +85,7 @@ impl Model {
         &self,
         requirement: &Requirement,
         assumptions: Assumptions,
+        initial: &Initial,
         history: &History,
         limits: &Limits,
     ) -> (Finding, Option<IsolationLevels>) {
@@ -85,7 +94,7 @@ impl Model {
                 return (Finding::unknown(self.name, why), None);
             }
             let mut report = Report::new(requirement);
-            let standing = (self.examine)(history, assumptions, limits, &mut report);
+            let standing = (self.examine)(history, assumptions, initial, limits, &mut report);
             report.finish(self.name, standing)
         })
     }
@@ -113,7 +122,7 @@ impl<O: Transactional> Checker for Isolation<O> {
         history: &History,
         limits: &Limits,
     ) -> (Finding, Option<IsolationLevels>) {
-        O::MODEL.check_levels(&self.requirement, self.assumptions, history, limits)
+        O::MODEL.check_levels(&self.requirement, self.assumptions, &self.initial, history, limits)
     }
 
     fn violations_are_final(&self) -> Result<(), &'static str> {
@@ -137,11 +146,26 @@ impl<O: Transactional> TxnCertifier for Isolation<O> {
         let mut params = self.requirement.params();
         let set = self.assumptions.params().into_iter().filter(|(_, is_set)| *is_set);
         params.extend(set.map(|(name, _)| (name.to_owned(), true.into())));
+        if !self.initial.is_nil() {
+            params.insert(initial::PARAM.name.to_owned(), self.initial.0.clone());
+        }
         params
     }
 
     fn prove(&self, history: &History, limits: &Limits) -> Result<TxnProof, String> {
-        prove(self.subject()?, &self.check(history, limits), history, limits)
+        self.prove_finding(history, &self.check(history, limits), limits)
+    }
+
+    fn prove_finding(
+        &self,
+        history: &History,
+        finding: &Finding,
+        limits: &Limits,
+    ) -> Result<TxnProof, String> {
+        match too_large(history, O::MODEL.bytes, limits) {
+            Some(why) => Err(why),
+            None => prove(self.subject()?, finding, history, limits),
+        }
     }
 
     fn verify(&self, history: &History, proof: &TxnProof) -> Result<Claim, Rejected> {

@@ -2,7 +2,7 @@
 
 use danso_vocab::Anomaly;
 
-use super::explain::{anomaly, few};
+use super::explain::{anomaly, few, name_also};
 use super::txns::{List, NIL_VALUE, Objects, Txns};
 
 /// See the [module](self).
@@ -37,6 +37,8 @@ pub(crate) enum FaultKind {
     Disordered,
     /// A read of a register that contradicts what the transaction read or wrote before.
     Internal { must: u32 },
+    /// A read of a register that does not show the last write of its own transaction.
+    MissedOwnWrite { own: u32 },
     /// An element was appended after this one of a failed transaction.
     DirtyUpdate { aborted: u32 },
     /// Two transactions read the same version of a register and replace it.
@@ -58,6 +60,7 @@ impl Fault {
             FaultKind::Twice => "duplicate-element",
             FaultKind::Disordered => "incompatible-order",
             FaultKind::Internal { .. } => "internal",
+            FaultKind::MissedOwnWrite { .. } => "missed-own-write",
             FaultKind::DirtyUpdate { .. } => "dirty-update",
             FaultKind::LostUpdate | FaultKind::LostAppend { .. } => "lost-update",
             FaultKind::CyclicVersions { .. } => "cyclic-versions",
@@ -68,7 +71,8 @@ impl Fault {
     pub(crate) fn explain(&self, txns: &Txns<'_>) -> Anomaly {
         let ops: Vec<_> =
             [self.txn].into_iter().chain(self.other).map(|txn| txns.op(txn)).collect();
-        let (by, key, value) = (ops[0].id(), txns.key(self.key), txns.value(self.value));
+        let (by, key, value) =
+            (ops[0].id(), txns.key(self.key), txns.value_of(self.key, self.value));
         let other = ops.last().map_or(by, |op| op.id());
         let (of, writes, wrote) = match txns.objects() {
             Objects::Lists => ("of", "appends", "appended"),
@@ -90,8 +94,12 @@ impl Fault {
                 format!("{reads} without the element that {other} appends before it")
             }
             FaultKind::Internal { must } => {
-                let must = txns.value(must);
+                let must = txns.value_of(self.key, must);
                 format!("{reads}, but had read or written {must} itself before")
+            }
+            FaultKind::MissedOwnWrite { own } => {
+                let own = txns.value(own);
+                format!("{by} set key {key} to {own}, but then read it as {value}")
             }
             FaultKind::DirtyUpdate { aborted } => {
                 let aborted = txns.value(aborted);
@@ -114,12 +122,27 @@ impl Fault {
                 )
             }
             FaultKind::CyclicVersions { value: other, assumed } => {
-                let other = txns.value(other);
+                let other = txns.value_of(self.key, other);
                 format!(
                     "of {key}, the versions {value} and {other} each precede the other one if {assumed}"
                 )
             }
         };
-        anomaly(self.name(), Some(&key), &ops, because)
+        let mut anomaly = anomaly(self.name(), Some(&key), &ops, because);
+        name_also(&mut anomaly, self.witnesses(txns).into_iter().flatten().map(|txn| txns.op(txn)));
+        anomaly
+    }
+
+    /// Further transactions without which the history would not show it.
+    fn witnesses(&self, txns: &Txns<'_>) -> [Option<u32>; 2] {
+        match self.kind {
+            FaultKind::Twice | FaultKind::MissedOwnWrite { .. } | FaultKind::LostUpdate => {
+                [txns.writer(self.value), None]
+            }
+            FaultKind::Internal { must } => [txns.writer(must), txns.writer(self.value)],
+            FaultKind::DirtyUpdate { .. } => [txns.reader(self.key, self.value), None],
+            FaultKind::LostAppend { missed, .. } => [txns.reader(self.key, missed), None],
+            _ => [None, None],
+        }
     }
 }

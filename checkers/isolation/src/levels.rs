@@ -1,9 +1,6 @@
-//! Isolation levels: what they are called, which implies which, and which anomalies they prohibit.
-//!
-//! The levels and their order are those of Adya, Bailis and Cerone as Elle arranges them, with two
-//! implications more: parallel snapshot isolation prohibits G-single, so it implies consistent view,
-//! and an update-atomic history loses no updates, so it implies cursor stability.
+//! Isolation levels, the anomalies that each prohibits, and what users require.
 
+mod lattice;
 mod proofs;
 mod standing;
 #[cfg(test)]
@@ -13,98 +10,10 @@ use danso_vocab::suggest::similar;
 use danso_vocab::{ParamError, ParamSpec, Params, Value};
 
 use super::classes::{Bound, Class, Order};
+use lattice::{
+    IMPLIED, IMPLIED_WITH_SEARCHES, LEVELS, Names, SESSION, Set, and_stronger, has, number, set,
+};
 pub(crate) use standing::Standing;
-
-type Names = &'static [&'static str];
-
-/// An isolation level.
-struct Level {
-    name: &'static str,
-    /// Other names, in lower case.
-    aliases: Names,
-    /// The next weaker levels, which come earlier in [`LEVELS`].
-    implies: Names,
-    /// Whether results list it when it was not required.
-    listed: bool,
-}
-
-const fn listed(name: &'static str, aliases: Names, implies: Names) -> Level {
-    Level { name, aliases, implies, listed: true }
-}
-
-const fn rare(name: &'static str, aliases: Names, implies: Names) -> Level {
-    Level { name, aliases, implies, listed: false }
-}
-
-/// All levels, each after those that it implies.
-const LEVELS: &[Level] = &[
-    listed("read-uncommitted", &["pl-1"], &[]),
-    listed("strong-session-read-uncommitted", &[], &["read-uncommitted"]),
-    listed("strong-read-uncommitted", &[], &["strong-session-read-uncommitted"]),
-    listed("read-committed", &["pl-2"], &["read-uncommitted"]),
-    listed(
-        "strong-session-read-committed",
-        &[],
-        &["read-committed", "strong-session-read-uncommitted"],
-    ),
-    listed(
-        "strong-read-committed",
-        &[],
-        &["strong-session-read-committed", "strong-read-uncommitted"],
-    ),
-    rare("monotonic-view", &["pl-2l"], &["read-committed"]),
-    rare("monotonic-snapshot-read", &["pl-msr"], &["read-committed"]),
-    listed("monotonic-atomic-view", &[], &["read-committed"]),
-    listed("cursor-stability", &["pl-cs"], &["read-committed"]),
-    listed("read-atomic", &[], &["monotonic-atomic-view"]),
-    rare("update-atomic", &[], &["read-atomic", "cursor-stability"]),
-    listed("causal", &["causal-cerone", "causal-consistency"], &["read-atomic"]),
-    rare("prefix", &["prefix-consistency"], &["causal"]),
-    rare("consistent-view", &["pl-2+"], &["cursor-stability", "monotonic-view"]),
-    listed(
-        "parallel-snapshot-isolation",
-        &["psi"],
-        &["causal", "update-atomic", "consistent-view"],
-    ),
-    rare("forward-consistent-view", &["pl-fcv"], &["consistent-view"]),
-    rare("update-serializable", &["pl-3u"], &["forward-consistent-view"]),
-    listed("repeatable-read", &["pl-2.99"], &["cursor-stability", "monotonic-atomic-view"]),
-    listed(
-        "snapshot-isolation",
-        &["pl-si", "si", "snapshot"],
-        &[
-            "parallel-snapshot-isolation",
-            "forward-consistent-view",
-            "monotonic-snapshot-read",
-            "prefix",
-        ],
-    ),
-    listed(
-        "strong-session-snapshot-isolation",
-        &[],
-        &["snapshot-isolation", "strong-session-read-committed"],
-    ),
-    listed(
-        "strong-snapshot-isolation",
-        &[],
-        &["strong-session-snapshot-isolation", "strong-read-committed"],
-    ),
-    listed(
-        "serializable",
-        &["pl-3", "1sr", "view-serializable", "conflict-serializable"],
-        &["repeatable-read", "snapshot-isolation", "update-serializable"],
-    ),
-    listed(
-        "strong-session-serializable",
-        &["session-serializable", "strong-session-1sr"],
-        &["serializable", "strong-session-snapshot-isolation"],
-    ),
-    listed(
-        "strict-serializable",
-        &["strong-serializable", "strong-1sr", "pl-ss"],
-        &["strong-session-serializable", "strong-snapshot-isolation"],
-    ),
-];
 
 /// Objects whose transactions can have an anomaly.
 const LISTS: u8 = 1;
@@ -112,6 +21,9 @@ const REGISTERS: u8 = 2;
 const ROWS: u8 = 4;
 const ITEMS: u8 = LISTS | REGISTERS;
 const ALL: u8 = ITEMS | ROWS;
+/// An anomaly that a search may cause, and that repeatable read therefore allows. It is reported under
+/// its first other name.
+const VARIANT: u8 = 0;
 
 /// What an anomaly rules out: its name, other names, the weakest levels that prohibit it, and the
 /// objects that have it. The most severe come first.
@@ -127,10 +39,12 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
     ("G1b", &["intermediate-read"], &["read-committed"], ALL),
     ("G1c", &[], &["read-committed"], ALL),
     ("predicate-read-miss", &[], &["read-committed"], ROWS),
+    ("missed-own-write", &[], &["read-committed"], ALL),
     ("internal", &[], &["read-atomic"], ALL),
-    ("observed-transaction-vanishes", &["otv"], &["monotonic-atomic-view"], ITEMS),
-    ("fractured-read", &["fractured-reads"], &["read-atomic"], ITEMS),
-    ("causality-violation", &[], &["causal"], ITEMS),
+    ("observed-transaction-vanishes", &["otv"], &["monotonic-atomic-view"], ALL),
+    ("otv-predicate", &["observed-transaction-vanishes"], &["monotonic-atomic-view"], VARIANT),
+    ("fractured-read", &["fractured-reads"], &["read-atomic"], ALL),
+    ("causality-violation", &[], &["causal-cerone"], ALL),
     ("lost-update", &["g-cursor"], &["cursor-stability"], ITEMS),
     ("G-single", &["g-single-item", "read-skew"], &["consistent-view", "repeatable-read"], ALL),
     ("G-single-predicate", &[], &["consistent-view"], ROWS),
@@ -145,15 +59,47 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
     ("G2", &[], &["serializable"], ROWS),
     ("G0-process", &[], &["strong-session-read-uncommitted"], ALL),
     ("G1c-process", &[], &["strong-session-read-committed"], ALL),
-    ("G-single-process", &["g-single-item-process"], &["strong-session-snapshot-isolation"], ALL),
+    (
+        "G-single-process",
+        &["g-single-item-process"],
+        &["strong-session-consistent-view", "strong-session-repeatable-read"],
+        ALL,
+    ),
+    (
+        "G-single-predicate-process",
+        &["G-single-process"],
+        &["strong-session-consistent-view"],
+        VARIANT,
+    ),
     (
         "G-nonadjacent-process",
         &["g-nonadjacent-item-process"],
-        &["strong-session-snapshot-isolation"],
+        &["strong-session-snapshot-isolation", "strong-session-repeatable-read"],
         ALL,
     ),
-    ("G2-item-process", &[], &["strong-session-serializable"], ALL),
+    (
+        "G-nonadjacent-predicate-process",
+        &["G-nonadjacent-process"],
+        &["strong-session-snapshot-isolation"],
+        VARIANT,
+    ),
+    ("G2-item-process", &[], &["strong-session-repeatable-read"], ALL),
     ("G2-process", &[], &["strong-session-serializable"], ROWS),
+    (
+        "observed-transaction-vanishes-process",
+        &["otv-process"],
+        &["strong-session-monotonic-atomic-view"],
+        ALL,
+    ),
+    (
+        "otv-predicate-process",
+        &["observed-transaction-vanishes-process"],
+        &["strong-session-monotonic-atomic-view"],
+        VARIANT,
+    ),
+    ("fractured-read-process", &[], &["strong-session-read-atomic"], ALL),
+    ("causality-violation-process", &[], &["causal"], ALL),
+    ("lost-update-process", &[], &["strong-session-cursor-stability"], ITEMS),
     ("G0-realtime", &[], &["strong-read-uncommitted"], ALL),
     ("G1c-realtime", &[], &["strong-read-committed"], ALL),
     ("G-single-realtime", &["g-single-item-realtime"], &["strong-snapshot-isolation"], ALL),
@@ -169,10 +115,14 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
 
 /// The names of cycles, and those of the same cycles if they exist only because a search for rows by
 /// their value missed one. Repeatable read allows these: it does not lock rows that do not exist.
-const SEARCHED: [(&str, &str); 5] = [
+const SEARCHED: [(&str, &str); 9] = [
+    ("observed-transaction-vanishes", "otv-predicate"),
+    ("observed-transaction-vanishes-process", "otv-predicate-process"),
     ("G-single", "G-single-predicate"),
     ("G-nonadjacent", "G-nonadjacent-predicate"),
     ("G2-item", "G2"),
+    ("G-single-process", "G-single-predicate-process"),
+    ("G-nonadjacent-process", "G-nonadjacent-predicate-process"),
     ("G2-item-process", "G2-process"),
     ("G2-item-realtime", "G2-realtime"),
 ];
@@ -180,6 +130,14 @@ const SEARCHED: [(&str, &str); 5] = [
 /// The name of a cycle that exists only because of a search.
 pub(crate) fn searched(cycle: &'static str) -> &'static str {
     SEARCHED.iter().find(|(item, _)| *item == cycle).map_or(cycle, |(_, searched)| searched)
+}
+
+/// The name under which an anomaly is reported.
+pub(crate) fn reported(anomaly: &'static str) -> &'static str {
+    match ANOMALIES[severity(anomaly)] {
+        (_, names, _, VARIANT) => names[0],
+        _ => anomaly,
+    }
 }
 
 /// The anomalies of transactions on these objects.
@@ -196,9 +154,9 @@ const fn anomalies_of<const N: usize>(objects: u8) -> [&'static str; N] {
     names
 }
 
-pub(crate) const LIST_ANOMALIES: [&str; 27] = anomalies_of(LISTS);
-pub(crate) const REGISTER_ANOMALIES: [&str; 28] = anomalies_of(REGISTERS);
-pub(crate) const ROW_ANOMALIES: [&str; 26] = anomalies_of(ROWS);
+pub(crate) const LIST_ANOMALIES: [&str; 32] = anomalies_of(LISTS);
+pub(crate) const REGISTER_ANOMALIES: [&str; 33] = anomalies_of(REGISTERS);
+pub(crate) const ROW_ANOMALIES: [&str; 33] = anomalies_of(ROWS);
 
 /// G1 is any of these.
 const G1: [&str; 4] = ["G0", "G1a", "G1b", "G1c"];
@@ -208,29 +166,26 @@ pub(crate) fn severity(anomaly: &str) -> usize {
     ANOMALIES.iter().position(|(name, ..)| *name == anomaly).unwrap_or(ANOMALIES.len())
 }
 
-fn number(level: &str) -> usize {
-    let found = LEVELS.iter().position(|known| known.name == level);
-    found.expect("levels are named as in the table")
-}
-
-/// The levels that each level implies, itself included, as sets.
-fn implied() -> Vec<u32> {
-    let mut sets = Vec::<u32>::with_capacity(LEVELS.len());
-    for (at, level) in LEVELS.iter().enumerate() {
-        let weaker = level.implies.iter().map(|name| sets[number(name)]);
-        sets.push(weaker.fold(1 << at, |all, set| all | set));
+/// The levels that prohibit each anomaly.
+const PROHIBITING: [Set; ANOMALIES.len()] = {
+    let (mut sets, mut at) = ([0; ANOMALIES.len()], 0);
+    while at < ANOMALIES.len() {
+        let (_, _, weakest, objects) = ANOMALIES[at];
+        let implied = if objects == VARIANT { &IMPLIED_WITH_SEARCHES } else { &IMPLIED };
+        sets[at] = and_stronger(set(weakest), implied);
+        at += 1;
     }
     sets
+};
+
+/// The levels that prohibit an anomaly of the table.
+fn prohibiting(anomaly: &str) -> Set {
+    PROHIBITING[severity(anomaly)]
 }
 
-/// The levels that prohibit an anomaly, as a set.
-fn prohibiting(anomaly: &str) -> u32 {
-    let row = ANOMALIES.iter().find(|(name, ..)| *name == anomaly);
-    let (_, _, weakest, _) = row.expect("anomalies are named as in the table");
-    let weakest = weakest.iter().fold(0_u32, |all, level| all | 1 << number(level));
-    let sets = implied();
-    let stronger = (0..LEVELS.len()).filter(|level| sets[*level] & weakest != 0);
-    stronger.fold(0_u32, |all, level| all | 1 << level)
+/// The anomalies that users can name, with their other names.
+fn public() -> impl Iterator<Item = (&'static str, Names)> {
+    ANOMALIES.iter().filter(|row| row.3 != VARIANT).map(|(name, aliases, ..)| (*name, *aliases))
 }
 
 /// A name without the notation of Elle's options or of SQL.
@@ -245,15 +200,14 @@ pub fn anomaly(name: &str) -> Option<&'static str> {
     let fits = |known: &str, aliases: &[&str]| {
         known.to_lowercase() == name || aliases.contains(&name.as_str())
     };
-    let mut all = ANOMALIES.iter();
-    all.find(|(known, aliases, ..)| fits(known, aliases)).map(|(known, ..)| *known)
+    public().find(|(known, aliases)| fits(known, aliases)).map(|(known, _)| known)
 }
 
 /// The parameters that [`Requirement::from_params`] reads.
 pub(crate) const PARAMS: &[ParamSpec] = &[
     ParamSpec {
         name: "consistency",
-        about: "the isolation levels that must hold: strict-serializable if not given, or none",
+        about: "the isolation levels that must hold: strict-serializable if not given, none, or all to list them",
         default: || Value::Nil,
     },
     ParamSpec {
@@ -286,9 +240,7 @@ fn names(value: &Value, is_known: impl Fn(&str) -> bool) -> Vec<String> {
 
 /// The number of the level with this name.
 fn level(name: &str) -> Option<usize> {
-    let name = plain(name);
-    let fits = |level: &Level| level.name == name || level.aliases.contains(&name.as_str());
-    LEVELS.iter().position(fits)
+    lattice::find(&plain(name))
 }
 
 /// The anomaly with this name, or the group of them.
@@ -301,9 +253,15 @@ fn all<T>(names: &[String], find: fn(&str) -> Option<T>) -> Result<Vec<T>, Strin
     names.iter().map(|name| find(name).ok_or_else(|| name.clone())).collect()
 }
 
+/// The levels with these names and whether `all` is among them, or the first unknown name.
+fn levels_or_all(names: &[String]) -> Result<(Vec<usize>, bool), String> {
+    let levels: Vec<String> = names.iter().filter(|name| plain(name) != "all").cloned().collect();
+    Ok((all(&levels, level)?, levels.len() < names.len()))
+}
+
 /// Whether a level prohibits an anomaly.
 pub(crate) fn level_prohibits(level: &str, anomaly: &str) -> bool {
-    prohibiting(anomaly) >> number(level) & 1 == 1
+    has(prohibiting(anomaly), number(level))
 }
 
 /// What a history must satisfy: isolation levels, and the absence of further anomalies.
@@ -311,12 +269,15 @@ pub(crate) fn level_prohibits(level: &str, anomaly: &str) -> bool {
 pub(crate) struct Requirement {
     levels: Vec<usize>,
     anomalies: Vec<&'static str>,
+    /// Whether all levels are listed. If none is required, at least one must hold.
+    lists_all: bool,
 }
 
 impl Default for Requirement {
     /// Strict serializability.
     fn default() -> Self {
-        Requirement { levels: vec![number("strict-serializable")], anomalies: Vec::new() }
+        let levels = vec![number("strict-serializable")];
+        Requirement { levels, anomalies: Vec::new(), lists_all: false }
     }
 }
 
@@ -329,7 +290,8 @@ impl Requirement {
         if levels.is_empty() && anomalies.is_empty() {
             return Ok(Requirement::default());
         }
-        Ok(Requirement { levels: all(levels, level)?, anomalies: all(anomalies, or_g1)? })
+        let (levels, lists_all) = levels_or_all(levels)?;
+        Ok(Requirement { levels, anomalies: all(anomalies, or_g1)?, lists_all })
     }
 
     /// The requirement in [`PARAMS`].
@@ -337,36 +299,58 @@ impl Requirement {
     /// # Errors
     /// The first name that is unknown.
     pub(crate) fn from_params(params: &Params) -> Result<Requirement, ParamError> {
-        let bad = |name: &str, unknown: &str, known: Vec<&str>| {
-            let nearest = similar(&plain(unknown), &known);
+        let bad = |name: &str, unknown: &str, known: &[&str], want: String| {
+            let nearest = similar(&plain(unknown), known);
             let nearest =
                 nearest.map_or_else(String::new, |name| format!("; did you mean `{name}`?"));
-            ParamError::Bad {
-                name: name.to_owned(),
-                got: params.get(name).clone(),
-                want: format!("one or more of {}{nearest}", known.join(", ")),
-            }
+            let (got, want) = (params.get(name).clone(), want + &nearest);
+            ParamError::Bad { name: name.to_owned(), got, want }
         };
-        let mut levels = None;
+        let (mut levels, mut lists_all) = (None, false);
         for name in ["consistency", "consistency-models"] {
             let given = names(params.get(name), |name| level(name).is_some());
             if !given.is_empty() {
                 let given = if given == ["none"] { Vec::new() } else { given };
-                let known = || LEVELS.iter().map(|level| level.name).collect();
-                let more = all(&given, level).map_err(|odd| bad(name, &odd, known()))?;
+                let (more, is_all) = levels_or_all(&given).map_err(|odd| {
+                    let mut known: Vec<&str> = LEVELS.iter().map(|level| level.name).collect();
+                    let plain = known.iter().filter(|name| !name.starts_with(SESSION));
+                    let plain = plain.copied().collect::<Vec<_>>().join(", ");
+                    let want = format!("all, or one or more of {plain}, each also after {SESSION}");
+                    known.push("strong-session-causal");
+                    bad(name, &odd, &known, want)
+                })?;
                 levels.get_or_insert_with(Vec::new).extend(more);
+                lists_all |= is_all;
             }
         }
         let anomalies = names(params.get("anomalies"), |name| anomaly(name).is_some());
-        let known = || ANOMALIES.iter().map(|(name, ..)| *name).chain(["G1"]).collect();
-        let anomalies = all(&anomalies, or_g1).map_err(|odd| bad("anomalies", &odd, known()))?;
+        let anomalies = all(&anomalies, or_g1).map_err(|odd| {
+            let known: Vec<&str> = public().map(|(name, _)| name).chain(["G1"]).collect();
+            bad("anomalies", &odd, &known, format!("one or more of {}", known.join(", ")))
+        })?;
         let levels = levels.unwrap_or_else(|| Requirement::default().levels);
-        Ok(Requirement { levels, anomalies })
+        Ok(Requirement { levels, anomalies, lists_all })
     }
 
-    /// The names of the required levels.
+    /// Whether the rarely used levels are listed, too.
+    pub(crate) fn lists_all(&self) -> bool {
+        self.lists_all
+    }
+
+    /// Whether users only ask which levels hold.
+    pub(crate) fn is_survey(&self) -> bool {
+        self.lists_all && self.levels.is_empty()
+    }
+
+    /// The numbers of the levels that must hold. In a survey that is the weakest one.
+    fn required(&self) -> &[usize] {
+        const WEAKEST: &[usize] = &[number("read-uncommitted")];
+        if self.is_survey() { WEAKEST } else { &self.levels }
+    }
+
+    /// The names of the levels that must hold.
     pub(crate) fn levels(&self) -> impl Iterator<Item = &'static str> {
-        self.levels.iter().map(|level| LEVELS[*level].name)
+        self.required().iter().map(|level| LEVELS[*level].name)
     }
 
     /// A cycle that must not exist and may have been left out, because one of these anomalies is a
@@ -385,8 +369,7 @@ impl Requirement {
 
     /// Whether an anomaly violates it.
     pub(crate) fn prohibits(&self, anomaly: &str) -> bool {
-        let levels = self.levels.iter().fold(0_u32, |all, level| all | 1 << *level);
-        prohibiting(anomaly) & levels != 0 || self.names(anomaly)
+        self.required().iter().any(|level| has(prohibiting(anomaly), *level)) || self.names(anomaly)
     }
 
     /// Whether an anomaly is one of those that it names.
@@ -417,5 +400,7 @@ fn includes(named: &str, found: &str) -> bool {
         let is_one = classes.contains(&narrow.class) && narrow.order <= wide.order;
         Some(is_one && !(is_searched && only_items))
     };
-    named == found || named == "G1" && G1.contains(&found) || cycles() == Some(true)
+    let is_variant =
+        matches!(ANOMALIES.get(severity(found)), Some((_, [name], _, VARIANT)) if *name == named);
+    named == found || is_variant || named == "G1" && G1.contains(&found) || cycles() == Some(true)
 }

@@ -4,16 +4,18 @@
 //! | --- | --- |
 //! | `checker` | the checkers, which differ in their objects |
 //! | `list_append`, `rw_register`, `predicate` | one kind of objects each |
-//! | `txns` | the transactions of a history |
+//! | `txns`, `initial` | the transactions of a history, and the values before them |
 //! | `lists`, `registers` | who wrote what each transaction reads; anomalies of single reads (`faults`) |
 //! | `open` | the dependencies between transactions, where the order of some versions is not known |
 //! | `graph`, `cycles`, `reach` | dependencies as a graph: components, shortest paths, reachability |
 //! | `classes` | the classes of cycles in this graph, each with a shortest one |
+//! | `cases` | cycles of which every order of versions has one: the evidence of explanations and proofs |
 //! | `weak`, `views` | levels that cycles do not decide, and their anomalies |
 //! | `levels` | isolation levels, and the anomalies that each prohibits |
 //! | `decide`, `report`, `explain` | from cycles to levels and a finding, with text and figures |
 //! | `prove`, `proof` | constructs proofs of findings, and verifies them without any of the others |
 
+mod cases;
 mod checker;
 pub mod classes;
 pub mod cycles;
@@ -21,6 +23,7 @@ mod decide;
 pub mod explain;
 mod faults;
 pub mod graph;
+mod initial;
 mod levels;
 mod list_append;
 mod lists;

@@ -8,6 +8,7 @@ use danso_vocab::{Checker, History, Limits, Op, Stop};
 use super::checker::{Isolation, Model, Transactional};
 use super::classes::{Bound, Class, classify};
 use super::decide::Case;
+use super::initial::Initial;
 use super::levels::{self, Standing};
 use super::lists::{Lists, reads};
 use super::open::{Judged, Undecided, every};
@@ -15,7 +16,7 @@ use super::reach::Stopped;
 use super::registers::Assumptions;
 use super::report::{LATE, Report};
 use super::txns::{Objects, Txns, is_txn};
-use super::weak;
+use super::{views, weak};
 
 /// Decides which isolation levels allow a history of transactions that append to lists and read
 /// them: `txn [[append key element] [r key nil] …]`. No element that is read was appended to its
@@ -35,7 +36,7 @@ pub const LIST_APPEND: Spec<dyn Checker> = Spec {
     name: NAME,
     about: "txn [[append k v] [r k nil] …]: transactions on lists satisfy their isolation level",
     params: levels::PARAMS,
-    make: |params| ListAppend::make(params, Assumptions::default()),
+    make: |params| ListAppend::make(params, Assumptions::default(), Initial::default()),
 };
 
 impl Transactional for ListObjects {
@@ -46,7 +47,7 @@ impl Transactional for ListObjects {
         bytes: 500,
         known: Known {
             names: &["txn"],
-            certain: &["internal", "future-read", "duplicate-element"],
+            certain: &["missed-own-write", "internal", "future-read", "duplicate-element"],
             before: &["G1a", "G1b", "invented-value", "incompatible-order"],
         },
         fit,
@@ -63,6 +64,7 @@ pub(super) fn fit(op: Op<'_>) -> Fit {
 fn examine(
     history: &History,
     _: Assumptions,
+    _: &Initial,
     limits: &Limits,
     report: &mut Report<'_>,
 ) -> Result<Standing, String> {
@@ -79,17 +81,19 @@ fn examine(
     edges.add_processes(txns.processes(lists.all_committed()));
     let graph = edges.finish();
     let cycles = classify(&graph, &limits.stop).map_err(|Stopped| LATE.to_owned())?;
-    let mut judged = Judged { cycles, in_any_order: Vec::new(), undecided: Vec::new(), graph };
+    let mut judged = Judged { cycles, evidence: Vec::new(), undecided: Vec::new(), graph };
+    let mut views = Vec::new();
     if lists.is_open() && !judged.cycles.is_empty() {
+        views = views::required(report.requirement(), &|| lists.flow(), &limits.stop);
         judge_snapshots(&lists, &mut judged, limits);
     }
     let case = Case {
-        txns: &txns,
         judged,
         is_tested,
-        why: &|from, to, kind| lists.why(from, to, kind),
-        lost_update: &|| Ok(lists.lost_update()),
+        evidence: &lists,
+        lost_update: &|order| Ok(lists.lost_update(order)),
         flow: &|| lists.flow(),
+        views,
     };
     case.decide(report, limits)
 }
@@ -111,7 +115,9 @@ pub(super) fn judge_snapshots(lists: &Lists<'_, '_>, judged: &mut Judged, limits
             let new = more.cycles.into_iter().filter(|cycle| open.contains(&cycle.bound));
             judged.cycles.extend(new);
             judged.cycles.sort_on(|cycle| cycle.bound);
-            (judged.in_any_order, judged.undecided) = (more.in_any_order, more.undecided);
+            judged.evidence = more.evidence;
+            judged.evidence.retain(|(bound, _)| open.contains(bound));
+            judged.undecided = more.undecided;
         }
         Err(Stopped) => {
             judged.undecided = open.into_iter().map(|b| (b, Undecided::Stopped)).collect();

@@ -16,7 +16,9 @@ use danso_checkers_common::rows::Rows;
 use danso_vocab::Status;
 use rustc_hash::FxHashSet;
 
-use super::cycles::{Path, cycle};
+use super::cases::Cases;
+use super::classes::Order;
+use super::cycles::cycle;
 use super::graph::Kinds;
 use super::open::Open;
 use super::txns::{List, Mop, Txns};
@@ -240,15 +242,20 @@ impl<'t, 'h> Lists<'t, 'h> {
         open.in_order_of_commits()
     }
 
-    /// A cycle if every order of the appends loses an update. A transaction that read the last known
-    /// element before it appended one must precede all others that appended later.
-    pub(crate) fn lost_update(&self) -> Option<Path> {
+    /// A cycle if every order of the appends that agrees with this order loses an update. A transaction
+    /// that read the last known element before it appended one must precede all others that appended
+    /// later.
+    pub(crate) fn lost_update(&self, order: Order) -> Option<Cases> {
         let updates = self.depend(|mops, at| {
             let is_same = |mop: &Mop| mop.key() == mops[at].key();
             let mut later = mops[at..].iter().filter(|mop| is_same(mop));
             !mops[..at].iter().any(is_same) && later.any(|mop| mop.written().is_some())
         });
-        cycle(updates.known())
+        let mut edges = updates.known();
+        if order == Order::Process {
+            edges.add_processes(self.txns.processes(self.all_committed()));
+        }
+        cycle(edges).map(|cycle| Cases::certain(&cycle))
     }
 
     /// The dependencies with those reads that `counts` selects, by the micro-operations of their
@@ -291,6 +298,12 @@ impl<'t, 'h> Lists<'t, 'h> {
         open
     }
 
+    /// The last element of a list that its reader did not append. Its own ones follow that.
+    fn last_of_others(&self, reader: u32, key: u32, list: List) -> Option<u32> {
+        let mut elements = self.txns.elements(key, list).iter().rev().copied();
+        elements.find(|value| self.appends[*value as usize].txn != reader)
+    }
+
     /// What transactions read from each other, for the levels that cycles do not decide.
     pub(crate) fn flow(&self) -> Flow {
         let txns = self.txns;
@@ -299,10 +312,8 @@ impl<'t, 'h> Lists<'t, 'h> {
             for mop in txns.mops(txn) {
                 match *mop {
                     Mop::ReadList { key, list } => {
-                        // Own elements follow what was read from others.
-                        let mut others = txns.elements(key, list).iter().rev();
-                        let last = others.find(|v| self.appends[**v as usize].txn != txn);
-                        let from = last.map_or(Some(INITIAL), |value| self.writer(*value));
+                        let last = self.last_of_others(txn, key, list);
+                        let from = last.map_or(Some(INITIAL), |value| self.writer(value));
                         from.into_iter().for_each(|from| flow.read(key, from));
                     }
                     Mop::Append { key, .. } if self.committed(txn) => flow.write(key),
@@ -315,12 +326,12 @@ impl<'t, 'h> Lists<'t, 'h> {
             let mut last = NONE;
             for (txn, _) in self.writers(key, 0) {
                 if last != NONE && last != txn {
-                    flow.precedes(last, txn);
+                    flow.precedes(key, last, txn);
                 }
                 last = txn;
             }
             for txn in self.tails.of(key).iter().filter(|txn| last != NONE && last != **txn) {
-                flow.precedes(last, *txn);
+                flow.precedes(key, last, *txn);
             }
         }
         flow.sessions(|txn| txns.process(txn));

@@ -20,8 +20,8 @@ mod timeline;
 use danso_vocab::Limits;
 use danso_vocab::lean::SortOn;
 
+use super::cases::{Cases, Step};
 use super::classes::{Bound, Class, Cycle, Order, classify};
-use super::cycles::Path;
 use super::graph::{Edges, Graph, Kinds};
 use super::reach::Stopped;
 use super::report::LATE;
@@ -88,15 +88,23 @@ impl From<Stopped> for Undecided {
 
 /// What was found out about the classes of cycles.
 pub(crate) struct Judged {
-    /// The classes that occur in every order of versions and that no other implies, each with an
-    /// example. The most severe comes first.
+    /// The classes that occur in every order of versions and that no other implies, each with one of
+    /// its cycles. The most severe comes first.
     pub(crate) cycles: Vec<Cycle>,
-    /// Those whose example is that of one order.
-    pub(crate) in_any_order: Vec<Bound>,
+    /// The evidence for those that need an order of versions, or the first version of an object.
+    pub(crate) evidence: Vec<(Bound, Cases)>,
     /// Classes that could not be decided.
     pub(crate) undecided: Vec<(Bound, Undecided)>,
     /// The dependencies with the best order found: without any cycle, if there is such an order.
     pub(crate) graph: Graph,
+}
+
+impl Judged {
+    /// Why a class occurs in every order of versions.
+    pub(crate) fn cases(&self, cycle: &Cycle) -> Cases {
+        let found = self.evidence.iter().find(|(bound, _)| *bound == cycle.bound);
+        found.map_or_else(|| Cases::certain(&cycle.steps), |(_, cases)| cases.clone())
+    }
 }
 
 /// Whether a kind of cycles can be avoided.
@@ -184,20 +192,25 @@ impl Open {
         let index = Index::new(self);
         let mut graph = self.graph(&orders);
         let mut found = classify(&graph, &limits.stop)?;
-        let (mut cycles, mut in_any_order) = (Vec::<Cycle>::new(), Vec::new());
+        let (mut cycles, mut evidence) = (Vec::<Cycle>::new(), Vec::new());
+        let mut add = |cycles: &mut Vec<Cycle>, bound: Bound, links: &[Vec<Link>]| {
+            let steps = links.iter().take(1).flatten().map(|link| (link.from, link.kind)).collect();
+            cycles.push(Cycle { bound, steps });
+            evidence.push((bound, self.cases(links)));
+        };
         let (mut avoidable, mut undecided) = (Vec::<Bound>::new(), Vec::new());
         let mut best = found.len();
         // Most histories have an order without any cycle, or a cycle in every order.
         let strictest = Bound { class: Class::G2Item, order: Order::Realtime };
-        let is_fixed = |cycle: &Cycle| index.merge(self, &orders, cycle).1;
+        let is_fixed = |cycle: &Cycle| index.certain(self, &orders, cycle).is_some();
         let lead = wanted.contains(&strictest) && !found.iter().any(is_fixed);
         loop {
             // Cycles that need no order of versions exist anyway.
             for cycle in &found {
                 let is_known = is_implied(&cycles, cycle.bound)
                     || avoidable.iter().any(|b| b.covers(cycle.bound));
-                if !is_known && let (steps, true) = index.merge(self, &orders, cycle) {
-                    cycles.push(Cycle { steps, ..*cycle });
+                if !is_known && let Some(links) = index.certain(self, &orders, cycle) {
+                    add(&mut cycles, cycle.bound, &[links]);
                 }
             }
             avoidable.extend(Bound::all().filter(|bound| !is_implied(&found, *bound)));
@@ -226,10 +239,7 @@ impl Open {
                 }
                 Ok(None) => {
                     let common = links::common(&seen).filter(|bound| next.covers(*bound));
-                    let bound = common.unwrap_or(next);
-                    let steps = self.example(&index, &orders, bound, &found, limits);
-                    cycles.push(Cycle { bound, steps });
-                    in_any_order.push(bound);
+                    add(&mut cycles, common.unwrap_or(next), &seen);
                 }
                 Err(why) => undecided.push((next, why)),
             }
@@ -239,36 +249,18 @@ impl Open {
         let is_implied = |by: Bound| bounds.iter().any(|other| by != *other && by.covers(*other));
         cycles.retain(|cycle| !is_implied(cycle.bound));
         cycles.sort_on(|cycle| cycle.bound);
-        Ok(Judged { cycles, in_any_order, undecided, graph })
+        Ok(Judged { cycles, evidence, undecided, graph })
     }
 
-    /// A cycle of a class that every order of versions has, in one of them.
-    fn example(
-        &self,
-        index: &Index,
-        orders: &Orders,
-        wanted: Bound,
-        found: &[Cycle],
-        limits: &Limits,
-    ) -> Path {
-        let merged = |cycle: &Cycle, orders: &Orders| index.merge(self, orders, cycle).0;
-        let exact = |found: &[Cycle], orders: &Orders| {
-            let cycle = found.iter().find(|cycle| cycle.bound == wanted);
-            cycle.map(|cycle| merged(cycle, orders))
+    /// These cycles, with the objects and writers of their versions.
+    pub(crate) fn cases(&self, cycles: &[Vec<Link>]) -> Cases {
+        let step = |link: &Link| {
+            let version = |number: u32| self.versions[number as usize];
+            let key = link.versions.map(|(_, later)| version(later).object);
+            let earlier = link.versions.and_then(|(earlier, _)| Some(version(earlier?).writer));
+            Step { from: link.from, kind: link.kind, key, earlier }
         };
-        // If there is none here, an order without more severe classes has one.
-        let other = || {
-            let above = Bound::all().filter(|b| b.order == wanted.order && b.class < wanted.class);
-            let mut orders = orders.clone();
-            let graph =
-                self.avoid(index, &mut orders, above.last()?, limits, &mut |_| ()).ok()??;
-            exact(&classify(&graph, &limits.stop).ok()?, &orders)
-        };
-        let any = || found.iter().find(|cycle| wanted.covers(cycle.bound));
-        exact(found, orders)
-            .or_else(other)
-            .or_else(|| any().map(|cycle| merged(cycle, orders)))
-            .unwrap_or_default()
+        Cases(cycles.iter().map(|cycle| cycle.iter().map(step).collect()).collect())
     }
 
     /// Looks for an order of versions without cycles of a bound. If there is none, returns cycles of
@@ -283,16 +275,6 @@ impl Open {
         // One that needs no order is enough, and ends the search.
         let last = cycles.pop_if(|cycle| needs(cycle).is_empty());
         Ok(Settled::Unavoidable(last.map_or(cycles, |cycle| vec![cycle])))
-    }
-
-    /// The transaction that wrote a version.
-    pub(crate) fn writer(&self, version: u32) -> u32 {
-        self.versions[version as usize].writer
-    }
-
-    /// The object of a version.
-    pub(crate) fn object(&self, version: u32) -> u32 {
-        self.versions[version as usize].object
     }
 
     /// Looks for an order of versions without cycles of a bound, and returns its dependencies; `None`

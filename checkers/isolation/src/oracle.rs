@@ -5,12 +5,14 @@
 //! | [`replay`] | running whole transactions on a store in every order, for serializability and snapshot isolation |
 //! | [`axioms`] | trying every order of commits with the definition of each level |
 //! | [`stores`] | nothing: simulates a store of each level, whose histories are therefore valid |
+//! | [`replicas`] | nothing: simulates the protocols of replicated stores |
 //!
 //! The first two share only [`Small`], the history, and must agree where both decide. A transaction
 //! of unknown outcome may count, at any later time, or not; nothing is known of what it read.
 
 pub(crate) mod axioms;
 pub(crate) mod replay;
+pub(crate) mod replicas;
 pub(crate) mod stores;
 pub(crate) mod tests;
 
@@ -20,7 +22,8 @@ use rustc_hash::FxHashMap;
 /// An isolation level that brute force decides; each implies those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
-    /// Reads see the last write of a committed transaction, and no cycle of reads and writes.
+    /// Reads see the last write of their own transaction, or else that of a committed one, and there is
+    /// no cycle of reads and writes.
     ReadCommitted,
     /// After a transaction was read from, its other writes are visible to later reads.
     MonotonicAtomicView,
@@ -48,7 +51,8 @@ impl Level {
     ];
 }
 
-/// Which transactions must be visible to later ones, whatever they read.
+/// Which transactions commit before others, whatever these read. From read atomic on they are also
+/// visible to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Order {
     /// None.
@@ -62,6 +66,27 @@ pub(crate) enum Order {
 impl Order {
     pub(crate) const ALL: [Order; 3] = [Order::Free, Order::Session, Order::RealTime];
 }
+
+/// The levels that brute force decides, by name. Transactional causal consistency includes sessions.
+pub(crate) const DECIDED: [(&str, Level, Order); 17] = [
+    ("read-committed", Level::ReadCommitted, Order::Free),
+    ("strong-session-read-committed", Level::ReadCommitted, Order::Session),
+    ("strong-read-committed", Level::ReadCommitted, Order::RealTime),
+    ("monotonic-atomic-view", Level::MonotonicAtomicView, Order::Free),
+    ("strong-session-monotonic-atomic-view", Level::MonotonicAtomicView, Order::Session),
+    ("read-atomic", Level::ReadAtomic, Order::Free),
+    ("strong-session-read-atomic", Level::ReadAtomic, Order::Session),
+    ("causal-cerone", Level::Causal, Order::Free),
+    ("causal", Level::Causal, Order::Session),
+    ("parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Free),
+    ("strong-session-parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Session),
+    ("snapshot-isolation", Level::Snapshot, Order::Free),
+    ("strong-session-snapshot-isolation", Level::Snapshot, Order::Session),
+    ("strong-snapshot-isolation", Level::Snapshot, Order::RealTime),
+    ("serializable", Level::Serializable, Order::Free),
+    ("strong-session-serializable", Level::Serializable, Order::Session),
+    ("strict-serializable", Level::Serializable, Order::RealTime),
+];
 
 /// A small history of transactions on lists or registers.
 #[derive(Debug)]

@@ -5,24 +5,28 @@
 //! | `rows` | the transactions |
 //! | `reads` | which versions of rows they can have read |
 //! | `explained` | the cycles of dependencies, for every way to explain the reads |
+//! | `views` | the same for the levels that classes of cycles do not decide |
+//! | `evidence` | reads and dependencies in words |
 
+mod evidence;
 mod explained;
 mod reads;
 mod rows;
 #[cfg(test)]
 mod tests;
+mod views;
 
 use danso_checkers_common::known::{Fit, Known};
 use danso_checkers_common::spec::Spec;
-use danso_vocab::{Checker, History, Limits, Op};
+use danso_vocab::{Checker, History, Limits, Op, ParamSpec};
 
 use super::checker::{Isolation, Model, Transactional};
-use super::explain::{anomaly, steps};
-use super::graph::Kinds;
+use super::explain::anomaly;
+use super::initial::{self, Initial};
 use super::levels::{self, Standing};
 use super::registers::Assumptions;
 use super::report::{LATE, Report};
-use explained::Explained;
+use explained::{Explained, TOO_MANY};
 use reads::Reads;
 use rows::{Rows, is_txn};
 
@@ -36,12 +40,19 @@ pub struct RowObjects;
 
 const NAME: &str = "closed-predicate";
 
+const PARAMS: &[ParamSpec] = &{
+    let [consistency, models, anomalies] = levels::PARAMS else { panic!() };
+    [*consistency, *models, *anomalies, initial::PARAM]
+};
+
 /// The checker `closed-predicate`.
 pub const CLOSED_PREDICATE: Spec<dyn Checker> = Spec {
     name: NAME,
     about: "txn [[insert k v] [rp [= v] nil] …]: searches for rows satisfy their isolation level",
-    params: levels::PARAMS,
-    make: |params| ClosedPredicate::make(params, Assumptions::default()),
+    params: PARAMS,
+    make: |params| {
+        ClosedPredicate::make(params, Assumptions::default(), Initial::from_params(params))
+    },
 };
 
 impl Transactional for RowObjects {
@@ -51,7 +62,11 @@ impl Transactional for RowObjects {
         anomalies: &levels::ROW_ANOMALIES,
         // Without what searches miss.
         bytes: 2_000,
-        known: Known { names: &["txn"], certain: &["internal", "future-read"], before: &[] },
+        known: Known {
+            names: &["txn"],
+            certain: &["missed-own-write", "internal", "future-read"],
+            before: &[],
+        },
         fit: |op| if is_txn(op) { Fit::Known } else { Fit::other(op) },
         examine,
         proofs: None,
@@ -61,10 +76,11 @@ impl Transactional for RowObjects {
 fn examine(
     history: &History,
     _: Assumptions,
+    initial: &Initial,
     limits: &Limits,
     report: &mut Report<'_>,
 ) -> Result<Standing, String> {
-    let rows = Rows::new(history)?;
+    let rows = Rows::new(history, initial)?;
     let reads = Reads::new(&rows, limits)?;
     report.stat("transactions", rows.txns.len());
     for fault in &reads.faults {
@@ -74,21 +90,19 @@ fn examine(
             anomaly(fault.name, Some(&rows.key(fault.key).into()), &ops, reads.because(fault))
         });
     }
+    if initial.is_nil() && !rows.has_initial {
+        report.advise("invented-value", || initial::hint(reads.unwritten()));
+    }
     if reads.is_empty() && !report.is_violated() {
         return Err("no transaction depends on another one, so nothing was tested".to_owned());
     }
     let explained = Explained::new(&rows, &reads, limits).map_err(|_| LATE.to_owned())?;
-    for (name, cycle, places) in explained.cycles() {
-        report.anomaly(name, || {
-            let show = |txn: u32| (rows.txns[txn as usize].op, rows.summary(txn));
-            let why = |from, to, kind: Kinds| reads.why(places, from, to, kind.has(Kinds::WW));
-            steps(name, cycle, &show, &why)
-        });
+    for (name, refutation) in explained.cycles() {
+        report.anomaly(name, || refutation.explain(name, &reads, &limits.stop));
     }
-    let mut standing = Standing::new(report.names());
-    standing.allow_by_cycles(|level| {
-        let why = "too many versions of rows explain what the searches did not find";
-        (!explained.allows(level)).then_some(why)
-    });
+    let mut standing = Standing::with_searches(report.names());
+    standing.allow_by_cycles(|level| (!explained.allows(level)).then_some(TOO_MANY));
+    let decide = |view| views::decide(view, &reads, &explained, &limits.stop);
+    super::views::judge(&mut standing, report, decide);
     Ok(standing)
 }

@@ -7,16 +7,19 @@
 //! **Invalid.** Either a read is compared with the definition of its anomaly (`reads`), or each
 //! dependency of a cycle is derived again from what was read and written (`cycles`). Some need an
 //! order of two versions that no read shows. Then every such order must have one of the cycles, each
-//! of which the same level must prohibit; orders are tried, but only of the pairs in the proof.
+//! of which the same level must prohibit; orders are tried, but only of the pairs in the proof. Levels
+//! below snapshot isolation prohibit only some cycles with one rw dependency (`views`).
 
 pub(super) mod cycles;
 pub(super) mod facts;
 mod reads;
 mod replay;
+mod views;
 
 use danso_vocab::certificate::{Claim, Rejected, TxnProof};
 use danso_vocab::{History, OpId, Verdict};
 
+use super::initial::Initial;
 use super::levels::Requirement;
 use super::registers::Assumptions;
 use super::txns::Objects;
@@ -28,6 +31,7 @@ pub(super) struct Subject<'r> {
     pub(super) objects: Objects,
     pub(super) requirement: &'r Requirement,
     pub(super) assumptions: Assumptions,
+    pub(super) initial: &'r Initial,
 }
 
 /// The levels that an order of whole transactions can prove, and those that an order of their starts
@@ -57,7 +61,7 @@ pub(super) fn verify(
     history: &History,
     proof: &TxnProof,
 ) -> Result<Claim, Rejected> {
-    let facts = Facts::new(history, subject.objects, subject.assumptions)?;
+    let facts = Facts::new(history, subject)?;
     let replayed = |events: &[OpId], snapshots: bool| {
         let time = replay::replay(&facts, events)?;
         let level = LEVELS[usize::from(snapshots)][time];

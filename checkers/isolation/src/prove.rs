@@ -5,19 +5,22 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-use danso_checkers_common::minimize::minimize;
 use danso_vocab::certificate::{Dependency, DependencyKind, Rejected, TxnProof};
 use danso_vocab::{Anomaly, Finding, History, Limits, OpId, Verdict};
+use rustc_hash::FxHashSet;
 
+use super::cases::{Cases, Evidence, Step, with_next};
 use super::classes::{Bound, Class, Order};
 use super::graph::Kinds;
 use super::lists::Lists;
-use super::open::{Link, Open, Settled};
-use super::proof::cycles::is_certain;
+use super::open::{Open, Settled, Undecided};
 use super::proof::facts::Facts;
 use super::proof::{LEVELS, Subject, verify};
-use super::registers::Registers;
+use super::registers::{RegisterEvidence, Registers};
+use super::report::LATE;
 use super::txns::{Objects, Txns};
+use super::views::{VIEWS, View};
+use super::weak::Flow;
 use schedule::schedule;
 
 const ORDERS: [Order; 3] = [Order::Data, Order::Process, Order::Realtime];
@@ -35,26 +38,34 @@ pub(super) fn prove(
     if finding.verdict == Verdict::Unknown {
         return Err(finding.reason.clone());
     }
-    let txns = Txns::new(history, subject.objects)?;
-    let (open, committed) = match subject.objects {
+    let txns = Txns::with_initial(history, subject.objects, subject.initial)?;
+    let run = |open, committed, evidence: &dyn Evidence, flow: &dyn Fn() -> Flow| {
+        let prover =
+            Prover { subject, history, txns: &txns, open, committed, evidence, flow, limits };
+        if finding.verdict == Verdict::Valid {
+            prover.order()
+        } else {
+            prover.contradiction(finding)
+        }
+    };
+    match subject.objects {
         Objects::Lists => {
             let lists = Lists::new(&txns)?;
-            (lists.open(), lists.all_committed().collect())
+            run(lists.open(), lists.all_committed().collect(), &lists, &|| lists.flow())
         }
         Objects::Registers => {
-            let registers = Registers::new(&txns);
+            let (registers, assumptions) = (Registers::new(&txns), subject.assumptions);
             if registers.is_numbered() {
                 return Err(
                     "a history with the database's version numbers has no certificate".into()
                 );
             }
-            let (open, _) = registers.open(subject.assumptions);
-            let all = 0..txns.len() as u32;
-            (open, all.filter(|txn| registers.committed(*txn)).collect())
+            let (open, _) = registers.open(assumptions);
+            let committed = (0..txns.len() as u32).filter(|txn| registers.committed(*txn));
+            let evidence = RegisterEvidence::new(&registers, assumptions);
+            run(open, committed.collect(), &evidence, &|| registers.flow(assumptions))
         }
-    };
-    let prover = Prover { subject, history, txns: &txns, open, committed, limits };
-    if finding.verdict == Verdict::Valid { prover.order() } else { prover.contradiction(finding) }
+    }
 }
 
 struct Prover<'p, 'h> {
@@ -64,6 +75,8 @@ struct Prover<'p, 'h> {
     open: Open,
     /// The transactions that took effect.
     committed: Vec<u32>,
+    evidence: &'p dyn Evidence,
+    flow: &'p dyn Fn() -> Flow,
     limits: &'p Limits,
 }
 
@@ -107,16 +120,16 @@ impl Prover<'_, '_> {
     /// A proof of one of the anomalies, the most severe one for which there is one.
     fn contradiction(&self, finding: &Finding) -> Result<TxnProof, String> {
         let mut reason = None;
-        let mut tried = Vec::new();
         for anomaly in &finding.anomalies {
-            let bound = Bound::all().find(|bound| anomaly.name == bound.name());
-            if bound.is_some() && tried.contains(&bound) {
-                continue;
+            if self.limits.stop.is_tripped() {
+                return Err(LATE.to_owned());
             }
-            tried.push(bound);
-            let proof = match bound {
-                Some(bound) => self.cycles(bound),
-                None => Ok(self.anomaly(anomaly)),
+            let bound = Bound::all().find(|bound| anomaly.name == bound.name());
+            let view = VIEWS.into_iter().find(|view| anomaly.name == view.anomaly);
+            let proof = match (bound, view) {
+                (Some(bound), _) => self.cycles(bound, anomaly).and_then(|c| self.proof(&c)),
+                (_, Some(view)) => self.violation(view).and_then(|cases| self.proof(&cases)),
+                _ => Ok(self.anomaly(anomaly)),
             };
             let checked = proof.and_then(|proof| {
                 let checked = verify(self.subject, self.history, &proof);
@@ -127,6 +140,9 @@ impl Prover<'_, '_> {
                 Err(why) => _ = reason.get_or_insert((&anomaly.name, why)),
             }
         }
+        if self.limits.stop.is_tripped() {
+            return Err(LATE.to_owned());
+        }
         let (name, why) = reason.ok_or("the history has no anomaly")?;
         Err(format!("there is no proof of {name} yet: {why}"))
     }
@@ -135,73 +151,71 @@ impl Prover<'_, '_> {
         let (name, key) = (anomaly.name.to_string(), anomaly.key.clone().unwrap_or_default());
         let mut ops = anomaly.ops.clone();
         if name == "cyclic-versions"
-            && let [one, two] = ops[..]
+            && let [one, two, ..] = ops[..]
         {
             let (kind, key, version) = (DependencyKind::Ww, Some(key), None);
             let step = |op| Dependency { op, kind, key: key.clone(), version };
             return TxnProof::Cycles(vec![vec![step(one), step(two)]]);
         }
-        if name == "G1a" {
-            // The other one failed.
-            ops.truncate(1);
-        }
+        // The others only show who wrote or read a value, or failed.
+        let of_two = ["G1b", "incompatible-order", "lost-update"].contains(&name.as_str());
+        ops.truncate(if of_two { 2 } else { 1 });
         TxnProof::Anomaly { name, key, ops }
     }
 
-    /// Cycles of which each order of versions has one.
-    fn cycles(&self, bound: Bound) -> Result<TxnProof, String> {
-        let cycles = match self.open.settle(bound, self.limits) {
-            Ok(Settled::Unavoidable(cycles)) => cycles,
-            Ok(Settled::Avoidable(_)) => return Err("some order has no such cycle".to_owned()),
-            Err(why) => return Err(why.words().to_owned()),
-        };
-        let (objects, assumptions) = (self.subject.objects, self.subject.assumptions);
-        let facts =
-            Facts::new(self.history, objects, assumptions).map_err(|why| why.to_string())?;
-        let cycles = cycles.iter().map(|cycle| {
-            let cycle = self.dependencies(&facts, cycle);
-            let needs = facts.needs(&cycle).map_err(|why| why.to_string())?;
-            Ok((cycle, needs))
-        });
-        let (cycles, needs): (Vec<_>, Vec<_>) =
-            cycles.collect::<Result<Vec<_>, String>>()?.into_iter().unzip();
-        // Fewer cycles, of which every order of versions still has one.
-        let kept = minimize(&(), vec![true; cycles.len()], &self.limits.stop, |kept| {
-            let rest = needs.iter().zip(kept).filter(|(_, kept)| **kept);
-            is_certain(&rest.map(|(needs, _)| needs.clone()).collect::<Vec<_>>()) == Ok(true)
-        });
-        let kept = cycles.into_iter().zip(kept).filter(|(_, kept)| *kept);
-        Ok(TxnProof::Cycles(kept.map(|(cycle, _)| cycle).collect()))
+    /// Cycles of which each order of versions has one. The transactions of the anomaly have them on their
+    /// own, which saves a search of the whole history.
+    fn cycles(&self, bound: Bound, anomaly: &Anomaly) -> Result<Cases, String> {
+        let named: FxHashSet<OpId> = anomaly.ops.iter().copied().collect();
+        let is_named = |txn: &u32| named.contains(&self.txns.op(*txn).id());
+        let named = self.committed.iter().copied().filter(is_named);
+        let named: Vec<(u32, u32)> = self.txns.processes(named).collect();
+        let words = |why: Undecided| why.words().to_owned();
+        if let Some(cycles) = self.open.refute_among(&named, bound, self.limits).map_err(words)? {
+            return Ok(self.open.cases(&cycles));
+        }
+        match self.open.settle(bound, self.limits).map_err(words)? {
+            Settled::Unavoidable(cycles) => Ok(self.open.cases(&cycles)),
+            Settled::Avoidable(_) => Err("some order has no such cycle".to_owned()),
+        }
     }
 
-    fn dependencies(&self, facts: &Facts<'_>, cycle: &[Link]) -> Vec<Dependency> {
-        let next = cycle.iter().cycle().skip(1);
-        let step = |(link, next): (&Link, &Link)| {
-            let op = self.txns.op(link.from).id();
-            let kind = match link.kind {
-                Kinds::WW => DependencyKind::Ww,
-                Kinds::WR => DependencyKind::Wr,
-                Kinds::RW => DependencyKind::Rw,
-                Kinds::PROCESS => DependencyKind::Process,
-                _ => DependencyKind::RealTime,
-            };
-            let step = |key, version| Dependency { op, kind, key, version };
-            let key = |key| Some(self.txns.key(key).into_owned());
-            if let Some((first, last)) = link.versions {
-                let version = first.filter(|_| {
-                    kind == DependencyKind::Rw && self.subject.objects == Objects::Registers
-                });
-                let version = version.map(|version| self.txns.op(self.open.writer(version)).id());
-                return step(key(self.open.object(last)), version);
-            }
-            if matches!(kind, DependencyKind::Process | DependencyKind::RealTime) {
-                return step(None, None);
-            }
-            // The object on which the next one certainly depends on this one.
-            let mut keys = self.txns.mops(link.from).iter().map(|mop| step(key(mop.key()), None));
-            let found = keys.find(|step| facts.is_certain(step, self.txns.op(next.from).id()));
-            found.unwrap_or_else(|| step(None, None))
+    /// The same for a level that no class of cycles decides.
+    fn violation(&self, view: View) -> Result<Cases, String> {
+        let found = view.violation(&(self.flow)(), &self.limits.stop).map_err(|_| LATE)?;
+        found.ok_or_else(|| format!("the history satisfies {}", view.name))
+    }
+
+    fn proof(&self, cases: &Cases) -> Result<TxnProof, String> {
+        let facts = Facts::new(self.history, self.subject).map_err(|why| why.to_string())?;
+        let Cases(cycles) = cases.reduced(self.evidence, &self.limits.stop);
+        let dependencies = |cycle: &Vec<Step>| {
+            with_next(cycle).map(|(step, to)| self.dependency(&facts, step, to)).collect()
         };
-        cycle.iter().zip(next).map(step).collect()
+        Ok(TxnProof::Cycles(cycles.iter().map(dependencies).collect()))
+    }
+
+    fn dependency(&self, facts: &Facts<'_>, step: Step, to: u32) -> Dependency {
+        let id = |txn: u32| self.txns.op(txn).id();
+        let kind = match step.kind {
+            Kinds::WW => DependencyKind::Ww,
+            Kinds::WR => DependencyKind::Wr,
+            Kinds::RW => DependencyKind::Rw,
+            Kinds::PROCESS => DependencyKind::Process,
+            _ => DependencyKind::RealTime,
+        };
+        let has_version = kind == DependencyKind::Rw && self.subject.objects == Objects::Registers;
+        let version = step.earlier.filter(|_| has_version).map(id);
+        let on = |key: Option<u32>| {
+            let key = key.map(|key| self.txns.key(key).into_owned());
+            Dependency { op: id(step.from), kind, key, version }
+        };
+        if step.key.is_some() || matches!(kind, DependencyKind::Process | DependencyKind::RealTime)
+        {
+            return on(step.key);
+        }
+        // The object on which the next one certainly depends on this one.
+        let mut all = self.txns.mops(step.from).iter().map(|mop| on(Some(mop.key())));
+        all.find(|found| facts.is_certain(found, id(to))).unwrap_or_else(|| on(None))
     }
 }

@@ -14,6 +14,7 @@
 //! | a transaction that reads and then writes installs a later version | with `wfr-keys` |
 
 pub(crate) mod accesses;
+mod evidence;
 mod given;
 mod precedence;
 mod schedule;
@@ -29,6 +30,7 @@ use super::graph::Kinds;
 use super::open::Open;
 use super::txns::{Mop, NIL_VALUE, Txns};
 use super::weak::{Flow, INITIAL};
+pub(crate) use evidence::RegisterEvidence;
 pub(crate) use given::Assumptions;
 
 /// No transaction, no version.
@@ -103,11 +105,16 @@ impl<'t, 'h> Registers<'t, 'h> {
         // By register: the transaction, and the value that it must read next.
         let txns = self.txns;
         let mut known = vec![(NONE, NIL_VALUE); txns.keys()];
+        // By register: the transaction that wrote it last, and the value.
+        let mut written = known.clone();
         for txn in 0..txns.len() as u32 {
             let mops = if txns.status(txn) == Status::Ok { txns.mops(txn) } else { &[] };
             for (at, mop) in mops.iter().enumerate() {
                 match *mop {
-                    Mop::Write { key, value } => known[key as usize] = (txn, value),
+                    Mop::Write { key, value } => {
+                        known[key as usize] = (txn, value);
+                        written[key as usize] = (txn, value);
+                    }
                     Mop::Read { key, value } => {
                         let (by, must) = known[key as usize];
                         let first = by != txn;
@@ -115,7 +122,12 @@ impl<'t, 'h> Registers<'t, 'h> {
                             let kind = FaultKind::Internal { must };
                             self.faults.push(Fault { kind, txn, other: None, key, value });
                         }
-                        if mops[..at].contains(&Mop::Write { key, value }) {
+                        let (writer, own) = written[key as usize];
+                        if writer == txn && own != value {
+                            let kind = FaultKind::MissedOwnWrite { own };
+                            self.faults.push(Fault { kind, txn, other: None, key, value });
+                        }
+                        if writer == txn && mops[..at].contains(&Mop::Write { key, value }) {
                             continue;
                         }
                         known[key as usize] = (txn, value);
@@ -293,9 +305,9 @@ impl<'t, 'h> Registers<'t, 'h> {
             }
             flow.next();
         }
-        let writer = |version: u32| self.versions[version as usize].writer;
         for (before, after) in given::orders(self, assumptions).0 {
-            flow.precedes(writer(before), writer(after));
+            let (before, after) = (self.versions[before as usize], self.versions[after as usize]);
+            flow.precedes(before.key, before.writer, after.writer);
         }
         flow.sessions(|txn| self.txns.process(txn));
         flow

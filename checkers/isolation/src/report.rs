@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::lean::SortOn;
-use danso_vocab::{Anomaly, Finding, IsolationLevels, Name};
+use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
 
 use super::faults::{Fault, FaultKind};
-use super::levels::{Requirement, Standing, severity};
+use super::levels::{Requirement, Standing, reported, severity};
 use super::txns::Txns;
 
 /// Anomalies of each name that are shown; the finding has their number.
@@ -20,6 +20,8 @@ pub const LATE: &str = "out of time; raise --timeout";
 pub(crate) struct Report<'r> {
     requirement: &'r Requirement,
     shown: Vec<Anomaly>,
+    /// In a survey of all levels: one of each anomaly that is allowed.
+    examples: Vec<Anomaly>,
     found: BTreeMap<&'static str, u64>,
     /// Anomalies that may or may not exist, and why that is not known.
     undecided: Vec<(&'static str, &'static str)>,
@@ -30,15 +32,25 @@ impl<'r> Report<'r> {
     pub(crate) fn new(requirement: &'r Requirement) -> Report<'r> {
         let (shown, undecided) = (Vec::new(), Vec::new());
         let (found, stats) = (BTreeMap::new(), BTreeMap::new());
-        Report { requirement, shown, found, undecided, stats }
+        Report { requirement, shown, examples: Vec::new(), found, undecided, stats }
     }
 
     /// Adds an anomaly. `make` is called only if it is shown.
     pub(crate) fn anomaly(&mut self, name: &'static str, make: impl FnOnce() -> Anomaly) {
         let found = self.found.entry(name).or_default();
         *found += 1;
+        let make = || Anomaly { name: reported(name).into(), ..make() };
         if *found <= SHOWN && self.requirement.prohibits(name) {
             self.shown.push(make());
+        } else if *found == 1 && self.requirement.is_survey() {
+            self.examples.push(make());
+        }
+    }
+
+    /// Adds a line to the first anomaly of this name, if one is shown and there is something to add.
+    pub(crate) fn advise(&mut self, name: &str, advice: impl FnOnce() -> Option<String>) {
+        if let Some(anomaly) = self.shown.iter_mut().find(|anomaly| anomaly.name == name) {
+            anomaly.explain.extend(advice());
         }
     }
 
@@ -87,8 +99,9 @@ impl<'r> Report<'r> {
     ) -> (Finding, Option<IsolationLevels>) {
         self.shown.sort_on(|anomaly| severity(&anomaly.name));
         let counts = self.found.iter().filter(|(name, _)| self.requirement.prohibits(name));
-        let counts: Vec<String> = counts.map(|(name, count)| format!("{count} {name}")).collect();
-        let left_out = self.requirement.left_out(self.found.keys().copied());
+        let counts: Vec<String> =
+            counts.map(|(name, count)| format!("{count} {}", reported(name))).collect();
+        let left_out = self.requirement.left_out(self.found.keys().map(|name| reported(name)));
         let left_out = left_out.map(|(named, found)| {
             format!("whether there is also a {named} was not decided, because a {found} was found")
         });
@@ -118,6 +131,16 @@ impl<'r> Report<'r> {
             finding
         } else if let Some(why) = why {
             Finding::unknown(checker, why)
+        } else if self.requirement.is_survey() {
+            // They show why the stronger levels do not hold.
+            let is_reason = |anomaly: &Anomaly| {
+                let status = LevelStatus::RuledOut { anomaly: anomaly.name.clone() };
+                let mut weakest = levels.iter().flat_map(|levels| levels.weakest_ruled_out());
+                weakest.any(|level| level.status == status)
+            };
+            self.examples.retain(is_reason);
+            self.examples.sort_by_key(|anomaly| severity(&anomaly.name));
+            Finding { anomalies: self.examples, ..Finding::valid(checker, "no level was required") }
         } else {
             let names: Vec<&str> = self.requirement.levels().collect();
             let what = if names.is_empty() { "no such anomaly".into() } else { names.join(", ") };
@@ -131,7 +154,7 @@ impl<'r> Report<'r> {
         };
         finding.stats = self.stats;
         for (name, count) in self.found {
-            finding.stats.insert(name.into(), count);
+            *finding.stats.entry(reported(name).into()).or_default() += count;
         }
         (finding, levels)
     }

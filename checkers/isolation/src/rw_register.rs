@@ -4,18 +4,22 @@ use danso_checkers_common::known::Known;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, ParamSpec};
 
+use super::cases::{Cases, Evidence};
 use super::checker::{Isolation, Model, Transactional};
 use super::classes::{Bound, Class, Order};
-use super::cycles::Path;
 use super::decide::Case;
+use super::explain::name_also;
+use super::faults::FaultKind;
 use super::graph::Kinds;
+use super::initial::{self, Initial};
 use super::levels::{self, Standing, level_prohibits};
 use super::list_append::fit;
-use super::open::{Link, Open, Settled, Undecided, every};
+use super::open::{Open, Settled, Undecided, every};
 use super::reach::Stopped;
-use super::registers::{Assumptions, Registers};
+use super::registers::{Assumptions, RegisterEvidence, Registers};
 use super::report::{LATE, Report};
-use super::txns::{Mop, Objects, Txns};
+use super::txns::{Mop, NIL_VALUE, Objects, Txns};
+use super::views;
 
 /// Decides which isolation levels allow a history of transactions that read and write registers:
 /// `txn [[w key value] [r key nil] …]`. No value that is read was
@@ -38,6 +42,7 @@ const PARAMS: &[ParamSpec] = &{
         *consistency,
         *models,
         *anomalies,
+        initial::PARAM,
         assumption("linearizable-keys", "assume that each register on its own is linearizable"),
         assumption("sequential-keys", "assume that each one is sequentially consistent"),
         assumption("wfr-keys", "assume that a transaction installs later versions than it read"),
@@ -55,7 +60,7 @@ pub const RW_REGISTER: Spec<dyn Checker> = Spec {
             linearizable_keys: params.flag("linearizable-keys")?,
             wfr_keys: params.flag("wfr-keys")?,
         };
-        RwRegister::make(params, assumptions)
+        RwRegister::make(params, assumptions, Initial::from_params(params))
     },
 };
 
@@ -67,7 +72,7 @@ impl Transactional for RegisterObjects {
         bytes: 1_000,
         known: Known {
             names: &["txn"],
-            certain: &["internal", "future-read"],
+            certain: &["missed-own-write", "internal", "future-read"],
             before: &["G1a", "G1b", "invented-value"],
         },
         fit,
@@ -79,14 +84,29 @@ impl Transactional for RegisterObjects {
 fn examine(
     history: &History,
     assumptions: Assumptions,
+    initial: &Initial,
     limits: &Limits,
     report: &mut Report<'_>,
 ) -> Result<Standing, String> {
-    let txns = Txns::new(history, Objects::Registers)?;
+    let txns = Txns::with_initial(history, Objects::Registers, initial)?;
     let registers = Registers::new(&txns);
     let (open, contradictions) = registers.open(assumptions);
-    for fault in registers.faults.iter().chain(&contradictions) {
+    let evidence = RegisterEvidence::new(&registers, assumptions);
+    for fault in &registers.faults {
         report.fault(&txns, fault)?;
+    }
+    if initial.is_nil() {
+        report.advise("invented-value", || hint(&txns, &registers));
+    }
+    for fault in &contradictions {
+        report.anomaly(fault.name(), || {
+            let mut anomaly = fault.explain(&txns);
+            for reason in evidence.contradiction(fault.key) {
+                name_also(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
+                anomaly.explain.push(reason.words);
+            }
+            anomaly
+        });
     }
     if let Some((value, one, two)) = registers.ambiguous {
         return Err(format!(
@@ -96,6 +116,8 @@ fn examine(
             txns.op(two).id()
         ));
     }
+    let flow = || registers.flow(assumptions);
+    let views = views::required(report.requirement(), &flow, &limits.stop);
     let greatest = |level: &str| Bound::all().filter(|b| level_prohibits(level, b.name())).last();
     let required = report.requirement().levels().filter_map(greatest);
     let wanted: Vec<Bound> = required.chain(every()).collect();
@@ -106,61 +128,32 @@ fn examine(
     let reads = Kinds::WR.and(Kinds::RW);
     let is_tested = nodes.any(|node| judged.graph.next(node).any(|(_, kind)| kind.has(reads)));
     let case = Case {
-        txns: &txns,
         judged,
         is_tested,
-        why: &|from, to, kind| why(&txns, from, to, kind),
-        lost_update: &|| lost_update(&registers.updates(assumptions), limits),
-        flow: &|| registers.flow(assumptions),
+        evidence: &evidence,
+        lost_update: &|order| lost_update(&registers.updates(assumptions), order, limits),
+        flow: &flow,
+        views,
     };
     case.decide(report, limits)
 }
 
-/// A cycle if every order of versions loses an update, given the dependencies where only those reads
+/// Cycles if every order of versions loses an update, given the dependencies where only those reads
 /// count whose transaction then writes the register. One with one `rw` means that another transaction
 /// wrote the register in between.
-fn lost_update(updates: &Open, limits: &Limits) -> Result<Option<Path>, Undecided> {
-    let bound = Bound { class: Class::GSingle, order: Order::Data };
-    let Settled::Unavoidable(cycles) = updates.settle(bound, limits)? else { return Ok(None) };
-    let is_lost = |cycle: &&Vec<Link>| cycle.iter().any(|link| link.kind.has(Kinds::RW));
-    let cycle = cycles.iter().find(is_lost).or(cycles.first()).into_iter().flatten();
-    Ok(Some(cycle.map(|link| (link.from, link.kind)).collect()))
+fn lost_update(updates: &Open, order: Order, limits: &Limits) -> Result<Option<Cases>, Undecided> {
+    Ok(match updates.settle(Bound { class: Class::GSingle, order }, limits)? {
+        Settled::Unavoidable(cycles) => Some(updates.cases(&cycles)),
+        Settled::Avoidable(_) => None,
+    })
 }
 
-/// Why one transaction depends on another.
-fn why(txns: &Txns<'_>, from: u32, to: u32, kind: Kinds) -> String {
-    let (a, b) = (txns.op(from).id(), txns.op(to).id());
-    let written = |txn: u32, key: u32| {
-        let last =
-            txns.mops(txn).iter().rev().find(|mop| mop.key() == key && mop.written().is_some());
-        last.and_then(|mop| mop.written()).map(|value| txns.value(value))
-    };
-    let reads = |txn: u32| {
-        txns.mops(txn).iter().filter_map(|mop| match *mop {
-            Mop::Read { key, value } => Some((key, value)),
-            _ => None,
-        })
-    };
-    let found = match kind {
-        Kinds::WR => reads(to).find_map(|(key, value)| {
-            let is_source = txns.mops(from).contains(&Mop::Write { key, value });
-            is_source.then(|| {
-                format!("{b} read {} from {}, which {a} wrote", txns.value(value), txns.key(key))
-            })
-        }),
-        Kinds::RW => reads(from).find_map(|(key, value)| {
-            let (later, value) = (written(to, key)?, txns.value(value));
-            let key = txns.key(key);
-            (later != value)
-                .then(|| format!("{a} read {value} from {key}, which {b} set to {later}"))
-        }),
-        _ => txns.mops(to).iter().find_map(|mop| {
-            let (later, earlier) = (txns.value(mop.written()?), written(from, mop.key())?);
-            Some(format!(
-                "{b} set {} to {later} after {a} set it to {earlier}",
-                txns.key(mop.key())
-            ))
-        }),
-    };
-    found.unwrap_or_else(|| format!("{b} depends on {a}"))
+/// A hint at `--initial`, if the values that no transaction wrote can be those of the beginning.
+fn hint(txns: &Txns<'_>, registers: &Registers<'_, '_>) -> Option<String> {
+    let unwritten = registers.faults.iter().filter(|fault| fault.kind == FaultKind::Unwritten);
+    let mops = (0..txns.len() as u32).flat_map(|txn| txns.mops(txn));
+    let nil = mops.filter(|mop| matches!(mop, Mop::Read { value: NIL_VALUE, .. }));
+    let reads = unwritten.map(|fault| (fault.key, fault.value));
+    let reads = reads.chain(nil.map(|mop| (mop.key(), NIL_VALUE)));
+    initial::hint(reads.map(|(key, value)| (key, txns.value(value).into_owned())))
 }

@@ -1,6 +1,9 @@
 //! Which levels the checkers of lists and registers find, compared with brute force.
 
+mod explanations;
+mod initial;
 mod live;
+mod stores;
 mod strengths;
 
 use std::collections::BTreeMap;
@@ -21,27 +24,10 @@ use super::lists::Lists;
 use super::open::Judged;
 use super::oracle::stores::{Kind, random};
 use super::oracle::tests::{recorded, shape};
-use super::oracle::{Level, Order, Small, axioms};
+use super::oracle::{DECIDED, Level, Order, Small, axioms};
 use super::report::{LATE, Report};
 use super::txns::{Objects, Txns};
-use super::{ListAppend, RwRegister};
-
-/// The levels that brute force decides.
-const DECIDED: [(&str, Level, Order); 13] = [
-    ("read-committed", Level::ReadCommitted, Order::Free),
-    ("monotonic-atomic-view", Level::MonotonicAtomicView, Order::Free),
-    ("read-atomic", Level::ReadAtomic, Order::Free),
-    ("causal", Level::Causal, Order::Free),
-    ("parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Free),
-    ("snapshot-isolation", Level::Snapshot, Order::Free),
-    ("serializable", Level::Serializable, Order::Free),
-    ("strong-session-read-committed", Level::ReadCommitted, Order::Session),
-    ("strong-session-snapshot-isolation", Level::Snapshot, Order::Session),
-    ("strong-session-serializable", Level::Serializable, Order::Session),
-    ("strong-read-committed", Level::ReadCommitted, Order::RealTime),
-    ("strong-snapshot-isolation", Level::Snapshot, Order::RealTime),
-    ("strict-serializable", Level::Serializable, Order::RealTime),
-];
+use super::{CLOSED_PREDICATE, LIST_APPEND, ListAppend, RW_REGISTER, RwRegister};
 
 /// Whether a status is ruled out, allowed or undecided, and whether the truth may be this.
 pub(super) fn judged(status: &LevelStatus, truth: bool) -> (usize, bool) {
@@ -59,6 +45,32 @@ fn check(history: &History, lists: bool) -> (Finding, Option<IsolationLevels>) {
     }
 }
 
+/// The checker of lists, of registers, or else of rows.
+pub(super) fn checker(lists: Option<bool>, params: &[(&str, Value)]) -> Box<dyn Checker> {
+    let spec =
+        lists.map_or(CLOSED_PREDICATE, |lists| if lists { LIST_APPEND } else { RW_REGISTER });
+    let params = params.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
+    spec.checker(&params.collect()).unwrap()
+}
+
+/// All levels, with all anomalies.
+pub(super) fn survey(history: &History, lists: Option<bool>) -> (Finding, Option<IsolationLevels>) {
+    let all = ("consistency", "all, strict-serializable".into());
+    checker(lists, &[all]).check_levels(history, &Limits::default())
+}
+
+pub(super) fn status(levels: &IsolationLevels, name: &str) -> LevelStatus {
+    let found = levels.levels.iter().find(|level| level.name == name);
+    found.map_or(LevelStatus::Undecided, |level| level.status.clone())
+}
+
+/// Events with the same timestamp are concurrent even if one process caused both. In this history the
+/// order of a process is part of real-time order.
+fn untied(history: &History) -> History {
+    let events = events_of(history).into_iter().map(|(_, event)| event);
+    History::from_events((0..).map(Time).zip(events)).unwrap()
+}
+
 fn level<'l>(levels: &'l IsolationLevels, name: &str) -> &'l IsolationLevel {
     levels.levels.iter().find(|level| level.name == name).unwrap()
 }
@@ -71,12 +83,8 @@ fn levels_are_those_of_brute_force() {
     for _ in 0..cases(60_000) {
         let kind = Kind { repeats: rng.chance(1, 16), ..Kind::random(&mut rng) };
         let shape = shape(&mut rng);
-        // Events with the same timestamp are concurrent even if one process caused both; here the
-        // order of a process is part of real-time order.
-        let events = events_of(&random(&mut rng, shape, kind));
-        let events = (0..).map(Time).zip(events.into_iter().map(|(_, event)| event));
-        let history = History::from_events(events).unwrap();
-        let (finding, levels) = check(&history, kind.lists);
+        let history = untied(&random(&mut rng, shape, kind));
+        let (finding, levels) = survey(&history, Some(kind.lists));
         if kind.lists {
             truth::hold(truth::LISTS, &history, &finding);
         }
@@ -86,21 +94,20 @@ fn levels_are_those_of_brute_force() {
         };
         let small = Small::new(&history);
         let strict = axioms::holds(&small, Level::Serializable, Order::RealTime);
-        let mut compare = |name: &'static str, truth: bool, is_other: bool| {
-            let found = level(levels, name);
-            let (place, is_right) = judged(&found.status, truth);
-            let show = || format!("{name} {truth} {found:?}\n{finding:#?}\n{}", show(&history));
-            assert!(is_right || is_other, "{}", show());
+        let mut compare = |name: &'static str, truth: bool| {
+            let found = status(levels, name);
+            let (place, is_right) = judged(&found, truth);
+            assert!(is_right, "{name} {truth} {found:?}\n{finding:#?}\n{}", show(&history));
             seen.entry(name).or_default()[place] += 1;
         };
-        // A transaction that does not read its own writes contradicts read atomic, but the oracle
-        // expects lists to have all of a transaction's elements at weaker levels, too.
-        let is_internal = kind.lists && finding.stats.contains_key("internal");
         for (name, level, order) in DECIDED {
-            let truth = strict || axioms::holds(&small, level, order);
-            compare(name, truth, is_internal && level < Level::ReadAtomic);
+            compare(name, strict || axioms::holds(&small, level, order));
         }
-        compare("cursor-stability", strict || axioms::keeps_updates(&small), is_internal);
+        for (name, order) in
+            [("cursor-stability", Order::Free), ("strong-session-cursor-stability", Order::Session)]
+        {
+            compare(name, strict || axioms::keeps_updates(&small, order));
+        }
     }
     println!("{seen:#?}");
     let undecided: u32 = seen.values().map(|[.., undecided]| undecided).sum();
@@ -127,7 +134,7 @@ fn verdicts_are_right_where_elle_is_wrong() {
 }
 
 /// A history of transactions one after the other, in EDN: the outcome, and the micro-operations.
-fn script(txns: &[(&str, &str)]) -> History {
+pub(super) fn script(txns: &[(&str, &str)]) -> History {
     let events = txns.iter().enumerate().map(|(process, (outcome, mops))| {
         let event =
             |kind: &str| format!("{{:process {process}, :type :{kind}, :f :txn, :value {mops}}}\n");
@@ -203,14 +210,14 @@ fn what_is_proved_remains_when_the_time_is_up() {
         let graph = edges.finish();
         let cycles = classify(&graph, &Stop::default()).unwrap();
         assert!(cycles.iter().any(|cycle| cycle.bound.name() == "G-nonadjacent"));
-        let mut judged = Judged { cycles, in_any_order: vec![], undecided: vec![], graph };
+        let mut judged = Judged { cycles, evidence: vec![], undecided: vec![], graph };
         judge_snapshots(&lists, &mut judged, &limits);
         let case = Case {
-            txns: &txns,
             judged,
             is_tested: true,
-            why: &|from, to, kind| lists.why(from, to, kind),
-            lost_update: &|| Ok(lists.lost_update()),
+            evidence: &lists,
+            lost_update: &|order| Ok(lists.lost_update(order)),
+            views: Vec::new(),
             flow: &|| lists.flow(),
         };
         let standing = case.decide(&mut report, &limits).unwrap();
@@ -229,4 +236,31 @@ fn an_anomaly_that_may_exist_is_not_excluded() {
     let (finding, _) = report.finish("list-append", Ok(Standing::new([])));
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(finding.reason.contains("whether there is a G-single"), "{}", finding.reason);
+}
+
+#[test]
+fn all_lists_the_levels_and_requires_only_that_one_holds() {
+    let all = checker(Some(true), &[("consistency", "all".into())]);
+    let (finding, levels) = all.check_levels(&script(&FORK), &Limits::default());
+    let levels = levels.unwrap();
+    assert_eq!((finding.verdict, levels.required.len()), (Verdict::Valid, 0));
+    assert_eq!(finding.anomalies[0].name, "G-nonadjacent");
+    assert_eq!(status(&levels, "strong-session-consistent-view"), LevelStatus::Allowed);
+    let invented = script(&[("ok", "[[:r :x [1]]]")]);
+    assert_eq!(all.check(&invented, &Limits::default()).verdict, Verdict::Invalid);
+}
+
+#[test]
+fn a_required_weak_level_is_decided_although_the_search_for_others_gives_up() {
+    let history = script(&[
+        ("ok", "[[:w :x 1] [:w :y 1]]"),
+        ("ok", "[[:w :x 2] [:w :z 1]]"),
+        ("ok", "[[:r :x 1] [:w :x 3] [:r :z nil]]"),
+        ("ok", "[[:r :x 2] [:w :x 4] [:r :y nil]]"),
+    ]);
+    let causal = checker(Some(false), &[("consistency", "causal".into())]);
+    let (finding, levels) =
+        causal.check_levels(&history, &Limits { states: 0, ..Limits::default() });
+    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
+    assert_eq!(status(&levels.unwrap(), "parallel-snapshot-isolation"), LevelStatus::Undecided);
 }

@@ -1,90 +1,103 @@
-//! Anomalies of the levels that cycles of dependencies do not decide: monotonic atomic view, read
-//! atomic and causal consistency.
+//! The levels that classes of cycles do not decide: monotonic atomic view, read atomic and causal
+//! consistency, each with and without the order of processes.
 
 use danso_vocab::{Anomaly, Stop};
 
-use super::explain::anomaly;
-use super::levels::Standing;
+use super::cases::Cases;
+use super::levels::{Requirement, Standing};
 use super::reach::Stopped;
-use super::report::{LATE, Report};
-use super::txns::Txns;
-use super::weak::{Breach, Flow, Level, Search, Why};
+use super::report::Report;
+use super::weak::{Flow, Level, breach};
 
-/// The levels, the weakest first, each with the anomaly that it prohibits.
-const VIEWS: [(&str, Level, &str); 3] = [
-    ("monotonic-atomic-view", Level::MonotonicAtomicView, "observed-transaction-vanishes"),
-    ("read-atomic", Level::ReadAtomic, "fractured-read"),
-    ("causal", Level::Causal, "causality-violation"),
-];
+/// One of these levels.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct View {
+    pub(crate) name: &'static str,
+    pub(crate) level: Level,
+    /// Whether the order of each process counts.
+    sessions: bool,
+    /// The anomaly that violates it and no weaker level.
+    pub(crate) anomaly: &'static str,
+}
 
-/// Decides these levels, unless they are decided already.
-pub(crate) fn judge(
-    txns: &Txns<'_>,
-    flow: &dyn Fn() -> Flow,
-    standing: &mut Standing,
-    report: &mut Report<'_>,
-    stop: &Stop,
-) {
-    const SEVERE: &str = "a more severe anomaly was found";
-    if VIEWS.iter().all(|(level, ..)| standing.is_allowed(level)) {
-        return;
-    }
-    let is_committed = standing.is_allowed("read-committed");
-    let flow = flow();
-    let mut search = Search::new(&flow, false);
-    for (level, view, name) in VIEWS {
-        if standing.is_allowed(level) {
-            continue;
-        }
-        if !standing.is_open(level) || !is_committed {
-            // The order of commits is only looked for where all reads show committed versions.
-            standing.give_up(level, "it is not known whether read-committed allows the history");
-            report.undecided(name, SEVERE);
-            continue;
-        }
-        match search.breach(view, stop) {
-            Ok(None) => standing.allow(level),
-            Ok(Some(breach)) => {
-                report.anomaly(name, || explain(txns, name, &breach));
-                standing.rule_out(name);
-            }
-            Err(Stopped) => {
-                standing.give_up(level, LATE);
-                report.undecided(name, LATE);
-            }
-        }
+const fn view(name: &'static str, level: Level, sessions: bool, anomaly: &'static str) -> View {
+    View { name, level, sessions, anomaly }
+}
+
+/// The levels, each after those that it implies.
+pub(crate) const VIEWS: [View; 6] = {
+    use Level::{Causal, MonotonicAtomicView, ReadAtomic};
+    [
+        view("monotonic-atomic-view", MonotonicAtomicView, false, "observed-transaction-vanishes"),
+        view("read-atomic", ReadAtomic, false, "fractured-read"),
+        view("causal-cerone", Causal, false, "causality-violation"),
+        view(
+            "strong-session-monotonic-atomic-view",
+            MonotonicAtomicView,
+            true,
+            "observed-transaction-vanishes-process",
+        ),
+        view("strong-session-read-atomic", ReadAtomic, true, "fractured-read-process"),
+        view("causal", Causal, true, "causality-violation-process"),
+    ]
+};
+
+/// Cycles that violate a level, if there are any.
+pub(crate) type Violation = Result<Option<Cases>, Stopped>;
+
+impl View {
+    /// Decides the level for transactions that read only committed versions.
+    pub(crate) fn violation(self, flow: &Flow, stop: &Stop) -> Violation {
+        let found = breach(flow, self.level, self.sessions, stop)?;
+        Ok(found.map(|breach| flow.cases(&breach, self.sessions)))
     }
 }
 
-fn explain(txns: &Txns<'_>, name: &'static str, breach: &Breach) -> Anomaly {
-    let id = |txn: u32| txns.op(txn).id();
-    match breach {
-        Breach::Initial { reader, seen, key } => {
-            let (reader, seen, key) = (*reader, *seen, txns.key(*key));
-            let why = format!(
-                "{} sees what {} wrote, but reads {key} as it was before any write",
-                id(reader),
-                id(seen)
-            );
-            anomaly(name, Some(&key), &[txns.op(reader), txns.op(seen)], why)
+/// Decides those levels that are required. That takes polynomial time, so it is done before the
+/// search for an order of versions, which may use up all time.
+pub(crate) fn required(
+    requirement: &Requirement,
+    flow: &dyn Fn() -> Flow,
+    stop: &Stop,
+) -> Vec<(View, Violation)> {
+    let is_required = |view: &View| requirement.levels().any(|level| level == view.name);
+    let views = VIEWS.into_iter().filter(is_required);
+    views.map(|view| (view, view.violation(&flow(), stop))).collect()
+}
+
+/// Whether a level allows a history.
+pub(crate) enum Answer<'a> {
+    Allowed,
+    /// The name of the anomaly, and how to explain it.
+    RuledOut(&'static str, Box<dyn FnOnce() -> Anomaly + 'a>),
+    /// Why it is not known.
+    Undecided(&'static str),
+}
+
+/// Decides these levels, unless they are decided already.
+pub(crate) fn judge<'a>(
+    standing: &mut Standing,
+    report: &mut Report<'_>,
+    mut decide: impl FnMut(View) -> Answer<'a>,
+) {
+    for view in VIEWS {
+        if standing.is_allowed(view.name) {
+            continue;
         }
-        Breach::Cycle(steps) => {
-            let next = steps.iter().cycle().skip(1);
-            let reasons = steps.iter().zip(next).map(|((from, why), (to, _))| {
-                let (from, to) = (id(*from), id(*to));
-                match why {
-                    Why::Reads(key) => format!("{to} reads {} from {from}", txns.key(*key)),
-                    Why::Session => format!("{from} precedes {to} in its process"),
-                    Why::Version => format!("{to} overwrites what {from} wrote"),
-                    Why::Seen { reader, key } => {
-                        let (reader, key) = (id(*reader), txns.key(*key));
-                        format!("{reader} sees {from}, but reads {key} from {to}")
-                    }
-                }
-            });
-            let reasons = reasons.collect::<Vec<_>>().join("; ");
-            let ops: Vec<_> = steps.iter().map(|(txn, _)| txns.op(*txn)).collect();
-            anomaly(name, None, &ops, format!("no order of commits explains all reads: {reasons}"))
+        if !standing.is_open(view.name) {
+            report.undecided(view.anomaly, "a more severe anomaly was found");
+            continue;
+        }
+        match decide(view) {
+            Answer::Allowed => standing.allow(view.name),
+            Answer::RuledOut(name, explain) => {
+                report.anomaly(name, explain);
+                standing.rule_out(name);
+            }
+            Answer::Undecided(why) => {
+                standing.give_up(view.name, why);
+                report.undecided(view.anomaly, why);
+            }
         }
     }
 }

@@ -15,13 +15,13 @@
 //! A level is satisfied exactly if all these orders together have no cycle. Memory: 16 bytes for each
 //! order that is added.
 
+mod cases;
 mod order;
 mod search;
 #[cfg(test)]
 mod tests;
 
 use danso_checkers_common::rows::Rows;
-pub(crate) use search::Search;
 pub use search::breach;
 
 /// A level that is decided here.
@@ -46,6 +46,8 @@ pub(crate) struct Read {
     pub(crate) key: u32,
     /// The transaction that wrote the version, or [`INITIAL`].
     pub(crate) from: u32,
+    /// Whether the next read belongs to the same step, so that it need not come later.
+    pub(crate) with_next: bool,
 }
 
 /// What the transactions of a history read from each other, in columns. Transactions that did not
@@ -57,8 +59,8 @@ pub struct Flow {
     writes: Rows,
     /// The transactions of each process, in order.
     sessions: Rows,
-    /// Further orders: the known ones of versions.
-    known: Vec<(u32, u32)>,
+    /// Further orders: the known ones of versions, each with its object.
+    known: Vec<(u32, u32, u32)>,
 }
 
 impl Flow {
@@ -70,7 +72,12 @@ impl Flow {
 
     /// Adds a read to the current transaction, in the order of its steps.
     pub fn read(&mut self, key: u32, from: u32) {
-        self.reads.push(Read { key, from });
+        self.reads.push(Read { key, from, with_next: false });
+    }
+
+    /// Adds a read that the current transaction makes in one step with the next one.
+    pub(crate) fn read_with_next(&mut self, key: u32, from: u32) {
+        self.reads.push(Read { key, from, with_next: true });
     }
 
     /// Adds a write to the current transaction.
@@ -85,8 +92,22 @@ impl Flow {
     }
 
     /// Adds that a transaction's version of an object precedes that of another one.
-    pub(crate) fn precedes(&mut self, before: u32, after: u32) {
-        self.known.push((before, after));
+    pub(crate) fn precedes(&mut self, key: u32, before: u32, after: u32) {
+        self.known.push((before, after, key));
+    }
+
+    /// An object of which a transaction is known to have written an earlier version than another one.
+    fn ordered_key(&self, before: u32, after: u32) -> Option<u32> {
+        self.known.iter().find(|(a, b, _)| (*a, *b) == (before, after)).map(|(.., key)| *key)
+    }
+
+    /// The transaction before each one in its session, if sessions count; otherwise [`INITIAL`].
+    fn predecessors(&self, sessions: bool) -> Vec<u32> {
+        let mut before = vec![INITIAL; self.len()];
+        for pair in self.by_session().filter(|_| sessions).flat_map(|session| session.windows(2)) {
+            before[pair[1] as usize] = pair[0];
+        }
+        before
     }
 
     /// Adds the sessions: the process of each transaction, by number.

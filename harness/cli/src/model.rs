@@ -33,7 +33,7 @@ pub(crate) struct ModelArgs {
 pub(crate) struct IsolationArgs {
     /// Levels that the history must satisfy: isolation levels of transactions, as in
     /// snapshot-isolation (default: strict-serializable), or consistency levels of other objects, as in
-    /// causal. `all` reports which of the latter hold (see `danso help consistency`).
+    /// causal. `all` reports which levels hold (see `danso help isolation` and `danso help consistency`).
     #[arg(long, visible_alias = "consistency-models", value_name = "LEVELS", help_heading = TRANSACTIONS)]
     consistency: Option<String>,
     /// Further anomalies that the history must not have, as in G-single,G1c.
@@ -212,9 +212,7 @@ impl Selected {
             _ if history.initial() == Some(&0.into()) => {
                 (0.into(), "keys begin with 0; --initial overrides")
             }
-            (Format::Kv, _) if (param.default)().is_nil() => {
-                (Value::from(""), "keys begin with empty text; --initial overrides")
-            }
+            (Format::Kv, _) if (param.default)().is_nil() => zero_value(history),
             (_, "multi-register") if knossos(history) => {
                 (0.into(), "registers begin with 0; --initial overrides")
             }
@@ -226,6 +224,23 @@ impl Selected {
         self.initial = Some(value);
         Some(note)
     }
+}
+
+/// What a missing key reads as in Go: the zero value of the type that the history uses.
+fn zero_value(history: &History) -> (Value, &'static str) {
+    let observed = |zero: &Value| {
+        history.ops().any(|op| match op.f() {
+            "cas" => op.arg().pair().is_some_and(|(old, _)| old == zero),
+            "get" | "read" => op.ret().is_some_and(|ret| *ret == *zero),
+            _ => false,
+        })
+    };
+    let text = (Value::from(""), "keys begin with empty text; --initial overrides");
+    let others = [
+        (0.into(), "keys begin with 0; --initial overrides"),
+        (false.into(), "keys begin with false; --initial overrides"),
+    ];
+    others.into_iter().find(|(zero, _)| observed(zero) && !observed(&text.0)).unwrap_or(text)
 }
 
 /// The parameter that an error is about.
@@ -260,13 +275,9 @@ fn begins_empty(model: &str, initial: &Value) -> anyhow::Result<()> {
         return Ok(());
     }
     let why = match model {
-        "list-append" | "rw-register" | "long-fork" => {
+        "list-append" | "long-fork" => {
             "reads return nil or an empty list before the first write; begin the history with a \
              transaction that writes the initial values"
-        }
-        "closed-predicate" => {
-            "there are no rows before the first write; begin the history with the operation \
-             `init {key: value}`"
         }
         _ => "the object begins empty; begin the history with operations that fill it",
     };
@@ -395,9 +406,12 @@ mod tests {
 
     #[test]
     fn initial_is_the_short_form_of_a_parameter() {
-        for (model, param) in
-            [("register", "initial=5"), ("semaphore", "permits=5"), ("lock", "lease=5")]
-        {
+        for (model, param) in [
+            ("register", "initial=5"),
+            ("rw-register", "initial=5"),
+            ("semaphore", "permits=5"),
+            ("lock", "lease=5"),
+        ] {
             let long = selected(model, &[param], None).unwrap();
             let short = selected(model, &[], Some("5")).unwrap();
             assert_eq!((long.params, long.initial), (short.params, short.initial), "{model}");
@@ -417,7 +431,7 @@ mod tests {
             assert!(error.is_none_or(named), "{}", spec.name);
         }
         let say = "reads return nil or an empty list before the first write";
-        for model in ["list-append", "rw-register", "long-fork"] {
+        for model in ["list-append", "long-fork"] {
             assert!(selected(model, &[], Some("0")).err().unwrap().contains(say), "{model}");
         }
     }
@@ -445,6 +459,7 @@ mod tests {
             ("lock", "lease=soon", "parameter `lease` is soon, but must be a duration"),
             ("total-queue", "guarantee=once", "at-most-once, at-least-once, exactly-once"),
             ("bank", "initial={1}", "write JSON or a word"),
+            ("saga", "initial=1", "did you mean `saga-orders`?"),
             ("registre", "initial=1", "did you mean `register`?"),
         ] {
             let error = selected(model, &[param], None).err().unwrap();

@@ -35,7 +35,9 @@ fn depends(s: &Said<'_>, from: &Op<'_>, to: &Op<'_>, kind: &str) -> bool {
     keys.any(|key| match kind {
         "wr" => {
             let own = appended(from, &key);
-            lists(to, &key).iter().any(|list| list.last().is_some_and(|last| own.contains(last)))
+            let later = appended(to, &key);
+            let last = |list: &[String]| list.iter().rfind(|v| !later.contains(v)).cloned();
+            lists(to, &key).iter().any(|list| last(list).is_some_and(|last| own.contains(&last)))
         }
         "rw" => {
             let later = appended(to, &key);
@@ -70,7 +72,7 @@ fn is_cycle(s: &Said<'_>) -> bool {
     };
     let next = graph.edges.iter().cycle().skip(1);
     graph.edges.iter().zip(next).all(|(a, b)| a.to == b.from && holds(a))
-        && graph.edges.len() == s.anomaly.ops.len()
+        && graph.edges.len() <= s.anomaly.ops.len()
 }
 
 /// Explanations of anomalies of transactions on lists.
@@ -78,6 +80,15 @@ pub const LISTS: &[Claim] = &[
     Claim {
         words: "{a} reads {list} of {k}, but had {read}appended {own} itself before",
         holds: |s| !lists(&s.op("a"), s.text("k")).is_empty(),
+    },
+    Claim {
+        words: "{a} appended {own} to key {k}, but then read it as {list}, which does not end with these elements",
+        holds: |s| {
+            let (op, key) = (s.op("a"), s.text("k"));
+            let own = appended(&op, key);
+            let lacks = |list: &Vec<String>| (1..=own.len()).any(|n| !list.ends_with(&own[..n]));
+            lists(&op, key).iter().any(lacks)
+        },
     },
     Claim {
         words: "{a} reads {v} of {k} twice",
@@ -151,18 +162,6 @@ pub const LISTS: &[Claim] = &[
     Claim {
         words: "no read shows the order of some writes, but every order {fails}: {one}",
         // Brute force confirms the level that this rules out.
-        holds: |s| s.anomaly.ops.len() > 1,
-    },
-    Claim {
-        words: "{a} sees what {b} wrote, but reads {k} as it was before any write",
-        holds: |s| {
-            let written = appended(&s.op("b"), s.text("k"));
-            let lacks = |list: &Vec<String>| !written.iter().any(|v| list.contains(v));
-            !written.is_empty() && lists(&s.op("a"), s.text("k")).iter().any(lacks)
-        },
-    },
-    Claim {
-        words: "no order of commits explains all reads: {why}",
         holds: |s| s.anomaly.ops.len() > 1,
     },
     Claim { words: "{a} and {b} must each precede the other: {why}", holds: is_cycle },

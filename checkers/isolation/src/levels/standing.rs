@@ -3,18 +3,22 @@
 use danso_vocab::lean::SortOn;
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 
-use super::{LEVELS, Requirement, implied, number, prohibiting, severity};
+use super::lattice::{IMPLIED, IMPLIED_WITH_SEARCHES, Implied, LEVELS, Level, has, number};
+use super::{Requirement, prohibiting, reported, severity};
 
 /// Levels that allow a history without the cycles that they prohibit.
-const BY_CYCLES: [&str; 15] = [
+const BY_CYCLES: [&str; 18] = [
     "strict-serializable",
     "strong-session-serializable",
     "serializable",
+    "strong-session-repeatable-read",
     "repeatable-read",
     "strong-snapshot-isolation",
     "strong-session-snapshot-isolation",
     "snapshot-isolation",
+    "strong-session-parallel-snapshot-isolation",
     "parallel-snapshot-isolation",
+    "strong-session-consistent-view",
     "consistent-view",
     "strong-read-committed",
     "strong-session-read-committed",
@@ -29,25 +33,31 @@ pub(crate) struct Standing {
     levels: Vec<LevelStatus>,
     /// The levels whose search ended without a result, and why.
     given_up: Vec<(usize, &'static str)>,
+    implied: &'static Implied,
 }
 
 impl Standing {
     /// After these anomalies were found.
     pub(crate) fn new(anomalies: impl IntoIterator<Item = &'static str>) -> Standing {
         let levels = vec![LevelStatus::Undecided; LEVELS.len()];
-        let mut standing = Standing { levels, given_up: Vec::new() };
+        let mut standing = Standing { levels, given_up: Vec::new(), implied: &IMPLIED };
         let mut anomalies: Vec<&str> = anomalies.into_iter().collect();
         anomalies.sort_on(|name| severity(name));
         anomalies.into_iter().for_each(|anomaly| standing.rule_out(anomaly));
         standing
     }
 
+    /// The same for transactions that search for rows.
+    pub(crate) fn with_searches(anomalies: impl IntoIterator<Item = &'static str>) -> Standing {
+        Standing { implied: &IMPLIED_WITH_SEARCHES, ..Standing::new(anomalies) }
+    }
+
     /// Rules out all levels that prohibit an anomaly.
     pub(crate) fn rule_out(&mut self, anomaly: &'static str) {
         let set = prohibiting(anomaly);
         for (at, status) in self.levels.iter_mut().enumerate() {
-            if set >> at & 1 == 1 && !matches!(status, LevelStatus::RuledOut { .. }) {
-                *status = LevelStatus::RuledOut { anomaly: anomaly.into() };
+            if has(set, at) && !matches!(status, LevelStatus::RuledOut { .. }) {
+                *status = LevelStatus::RuledOut { anomaly: reported(anomaly).into() };
             }
         }
     }
@@ -67,9 +77,9 @@ impl Standing {
         if !self.is_open(level) {
             return;
         }
-        let set = implied()[number(level)];
+        let set = self.implied[number(level)];
         for (at, status) in self.levels.iter_mut().enumerate() {
-            if set >> at & 1 == 1 {
+            if has(set, at) {
                 debug_assert!(
                     !matches!(status, LevelStatus::RuledOut { .. }),
                     "{level} allows it, so {} does",
@@ -100,8 +110,8 @@ impl Standing {
 
     /// Why a level is undecided.
     pub(crate) fn why_open(&self, level: &str) -> String {
-        let (level, sets) = (number(level), implied());
-        let proves = |other: usize| sets[other] >> level & 1 == 1;
+        let (level, sets) = (number(level), self.implied);
+        let proves = |other: usize| has(sets[other], level);
         let open = |other: usize| self.levels[other] == LevelStatus::Undecided;
         if let Some((_, why)) = self.given_up.iter().find(|(other, _)| *other == level) {
             return (*why).to_owned();
@@ -110,7 +120,10 @@ impl Standing {
             return format!("{} would prove it, but {why}", LEVELS[*other].name);
         }
         // Some levels have no search of their own.
-        let mut stronger = (level + 1..LEVELS.len()).filter(|o| proves(*o) && LEVELS[*o].listed);
+        let mut stronger = (level + 1..LEVELS.len()).filter(|other| {
+            let Level { name, listed, .. } = LEVELS[*other];
+            proves(*other) && (listed || BY_CYCLES.contains(&name))
+        });
         let ruled_out = stronger.find_map(|other| match &self.levels[other] {
             LevelStatus::RuledOut { anomaly } => Some((LEVELS[other].name, anomaly)),
             _ => None,
@@ -125,22 +138,24 @@ impl Standing {
 
     /// The levels for a finding.
     pub(crate) fn finish(self, requirement: &Requirement) -> IsolationLevels {
-        let sets = implied();
-        let is_shown = |at: usize| LEVELS[at].listed || requirement.levels.contains(&at);
-        let weaker = |at: usize| (0..at).filter(move |other| is_shown(*other));
-        let level = |(at, status): (usize, LevelStatus)| {
-            let below = |a: usize, b: usize| a != b && sets[b] >> a & 1 == 1;
-            // Levels that are not shown are bridged.
-            let next = |other: &usize| {
-                below(*other, at) && !weaker(at).any(|mid| below(*other, mid) && below(mid, at))
-            };
-            let implies = weaker(at).filter(next).map(|other| LEVELS[other].name.into()).collect();
-            IsolationLevel { name: LEVELS[at].name.into(), implies, status }
+        let is_shown = |at: &usize| {
+            LEVELS[*at].listed
+                || requirement.levels.contains(at)
+                || requirement.lists_all && self.levels[*at] != LevelStatus::Undecided
         };
-        let shown = self.levels.into_iter().enumerate().filter(|(at, _)| is_shown(*at));
+        let shown: Vec<usize> = (0..LEVELS.len()).filter(is_shown).collect();
+        let name = |at: &usize| LEVELS[*at].name.into();
+        let below = |at: usize| self.implied[at] & !(1 << at);
+        let level = |at: &usize| {
+            let weaker = || shown.iter().filter(|other| has(below(*at), **other));
+            // Levels that are not shown are bridged.
+            let indirect = weaker().fold(0, |set, other| set | below(*other));
+            let implies = weaker().filter(|other| !has(indirect, **other)).map(name).collect();
+            IsolationLevel { name: name(at), implies, status: self.levels[*at].clone() }
+        };
         IsolationLevels {
-            required: requirement.levels().map(Into::into).collect(),
-            levels: shown.map(level).collect(),
+            required: requirement.levels.iter().map(name).collect(),
+            levels: shown.iter().map(level).collect(),
         }
     }
 }

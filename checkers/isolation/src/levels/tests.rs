@@ -16,7 +16,7 @@ fn levels_follow_those_that_they_imply() {
             assert_eq!(requirement(&[name], &[]).unwrap().levels, [at], "{name}");
         }
     }
-    assert_eq!(implied()[number("strict-serializable")].count_ones() as usize, LEVELS.len());
+    assert_eq!(IMPLIED[number("strict-serializable")].count_ones() as usize, LEVELS.len());
 }
 
 #[test]
@@ -86,7 +86,11 @@ fn the_border_of_a_history_with_write_skew() {
     let mut standing = Standing::new(["G2-item"]);
     standing.allow("snapshot-isolation");
     standing.allow("serializable");
-    assert!(standing.is_allowed("causal") && standing.is_open("strong-snapshot-isolation"));
+    assert!(
+        standing.is_allowed("causal-cerone")
+            && standing.is_open("causal")
+            && standing.is_open("strong-snapshot-isolation")
+    );
     let levels = standing.finish(&Requirement::default());
     let names = |levels: Vec<&IsolationLevel>| {
         levels.into_iter().map(|level| level.name.to_string()).collect::<Vec<_>>()
@@ -95,7 +99,7 @@ fn the_border_of_a_history_with_write_skew() {
     assert_eq!(names(levels.weakest_ruled_out().collect()), ["repeatable-read"]);
     assert!(levels.levels.iter().all(|level| level.name != "prefix"));
     let psi = levels.levels.iter().find(|l| l.name == "parallel-snapshot-isolation").unwrap();
-    assert_eq!(psi.implies, ["cursor-stability", "causal"]);
+    assert_eq!(psi.implies, ["cursor-stability", "causal-cerone"]);
 }
 
 #[test]
@@ -105,7 +109,10 @@ fn undecided_levels_have_their_own_reason() {
     standing.give_up("snapshot-isolation", "it is ruled out, so this does not count");
     for (level, why) in [
         ("parallel-snapshot-isolation", "there are too many orders"),
-        ("causal", "parallel-snapshot-isolation would prove it, but there are too many orders"),
+        (
+            "causal-cerone",
+            "parallel-snapshot-isolation would prove it, but there are too many orders",
+        ),
         ("prefix", "it is only proved by snapshot-isolation, which G-nonadjacent rules out"),
         (
             "monotonic-snapshot-read",
@@ -142,4 +149,54 @@ fn parameters_name_levels_in_every_notation() {
     let typo = read(&[("consistency", "serialisable".into())]).unwrap_err().to_string();
     assert!(typo.contains("snapshot-isolation, "), "{typo}");
     assert!(read(&[("anomalies", "G9".into())]).is_err());
+}
+
+#[test]
+fn the_prefixes_work_before_every_name() {
+    let find = |name: &str| LEVELS[level(name).unwrap_or_else(|| panic!("{name}"))].name;
+    let in_order = number("strong-session-read-uncommitted");
+    for (at, base) in LEVELS.iter().enumerate() {
+        for name in [base.name].iter().chain(base.aliases) {
+            let session = number(find(&format!("strong-session-{name}")));
+            assert!(has(IMPLIED[session], at) && has(IMPLIED[session], in_order), "{name}");
+            // It implies the session forms of what the level implies, and no other level.
+            for weaker in (0..LEVELS.len()).filter(|weaker| has(IMPLIED[at], *weaker)) {
+                let form = number(find(&format!("strong-session-{}", LEVELS[weaker].name)));
+                assert!(has(IMPLIED[session], form), "{name} {}", LEVELS[weaker].name);
+            }
+        }
+    }
+    for (name, level) in [
+        ("strong-session-PL-1", "strong-session-read-uncommitted"),
+        ("strong-session-PL-2", "strong-session-read-committed"),
+        (":strong-session-PL-2+", "strong-session-consistent-view"),
+        ("strong-session-1SR", "strong-session-serializable"),
+        ("strong-session-causal", "causal"),
+        ("strong-session-causal-cerone", "causal"),
+        ("strong-PL-1", "strong-read-uncommitted"),
+        ("strong-PL-2", "strong-read-committed"),
+        ("strong-SI", "strong-snapshot-isolation"),
+        ("strong-1SR", "strict-serializable"),
+        ("strong-PL-3", "strict-serializable"),
+    ] {
+        assert_eq!(find(name), level);
+    }
+}
+
+#[test]
+fn snapshot_isolation_implies_causal_only_with_sessions() {
+    let implies = |strong: &str, weak: &str| requirement(&[strong], &[]).unwrap().implies(weak);
+    assert!(implies("snapshot-isolation", "causal-cerone") && !implies("serializable", "causal"));
+    assert!(implies("strong-session-snapshot-isolation", "causal"));
+}
+
+/// A cycle is not reported if there is a more severe one.
+#[test]
+fn a_more_severe_cycle_rules_out_at_least_the_same_levels() {
+    for (mild, severe) in Bound::all().flat_map(|a| Bound::all().map(move |b| (a, b))) {
+        let (mild_name, severe_name) = (mild.name(), severe.name());
+        for (a, b) in [(mild_name, severe_name), (searched(mild_name), searched(severe_name))] {
+            assert!(!mild.covers(severe) || prohibiting(a) & !prohibiting(b) == 0, "{a} {b}");
+        }
+    }
 }

@@ -9,6 +9,7 @@
 //! | `dirty-update` | an element was appended after one of a transaction that failed |
 //! | `G1b` | it ends with an element of another transaction that appended more |
 //! | `future-read` | it shows an element that its own transaction appended later |
+//! | `missed-own-write` | it does not end with the elements that its own transaction has appended |
 //! | `internal` | it contradicts earlier reads and appends of its own transaction |
 //! | `lost-update` | another transaction appended between a transaction's read and its append |
 //!
@@ -19,7 +20,7 @@ use danso_vocab::Status;
 use danso_vocab::lean::SortOn;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::explain::{anomaly, few};
+use super::super::explain::{anomaly, few, name_also};
 use super::super::faults::{Fault, FaultKind};
 use super::super::report::Report;
 use super::super::txns::{List, Mop};
@@ -99,6 +100,12 @@ pub(crate) fn judge(lists: &Lists<'_, '_>, report: &mut Report<'_>) -> Result<()
     Ok(())
 }
 
+/// The last element of a list that takes the place of one of `own`, if it contains all of these.
+fn displacing<'l>(list: &'l [u32], own: &[u32]) -> Option<&'l u32> {
+    let (other, _) = list.iter().rev().zip(own.iter().rev()).find(|(read, own)| read != own)?;
+    own.iter().all(|value| list.contains(value)).then_some(other)
+}
+
 /// A transaction reads a list and then appends to it.
 struct Update {
     key: u32,
@@ -117,7 +124,7 @@ impl Update {
 
 impl Lists<'_, '_> {
     /// Whether a list that was read of this key has this element.
-    fn shows(&self, key: u32, list: List, value: u32) -> bool {
+    pub(super) fn shows(&self, key: u32, list: List, value: u32) -> bool {
         match list.prefix() {
             Some(length) => self.appends[value as usize].place < length,
             None => self.txns.elements(key, list).contains(&value),
@@ -234,6 +241,8 @@ impl Lists<'_, '_> {
             (Some(read), _) => elements[..head] == *txns.elements(key, read),
         });
         if !fits {
+            // The first read that misses an own element also contradicts the read before it.
+            self.judge_own(txn, at, report);
             report.anomaly("internal", || {
                 let (op, k) = (txns.op(txn), txns.key(key));
                 let earlier = read.map_or_else(String::new, |read| {
@@ -245,9 +254,40 @@ impl Lists<'_, '_> {
                     few(txns, elements),
                     few(txns, &own)
                 );
-                anomaly("internal", Some(&k), &[op], why)
+                let mut anomaly = anomaly("internal", Some(&k), &[op], why);
+                // The first elements in which the lists differ.
+                let earlier = read.map_or(&[][..], |read| txns.elements(key, read));
+                let same = earlier.iter().zip(elements).take_while(|(a, b)| a == b).count();
+                let differ = [earlier.get(same), elements.get(same)].into_iter();
+                let values = differ.filter(|_| read.is_some()).chain([displacing(elements, &own)]);
+                name_also(&mut anomaly, self.appenders(values.flatten()));
+                anomaly
             });
         }
+    }
+
+    /// Judges a read by the elements that its own transaction has appended: it must end with them.
+    fn judge_own(&self, txn: u32, at: usize, report: &mut Report<'_>) {
+        let (txns, mops) = (self.txns, self.txns.mops(txn));
+        let Mop::ReadList { key, list } = mops[at] else { return };
+        let earlier = mops[..at].iter().filter(|mop| mop.key() == key);
+        let own: &[u32] = &earlier.filter_map(|mop| mop.written()).collect::<Vec<_>>();
+        let elements = txns.elements(key, list);
+        if elements.ends_with(own) {
+            return;
+        }
+        report.anomaly("missed-own-write", || {
+            let (op, k) = (txns.op(txn), txns.key(key));
+            let (own_elements, read) = (few(txns, own), few(txns, elements));
+            let why = format!(
+                "{} appended {own_elements} to key {k}, but then read it as {read}, which does not \
+                 end with these elements",
+                op.id()
+            );
+            let mut anomaly = anomaly("missed-own-write", Some(&k), &[op], why);
+            name_also(&mut anomaly, self.appenders(displacing(elements, own)));
+            anomaly
+        });
     }
 
     /// Adds that an element was appended after the aborted one at `place`, if one was.

@@ -1,7 +1,7 @@
 //! [`Link`]: the steps of a cycle, with the order of versions that each needs.
 
 use super::super::classes::{Bound, Class, Cycle, Order};
-use super::super::cycles::{Path, Rule};
+use super::super::cycles::Rule;
 use super::super::graph::Kinds;
 use super::orders::Orders;
 use super::{NONE, Open, Place};
@@ -87,12 +87,11 @@ impl Index {
         Index { writes, reads: Rows::new(count, open.reads.iter().copied()), times }
     }
 
-    /// A cycle without the steps through versions between the first and the last one of an object, and
-    /// whether it exists in every order.
-    pub(super) fn merge(&self, open: &Open, orders: &Orders, cycle: &Cycle) -> (Path, bool) {
+    /// A cycle without the steps through versions between the first and the last one of an object, if
+    /// it exists in every order.
+    pub(super) fn certain(&self, open: &Open, orders: &Orders, cycle: &Cycle) -> Option<Vec<Link>> {
         let links = self.links(open, orders, &cycle.steps, cycle.bound.rule());
-        let steps = links.iter().map(|link| (link.from, link.kind)).collect();
-        (steps, needs(&links).is_empty())
+        needs(&links).is_empty().then_some(links)
     }
 
     /// The steps of a walk. Several steps through the versions of one object become one from the

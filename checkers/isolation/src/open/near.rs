@@ -11,7 +11,7 @@ use super::super::classes::Bound;
 use super::super::cycles::Path;
 use super::super::graph::{Graph, Kinds};
 use super::orders::Orders;
-use super::{Index, Link, NONE, Open, Undecided};
+use super::{Index, Link, NONE, Open, Settled, Undecided};
 
 /// The transactions before and after each one of a conflict that are searched first, and at most.
 /// Tests need parts of small histories.
@@ -68,13 +68,7 @@ impl Open {
     ) -> Result<bool, Undecided> {
         let (part, versions) = self.part(index, orders, nodes);
         let mut found = Orders::new(&part);
-        let version = |version: u32| versions[version as usize];
-        let whole = |link: Link| Link {
-            from: nodes[link.from as usize],
-            versions: link.versions.map(|(first, last)| (first.map(version), version(last))),
-            ..link
-        };
-        let mut seen = |cycle: Vec<Link>| seen(cycle.into_iter().map(whole).collect());
+        let mut seen = |cycle: Vec<Link>| seen(in_whole(cycle, nodes, &versions));
         if part.avoid(&Index::new(&part), &mut found, bound, limits, &mut seen)?.is_none() {
             return Ok(false);
         }
@@ -85,6 +79,21 @@ impl Open {
         // Pairs with versions outside of the part.
         orders.arrange(self);
         Ok(true)
+    }
+
+    /// Cycles of a bound among some transactions, of which each order of versions has one; `None` if
+    /// these transactions alone have an order without any. Each comes with its process, in order.
+    pub(crate) fn refute_among(
+        &self,
+        txns: &[(u32, u32)],
+        bound: Bound,
+        limits: &Limits,
+    ) -> Result<Option<Vec<Vec<Link>>>, Undecided> {
+        let nodes: Vec<u32> = txns.iter().map(|(_, txn)| *txn).collect();
+        let (mut part, versions) = self.part(&Index::new(self), &Orders::new(self), &nodes);
+        part.fixed.add_processes(txns.iter().map(|(process, _)| *process).zip(0..));
+        let Settled::Unavoidable(cycles) = part.settle(bound, limits)? else { return Ok(None) };
+        Ok(Some(cycles.into_iter().map(|cycle| in_whole(cycle, &nodes, &versions)).collect()))
     }
 
     /// The problem of some transactions, and which of all versions its versions are.
@@ -143,4 +152,15 @@ impl Open {
         }
         (part, versions)
     }
+}
+
+/// A cycle of a part, with the numbers that its transactions and versions have in the whole.
+fn in_whole(cycle: Vec<Link>, nodes: &[u32], versions: &[u32]) -> Vec<Link> {
+    let version = |version: u32| versions[version as usize];
+    let whole = |link: Link| Link {
+        from: nodes[link.from as usize],
+        versions: link.versions.map(|(first, last)| (first.map(version), version(last))),
+        ..link
+    };
+    cycle.into_iter().map(whole).collect()
 }

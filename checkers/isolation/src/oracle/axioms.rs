@@ -13,8 +13,8 @@ pub(crate) fn holds(small: &Small, level: Level, order: Order) -> bool {
 
 /// Whether some order of commits satisfies read committed and loses no update: if a transaction reads
 /// a key and then writes it, no other one writes it in between.
-pub(crate) fn keeps_updates(small: &Small) -> bool {
-    search(small, Level::ReadCommitted, Order::Free, true)
+pub(crate) fn keeps_updates(small: &Small, order: Order) -> bool {
+    search(small, Level::ReadCommitted, order, true)
 }
 
 fn search(small: &Small, level: Level, order: Order, cursor: bool) -> bool {
@@ -34,7 +34,7 @@ fn search(small: &Small, level: Level, order: Order, cursor: bool) -> bool {
 #[derive(Default)]
 struct View {
     reads: Vec<ReadFrom>,
-    /// Whether its reads contradict its own earlier reads or writes.
+    /// Whether its reads contradict its own earlier reads.
     inconsistent: bool,
 }
 
@@ -51,7 +51,8 @@ struct ReadFrom {
 }
 
 /// What a transaction read from others, or `None` if no order of whole transactions can explain it:
-/// values that were not written, or not committed, or overwritten by their own transaction.
+/// values that were not written, or not committed, or overwritten by their own transaction; or a
+/// read that does not show what the transaction has written itself.
 fn view(small: &Small, nth: usize) -> Option<View> {
     let mut view = View::default();
     // By key: what the transaction must see if it reads again, and what it wrote itself.
@@ -73,19 +74,18 @@ fn view(small: &Small, nth: usize) -> Option<View> {
             Step::Read(key, seen) => {
                 let (state, own) = known.entry(*key).or_default();
                 let first = state.is_none() && own.is_empty();
-                let fits = match state {
-                    Some(state) => state == seen,
-                    None => seen.ends_with(own),
-                };
-                view.inconsistent |= !fits;
+                let visible = if small.lists { 0 } else { own.len().saturating_sub(1) };
+                if !seen.ends_with(&own[visible..]) {
+                    return None;
+                }
+                view.inconsistent |= state.as_ref().is_some_and(|state| state != seen);
                 let read = if small.lists {
                     *state = Some(seen.clone());
-                    let rest = seen.strip_suffix(own.as_slice()).unwrap_or(seen);
-                    let list = writers(small, *key, rest)?;
-                    let whole = !own.is_empty() && seen.ends_with(own);
+                    let list = writers(small, *key, &seen[..seen.len() - own.len()])?;
+                    let whole = !own.is_empty();
                     ReadFrom { key: *key, from: list.last().copied(), list, whole, first }
                 } else {
-                    if seen.iter().any(|value| own.contains(value)) {
+                    if !own.is_empty() {
                         continue;
                     }
                     *state = Some(seen.clone());

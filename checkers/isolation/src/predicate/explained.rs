@@ -4,19 +4,60 @@
 //! history if one of these explanations has no cycle that the level prohibits. A cycle is reported if
 //! every explanation has one of its class or of a more severe one.
 
-use danso_vocab::{History, Limits, Status};
+use danso_checkers_common::brief::brief;
+use danso_vocab::{Anomaly, History, Limits, Status, Stop};
 
+use super::super::cases::Cases;
 use super::super::classes::Bound;
-use super::super::cycles::Path;
+use super::super::explain::{self, CYCLE, name_also};
 use super::super::graph::Kinds;
 use super::super::levels::{level_prohibits, searched};
 use super::super::open::{Open, every};
 use super::super::reach::Stopped;
+use super::evidence::RowEvidence;
 use super::reads::{Place, Reads};
 use super::rows::{Rows, Step};
 
 /// Explanations that are tried, times the number of transactions.
 const EFFORT: u64 = 1 << 20;
+
+/// Why a level is undecided if not all explanations were tried.
+pub(super) const TOO_MANY: &str =
+    "too many versions of rows explain what the searches did not find";
+
+/// Why every explanation violates a level: the cycles of each one, with what its reads see; or those
+/// of the reads that only one version explains.
+pub(super) struct Refutation<'e>(Vec<(&'e [Place], Cases)>);
+
+impl<'e> From<Vec<(&'e [Place], Cases)>> for Refutation<'e> {
+    fn from(explanations: Vec<(&'e [Place], Cases)>) -> Self {
+        Refutation(explanations)
+    }
+}
+
+impl Refutation<'_> {
+    /// The anomaly shows the cycles of the most likely explanation, and names the transactions of all.
+    pub(super) fn explain(
+        &self,
+        name: &'static str,
+        reads: &Reads<'_, '_>,
+        stop: &Stop,
+    ) -> Anomaly {
+        let (places, cases) = &self.0[0];
+        let mut anomaly = explain::cases(name, cases, CYCLE, &RowEvidence { reads, places }, stop);
+        if !places.is_empty() {
+            anomaly.because = brief(format_args!(
+                "several writes explain some reads, and each of the {} combinations causes a cycle; \
+                 in the first one, {}",
+                self.0.len(),
+                anomaly.because
+            ));
+        }
+        let others = self.0[1..].iter().flat_map(|(_, cases)| cases.txns());
+        name_also(&mut anomaly, others.map(|txn| reads.rows.txns[txn as usize].op));
+        anomaly
+    }
+}
 
 /// A class of cycles, and whether they may need a search that missed a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +81,7 @@ impl Claim {
 struct Explanation {
     /// What the reads see that several versions explain.
     places: Vec<Place>,
-    cycles: Vec<(Claim, Path)>,
+    cycles: Vec<(Claim, Cases)>,
     undecided: Vec<Claim>,
 }
 
@@ -48,7 +89,9 @@ struct Explanation {
 pub(super) struct Explained {
     /// Those that were tried.
     tried: Vec<Explanation>,
-    /// The dependencies that all explanations share, if not all were tried.
+    /// Whether these are all, or one of them has no cycle.
+    is_complete: bool,
+    /// The dependencies that all explanations share, if there are several and each has a cycle.
     shared: Option<Explanation>,
 }
 
@@ -69,34 +112,42 @@ impl Explained {
             let is_clean = explanation.cycles.is_empty() && explanation.undecided.is_empty();
             tried.push(explanation);
             left -= 1;
-            if is_clean || !advance(&mut chosen, reads) {
-                return Ok(Explained { tried, shared: None });
+            if is_clean || reads.choices.is_empty() {
+                return Ok(Explained { tried, is_complete: true, shared: None });
             }
-            if left == 0 {
+            let is_complete = !advance(&mut chosen, reads);
+            if is_complete || left == 0 {
                 let shared = Some(Explanation::new(rows, reads, Vec::new(), limits)?);
-                return Ok(Explained { tried, shared });
+                return Ok(Explained { tried, is_complete, shared });
             }
         }
     }
 
-    /// The cycles that every explanation has: their names, an example, and what its reads see.
-    pub(super) fn cycles(&self) -> impl Iterator<Item = (&'static str, &Path, &[Place])> {
-        let all = || self.shared.as_ref().map_or(&self.tried[..], std::slice::from_ref).iter();
-        let mut certain = Vec::<Claim>::new();
+    /// What the reads see in each explanation that was tried.
+    pub(super) fn places(&self) -> impl Iterator<Item = &[Place]> {
+        self.tried.iter().map(|explanation| &explanation.places[..])
+    }
+
+    /// Whether there is no other explanation, or none is needed.
+    pub(super) fn is_complete(&self) -> bool {
+        self.is_complete
+    }
+
+    /// The cycles that every explanation has, by name.
+    pub(super) fn cycles(&self) -> Vec<(&'static str, Refutation<'_>)> {
+        let mut certain = Vec::<(Claim, Refutation<'_>)>::new();
         for claim in
             Bound::all().flat_map(|bound| [false, true].map(|s| Claim { bound, searched: s }))
         {
-            let has = |e: &Explanation| e.cycles.iter().any(|(found, _)| claim.covers(*found));
-            if !certain.iter().any(|other| claim.covers(*other)) && all().all(has) {
-                certain.push(claim);
+            if certain.iter().any(|(other, _)| claim.covers(*other)) {
+                continue;
             }
+            let shared = self.shared.as_ref().and_then(|shared| shared.find(claim));
+            let each = || self.tried.iter().map(|e| e.find(claim)).collect::<Option<Vec<_>>>();
+            let found = shared.map(|found| vec![found]).or_else(|| self.is_complete.then(each)?);
+            certain.extend(found.map(|found| (claim, found.into())));
         }
-        certain.into_iter().filter_map(move |claim| {
-            let cycles = || all().flat_map(|e| e.cycles.iter().map(move |cycle| (e, cycle)));
-            let exact = cycles().find(|(_, (found, _))| *found == claim);
-            let found = exact.or_else(|| cycles().find(|(_, (found, _))| claim.covers(*found)));
-            found.map(|(e, (_, cycle))| (claim.name(), cycle, &e.places[..]))
-        })
+        certain.into_iter().map(|(claim, refutation)| (claim.name(), refutation)).collect()
     }
 
     /// Whether a level allows one of the explanations.
@@ -134,17 +185,24 @@ impl Explanation {
             let items = dependencies(rows, reads, &places, false).judge(&wanted, limits)?;
             let open = items.undecided.iter().chain(&all.undecided);
             undecided = open.map(|(bound, _)| Claim { bound: *bound, searched: false }).collect();
-            for (found, is_searched) in [(items.cycles, false), (all.cycles, true)] {
-                for cycle in found {
+            for (found, is_searched) in [(items, false), (all, true)] {
+                for cycle in &found.cycles {
                     let claim = Claim { bound: cycle.bound, searched: is_searched };
-                    let is_known = |(other, _): &(Claim, Path)| claim.covers(*other);
+                    let is_known = |(other, _): &(Claim, Cases)| claim.covers(*other);
                     if !cycles.iter().any(is_known) {
-                        cycles.push((claim, cycle.steps));
+                        cycles.push((claim, found.cases(cycle)));
                     }
                 }
             }
         }
         Ok(Explanation { places, cycles, undecided })
+    }
+
+    /// Its cycles of this very class, or else of a more severe one.
+    fn find(&self, claim: Claim) -> Option<(&[Place], Cases)> {
+        let covered = self.cycles.iter().filter(|(found, _)| claim.covers(*found));
+        let (_, cases) = covered.min_by_key(|(found, _)| *found != claim)?;
+        Some((&self.places, cases.clone()))
     }
 }
 

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::lean::SortOn;
-use danso_vocab::{Limits, Status};
-use rustc_hash::FxHashSet;
+use danso_vocab::{Limits, Status, Value};
+use rustc_hash::FxHashMap;
 
 use super::rows::{Rows, Step};
 
@@ -31,7 +31,9 @@ pub(super) struct Read {
     pub(super) txn: u32,
     pub(super) key: u32,
     pub(super) place: Place,
-    shows: Shows,
+    pub(super) shows: Shows,
+    /// The number of the micro-operation.
+    pub(super) step: u32,
 }
 
 impl Read {
@@ -43,7 +45,7 @@ impl Read {
 
 /// What a read shows of a row.
 #[derive(Clone, Copy)]
-enum Shows {
+pub(super) enum Shows {
     /// This value, or that there is no such row.
     Value(Option<u32>),
     /// That it does not satisfy this predicate.
@@ -52,7 +54,9 @@ enum Shows {
 
 /// A read that several versions explain.
 pub(super) struct Choice {
-    read: Read,
+    pub(super) read: Read,
+    /// The later micro-operations that read the same.
+    pub(super) repeats: Vec<u32>,
     /// The most likely one is first.
     pub(super) places: Vec<Place>,
 }
@@ -63,7 +67,7 @@ pub(super) struct Fault {
     pub(super) txn: u32,
     pub(super) key: u32,
     pub(super) writer: Option<u32>,
-    shows: Shows,
+    pub(super) shows: Shows,
 }
 
 /// A value that a transaction gave a row, and its version if it is the last one and may be committed.
@@ -75,7 +79,7 @@ struct Write {
 
 /// See the [module](self).
 pub(super) struct Reads<'r, 'h> {
-    rows: &'r Rows<'h>,
+    pub(super) rows: &'r Rows<'h>,
     pub(super) versions: Vec<Version>,
     /// By key: the initial value.
     initial: Vec<Option<u32>>,
@@ -93,7 +97,7 @@ impl<'r, 'h> Reads<'r, 'h> {
         let mut reads = Reads {
             rows,
             versions: Vec::new(),
-            initial: vec![None; rows.keys()],
+            initial: rows.given.clone(),
             writes: (0..rows.keys()).map(|_| Vec::new()).collect(),
             exact: Vec::new(),
             choices: Vec::new(),
@@ -147,20 +151,20 @@ impl<'r, 'h> Reads<'r, 'h> {
         matching: &mut [Option<Vec<u32>>],
     ) -> Result<(), String> {
         let mut own = BTreeMap::new();
-        for step in steps {
+        for (at, step) in (0..).zip(steps) {
             match step {
                 Step::Write { key, value } => drop(own.insert(*key, *value)),
-                Step::Read { key, value } => self.see(txn, *key, Shows::Value(*value), &own)?,
+                Step::Read { key, value } => self.see(txn, at, *key, Shows::Value(*value), &own)?,
                 Step::Search { predicate, found } => {
                     for (key, value) in found {
-                        self.see(txn, *key, Shows::Value(Some(*value)), &own)?;
+                        self.see(txn, at, *key, Shows::Value(Some(*value)), &own)?;
                     }
                     let keys = matching[*predicate as usize]
                         .take()
                         .unwrap_or_else(|| self.matching(*predicate));
                     for key in &keys {
                         if found.binary_search_by_key(key, |(key, _)| *key).is_err() {
-                            self.see(txn, *key, Shows::Not(*predicate), &own)?;
+                            self.see(txn, at, *key, Shows::Not(*predicate), &own)?;
                         }
                     }
                     matching[*predicate as usize] = Some(keys);
@@ -174,12 +178,15 @@ impl<'r, 'h> Reads<'r, 'h> {
     /// same row that the same versions explain. Letting them see different versions only adds
     /// dependencies, so it cannot remove a cycle.
     fn merge_choices(&mut self, first: usize) {
-        let mut seen = FxHashSet::default();
-        let mut choices = self.choices.split_off(first);
-        choices.retain(|Choice { read, places }| {
-            seen.insert((read.key, read.is_miss(), places.clone()))
-        });
-        self.choices.append(&mut choices);
+        let mut seen = FxHashMap::default();
+        for choice in self.choices.split_off(first) {
+            let same = (choice.read.key, choice.read.is_miss(), choice.places.clone());
+            let at = *seen.entry(same).or_insert(self.choices.len());
+            match self.choices.get_mut(at) {
+                Some(earlier) => earlier.repeats.push(choice.read.step),
+                None => self.choices.push(choice),
+            }
+        }
     }
 
     /// The rows that satisfy a predicate at some time.
@@ -205,13 +212,15 @@ impl<'r, 'h> Reads<'r, 'h> {
     fn see(
         &mut self,
         txn: u32,
+        step: u32,
         key: u32,
         shows: Shows,
         own: &BTreeMap<u32, Option<u32>>,
     ) -> Result<(), String> {
         if let Some(value) = own.get(&key) {
             if !self.fits(shows, *value) {
-                self.faults.push(Fault { name: "internal", txn, key, writer: None, shows });
+                let fault = |name| Fault { name, txn, key, writer: None, shows };
+                self.faults.extend(["missed-own-write", "internal"].map(fault));
             }
             return Ok(());
         }
@@ -227,7 +236,7 @@ impl<'r, 'h> Reads<'r, 'h> {
                 places.push(place);
             }
         }
-        let read = |place| Read { txn, key, place, shows };
+        let read = |place| Read { txn, key, place, shows, step };
         match places.as_slice() {
             [] => self.fault(txn, key, shows)?,
             // Whichever it was.
@@ -242,7 +251,7 @@ impl<'r, 'h> Reads<'r, 'h> {
                     if rank <= end { rank } else { 0 }
                 };
                 places.sort_on(|place| std::cmp::Reverse(begun(place)));
-                self.choices.push(Choice { read: read(places[0]), places });
+                self.choices.push(Choice { read: read(places[0]), repeats: Vec::new(), places });
             }
         }
         Ok(())
@@ -286,76 +295,23 @@ impl<'r, 'h> Reads<'r, 'h> {
     pub(super) fn writer(&self, read: &Read) -> Option<u32> {
         match read.place {
             Some(version) => Some(self.versions[version as usize].writer),
-            None => self.initial[read.key as usize].map(|_| 0),
+            None => self.initial[read.key as usize].filter(|_| self.rows.has_initial).map(|_| 0),
         }
+    }
+
+    /// The values of rows that no transaction wrote, and the absence of rows that none removed.
+    pub(super) fn unwritten(&self) -> impl Iterator<Item = (u32, Value)> {
+        let invented = self.faults.iter().filter(|fault| fault.name == "invented-value");
+        let first = self.exact.iter().filter(|read| read.place.is_none());
+        let all = invented.map(|fault| (fault.key, fault.shows));
+        all.chain(first.map(|read| (read.key, read.shows))).filter_map(|(key, shows)| match shows {
+            Shows::Value(value) => Some((key, self.rows.shown(value).clone())),
+            Shows::Not(_) => None,
+        })
     }
 
     /// Whether nothing can be learned from the reads.
     pub(super) fn is_empty(&self) -> bool {
         self.exact.is_empty() && self.choices.is_empty()
-    }
-}
-
-/// The explanations.
-impl Reads<'_, '_> {
-    /// What a transaction reads of a row: `#4 reads 5 from x`.
-    fn what(&self, txn: u32, key: u32, shows: Shows) -> String {
-        let (id, key) = (self.rows.txns[txn as usize].op.id(), self.rows.key(key));
-        match shows {
-            Shows::Value(None) => format!("{id} finds no row {key}"),
-            Shows::Value(value) => format!("{id} reads {} from {key}", self.rows.shown(value)),
-            Shows::Not(predicate) => {
-                let sought = self.rows.sought(predicate);
-                format!("{id} searches for {sought} and does not find {key}")
-            }
-        }
-    }
-
-    pub(super) fn because(&self, fault: &Fault) -> String {
-        let what = self.what(fault.txn, fault.key, fault.shows);
-        let writer = fault.writer.map(|writer| self.rows.txns[writer as usize].op.id().to_string());
-        let writer = writer.unwrap_or_default();
-        match fault.name {
-            "internal" => format!("{what}, although it has written another value itself"),
-            "G1a" => format!("{what}, as {writer} left it, which failed"),
-            "G1b" => format!("{what}, as {writer} left it only until its next write"),
-            "future-read" => format!("{what}, but writes that only later"),
-            "predicate-read-miss" => {
-                format!("{what}, although it was there from the start and always satisfied this")
-            }
-            _ => format!("{what}, but no transaction left it so"),
-        }
-    }
-
-    /// Why a transaction depends on another one, where reads see these places.
-    pub(super) fn why(&self, places: &[Place], from: u32, to: u32, is_write: bool) -> String {
-        let id = |txn: u32| self.rows.txns[txn as usize].op.id();
-        let writes = |txn: u32, key: u32| {
-            self.writes[key as usize]
-                .iter()
-                .any(|write| write.txn == txn && write.version.is_some())
-        };
-        if is_write {
-            let sets = |key: u32| {
-                let is_initial = self.rows.has_initial && from == 0;
-                writes(from, key) || is_initial && self.initial[key as usize].is_some()
-            };
-            let shared = (0..self.rows.keys() as u32).find(|key| writes(to, *key) && sets(*key));
-            let key = shared.map_or("a row", |key| self.rows.key(key));
-            return format!("{} writes {key} after {}", id(to), id(from));
-        }
-        let mut seen = self.all(places).filter(|read| read.txn == to);
-        if let Some(read) = seen.find(|read| self.writer(read) == Some(from)) {
-            let what = self.what(to, read.key, read.shows);
-            return format!("{what}, as {} left it", id(from));
-        }
-        let mut missed = self.all(places).filter(|read| read.txn == from);
-        match missed.find(|read| writes(to, read.key) && self.writer(read) != Some(to)) {
-            Some(read) => {
-                let what = self.what(from, read.key, read.shows);
-                format!("{what}, which {} wrote later", id(to))
-            }
-            None => format!("{} depends on {}", id(to), id(from)),
-        }
     }
 }

@@ -16,6 +16,8 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::{History, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
+use super::super::initial::Initial;
+
 /// The micro-operations.
 const MOPS: [&str; 5] = ["w", "insert", "delete", "r", "rp"];
 
@@ -29,6 +31,8 @@ pub(super) struct Rows<'h> {
     predicates: Numbers<Value>,
     /// Whether the first transaction is the initial state.
     pub(super) has_initial: bool,
+    /// By key: the value before all transactions, also before that one.
+    pub(super) given: Vec<Option<u32>>,
 }
 
 pub(super) struct Txn<'h> {
@@ -97,7 +101,7 @@ impl<'h> Rows<'h> {
     ///
     /// # Errors
     /// If a transaction cannot be read: which one, and what was expected.
-    pub(super) fn new(history: &'h History) -> Result<Rows<'h>, String> {
+    pub(super) fn new(history: &'h History, initial: &Initial) -> Result<Rows<'h>, String> {
         if let Some(op) = history.unrecorded().next() {
             return Err(format!("the history does not say what {} wrote", op.id()));
         }
@@ -107,6 +111,7 @@ impl<'h> Rows<'h> {
             values: Numbers::new(),
             predicates: Numbers::new(),
             has_initial: false,
+            given: Vec::new(),
         };
         for op in history.ops().filter(|op| is_txn(*op)) {
             match rows.steps(op) {
@@ -125,6 +130,11 @@ impl<'h> Rows<'h> {
             let (op, end) = (first.op, first.op.res_rank());
             rows.has_initial =
                 op.f() == "init" && op.is_ok() && rest.iter().all(|txn| txn.op.inv_rank() > end);
+        }
+        initial.0.map().into_iter().flatten().for_each(|(key, _)| _ = rows.keys.of(key));
+        for key in 0..rows.keys() as u32 {
+            let value = rows.value(initial.of(&rows.key(key).into()));
+            rows.given.push(value);
         }
         Ok(rows)
     }

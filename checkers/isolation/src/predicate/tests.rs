@@ -1,11 +1,14 @@
 //! Compares the levels that the checker finds with those of brute force, and with Elle's verdicts.
 
 mod locking;
+mod views;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use danso_checkers_common::testing::{Shape, cases, events, history, mutate, seed, show};
+use danso_checkers_common::testing::{
+    Shape, cases, events, events_of, history, mutate, seed, show,
+};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Checker, Event, History, LevelStatus, Limits, Op, Outcome, Process, Rng, Status, Time,

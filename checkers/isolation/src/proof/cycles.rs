@@ -25,8 +25,10 @@ impl<'h> Facts<'h> {
     ) -> Result<(), Rejected> {
         let needs = cycles.iter().map(|cycle| self.needs(cycle)).collect::<Result<Vec<_>, _>>()?;
         let real = cycles.iter().zip(&needs).filter(|(cycle, pairs)| !is_impossible(cycle, pairs));
-        let classes: Vec<&str> = real.map(|(cycle, _)| class(cycle)).collect();
-        holds(requirement.prohibits_each(&classes), || {
+        let names = |cycle: &[Dependency]| [vec![class(cycle)], self.missed_write(cycle)].concat();
+        let anomalies: Vec<Vec<&str>> = real.map(|(cycle, _)| names(cycle)).collect();
+        holds(requirement.prohibits_each(&anomalies), || {
+            let classes: Vec<&str> = anomalies.iter().map(|names| names[0]).collect();
             format!("what is required allows some of these cycles: {}", classes.join(", "))
         })?;
         holds(is_certain(&needs)?, || {
@@ -35,7 +37,7 @@ impl<'h> Facts<'h> {
     }
 
     /// The pairs of versions whose order a cycle needs and no read shows.
-    pub(crate) fn needs(&self, cycle: &[Dependency]) -> Result<Vec<Pair>, Rejected> {
+    fn needs(&self, cycle: &[Dependency]) -> Result<Vec<Pair>, Rejected> {
         holds(cycle.len() > 1, || "a cycle needs two transactions".to_owned())?;
         let mut pairs = Vec::new();
         for (step, next) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
@@ -185,8 +187,13 @@ fn class(cycle: &[Dependency]) -> &'static str {
 }
 
 /// Whether every order of the versions contains all pairs of one of these cycles.
-pub(crate) fn is_certain(cycles: &[Vec<Pair>]) -> Result<bool, Rejected> {
-    search(cycles, FxHashSet::default(), &mut { MOST })
+fn is_certain(cycles: &[Vec<Pair>]) -> Result<bool, Rejected> {
+    is_certain_within(cycles, &mut { MOST })
+}
+
+/// The same with this number of comparisons left.
+pub(crate) fn is_certain_within(cycles: &[Vec<Pair>], left: &mut u64) -> Result<bool, Rejected> {
+    search(cycles, FxHashSet::default(), left)
 }
 
 /// The same where the order of some pairs is given.

@@ -4,11 +4,12 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::certificate::Rejected;
 use danso_vocab::history::{MicroOp, MicroOpKind};
 use danso_vocab::{History, Op, OpId, Status, Value};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::super::initial::Initial;
 use super::super::registers::Assumptions;
 use super::super::txns::Objects;
-use super::holds;
+use super::{Subject, holds};
 
 /// What a transaction does with one object. Values have their ids in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +17,7 @@ pub(crate) enum Step<'h> {
     Write(u32),
     /// It reads a list.
     List(&'h [u32]),
-    /// It reads a register, which has no value before the first write.
+    /// It reads a register, which has no value of a transaction before the first write.
     Value(Option<u32>),
 }
 
@@ -51,6 +52,7 @@ pub(crate) struct Facts<'h> {
     pub(crate) history: &'h History,
     pub(crate) assumptions: Assumptions,
     objects: Objects,
+    initial: Initial,
     values: FxHashMap<(u32, u32), Known>,
     /// By key: the longest list that was read, and up to where no read contradicts it.
     longest: Vec<(&'h [u32], usize)>,
@@ -62,14 +64,12 @@ const UNWRITTEN: u32 = u32::MAX;
 impl<'h> Facts<'h> {
     /// # Errors
     /// If an operation that may have happened is not such a transaction.
-    pub(crate) fn new(
-        history: &'h History,
-        objects: Objects,
-        assumptions: Assumptions,
-    ) -> Result<Facts<'h>, Rejected> {
+    pub(crate) fn new(history: &'h History, subject: Subject<'_>) -> Result<Facts<'h>, Rejected> {
+        let Subject { objects, assumptions, .. } = subject;
+        let initial = subject.initial.clone();
         let longest = vec![(&[][..], usize::MAX); history.txn_keys()];
         let values = FxHashMap::default();
-        let mut facts = Facts { history, assumptions, objects, values, longest };
+        let mut facts = Facts { history, assumptions, objects, initial, values, longest };
         holds(history.unrecorded().next().is_none(), || "some writes are unknown".to_owned())?;
         for op in history.ops() {
             if facts.is_txn(op) {
@@ -85,7 +85,27 @@ impl<'h> Facts<'h> {
                 known.place = known.place.or(Some(place));
             }
         }
+        holds(!facts.repeats_initial(), || {
+            "an initial value is written again and read".to_owned()
+        })?;
         Ok(facts)
+    }
+
+    /// Whether this is the value of a register before the first write.
+    fn is_initial(&self, key: u32, value: &Value) -> bool {
+        value == self.initial.of(&self.history.value(self.history.txn_key(key)))
+    }
+
+    /// Whether a read of the initial value of a register can also show a write of the same value.
+    fn repeats_initial(&self) -> bool {
+        let written = self.values.iter().filter(|(_, known)| known.writer.is_some());
+        let again = written.filter(|((key, id), _)| {
+            !self.has_lists() && self.is_initial(*key, &self.history.value(*id))
+        });
+        let keys: FxHashSet<u32> = again.map(|((key, _), _)| *key).collect();
+        let mut steps = self.history.ops().flat_map(|op| self.steps(op));
+        !keys.is_empty()
+            && steps.any(|(key, step)| step == Step::Value(None) && keys.contains(&key))
     }
 
     /// Whether the objects are lists. Otherwise they are registers.
@@ -163,27 +183,35 @@ impl<'h> Facts<'h> {
     pub(crate) fn steps(&self, op: Op<'h>) -> Vec<(u32, Step<'h>)> {
         let answered = op.ret_micro_ops();
         let is_known = answered.is_some();
-        let step = |mop: MicroOp| {
-            let step = match mop.kind {
+        let mut steps = Vec::new();
+        for MicroOp { key, kind, .. } in answered.or(op.arg_micro_ops()).into_iter().flatten() {
+            // The id of what is read from a register, and whether that is its initial value.
+            let with_id = |value: Value| {
+                (self.history.value_id(&value).unwrap_or(UNWRITTEN), self.is_initial(key, &value))
+            };
+            let read = |(id, is_initial): (u32, bool)| {
+                let is_initial = is_initial
+                    && (self.initial.is_nil() || !steps.contains(&(key, Step::Write(id))));
+                Step::Value((!is_initial).then_some(id))
+            };
+            let step = match kind {
                 MicroOpKind::Append(value) | MicroOpKind::Write(value) => Step::Write(value),
-                _ if !is_known => return None,
+                _ if !is_known => continue,
                 MicroOpKind::ReadNil if self.has_lists() => Step::List(&[]),
-                MicroOpKind::ReadNil => Step::Value(None),
-                MicroOpKind::Read(value) => Step::Value(Some(value)),
+                MicroOpKind::ReadNil => read(with_id(Value::Nil)),
+                MicroOpKind::Read(id) => read((id, self.is_initial(key, &self.history.value(id)))),
+                MicroOpKind::ReadList(list) if self.has_lists() => {
+                    Step::List(self.history.txn_list(key, list))
+                }
                 MicroOpKind::ReadList(list) => {
-                    let list = self.history.txn_list(mop.key, list);
-                    if self.has_lists() {
-                        Step::List(list)
-                    } else {
-                        let values = list.iter().map(|id| self.history.value(*id).into_owned());
-                        let id = self.history.value_id(&Value::List(values.collect()));
-                        Step::Value(Some(id.unwrap_or(UNWRITTEN)))
-                    }
+                    let ids = self.history.txn_list(key, list).iter();
+                    let values = ids.map(|id| self.history.value(*id).into_owned());
+                    read(with_id(Value::List(values.collect())))
                 }
             };
-            Some((mop.key, step))
-        };
-        answered.or(op.arg_micro_ops()).into_iter().flatten().filter_map(step).collect()
+            steps.push((key, step));
+        }
+        steps
     }
 
     /// What a transaction does with one object.

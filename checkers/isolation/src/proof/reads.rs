@@ -14,6 +14,7 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
     let other = ops.get(1).copied().filter(|other| other.row() != op.row());
     match (name, other) {
         ("internal", _) => contradicts_itself(&steps),
+        ("missed-own-write", _) => misses_own_write(&steps),
         ("G1a", _) => values.any(|value| facts.is_aborted(key, value)),
         ("invented-value", _) => values.any(|value| facts.is_invented(key, value)),
         ("duplicate-element", _) => {
@@ -29,7 +30,9 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
             let is_early = |value: &u32| written.contains(value) && written.last() != Some(value);
             reads().filter_map(<[u32]>::last).any(is_early)
         }
-        ("incompatible-order", Some(other)) => {
+        ("incompatible-order", other) => {
+            // One transaction may have made both reads.
+            let other = other.unwrap_or(op);
             let disagrees = |list: &[u32]| {
                 let steps = facts.on(other, key);
                 let mut others = steps.iter().filter_map(Step::seen);
@@ -49,6 +52,20 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
         ("lost-update", Some(other)) => is_lost(facts, key, op, other),
         _ => false,
     }
+}
+
+/// Whether a read does not show the last write of its own transaction, or does not end with all
+/// elements that it has appended.
+fn misses_own_write(steps: &[Step<'_>]) -> bool {
+    let mut own = Vec::new();
+    steps.iter().any(|step| match *step {
+        Step::Write(value) => {
+            own.push(value);
+            false
+        }
+        Step::List(list) => !list.ends_with(&own),
+        Step::Value(value) => !own.is_empty() && value != own.last().copied(),
+    })
 }
 
 /// Whether a transaction reads something else than its own earlier reads and writes imply.

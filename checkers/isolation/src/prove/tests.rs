@@ -7,28 +7,8 @@ use danso_vocab::{Checker, History, Limits, OpId, Rng, Time, Verdict};
 
 use super::super::oracle::stores::{Kind, random};
 use super::super::oracle::tests::shape;
-use super::super::oracle::{Level, Order, Small, axioms};
+use super::super::oracle::{DECIDED, Level, Small, axioms};
 use crate::{LIST_APPEND, RW_REGISTER};
-
-/// Levels that brute force decides, the strongest last.
-const DECIDED: [(&str, Level, Order); 13] = [
-    ("read-committed", Level::ReadCommitted, Order::Free),
-    ("monotonic-atomic-view", Level::MonotonicAtomicView, Order::Free),
-    ("read-atomic", Level::ReadAtomic, Order::Free),
-    ("causal", Level::Causal, Order::Free),
-    ("parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Free),
-    ("strong-session-read-committed", Level::ReadCommitted, Order::Session),
-    ("strong-read-committed", Level::ReadCommitted, Order::RealTime),
-    ("snapshot-isolation", Level::Snapshot, Order::Free),
-    ("strong-session-snapshot-isolation", Level::Snapshot, Order::Session),
-    ("strong-snapshot-isolation", Level::Snapshot, Order::RealTime),
-    ("serializable", Level::Serializable, Order::Free),
-    ("strong-session-serializable", Level::Serializable, Order::Session),
-    ("strict-serializable", Level::Serializable, Order::RealTime),
-];
-
-/// The first level that always has a proof.
-const PROVED: usize = 7;
 
 fn checker(lists: bool, level: &str) -> Box<dyn Checker> {
     let spec = if lists { LIST_APPEND } else { RW_REGISTER };
@@ -42,7 +22,7 @@ fn verify(checker: &dyn Checker, history: &History, proof: &TxnProof) -> Result<
 #[test]
 fn proofs_say_what_brute_force_says() {
     let (mut rng, mut seen, mut changes) = (Rng::new(5), [[0; 3]; 2], [0; 2]);
-    for _ in 0..cases(4_000) {
+    for _ in 0..cases(6_000) {
         let (shape, kind) = (shape(&mut rng), Kind::random(&mut rng));
         // Events with the same timestamp would be concurrent even within a process.
         let events = events_of(&random(&mut rng, shape, kind));
@@ -50,8 +30,9 @@ fn proofs_say_what_brute_force_says() {
             History::from_events((0..).map(Time).zip(events.into_iter().map(|(_, event)| event)));
         let history = history.unwrap();
         let small = Small::new(&history);
-        let at = rng.below(DECIDED.len() as u64) as usize;
-        let (name, level, order) = DECIDED[at];
+        let (name, level, order) = *rng.pick(&DECIDED).unwrap();
+        // A history that satisfies a weaker level has a proof only if it satisfies one of these.
+        let is_strong = level >= Level::Snapshot;
         let truth = axioms::holds(&small, level, order);
         let checker = checker(kind.lists, name);
         let proof = checker.txn_certifier().unwrap().prove(&history, &Limits::default());
@@ -61,7 +42,8 @@ fn proofs_say_what_brute_force_says() {
             Err(why) => {
                 assert!(!why.contains("does not hold"), "{}", show());
                 let verdict = checker.check(&history, &Limits::default()).verdict;
-                let is_proved = truth && at >= PROVED && verdict == Verdict::Valid;
+                let is_proved =
+                    verdict == Verdict::Invalid || is_strong && verdict == Verdict::Valid;
                 assert!(!is_proved, "{}", show());
                 seen[usize::from(truth)][2] += 1;
                 continue;
@@ -69,7 +51,7 @@ fn proofs_say_what_brute_force_says() {
         };
         assert_eq!(proof.verdict() == Verdict::Valid, truth, "{}", show());
         assert!(verify(&*checker, &history, proof).is_ok(), "{}", show());
-        seen[usize::from(truth)][usize::from(at >= PROVED)] += 1;
+        seen[usize::from(truth)][usize::from(is_strong)] += 1;
         for _ in 0..4 {
             let changed = change(&mut rng, proof, &history);
             let (name, level, order) = *rng.pick(&DECIDED).unwrap();
@@ -106,7 +88,15 @@ fn change(rng: &mut Rng, proof: &TxnProof, history: &History) -> TxnProof {
         TxnProof::Serial(ops) | TxnProof::Snapshots(ops) => order(rng, ops),
         TxnProof::Anomaly { name, ops, .. } => {
             order(rng, ops);
-            let names = ["internal", "G1a", "G1b", "lost-update", "future-read", "invented-value"];
+            let names = [
+                "internal",
+                "missed-own-write",
+                "G1a",
+                "G1b",
+                "lost-update",
+                "future-read",
+                "invented-value",
+            ];
             if rng.chance(1, 2) {
                 name.clear();
                 name.push_str(rng.pick(&names).unwrap());

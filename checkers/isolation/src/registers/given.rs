@@ -40,10 +40,10 @@ impl Assumptions {
 
 /// Pairs of versions, the earlier one first. The initial version of a register is [`NONE`], with the
 /// register in [`Pair::key`].
-struct Pair {
-    key: u32,
-    before: u32,
-    after: u32,
+pub(super) struct Pair {
+    pub(super) key: u32,
+    pub(super) before: u32,
+    pub(super) after: u32,
 }
 
 /// The orders of versions that follow from the assumptions, and the registers where these contradict
@@ -52,14 +52,7 @@ pub(super) fn orders(
     registers: &Registers<'_, '_>,
     assumptions: Assumptions,
 ) -> (Vec<(u32, u32)>, Vec<Fault>) {
-    let mut pairs = Vec::new();
-    if assumptions.sequential_keys || assumptions.wfr_keys {
-        by_process(registers, assumptions, &mut pairs);
-    }
-    if assumptions.linearizable_keys {
-        by_time(registers, &mut pairs);
-    }
-    let is_numbered = by_number(registers, &mut pairs);
+    let (pairs, is_numbered) = pairs(registers, assumptions);
     let assumed = match (is_numbered, assumptions == Assumptions::default()) {
         (false, _) => assumptions.words(),
         (true, true) => "the database numbers them in their order",
@@ -82,6 +75,19 @@ pub(super) fn orders(
     let faults = faults.map(|pair| fault(&pairs[*pair])).collect();
     let given = pairs.iter().filter(|pair| pair.before != NONE && !reported.contains(&pair.key));
     (given.map(|pair| (pair.before, pair.after)).collect(), faults)
+}
+
+/// All orders of versions that follow from the assumptions, and whether the database numbered any.
+pub(super) fn pairs(registers: &Registers<'_, '_>, assumptions: Assumptions) -> (Vec<Pair>, bool) {
+    let mut pairs = Vec::new();
+    if assumptions.sequential_keys || assumptions.wfr_keys {
+        by_process(registers, assumptions, &mut pairs);
+    }
+    if assumptions.linearizable_keys {
+        by_time(registers, &mut pairs);
+    }
+    let is_numbered = by_number(registers, &mut pairs);
+    (pairs, is_numbered)
 }
 
 /// The order of the versions that the database numbered, as etcd does with revisions. Returns whether
@@ -195,7 +201,7 @@ fn by_time(registers: &Registers<'_, '_>, pairs: &mut Vec<Pair>) {
 }
 
 /// Pairs that are on cycles.
-fn cyclic(registers: &Registers<'_, '_>, pairs: &[Pair]) -> Vec<usize> {
+pub(super) fn cyclic(registers: &Registers<'_, '_>, pairs: &[Pair]) -> Vec<usize> {
     let mut edges = Edges::new(vec![(0, u32::MAX); registers.versions.len()]);
     let is_inner = |pair: &&Pair| pair.before != NONE && pair.after != NONE;
     let inner = pairs.iter().filter(is_inner);

@@ -47,7 +47,9 @@ const STRENGTHS: &[Strength] = &{
         of("monotonic-atomic-view", MonotonicAtomicView, Free, Free),
         Strength { cursor: true, ..of("cursor-stability", ReadCommitted, Free, Free) },
         of("read-atomic", ReadAtomic, Free, Free),
-        of("causal", Causal, Free, Free),
+        of("strong-session-read-atomic", ReadAtomic, Session, Session),
+        of("causal-cerone", Causal, Free, Free),
+        of("causal", Causal, Session, Session),
         of("parallel-snapshot-isolation", ParallelSnapshot, Free, Free),
         of("snapshot-isolation", Snapshot, Free, Free),
         of("strong-session-snapshot-isolation", Snapshot, Session, Session),
@@ -149,7 +151,7 @@ fn delayed(rng: &mut Rng, strength: &Strength, txns: usize, delay: u64) -> Histo
 fn registers_are_decided_although_clients_disagree_about_time() {
     for (name, txns, delay) in [
         ("read-committed", 300, 60),
-        ("causal", 300, 60),
+        ("causal-cerone", 300, 60),
         ("parallel-snapshot-isolation", 100, 30),
         ("snapshot-isolation", 300, 60),
         ("serializable", 300, 60),

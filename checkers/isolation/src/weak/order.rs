@@ -27,7 +27,7 @@ pub(super) fn arrange(flow: &Flow, sessions: bool, forced: &[Forced]) -> Result<
     for session in flow.by_session().filter(|_| sessions) {
         orders.extend(session.windows(2).map(|pair| (pair[0], pair[1])));
     }
-    orders.extend_from_slice(&flow.known);
+    orders.extend(flow.known.iter().map(|(before, after, _)| (*before, *after)));
     orders.extend(forced.iter().map(|order| (order.from, order.to)));
     // Most histories have no cycle, and this takes half the time of looking for one.
     if let Some(order) = topological(flow.len(), &orders) {
@@ -80,7 +80,7 @@ fn reason(flow: &Flow, forced: &[Forced], from: u32, to: u32) -> Why {
     if let Some(read) = flow.reads.of(to).iter().find(|read| read.from == from) {
         return Why::Reads(read.key);
     }
-    if flow.known.contains(&(from, to)) {
+    if flow.ordered_key(from, to).is_some() {
         return Why::Version;
     }
     let order = forced.iter().find(|order| (order.from, order.to) == (from, to));

@@ -31,14 +31,13 @@ pub fn breach(
     Search::new(flow, sessions).breach(level, stop)
 }
 
-/// Decides one level after the other, each stronger than the one before it.
-pub(crate) struct Search<'f> {
+/// Decides one level.
+struct Search<'f> {
     flow: &'f Flow,
     sessions: bool,
     /// The transaction before each one in its session, if sessions count.
     before: Vec<u32>,
-    /// The assumed order, and the place of each transaction in it.
-    order: Option<Vec<u32>>,
+    /// The place of each transaction in the assumed order.
     place: Vec<u32>,
     /// The last reader that was found to see each transaction.
     seen: Vec<u32>,
@@ -49,16 +48,11 @@ pub(crate) struct Search<'f> {
 }
 
 impl<'f> Search<'f> {
-    pub(crate) fn new(flow: &'f Flow, sessions: bool) -> Search<'f> {
-        let mut before = vec![NONE; flow.len()];
-        for pair in flow.by_session().filter(|_| sessions).flat_map(|session| session.windows(2)) {
-            before[pair[1] as usize] = pair[0];
-        }
+    fn new(flow: &'f Flow, sessions: bool) -> Search<'f> {
         Search {
             flow,
             sessions,
-            before,
-            order: None,
+            before: flow.predecessors(sessions),
             place: vec![0; flow.len()],
             seen: vec![NONE; flow.len()],
             stack: Vec::new(),
@@ -67,18 +61,15 @@ impl<'f> Search<'f> {
         }
     }
 
-    /// See [`breach`]. What a weaker level requires, a stronger one requires, too.
-    pub(crate) fn breach(&mut self, level: Level, stop: &Stop) -> Result<Option<Breach>, Stopped> {
+    /// See [`breach`].
+    fn breach(&mut self, level: Level, stop: &Stop) -> Result<Option<Breach>, Stopped> {
         loop {
             if stop.is_tripped() {
                 return Err(Stopped);
             }
-            let order = match self.order.take() {
-                Some(order) => order,
-                None => match arrange(self.flow, self.sessions, &self.forced) {
-                    Ok(order) => order,
-                    Err(cycle) => return Ok(Some(cycle)),
-                },
+            let order = match arrange(self.flow, self.sessions, &self.forced) {
+                Ok(order) => order,
+                Err(cycle) => return Ok(Some(cycle)),
             };
             let known = self.forced.len();
             if level > Level::ReadCommitted
@@ -87,7 +78,6 @@ impl<'f> Search<'f> {
                 return Ok(Some(initial));
             }
             if self.forced.len() == known {
-                self.order = Some(order);
                 return Ok(None);
             }
         }
@@ -114,17 +104,20 @@ impl Search<'_> {
                 return Err(Stopped);
             }
             let reads = flow.reads.of(*reader);
-            let newer = |search: &Self, read: &Read| {
-                let first = search.place.get(read.from as usize).map_or(0, |place| place + 1);
-                between(&search.place, writers.of(read.key), first, nth as u32)
+            let newer = |places: &[u32], read: &Read| {
+                let first = places.get(read.from as usize).map_or(0, |place| place + 1);
+                between(places, writers.of(read.key), first, nth as u32)
             };
-            let oldest = reads.iter().filter_map(|read| newer(self, read).first());
+            let oldest = reads.iter().filter_map(|read| newer(&self.place, read).first());
             let Some(oldest) = oldest.map(|txn| self.place[*txn as usize]).min() else { continue };
             if level > Level::MonotonicAtomicView {
                 self.see(level, *reader, oldest);
             }
-            for read in reads {
-                for seen in newer(self, read) {
+            for step in reads.split_inclusive(|read| !read.with_next) {
+                for (read, seen) in step
+                    .iter()
+                    .flat_map(|read| newer(&self.place, read).iter().map(move |seen| (read, seen)))
+                {
                     if self.seen[*seen as usize] != *reader
                         || !self.known.insert((*seen, read.from))
                     {
@@ -136,8 +129,8 @@ impl Search<'_> {
                     }
                     self.forced.push(Forced { from: seen, to: read.from, reader, key });
                 }
-                if let Some(seen) = self.seen.get_mut(read.from as usize) {
-                    *seen = *reader;
+                for read in step.iter().filter(|read| read.from != INITIAL) {
+                    self.seen[read.from as usize] = *reader;
                 }
             }
         }

@@ -8,6 +8,7 @@ use danso_vocab::{Certificate, History, OpId, Value, Verdict, codec};
 
 use crate::args::VerifyArgs;
 use crate::exit::{Exit, usage};
+use crate::terminal::say;
 use crate::{load, model, order};
 
 /// The number of operations that are printed.
@@ -60,22 +61,22 @@ pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
     if !proven(&loaded.history)
         && let Some(other) = order::others(&loaded).into_iter().find(proven)
     {
-        println!("note: it is about the events in another order that their timestamps allow");
+        say!("note: it is about the events in another order that their timestamps allow");
         loaded.history = other;
     }
     match check(&certificate, &loaded.history, args)? {
         Ok(claim) => {
-            println!("verified: {}", certificate.words(&claim));
+            say!("verified: {}", certificate.words(&claim));
             let shown = certificate.contradiction();
             let ops = shown.iter().filter_map(|id| loaded.history.op(*id));
-            ops.take(SHOWN).for_each(|op| println!("  {op}"));
+            ops.take(SHOWN).for_each(|op| say!("  {op}"));
             if shown.len() > SHOWN {
-                println!("  and {} more", shown.len() - SHOWN);
+                say!("  and {} more", shown.len() - SHOWN);
             }
             Ok(Exit::Valid)
         }
         Err(refused) => {
-            println!("not verified: {refused}");
+            say!("not verified: {refused}");
             Ok(match refused {
                 Rejected::Wrong(_) => Exit::Invalid,
                 Rejected::TooLarge(_) => Exit::Unknown,
@@ -115,7 +116,7 @@ fn check(
         let value = model::initial(wanted)?;
         let initial = match certificate {
             Stored::Object(certificate) => &certificate.initial,
-            Stored::Txns(_) => &Value::Nil,
+            Stored::Txns(certificate) => certificate.params.get("initial").unwrap_or(&Value::Nil),
         };
         if value != *initial {
             return wrong(format!("its object begins with {initial}, not {value}"));
@@ -151,7 +152,9 @@ fn txn_words(certificate: &TxnCertificate, claim: &Claim) -> String {
     let levels = param("consistency").filter(|levels| *levels != "none");
     let absent = param("anomalies").map(|names| format!("the absence of {names}"));
     let required: Vec<String> = levels.map(str::to_owned).into_iter().chain(absent).collect();
-    let (ops, required, model) = (claim.ops, required.join(" and "), &certificate.model);
+    let initial = certificate.params.get("initial").map(|value| format!(", initial value {value}"));
+    let model = certificate.model.clone() + &initial.unwrap_or_default();
+    let (ops, required) = (claim.ops, required.join(" and "));
     match (claim.verdict, ops) {
         // `--consistency none` without anomalies.
         (verdict, _) if required.is_empty() => {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::harness::{Ran, danso};
+use crate::harness::{Ran, danso, project};
 
 /// Writes events `process type f key value` as a history.
 fn history(dir: &Path, name: &str, events: &[&str]) {
@@ -167,4 +167,48 @@ fn without_a_verdict_there_is_no_certificate() {
     verify(dir, "good.jsonl", &[]).exits(254).says("c.json");
     danso(dir, &["verify", "good.jsonl", "good.jsonl"]).exits(254).says("is this a certificate?");
     danso(dir, &["verify", "--help"]).exits(0).says("danso verify c.json h.jsonl");
+}
+
+/// Certificates that the release 61b86b71 wrote, and their histories.
+fn released(name: &str) -> String {
+    let folder = project().join("harness/cli/tests/it/certificates/released");
+    folder.join(name).to_str().unwrap().to_owned()
+}
+
+#[test]
+fn causal_in_an_old_certificate_does_not_include_the_order_of_processes() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, stale) = (dir.path(), released("stale.jsonl"));
+    danso(dir, &["verify", &released("stale-causal.json"), &stale])
+        .exits(0)
+        .says("valid (3 transactions satisfy causal-cerone,");
+    danso(dir, &["verify", &released("own-write-causal.json"), &released("own-write.jsonl")])
+        .exits(0)
+        .says("invalid (1 transaction contradicts causal-cerone,read-committed,");
+
+    let args = ["--model", "list-append", "--consistency", "causal", "--certificate", "c.json"];
+    danso(dir, &[&["check", &stale], &args[..]].concat()).exits(1).says("c.json (invalid)");
+    verify(dir, &stale, &[]).exits(0).says("invalid (2 transactions contradict causal,");
+    let text = std::fs::read_to_string(dir.join("c.json")).unwrap();
+    std::fs::write(dir.join("c.json"), text.replace("strong-session-causal", "causal")).unwrap();
+    verify(dir, &stale, &[]).exits(1).says("allows some of these cycles");
+}
+
+#[test]
+fn a_missed_own_write_is_certified_for_read_committed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, file) = (dir.path(), released("own-write.jsonl"));
+    let args = ["--model", "list-append", "--consistency", "PL-2", "--certificate", "c.json"];
+    danso(dir, &[&["check", &file], &args[..]].concat()).exits(1).says("missed-own-write");
+    verify(dir, &file, &[]).exits(0).says("1 transaction contradicts read-committed");
+}
+
+#[test]
+fn limits_end_the_proof_without_a_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    std::fs::write(dir.join("skew.edn"), SKEW).unwrap();
+    let args = ["check", "skew.edn", "--model", "list-append", "--certificate", "c.json"];
+    danso(dir, &[&args[..], &["--memory", "1K"]].concat()).exits(2).says("--memory");
+    assert_eq!(std::fs::read_dir(dir).unwrap().count(), 1);
 }

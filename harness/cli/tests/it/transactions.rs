@@ -1,6 +1,8 @@
 //! Transactions on real databases, where they are installed (`ci/external/install`): the isolation
 //! levels that their histories show.
 
+mod recorded;
+
 use std::path::Path;
 
 use crate::harness::{danso, latest, nightly, results, turn};

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::{Claim, Fingerprint, Rejected};
-use crate::{History, Limits, OpId, Value, Verdict};
+use crate::{Finding, History, Limits, OpId, Value, Verdict};
 
 /// A verdict about the transactions of one history, with its proof.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,6 +133,19 @@ pub trait TxnCertifier {
     /// # Errors
     /// With the reason if nothing was decided or there is no proof.
     fn prove(&self, history: &History, limits: &Limits) -> Result<TxnProof, String>;
+
+    /// The same for a history that has been checked, which may save a second check.
+    ///
+    /// # Errors
+    /// As [`TxnCertifier::prove`].
+    fn prove_finding(
+        &self,
+        history: &History,
+        _finding: &Finding,
+        limits: &Limits,
+    ) -> Result<TxnProof, String> {
+        self.prove(history, limits)
+    }
 
     /// Checks a proof, independently of the code that found it.
     ///

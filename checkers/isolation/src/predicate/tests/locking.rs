@@ -123,10 +123,9 @@ fn a_store_that_locks_rows_has_repeatable_read() {
         let levels = levels.unwrap_or_else(|| panic!("{}", finding.reason));
         let own = levels.levels.iter().find(|level| level.name == "repeatable-read").unwrap();
         assert_eq!(own.status, LevelStatus::Allowed, "{}", finding.reason);
-        // No row is written twice, and this checker does not decide read atomic nor causal.
-        let counts = |name: &str| {
-            !name.ends_with("read-uncommitted") && !["read-atomic", "causal"].contains(&name)
-        };
+        // No row is written twice, and repeatable read implies none of the others.
+        let views = ["monotonic-atomic-view", "read-atomic", "causal-cerone"];
+        let counts = |name: &str| !name.ends_with("read-uncommitted") && !views.contains(&name);
         let strongest = levels.strongest().map(|level| level.name.to_string());
         strongest.filter(|name| counts(name)).eq(["repeatable-read"])
     });

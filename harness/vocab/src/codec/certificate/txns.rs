@@ -1,5 +1,8 @@
 //! Certificate files about transactions: [`TxnCertificate`]. They have `params`, which those about
 //! single objects lack.
+//!
+//! In these files the level `causal` does not include the order of processes, as in the release that
+//! introduced them. The level that does is stored as `strong-session-causal`.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +12,7 @@ use super::StoredHistory;
 use crate::certificate::{Dependency, DependencyKind, TxnCertificate, TxnProof};
 use crate::codec::json::{AsJson, FromJson, in_map, out_map};
 use crate::codec::{FORMAT, ReadError, check_format};
-use crate::{OpId, Verdict};
+use crate::{OpId, Value, Verdict};
 
 #[derive(Serialize, Deserialize)]
 struct Stored<V, M> {
@@ -49,10 +52,11 @@ struct StoredAnomaly<V> {
 #[inline]
 pub fn write(certificate: &TxnCertificate) -> Vec<u8> {
     let numbers = |ops: &[OpId]| Some(ops.iter().map(|op| op.0).collect::<Vec<_>>());
+    let params = with_levels(certificate.params.clone(), &[("causal", "strong-session-causal")]);
     let mut stored = Stored {
         format: FORMAT,
         model: certificate.model.clone(),
-        params: out_map(&certificate.params),
+        params: out_map(&params),
         history: StoredHistory::new(certificate.history),
         verdict: certificate.proof.verdict().word().to_owned(),
         serial: None,
@@ -74,6 +78,22 @@ pub fn write(certificate: &TxnCertificate) -> Vec<u8> {
     let mut bytes = serde_json::to_vec(&stored).unwrap_or_default();
     bytes.push(b'\n');
     bytes
+}
+
+/// The parameters with other names for some of the required levels.
+fn with_levels(
+    mut params: BTreeMap<String, Value>,
+    renamed: &[(&str, &'static str)],
+) -> BTreeMap<String, Value> {
+    if let Some(levels) = params.get_mut("consistency")
+        && let Some(text) = levels.str()
+    {
+        let names = text
+            .split(',')
+            .map(|name| renamed.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new));
+        *levels = names.collect::<Vec<_>>().join(",").into();
+    }
+    params
 }
 
 fn store_steps(cycle: &[Dependency]) -> Vec<StoredStep<AsJson<'_>>> {
@@ -125,9 +145,10 @@ pub fn read(bytes: &[u8]) -> Result<Option<TxnCertificate>, ReadError> {
             stored.verdict
         )));
     };
+    let renamed = [("causal", "causal-cerone"), ("strong-session-causal", "causal")];
     Ok(Some(TxnCertificate {
         model: stored.model,
-        params: in_map(stored.params),
+        params: with_levels(in_map(stored.params), &renamed),
         history: stored.history.load()?,
         proof,
     }))
@@ -179,6 +200,19 @@ mod tests {
             assert_eq!(read(&bytes).unwrap(), Some(certificate));
             assert!(crate::codec::certificate::read(&bytes).is_err());
         }
+    }
+
+    #[test]
+    fn causal_in_a_file_is_the_level_without_the_order_of_processes() {
+        let requiring = |levels: &str| TxnCertificate {
+            params: [("consistency".to_owned(), levels.into())].into(),
+            ..certificate(TxnProof::Serial(vec![OpId(2)]))
+        };
+        let text = String::from_utf8(write(&requiring("prefix,causal"))).unwrap();
+        assert!(text.contains("\"prefix,strong-session-causal\""), "{text}");
+        assert_eq!(read(text.as_bytes()).unwrap(), Some(requiring("prefix,causal")));
+        let old = text.replace("strong-session-", "");
+        assert_eq!(read(old.as_bytes()).unwrap(), Some(requiring("prefix,causal-cerone")));
     }
 
     #[test]
