@@ -1,17 +1,20 @@
 //! `check --certificate`: the verdict with its proof, as a file.
 
+mod limits;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_checkers::find;
 use danso_vocab::certificate::{Certifier, Fingerprint, TxnCertificate};
-use danso_vocab::{Certificate, Checker, History, Limits, Results, Value, Verdict, codec};
+use danso_vocab::{Certificate, Checker, Finding, History, Limits, Results, Value, Verdict, codec};
 
 use crate::check::{Budget, within};
 use crate::exit::{Exit, usage};
 use crate::load::{self, Loaded};
 use crate::model::Selected;
 use crate::parts::exam;
+use crate::terminal::say_on_stderr;
 
 /// The model that a run's verdict on linearizability or on isolation levels is about.
 ///
@@ -54,22 +57,26 @@ pub(crate) fn write(
         return Err(none());
     }
     if loaded.history.unrecorded().next().is_some() {
-        eprintln!("note: no certificate was written: some updates have unknown values");
+        say_on_stderr!("note: no certificate was written: some updates have unknown values");
         return Ok(Exit::Unknown);
     }
-    let prove = |limits: &Limits| {
-        let prove = || prove(&*checker, selected, &loaded.history, limits);
-        std::panic::catch_unwind(std::panic::AssertUnwindSafe(prove))
-            .unwrap_or_else(|_| Err("making one failed; please report this".to_owned()))
+    let found = results.findings.iter().find(|finding| finding.checker == checker.name());
+    if let Some(finding) = found.filter(|finding| finding.verdict == Verdict::Unknown) {
+        say_on_stderr!("note: no certificate was written: {}", finding.reason);
+        return Ok(Exit::Unknown);
+    }
+    let (selected, history, finding) = (selected.clone(), loaded.history.clone(), found.cloned());
+    let prove = move |limits: &Limits| {
+        let checker = selected.checker().map_err(|error| error.to_string())?;
+        prove(&*checker, &selected, &history, finding.as_ref(), limits)
     };
-    let (verdict, bytes) = match within(budget, prove) {
+    let (verdict, bytes) = match within(budget, |limits| limits::enforce(limits, prove)) {
         Ok(proved) => proved,
         Err(why) => {
-            eprintln!("note: no certificate was written: {why}");
+            say_on_stderr!("note: no certificate was written: {why}");
             return Ok(Exit::Unknown);
         }
     };
-    let found = results.findings.iter().find(|finding| finding.checker == checker.name());
     if let Some(finding) = found.filter(|finding| finding.verdict != verdict) {
         anyhow::bail!(
             "the verdict is {}, but there is a proof of {verdict}: this is a defect of danso, please report it",
@@ -77,7 +84,7 @@ pub(crate) fn write(
         );
     }
     load::write_whole(file, &bytes).map_err(|e| usage(format!("--certificate: {e:#}")))?;
-    eprintln!("certificate: {} ({verdict})", file.display());
+    say_on_stderr!("certificate: {} ({verdict})", file.display());
     Ok(Exit::Valid)
 }
 
@@ -86,11 +93,15 @@ fn prove(
     checker: &dyn Checker,
     selected: &Selected,
     history: &History,
+    finding: Option<&Finding>,
     limits: &Limits,
 ) -> Result<(Verdict, Vec<u8>), String> {
     let model = selected.spec.name.to_owned();
     if let Some(certifier) = checker.txn_certifier() {
-        let proof = certifier.prove(history, limits)?;
+        let proof = match finding {
+            Some(finding) => certifier.prove_finding(history, finding, limits)?,
+            None => certifier.prove(history, limits)?,
+        };
         let (verdict, params) = (proof.verdict(), certifier.params());
         let history = Fingerprint::new(history);
         let certificate = TxnCertificate { model, params, history, proof };
