@@ -107,6 +107,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         return None;
     }
     let members = members(record);
+    let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect();
     let spans = faults.iter().map(|fault| fault.span).chain(undisturbed(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
@@ -134,11 +135,11 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
             }
         });
         let groups = [sides[0].finish(span), sides[1].finish(span)];
-        let sentence = sentence::sentence(
-            &opening::opening(&fault.window, fault.note, &members),
-            &overlapping(&faults, i),
-            &groups,
-        );
+        let mut opening = opening::opening(&fault.window, fault.note, &members);
+        // A node behind others, such as the database of a service, has no clients of its own.
+        opening.partial &=
+            contacted.is_empty() || fault.window.nodes.iter().any(|n| contacted.contains(n));
+        let sentence = sentence::sentence(&opening, &overlapping(&faults, i), &groups);
         let (count, sums) = kinds.entry(fault.window.kind.clone()).or_default();
         *count += 1;
         for ((sum, side), group) in sums.iter_mut().zip(sides).zip(&groups) {
@@ -181,7 +182,7 @@ fn in_force<'r>(record: &Record<'r>) -> Vec<InForce<'r>> {
         }
     }
     let fault = |mut window: Window| {
-        let note = injected.get(&window.id).filter(|(_, note)| note.f == window.kind);
+        let note = injected.get(&window.id).filter(|(_, note)| note.f != note::FAULT_FAILED);
         let begun = note.map_or(window.start, |(time, note)| time_before(*time, note));
         let around = Span { start: begun.min(window.start).0, stop: window.stop.0 };
         let until = healed.get(&window.id).copied().unwrap_or(window.stop);

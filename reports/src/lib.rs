@@ -41,6 +41,7 @@ mod text;
 mod timeline;
 mod windows;
 
+use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Plan, Results, Time};
 
 pub use index::index;
@@ -61,6 +62,14 @@ pub struct Record<'a> {
     pub results: &'a Results,
     /// The output of the nodes, in the order to show it.
     pub logs: &'a [NodeLog],
+}
+
+impl Record<'_> {
+    /// Whether a fault was injected although nothing could observe its effect.
+    fn is_unchecked(&self, fault: &FaultReport) -> bool {
+        let planned = self.plan.and_then(|plan| plan.schedule.injections.get(fault.id.0 as usize));
+        fault.took_effect() && planned.is_some_and(|injection| injection.fault.is_unchecked())
+    }
 }
 
 /// The output of one stream of a node.

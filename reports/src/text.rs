@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use danso_vocab::Time;
 use danso_vocab::time::human;
+use danso_vocab::{Time, warning};
 
 use crate::counts::figures;
 use crate::section::levels::sentences;
@@ -15,6 +15,7 @@ const MOST_ANOMALIES: usize = 5;
 const MOST_LINES: usize = 12;
 const MOST_OPS: usize = 12;
 const MOST_FAULTS: usize = 40;
+const MOST_WARNINGS: usize = 10;
 
 /// A short summary without colours: anomalies, counts, faults; at the end, where users look first,
 /// verdict, reason and the command that reproduces the run. Nothing in it can affect a terminal.
@@ -23,9 +24,11 @@ pub fn text(record: &Record<'_>) -> String {
     let mut out = Lines(String::new());
     out.say("record", inert::clip(record.title, 200));
     if let Some(plan) = record.plan {
-        let (target, workload) = (&plan.target, &plan.workload.name);
-        let (target, nodes) = (inert::clip(&target.name, 80), target.nodes());
-        out.say("run", format!("{} on {target}, {nodes} nodes", inert::clip(workload, 80)));
+        let (system, workload) =
+            (inert::clip(plan.system(), 80), inert::clip(&plan.workload.name, 80));
+        let nodes = plan.target.nodes();
+        let plural = if nodes == 1 { "" } else { "s" };
+        out.say("run", format!("{workload} on {system}, {nodes} node{plural}"));
     }
     if let Some(seed) = results.seed {
         out.say("seed", seed);
@@ -39,6 +42,9 @@ pub fn text(record: &Record<'_>) -> String {
     }
     counts(record, &mut out);
     faults(record, &mut out);
+    for warning in warning::all(record.history).iter().take(MOST_WARNINGS) {
+        out.say("warning", inert::clip(warning, 1200));
+    }
     out.say("verdict", results.verdict.word());
     if let Some(why) = &results.interrupted {
         let why = inert::clip(why, 600);
@@ -125,7 +131,7 @@ fn faults(record: &Record<'_>, out: &mut Lines) {
                 let _ = write!(line, ", {start} to {}", time(fault.stop, "the end, not healed"));
             }
         }
-        if !fault.bit && fault.start.is_some() {
+        if !fault.took_effect() && fault.start.is_some() {
             line.push_str(", no observed effect");
         }
         if !fault.effect.is_empty() {

@@ -87,10 +87,11 @@ pub(crate) struct RunArgs {
 /// How much checking may cost.
 #[derive(Args, Clone)]
 pub(crate) struct LimitArgs {
-    /// Time limit for checking; beyond it the verdict is unknown.
+    /// Time limit for reading and checking a history and writing its certificate; beyond it the
+    /// verdict is unknown.
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub(crate) timeout: String,
-    /// Memory limit for checking; beyond it the verdict is unknown.
+    /// Memory limit for reading a history, and for checking it; beyond it the verdict is unknown.
     #[arg(long, value_name = "SIZE", default_value = "4GiB")]
     pub(crate) memory: String,
     /// Threads for checking. Default: one per processor.
@@ -106,7 +107,8 @@ impl Default for LimitArgs {
 
 #[derive(Args, Clone)]
 pub(crate) struct CheckArgs {
-    /// Histories in any known format, or run folders; `-` is standard input.
+    /// Histories in any known format, run folders, or store folders of Jepsen or Maelstrom; `-` is
+    /// standard input.
     #[arg(required = true, value_name = "HISTORY|RUN")]
     pub(crate) histories: Vec<PathBuf>,
     #[command(flatten)]

@@ -127,7 +127,7 @@ pub(crate) fn headline(plan: &Plan) -> String {
         "seed {}: {} of {}{bug}, {} doing {} at {rate} for {:?}, {}",
         plan.seed,
         count(plan.target.nodes().into(), "node"),
-        plan.target.name,
+        plan.system(),
         count(plan.load.workers() as usize, "client"),
         plan.workload.name,
         plan.load.time,

@@ -28,7 +28,7 @@ pub(crate) fn judge(
     let faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
     outcomes::suspect_wrong_failures(history, &mut findings);
-    findings.extend(faults::crashes(history, &faults));
+    findings.extend(faults::crashes(history, plan, &faults));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();

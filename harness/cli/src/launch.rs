@@ -16,15 +16,19 @@ use danso_engine::site::Site;
 use danso_engine::{Facts, RunError, Setup};
 use danso_vocab::event::note;
 use danso_vocab::lean::IntoTree;
-use danso_vocab::{History, NodeId, Params, Plan, Results, Timestamp, Value, Workload, codec};
+use danso_vocab::{
+    History, NodeId, Params, Plan, Results, Timestamp, Value, Workload, codec, warning,
+};
 
 use crate::alive::RunLock;
+use crate::args::ReadArgs;
 use crate::check::Budget;
 use crate::exit::usage;
 use crate::load::{Loaded, TIME_ZERO};
 use crate::parts::{Parts, exam};
 use crate::record;
 use crate::suite::single;
+use crate::terminal::say;
 use crate::watch::Watch;
 use crate::{check, display, judge, load, log};
 
@@ -74,7 +78,7 @@ impl Ended {
 impl Launch<'_> {
     fn say(&self, words: impl FnOnce() -> String) {
         if self.shown {
-            println!("{}", words());
+            say!("{}", words());
         }
     }
 
@@ -134,6 +138,10 @@ impl Launch<'_> {
         }
         if let Some(words) = judge::expectation::outcome(self.plan, &results) {
             results.environment.insert("expected".to_owned(), words);
+        }
+        let warnings = warning::all(&loaded.history);
+        if !warnings.is_empty() {
+            results.environment.insert(record::WARNINGS.to_owned(), warnings.join("; "));
         }
         results.reproduce.clone_from(&self.reproduce);
         let stored = store(&site, &loaded, &results);
@@ -227,7 +235,11 @@ pub(crate) fn conclude(
     budget: &Budget,
     interrupted: Option<String>,
 ) -> anyhow::Result<(Loaded, Results)> {
-    let loaded = load::load_run(site.root())?;
+    let budget = &budget.started();
+    let loaded = load::load_within(site.root(), &ReadArgs::default(), budget)?;
+    if let Some(results) = loaded.results_if_unread() {
+        return Ok((loaded, results));
+    }
     let results = judged(&loaded, parts.workload, &parts.params, budget, interrupted);
     Ok((loaded, results))
 }

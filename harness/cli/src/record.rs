@@ -8,6 +8,9 @@ use danso_vocab::lean::IntoTree;
 
 use crate::load::{self, Loaded};
 
+/// The entry of the environment with the warnings of a run, for readers of its results.
+pub(crate) const WARNINGS: &str = "warnings";
+
 /// The page.
 pub(crate) fn html(loaded: &Loaded, results: &Results) -> anyhow::Result<String> {
     let logs = match (&loaded.site, &loaded.plan) {

@@ -22,10 +22,8 @@
 //! | [`recorder`] | the history file, written during the run |
 //! | [`redact`] | keeps secrets out of everything that danso writes |
 //! | `interpreter` | workers that drive clients from generators |
-//! | [`deadline`] | the timeout of the current operation, for clients |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
-//! | [`warning`] | problems of a run that do not decide its verdict |
 //! | [`task`] | starts tasks and threads |
 //! | [`site`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
 
@@ -35,7 +33,6 @@ pub mod clock;
 pub mod cluster;
 mod collect;
 mod command;
-pub mod deadline;
 pub mod disk;
 mod helper;
 pub mod internal;
@@ -67,6 +64,5 @@ pub mod task;
 mod tmp;
 mod trial;
 pub mod undo;
-pub mod warning;
 
 pub use run::{Facts, RunError, Setup, run};

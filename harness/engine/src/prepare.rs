@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use danso_vocab::lean::{IntoTree, VecMap};
-use danso_vocab::{NodeId, Note, Schedule};
+use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 
 use crate::clock::Clocks;
@@ -17,8 +17,8 @@ use crate::machines::{Remote, RemoteHelper};
 use crate::need::Need;
 use crate::nemesis;
 use crate::process::cgroup::{Controller, Groups};
+use crate::task;
 use crate::tmp::{self, PrivateTmp};
-use crate::{task, warning};
 
 impl Cluster {
     /// Prepares what the faults of `schedule` need of the cluster, before anything is started.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
 use danso_vocab::lean::{SortOn, VecSet};
-use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo};
+use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo, warning};
 use futures_util::future::{join_all, select_all};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
@@ -26,7 +26,6 @@ use crate::site::Site;
 use crate::target::{Connect, Fut, Member, Printed, Startup, Target};
 use crate::task;
 use crate::undo::{self, UndoLog};
-use crate::warning;
 
 /// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
 const LONGEST_SILENCE: Duration = Duration::from_secs(120);

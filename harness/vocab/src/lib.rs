@@ -39,6 +39,7 @@ mod timestamp;
 pub mod traffic;
 pub mod value;
 pub mod verdict;
+pub mod warning;
 pub mod workload;
 
 pub use call::{Call, Name};

@@ -48,3 +48,10 @@ pub struct FaultReport {
     /// The effect as text, or why there is none.
     pub effect: String,
 }
+
+impl FaultReport {
+    /// Whether its effect was observed.
+    pub fn took_effect(&self) -> bool {
+        self.bit
+    }
+}

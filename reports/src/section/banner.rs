@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 
 use danso_vocab::lean::IntoTree;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Results, Verdict};
+use danso_vocab::{Results, Verdict, warning};
 use maud::{Markup, html};
 
 use crate::counts::figures;
 use crate::label::{number, percent};
 use crate::{Record, inert, link};
+
+/// The maximum number of warnings that are shown.
+const MOST_WARNINGS: usize = 10;
 
 /// The state in the banner: the verdict, unless the run was interrupted too early for a meaningful
 /// one.
@@ -105,6 +108,9 @@ pub(crate) fn render(record: &Record<'_>) -> Markup {
                     }
                     p .reason { (link::prose(record, &reason(results, state))) }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
+                    @for warning in warning::all(record.history).iter().take(MOST_WARNINGS) {
+                        p .warning { "Warning: " (inert::clip(warning, 1200)) }
+                    }
                     @if let Some((met, words)) = expected(record) {
                         p .expected.unmet[!met] {
                             span aria-hidden="true" { (if met { "✓ " } else { "✗ " }) }
@@ -202,7 +208,7 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     if let Some(plan) = record.plan {
         let nodes = plan.target.nodes();
         let nodes = format!(" {nodes} node{}", if nodes == 1 { "" } else { "s" });
-        facts.push(("Target", inert::clip(&plan.target.name, 80), nodes));
+        facts.push(("Target", inert::clip(plan.system(), 80), nodes));
         let workers = plan.load.workers();
         let workers = format!(" {workers} client{}", if workers == 1 { "" } else { "s" });
         facts.push(("Workload", inert::clip(&plan.workload.name, 80), workers));
@@ -210,9 +216,13 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     facts.push(("Operations", number(total), share));
     facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), String::new()));
     let faults = &record.results.faults;
-    let bit = faults.iter().filter(|fault| fault.bit).count();
+    let unchecked = faults.iter().filter(|fault| record.is_unchecked(fault)).count();
+    let bit = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked;
     let seen = match faults.len() {
         0 => String::new(),
+        _ if unchecked > 0 => {
+            format!(" {}, {bit} took effect, {unchecked} not checked", kinds(faults))
+        }
         n if n == bit => format!(" {}, all took effect", kinds(faults)),
         _ => format!(" {}, {bit} took effect", kinds(faults)),
     };

@@ -29,7 +29,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
             tbody { @for fault in faults.iter().take(MOST) { (row(record, fault)) } }
         }
     };
-    let without = faults.iter().filter(|f| !f.bit).count();
+    let without = faults.iter().filter(|f| !f.took_effect()).count();
     Some(html! {
         (summary(faults))
         @if without > 0 {
@@ -50,7 +50,7 @@ fn summary(faults: &[FaultReport]) -> Markup {
     for fault in faults {
         let (all, bit) = kinds.entry(&fault.kind).or_default();
         *all += 1;
-        *bit += usize::from(fault.bit);
+        *bit += usize::from(fault.took_effect());
     }
     html! {
         @if faults.len() > 3 {
@@ -82,7 +82,8 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
             td .num { (time(fault.stop, if fault.start.is_some() { "not healed" } else { "–" }.to_owned())) }
             td .num { (lasted.unwrap_or_else(|| "–".to_owned())) }
             td {
-                @if fault.bit { span .badge.bit { span aria-hidden="true" { "✓ " } "yes" } }
+                @if record.is_unchecked(fault) { span .badge.unknown { span aria-hidden="true" { "? " } "not checked" } }
+                @else if fault.took_effect() { span .badge.bit { span aria-hidden="true" { "✓ " } "yes" } }
                 @else { span .badge.unknown { span aria-hidden="true" { "? " } "none seen" } }
             }
             td .how { @if let Some(how) = how(record, fault) { (how) } }
@@ -99,7 +100,9 @@ fn how(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
         .and_then(|plan| plan.schedule.injections.iter().find(|i| i.id == fault.id))
         .map(|injection| &injection.fault);
     let noted = || {
-        let own = |what: &&Note| what.fault == Some(fault.id) && what.f == fault.kind;
+        let own = |what: &&Note| {
+            what.fault == Some(fault.id) && what.f != note::HEAL && what.f != note::FAULT_FAILED
+        };
         record.history.notes().map(|(_, _, what)| what).find(own).map(|what| &what.value)
     };
     let role = planned.and_then(|f| f.nodes.word().map(|_| f.nodes.to_string()));
@@ -127,8 +130,9 @@ fn arguments(args: &Value) -> String {
     let entry = |(name, value): (&String, &Value)| {
         format!("{} {}", inert::brief(name, 30), words(value)).trim_end().to_owned()
     };
-    // Details that only the injection itself needed add nothing to the observed effect.
-    let entries = map.iter().filter(|(name, value)| !value.is_nil() && *name != note::TOOK);
+    // Details that only the injection or the verdict needed add nothing to the observed effect.
+    let is_shown = |name: &str| ![note::TOOK, "effect"].contains(&name);
+    let entries = map.iter().filter(|(name, value)| !value.is_nil() && is_shown(name));
     entries.map(entry).collect::<Vec<_>>().join(", ")
 }
 

@@ -17,7 +17,6 @@
 
 mod ask;
 pub mod client;
-mod connect;
 mod earlier;
 mod external;
 mod kubernetes;

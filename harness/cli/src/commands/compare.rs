@@ -8,6 +8,7 @@ use danso_reports::browse::{Comparison, Measured, Run, Side};
 
 use crate::exit::Exit;
 use crate::load::{self, Loaded};
+use crate::terminal;
 use crate::{alive, record, serve};
 
 /// Which runs.
@@ -39,7 +40,7 @@ pub(crate) fn compare(args: &CompareArgs) -> anyhow::Result<Exit> {
     let comparison = Comparison { sides: [side(&runs[0], &one), side(&runs[1], &other)] };
     match args.json {
         true => println!("{:#}", comparison.json()),
-        false => print!("{}", comparison.text()),
+        false => println!("{}", terminal::lines(&comparison.text())),
     }
     Ok(Exit::Valid)
 }

@@ -11,6 +11,7 @@ use crate::draw;
 use crate::exit::Exit;
 use crate::judge;
 use crate::spec::Spec;
+use crate::terminal::say;
 
 /// Prints a plan.
 pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
@@ -23,15 +24,15 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
     if args.json {
         std::io::stdout().write_all(&codec::plan::write(&plan))?;
     } else {
-        println!("{}", headline(&plan));
+        say!("{}", headline(&plan));
         for line in described(&plan) {
-            println!("  {line}");
+            say!("  {line}");
         }
         for line in schedule(&plan) {
-            println!("  {line}");
+            say!("  {line}");
         }
         for reason in &plan.left_out {
-            println!("  left out: {reason}");
+            say!("  left out: {reason}");
         }
     }
     Ok(Exit::Valid)

@@ -82,7 +82,9 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
     plan.schedule.injections.retain(|injection| {
         let report = results.faults.iter().find(|fault| fault.id == injection.id);
         // One that was never healed may have had any effect.
-        report.is_some_and(|fault| fault.bit || fault.start.is_some() && fault.stop.is_none())
+        report.is_some_and(|fault| {
+            fault.took_effect() || fault.start.is_some() && fault.stop.is_none()
+        })
     });
     if planned > 0 && plan.schedule.injections.is_empty() {
         return Ok(false);

@@ -24,6 +24,7 @@ use super::{Options, safe, tests_folder};
 use crate::display;
 use crate::exit::usage;
 use crate::load::write_whole;
+use crate::record::WARNINGS;
 
 /// How often the screen is refreshed.
 const TICK: Duration = Duration::from_millis(200);
@@ -65,6 +66,7 @@ pub(super) fn run(
         modes: Modes::default(),
         known: BTreeMap::new(),
         to_shrink: VecDeque::new(),
+        has_warned: false,
     };
     round.announce();
     round.write()?;
@@ -166,6 +168,8 @@ struct Round<'a> {
     known: BTreeMap<String, usize>,
     /// Anomalies without a small test yet.
     to_shrink: VecDeque<usize>,
+    /// Whether the warnings of a lifetime were printed: the others usually have the same.
+    has_warned: bool,
 }
 
 impl Round<'_> {
@@ -236,6 +240,11 @@ impl Round<'_> {
         }
         if let Some(store) = self.store {
             store.write(&self.search.corpus)?;
+        }
+        let warnings = ended.results.as_ref().and_then(|results| results.environment.get(WARNINGS));
+        if let Some(warnings) = warnings.filter(|_| !self.has_warned) {
+            self.screen.print(&format!("warning     lifetime {number}: {warnings}"));
+            self.has_warned = true;
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
         let identities = results.map(finding::identities).unwrap_or_default();

@@ -17,6 +17,8 @@ pub(super) const NAME: &str = "coverage";
 const FEW: u64 = 5;
 /// The maximum number of such kinds that are mentioned.
 const MAX_RARE: usize = 3;
+/// Operations of Jepsen that always end with `info`.
+const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
 /// Whether the run tested what it was meant to test.
 pub(super) fn coverage(
@@ -55,7 +57,9 @@ pub(super) fn coverage(
         Some(_) if faults.is_empty() => {
             "every kind of operation succeeded; no faults were requested".to_owned()
         }
-        Some(_) => format!("every kind of operation succeeded and {}", effects::summary(faults)),
+        Some(plan) => {
+            format!("every kind of operation succeeded and {}", effects::summary(plan, faults))
+        }
     }];
     reasons.extend(rarely_succeeded(history));
     Finding::valid(NAME, reasons.join("; "))
@@ -67,7 +71,7 @@ fn rarely_succeeded(history: &History) -> Vec<String> {
     let is_rare = |ok: u64, total: u64| ok * 10 < total || ok < FEW && ok * 2 < total;
     let rare =
         history.counts().into_iter().filter(|(_, counts)| is_rare(counts.ok, counts.total()));
-    let words = rare.take(MAX_RARE).map(|(f, counts)| {
+    let words = rare.filter(|(f, _)| !NEVER_OK.contains(f)).take(MAX_RARE).map(|(f, counts)| {
         let errors = quoted(history.ops().filter(|op| op.f() == f));
         format!("only {} of {} {f} operations succeeded{errors}", counts.ok, counts.total())
     });

@@ -29,7 +29,7 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
     let drawn = planned(plan, faults)
         .map(|(injection, fault)| (RequiredEffect::from_fault(&injection.fault), fault))
         .filter(|(required, _)| *required != RequiredEffect::Each);
-    let without = || drawn.clone().map(|(_, fault)| fault).filter(|fault| !fault.bit);
+    let without = || drawn.clone().map(|(_, fault)| fault).filter(|fault| !fault.took_effect());
     let total = drawn.clone().count();
     let effective = total - without().count();
     if effective * 2 < total {
@@ -42,7 +42,7 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
         named.entry(&fault.kind).or_default().push(fault);
     }
     for (kind, of_kind) in named {
-        if !faults.iter().any(|fault| fault.bit && fault.kind == kind) {
+        if !faults.iter().any(|fault| fault.took_effect() && fault.kind == kind) {
             missing.push(format!("no {kind} took effect"));
             missing.extend(described(of_kind));
         }
@@ -51,10 +51,18 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
 }
 
 /// The effects of the faults of a valid run, as part of its reason.
-pub(super) fn summary(faults: &[FaultReport]) -> String {
-    let without: Vec<_> = faults.iter().filter(|fault| !fault.bit).collect();
-    let (total, effective) = (faults.len(), faults.len() - without.len());
-    let mut summary = format!("{effective} of {total} faults took effect");
+pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
+    let without: Vec<_> = faults.iter().filter(|fault| !fault.took_effect()).collect();
+    let unchecked =
+        planned(plan, faults).filter(|(i, fault)| fault.took_effect() && i.fault.is_unchecked());
+    let (total, unchecked) = (faults.len(), unchecked.count());
+    let effective = format!("{} of {total} faults took effect", total - unchecked - without.len());
+    let injected = "injected without a check of their effect";
+    let mut summary = match unchecked {
+        0 => effective,
+        _ if unchecked == total => format!("all faults were {injected}"),
+        _ => format!("{effective}, {unchecked} more {injected}"),
+    };
     if !without.is_empty() {
         let named = without.iter().take(MAX_LISTED).map(|f| format!("{} {}", f.id, f.kind));
         let mut named: Vec<_> = named.collect();
@@ -74,7 +82,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec
         Start::At(_) => None,
         Start::OnLog { text, .. } => Some((&fault.kind, text)),
     };
-    let effective = planned(plan, faults).filter(|(_, fault)| fault.bit);
+    let effective = planned(plan, faults).filter(|(_, fault)| fault.took_effect());
     let triggered: BTreeSet<_> = effective.filter_map(trigger).collect();
     let without = planned(plan, faults).filter(|&(injection, fault)| {
         let open = fault.start.is_some() && fault.stop.is_none();
@@ -83,7 +91,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec
                 || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))
                 || masked(fault, faults)
         };
-        !fault.bit && (open || !excused())
+        !fault.took_effect() && (open || !excused())
     });
     without.map(|(_, fault)| fault).collect()
 }
@@ -99,7 +107,7 @@ pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
             && other.start.is_some_and(|began| began <= stop)
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
-    let effective = || faults.iter().filter(|other| other.bit);
+    let effective = || faults.iter().filter(|other| other.took_effect());
     let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }

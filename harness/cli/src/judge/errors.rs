@@ -14,7 +14,7 @@ const LONGEST: usize = 200;
 /// (errors: 180 × connection refused, 4 × timeout)`. Empty if there are none.
 pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
     let mut counts = BTreeMap::<&str, (&str, u32)>::new();
-    for reason in ops.filter_map(Op::reason) {
+    for reason in ops.filter_map(Op::reason).filter(|reason| !reason.is_empty()) {
         // Mismatches differ in their values; the first one is the example.
         let class = if reason.starts_with("mismatch: ") { "mismatch: " } else { reason };
         counts.entry(class).or_insert((reason, 0)).1 += 1;

@@ -32,7 +32,7 @@ pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
 fn report(history: &History, injection: &Injection, notes: &[(Time, &Note)]) -> FaultReport {
     let mut report = FaultReport {
         id: injection.id,
-        kind: injection.fault.kind.clone(),
+        kind: injection.fault.label().to_owned().into(),
         nodes: Vec::new(),
         start: None,
         stop: None,
@@ -99,11 +99,16 @@ pub(super) fn in_force(history: &History, fault: &FaultReport) -> Option<(Time, 
 }
 
 /// Nodes that terminated although no fault explains it.
-pub(super) fn crashes(history: &History, faults: &[FaultReport]) -> Option<Finding> {
+pub(super) fn crashes(
+    history: &History,
+    plan: Option<&Plan>,
+    faults: &[FaultReport],
+) -> Option<Finding> {
     let begun = begun(history);
     let explained = |time: Time, note: &Note| {
-        faults.iter().any(|fault| {
-            let may = nemesis::find(&fault.kind).is_some_and(|n| n.may_crash_nodes());
+        let injections = plan.iter().flat_map(|plan| &plan.schedule.injections);
+        injections.zip(faults).any(|(injection, fault)| {
+            let may = nemesis::find(&injection.fault.kind).is_some_and(|n| n.may_crash_nodes());
             let start = begun.get(&fault.id).copied().or(fault.start);
             let during = start.is_some_and(|s| s <= time)
                 && fault.stop.is_none_or(|s| time <= s + AFTERMATH);

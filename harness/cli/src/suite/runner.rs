@@ -13,6 +13,7 @@ use super::screen::Screen;
 use super::store::Store;
 use super::{Options, Planned, hunts, outcome, record, test};
 use crate::child;
+use crate::record::WARNINGS;
 
 /// How often the screen is refreshed.
 const TICK: Duration = Duration::from_millis(200);
@@ -21,6 +22,8 @@ const TICK: Duration = Duration::from_millis(200);
 enum Said {
     /// A run is over.
     Tried(usize, Try),
+    /// A run has warnings.
+    Warned(usize, String),
     /// All its runs are over.
     Over(usize),
     /// danso cannot run it: the reason.
@@ -74,6 +77,10 @@ pub(super) fn run(
             }
             let heard = match said.recv_timeout(TICK) {
                 Ok(Said::Tried(i, tried)) => round.tried(i, tried),
+                Ok(Said::Warned(i, warnings)) => {
+                    round.screen.warned(&round.suite.tests[i], &warnings);
+                    Ok(())
+                }
                 Ok(Said::Over(i)) => round.over(i).map(|bad| {
                     if bad && options.fail_fast && stop.is_none() {
                         stop = Some("a test went wrong, and --fail-fast was asked for".to_owned());
@@ -176,7 +183,15 @@ fn tries(
         let order = child::Order { args: &words, out: &out, timeout: Some(timeout) };
         let tried = match case.hunt {
             Some(_) => hunts::run(&order, &case.args, store.root(), interrupt)?,
-            None => outcome::tried(&child::run(&order, interrupt)?, store.root()),
+            None => {
+                let ended = child::run(&order, interrupt)?;
+                let environment = ended.results.as_ref().map(|results| &results.environment);
+                if let Some(warnings) = environment.and_then(|all| all.get(WARNINGS)) {
+                    // The receiver outlives all threads.
+                    let _ = say.send(Said::Warned(i, warnings.clone()));
+                }
+                outcome::tried(&ended, store.root())
+            }
         };
         let bad = tried.outcome > Outcome::Passed;
         // The receiver outlives all threads.

@@ -51,6 +51,12 @@ impl Screen {
         }
     }
 
+    /// A run of a test has warnings.
+    pub(super) fn warned(&mut self, test: &Test, warnings: &str) {
+        let warnings = terminal::line(danso_reports::inert_line(warnings, 1000));
+        self.status.print(&format!("warning  {:>7}    {}  {warnings}", "", shown(&test.name)));
+    }
+
     /// A test is over.
     pub(super) fn ended(&mut self, test: &Test) {
         self.status.postpone();

@@ -151,7 +151,7 @@ fn settings_of_the_command_line_are_blamed_themselves() {
     std::fs::write(dir.path().join("t.toml"), RIGHT).unwrap();
     let set = |set: &str| danso(dir.path(), &["plan", "t.toml", "--set", set]);
     set("target.env.MODE=fast").exits(0).says("MODE = \"fast\"");
-    set("target.nodes=5").exits(0).says("5 nodes of process");
+    set("target.nodes=5").exits(0).says("5 nodes of ");
     set("client.headers.a=b").exits(0).says("a = \"b\"");
     set("target.workdir=3").exits(254).says("--set target.workdir: invalid type: integer");
     set("target.evn.MODE=x").exits(254).says("--set target.evn.MODE").says("did you mean `env`?");

@@ -65,7 +65,7 @@ impl Tree {
                 }
                 Mount::Bind(path) => {
                     // As for a mount that only another user may access.
-                    if let Err(error) = share(path) {
+                    if let Err(error) = unless_removed(share(path)) {
                         complain(&format!("not visible to nodes: {error}"));
                     }
                 }

@@ -101,7 +101,7 @@ fn faults(side: &Side<'_>) -> Markup {
             @for fault in side.faults.iter().take(SHOWN) {
                 li {
                     time { (at(fault.start)) } strong { (inert::clip(&fault.kind, 40)) } " until " (at(fault.stop)) ": "
-                    @if !fault.bit { "no observed effect; " }
+                    @if !fault.took_effect() { "no observed effect; " }
                     (inert::clip(&fault.effect, 160))
                 }
             }

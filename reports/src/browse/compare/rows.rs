@@ -136,7 +136,7 @@ pub(super) fn injected(side: &Side<'_>) -> BTreeMap<String, (usize, usize)> {
     for fault in &side.faults {
         let (all, effective) = kinds.entry(fault.kind.to_string()).or_default();
         *all += 1;
-        *effective += usize::from(fault.bit);
+        *effective += usize::from(fault.took_effect());
     }
     kinds
 }

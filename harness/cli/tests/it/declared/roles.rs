@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::{notes, read, scripted};
-use crate::harness::{danso, latest, recorded, start, turn};
+use crate::harness::{danso, latest, project, recorded, start, turn};
 
 /// One node without clients and two with clients, which record their arguments and signals.
 const ROLES: &str = r#"
@@ -149,7 +149,8 @@ fn commands_of_faults_have_names_and_keep_their_braces_and_folder() {
     let file = file.to_str().unwrap();
     danso(at, &["plan", file]).exits(0).says("F0 migrate n3");
     let said = danso(at, &["run", file]);
-    said.exits(0);
+    said.exits(0).says("F0 migrate n3");
+    assert!(!said.out.contains("1 of 1 faults took effect"), "{}", said.out);
     let run = latest(at);
     let address = |node| {
         let args = read(run.join(format!("nodes/n{node}/data/args")));
@@ -199,7 +200,10 @@ fn tests_with_the_same_file_name_have_their_own_folders() {
         [("mongodb", "register"), ("consul", "consul-register"), ("mongodb", "register")]
     {
         let said = danso(at, &["run", &format!("{system}/register.toml")]);
-        said.exits(0);
+        said.exits(0).says("1 node of sleep");
         assert_eq!(latest(at).parent().unwrap().file_name().unwrap(), folder);
     }
+    danso(&project(), &["plan", "docs/examples/kv.toml"]).exits(0).says("3 nodes of kv.py");
+    danso(at, &["plan", "t.toml", "--set", "target.command=['sh', '-c', 'a']"])
+        .says("1 node of t,");
 }

@@ -231,8 +231,8 @@ fn a_run_says_that_isolation_is_impossible() {
     let run = format!("run {at}/t.toml --out {at}/danso-runs");
     let Some(said) = confined(&run) else { return };
     let warning = "the nodes share /tmp, /dev/shm and /run";
-    said.exits(0);
-    assert!(warnings(&latest(folder.dir.path()))[0].contains(warning));
+    said.exits(0).says(warning).says("private-tmp = false");
+    assert!(read(latest(folder.dir.path()).join("report.html")).contains(warning));
     // Nodes that collide may not even start.
     confined(&format!("{run} --set \"target.command=['false']\""))
         .unwrap()

@@ -22,8 +22,8 @@ fn a_failed_teardown_and_a_primary_probe_that_never_succeeds_are_reported() {
     let first = read(&report);
     std::fs::remove_file(&report).unwrap();
     danso(dir.path(), &["report", run.to_str().unwrap()]).exits(0);
-    for text in ["rows: 42", "probe never succeeded", "role 41", "role 42"] {
-        said.exits(0);
+    for text in ["teardown failed: ", "rows: 42", "probe never succeeded", "role 41", "role 42"] {
+        said.exits(0).says(text);
         assert!(first.contains(text) && read(&report).contains(text), "{text}");
     }
     let said = danso(dir.path(), &["run", "t.toml", "--set", "target.setup=exit 3"]);

@@ -23,6 +23,27 @@ fn inert(dir: &Path, args: &str) -> Ran {
 }
 
 #[test]
+fn errors_and_notes_about_files_are_inert() {
+    let dir = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: String| std::fs::write(dir.path().join(name), text).unwrap();
+    write("error.jsonl", format!(r#"{{"type": "{TEXT}", "process": 0, "f": "write"}}"#) + "\n");
+    inert(dir.path(), "check error.jsonl --model register").exits(254);
+    let read = |value: &str| {
+        format!(
+            "{{\"type\": \"invoke\", \"process\": 0, \"f\": \"read\", \"value\": null}}\n\
+             {{\"type\": \"ok\", \"process\": 0, \"f\": \"read\", \"value\": {value}}}\n"
+        )
+    };
+    let total = |balance: i32| read(&format!(r#"{{"{TEXT}": {balance}, "a": 2}}"#));
+    write("note.jsonl", total(1) + &total(-5) + &total(1));
+    inert(dir.path(), "check note.jsonl --model bank");
+    write("value.jsonl", read(&format!("\"{TEXT}\"")));
+    inert(dir.path(), "check value.jsonl --model register --certificate c.json").exits(1);
+    inert(dir.path(), "verify c.json value.jsonl").exits(0);
+    inert(dir.path(), "shrink value.jsonl --model register").exits(1);
+}
+
+#[test]
 fn the_answer_of_a_node_that_is_not_ready_is_inert() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let ready = format!("ready = \"run echo '{TEXT}' >&2; exit 1\"\npatience = \"1s\"");

@@ -1,7 +1,7 @@
 //! Warnings: problems of a run that do not decide its verdict, but that its user must know. They
 //! are notes of the history, so every later report of the run has them too.
 
-use danso_vocab::{History, Note};
+use crate::{History, Note};
 
 /// The note of a warning; its value is the text.
 const WARNING: &str = "warning";
@@ -9,17 +9,17 @@ const WARNING: &str = "warning";
 const TEARDOWN_FAILED: &str = "teardown-failed";
 
 /// A warning: one sentence that says what is wrong, then what to do.
-pub(crate) fn note(text: &str) -> Note {
+pub fn note(text: &str) -> Note {
     Note::new(WARNING, text)
 }
 
 /// The warning that the target's teardown has failed.
-pub(crate) fn teardown_failed(error: &str) -> Note {
+pub fn teardown_failed(error: &str) -> Note {
     Note::new(TEARDOWN_FAILED, error)
 }
 
 /// The text of this note, if it is a warning.
-pub(crate) fn text(note: &Note) -> Option<String> {
+pub fn text(note: &Note) -> Option<String> {
     let text = match &*note.f {
         WARNING => note.value.str()?.to_owned(),
         TEARDOWN_FAILED => format!("teardown failed: {}", note.value.str()?),
