@@ -37,7 +37,7 @@ fn programs_that_die_or_babble_end_operations_in_info() {
     let dir = tempfile::tempdir().unwrap();
     for (script, why) in [
         ("read line; echo sorry >&2; exit 1", "client-died"),
-        ("exec yes", "bad-answer: no JSON danso reads"),
+        ("exec yes", "bad-answer: not JSON"),
         ("read line; exec yes | tr -d '\\n'", "answer-too-long"),
         ("read line; sleep 1000", "timeout"),
         ("printf '\\377\\n'; read line", "bad-answer: no UTF-8"),

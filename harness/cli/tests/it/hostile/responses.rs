@@ -32,7 +32,7 @@ fn a_comparison_of_different_types_is_not_a_failure() {
     let ran = run(dir.path(), "true", "nil", "expect true | nil");
     ran.exits(2).says("no write ever succeeded").says("put `bool` before");
     let history = std::fs::read_to_string(latest(dir.path()).join("history.jsonl")).unwrap();
-    assert!(!history.contains(r#""type":"fail""#), "{history}");
+    assert!(!history.contains("mismatch"), "{history}");
 }
 
 #[test]
