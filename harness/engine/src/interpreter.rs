@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::cluster::Cluster;
+use crate::deadline;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::resilience::RetryPolicy;
@@ -160,9 +161,11 @@ impl Worker {
         let invoke = Event::Invoke { process, node: Some(node), call: call.clone() };
         let start = self.context.recorder.record(&invoke);
         let retry_policy = self.context.retry_policy.clone();
+        let limit = self.context.timeout;
+        let called = retry_policy.call(self.client(), node, call, chance);
         let outcome = tokio::select! {
             biased;
-            outcome = retry_policy.call(self.client(), node, call, chance) => outcome,
+            outcome = deadline::scope("load.timeout", limit, called) => outcome,
             outcome = expired => outcome,
             () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
         };

@@ -22,6 +22,7 @@
 //! | [`recorder`] | the history file, written during the run |
 //! | [`redact`] | keeps secrets out of everything that danso writes |
 //! | `interpreter` | workers that drive clients from generators |
+//! | [`deadline`] | the timeout of the current operation, for clients |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
 //! | [`task`] | starts tasks and threads |
@@ -33,6 +34,7 @@ pub mod clock;
 pub mod cluster;
 mod collect;
 mod command;
+pub mod deadline;
 pub mod disk;
 mod helper;
 pub mod internal;

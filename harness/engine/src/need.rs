@@ -57,8 +57,10 @@ pub enum Need {
 /// Changes of packets that not every machine supports, but danso's own network does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Packets {
-    /// Faults that affect packets in bursts.
+    /// Loss in bursts.
     InBursts,
+    /// Duplication, reordering or corruption in bursts.
+    ChangedInBursts,
     /// Other faults than cuts and losses on the links from clients.
     FromClients,
     /// Corruption that checksums do not reveal.
@@ -80,7 +82,9 @@ impl fmt::Display for Need {
             Need::Cpu => out.write_str("control groups for processor time"),
             Need::Memory => out.write_str("control groups for memory"),
             Need::Hook(hook) => write!(out, "a target with `{hook}`"),
-            Need::There(Packets::InBursts) => out.write_str("links: faults in bursts"),
+            Need::There(Packets::InBursts | Packets::ChangedInBursts) => {
+                out.write_str("links: faults in bursts")
+            }
             Need::There(Packets::FromClients) => out.write_str("links from clients"),
             Need::There(Packets::Believable) => out.write_str("links: believable corruption"),
         }

@@ -14,6 +14,7 @@ use danso_vocab::plan::Resilience;
 use danso_vocab::{Call, NodeId, Outcome, Rng};
 use tokio::time::{Instant, sleep};
 
+use crate::deadline;
 use crate::target::Client;
 
 /// Errors that do not depend on the call itself: another attempt may succeed.
@@ -29,6 +30,11 @@ const PASSING: [&str; 10] = [
     "stopping",
     "unavailable",
 ];
+
+/// Whether another attempt may succeed. A client may add why it has no connection.
+fn is_passing(reason: &str) -> bool {
+    PASSING.contains(&reason) || reason.starts_with("no-connection: ")
+}
 
 /// The rules for all clients of a run, and the state of each node that they share.
 #[derive(Debug)]
@@ -92,7 +98,7 @@ impl RetryPolicy {
             let outcome = self.attempt(client, node, call).await;
             let again = match &outcome {
                 Outcome::Ok(_) => false,
-                Outcome::Fail(reason) => PASSING.contains(&&**reason),
+                Outcome::Fail(reason) => is_passing(reason),
                 Outcome::Info(_) => {
                     certain = false;
                     true
@@ -139,16 +145,17 @@ impl RetryPolicy {
                     }
                     sleep(patience).await;
                 };
+                let called = deadline::scope("load.client.attempt", patience, client.invoke(call));
                 tokio::select! {
                     biased;
-                    outcome = client.invoke(call) => outcome,
+                    outcome = called => outcome,
                     () = expired => Outcome::Info("attempt-timeout".into()),
                 }
             }
         };
         attempt.good = match &outcome {
             Outcome::Ok(_) => true,
-            Outcome::Fail(reason) => !PASSING.contains(&&**reason),
+            Outcome::Fail(reason) => !is_passing(reason),
             Outcome::Info(_) => false,
         };
         outcome
@@ -262,7 +269,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn what_passes_is_tried_again_and_what_was_refused_is_not() {
         let retry_policy = retry_policy(Resilience { retries: 3, ..Resilience::default() });
-        let mut client = Script(vec![fail("no-connection"), info("no-response")], 0);
+        let mut client = Script(vec![fail("no-connection: no answer"), info("no-response")], 0);
         let since = Instant::now();
         assert_eq!(call(&retry_policy, &mut client).await, Outcome::Ok(Value::Nil));
         // 50 ms and 100 ms, each between half of it and all of it.

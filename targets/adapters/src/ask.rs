@@ -168,7 +168,7 @@ async fn get_secured(url: &str, tls: &Connector) -> Result<String, String> {
     let uri: Uri = url.parse().map_err(|error| format!("`{url}`: {error}"))?;
     let host = uri.host().ok_or_else(|| format!("`{url}` has no host"))?;
     let address = format!("{host}:{}", uri.port_u16().unwrap_or(443));
-    let http = Transport::new(address, Some(tls.clone()), PATIENCE);
+    let http = Transport::new(address, Some(tls.clone()));
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
     let request = http.request(Method::GET, path, HeaderMap::new(), String::new())?;
     let answer = async {

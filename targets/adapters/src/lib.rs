@@ -17,6 +17,7 @@
 
 mod ask;
 pub mod client;
+mod connect;
 mod earlier;
 mod external;
 mod kubernetes;

@@ -89,17 +89,6 @@ impl Reading {
     pub(crate) fn read(&self, answer: Value, values: Values<'_>) -> Result<Value, Unread> {
         self.0.iter().try_fold(answer, |value, step| step.take(value, values))
     }
-
-    /// Parses steps without names.
-    pub(crate) fn new(text: &str) -> Result<Reading, String> {
-        let known = |name: &str| Err(format!("there is no `{{{name}}}` here"));
-        Reading::parse(text, &|text| Template::new(text, &known))
-    }
-
-    /// The result in a response, of steps without names.
-    pub(crate) fn of(&self, answer: Value) -> Result<Value, Unread> {
-        self.read(answer, &|name| Err(format!("there is no `{{{name}}}` here")))
-    }
 }
 
 /// Splits at each `|` that is not part of a name with filters, such as `{old|base64}`.

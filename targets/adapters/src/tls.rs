@@ -2,7 +2,8 @@
 //!
 //! `tls = true` verifies the server with the root certificates of this machine. The table form is
 //! `tls = { ca = "ca.pem", verify = false, server-name = "db.example", cert = "me.pem", key = "me.key" }`;
-//! each entry is optional, and files are relative to the folder of the test file.
+//! each entry is optional, and files are relative to the folder of the test file. `verify-name = false`
+//! accepts a certificate that `ca` has signed whatever its name is.
 
 use std::fmt;
 use std::io;
@@ -11,15 +12,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::client::WebPkiServerVerifier;
+use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
-};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{ClientConfig, RootCertStore};
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, de};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -27,7 +24,10 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use self::verifier::{AnyCertificate, Trusted, is_wrong_name};
 use crate::Mistake;
+
+mod verifier;
 
 /// The setting `tls`: use this type for a field. The default is a plain connection.
 #[derive(Clone, Debug, Default)]
@@ -39,6 +39,7 @@ pub(crate) struct Tls(Option<Table>);
 struct Table {
     ca: Option<String>,
     verify: Option<bool>,
+    verify_name: Option<bool>,
     server_name: Option<String>,
     cert: Option<String>,
     key: Option<String>,
@@ -98,6 +99,15 @@ impl Connector {
         let builder = ClientConfig::builder_with_provider(provider.clone());
         let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?;
         let verify = table.verify.unwrap_or(true);
+        let verify_name = table.verify_name.unwrap_or(verify);
+        if verify_name && !verify {
+            let why = "`verify = false` verifies no name: remove one of the two";
+            return Err(Mistake::new(why).at("verify-name"));
+        }
+        if verify && !verify_name && table.ca.is_none() {
+            let why = "any certificate of a public authority would be accepted: add ca = \"FILE\"";
+            return Err(Mistake::new(why).at("verify-name"));
+        }
         let roots = match &table.ca {
             Some(_) if !verify => {
                 let why = "`verify = false` ignores this file: remove one of the two";
@@ -116,7 +126,7 @@ impl Connector {
             let inner = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider);
             let inner = inner.build().map_err(|error| Mistake::new(error.to_string()).at("ca"))?;
             let own = if table.ca.is_some() { roots.clone() } else { Vec::new() };
-            let trusted = Arc::new(Trusted { inner, own });
+            let trusted = Arc::new(Trusted { inner, own, verify_name });
             builder.dangerous().with_custom_certificate_verifier(trusted)
         } else {
             let any = Arc::new(AnyCertificate(provider));
@@ -159,7 +169,12 @@ impl Connector {
         let connector = TlsConnector::from(self.config.clone());
         let secured = connector.connect(name, stream).await;
         // The details about an invalid certificate are intended for people.
-        let secured = secured.map_err(|error| io::Error::other(format!("TLS: {error}")));
+        let secured = secured.map_err(|error| {
+            let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+            let fix = cause.is_some_and(is_wrong_name);
+            let fix = if fix { "; set tls.server-name, or tls.verify-name = false" } else { "" };
+            io::Error::other(format!("TLS: {error}{fix}"))
+        });
         Ok(Stream::Tls(Box::new(secured?)))
     }
 }
@@ -204,98 +219,6 @@ fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Mistake> {
 
 fn unreadable(file: &Path, error: &rustls::pki_types::pem::Error) -> Mistake {
     Mistake::new(format!("{}: {error}", file.display()))
-}
-
-/// Accepts certificates signed by the roots, and the certificates in the test file themselves. Most
-/// self-signed ones are marked as those of a CA (`openssl req -x509`), which is not allowed for a
-/// server's.
-#[derive(Debug)]
-struct Trusted {
-    inner: Arc<WebPkiServerVerifier>,
-    own: Vec<CertificateDer<'static>>,
-}
-
-impl ServerCertVerifier for Trusted {
-    fn verify_server_cert(
-        &self,
-        cert: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        match self.inner.verify_server_cert(cert, chain, name, ocsp, now) {
-            // This error occurs only after the validity dates have been checked.
-            Err(rustls::Error::InvalidCertificate(CertificateError::Other(_)))
-                if self.own.iter().any(|own| own == cert) =>
-            {
-                verify_server_name(&ParsedCertificate::try_from(cert)?, name)?;
-                Ok(ServerCertVerified::assertion())
-            }
-            verified => verified,
-        }
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.inner.verify_tls12_signature(message, cert, signed)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.inner.verify_tls13_signature(message, cert, signed)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.inner.supported_verify_schemes()
-    }
-}
-
-/// Accepts every certificate: `verify = false`.
-#[derive(Debug)]
-struct AnyCertificate(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, signed, &self.0.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, signed, &self.0.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
-    }
 }
 
 /// A connection, plain or secured.
@@ -460,18 +383,23 @@ mod tests {
             r#"{"ca": "ca.pem", "server-name": "db.example"}"#,
             r#"{"ca": "ca.pem", "cert": "ca.pem", "key": "key.pem"}"#,
             r#"{"verify": false}"#,
+            r#"{"ca": "ca.pem", "server-name": "other.example", "verify-name": false}"#,
         ] {
             assert_eq!(greeted(trusting, dir.path()).await.as_deref(), Ok("hello"), "{trusting}");
         }
         let other = r#"{"ca": "ca.pem", "server-name": "other.example"}"#;
         let refused = greeted(other, dir.path()).await.unwrap_err();
         assert!(refused.contains("not valid for name"), "{refused}");
+        assert!(refused.ends_with("tls.verify-name = false"), "{refused}");
         // Trusts other certificates than that of the server.
         let ours = tempfile::tempdir().unwrap();
         acceptor(ours.path());
-        let other = format!(r#"{{"ca": "{}/ca.pem"}}"#, ours.path().display());
-        let refused = greeted(&other, dir.path()).await.unwrap_err();
-        assert!(refused.starts_with("TLS: invalid peer certificate"), "{refused}");
+        for name in [true, false] {
+            let ours = ours.path().display();
+            let other = format!(r#"{{"ca": "{ours}/ca.pem", "verify-name": {name}}}"#);
+            let refused = greeted(&other, dir.path()).await.unwrap_err();
+            assert!(refused.starts_with("TLS: invalid peer certificate"), "{refused}");
+        }
     }
 
     #[test]
@@ -484,6 +412,8 @@ mod tests {
             (r#"{"ca": "none.pem"}"#, "ca"),
             (r#"{"ca": "key.pem"}"#, "ca"),
             (r#"{"ca": "ca.pem", "verify": false}"#, "ca"),
+            (r#"{"verify-name": false}"#, "verify-name"),
+            (r#"{"verify-name": true, "verify": false}"#, "verify-name"),
             (r#"{"ca": "ca.pem", "cert": "ca.pem"}"#, "cert"),
             (r#"{"ca": "ca.pem", "key": "key.pem"}"#, "key"),
             (r#"{"ca": "ca.pem", "cert": "ca.pem", "key": "ca.pem"}"#, "key"),

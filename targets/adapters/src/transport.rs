@@ -7,7 +7,6 @@ use std::error::Error;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 use danso_vocab::Outcome;
 use hyper::body::{Body, Incoming};
@@ -19,6 +18,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tower_service::Service;
 
+use crate::connect;
 use crate::tls::{Connector, Stream};
 
 /// Characters that must be encoded in a request target. All others are sent as in the test file.
@@ -33,9 +33,8 @@ pub(crate) struct Transport {
 }
 
 impl Transport {
-    /// A client of the server at `address`, `host:port`. Connecting fails if it takes longer than
-    /// `patience`.
-    pub(crate) fn new(address: String, tls: Option<Connector>, patience: Duration) -> Transport {
+    /// A client of the server at `address`, `host:port`.
+    pub(crate) fn new(address: String, tls: Option<Connector>) -> Transport {
         let scheme = if tls.is_some() { "https" } else { "http" };
         let named = tls.as_ref().and_then(|tls| tls.server_name.as_deref());
         let base = match (named, address.rsplit_once(':')) {
@@ -43,7 +42,7 @@ impl Transport {
             _ => format!("{scheme}://{address}"),
         };
         let mut builder = Client::builder(TokioExecutor::new());
-        let client = builder.pool_max_idle_per_host(1).build(Dial { address, tls, patience });
+        let client = builder.pool_max_idle_per_host(1).build(Dial { address, tls });
         Transport { client, base }
     }
 
@@ -80,7 +79,7 @@ impl Transport {
             if !error.is_connect() {
                 return Outcome::Info("no-response".into());
             }
-            // The reason why a certificate is rejected is the only one that a user can act on.
+            // A rejected certificate and a timeout are the only reasons that a user can act on.
             let cause = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
             match cause.filter(|cause| cause.kind() == io::ErrorKind::Other) {
                 Some(cause) => Outcome::Fail(format!("no-connection: {cause}").into()),
@@ -113,7 +112,6 @@ pub(crate) async fn text(response: Response<Incoming>, most: u64) -> Result<Stri
 struct Dial {
     address: String,
     tls: Option<Connector>,
-    patience: Duration,
 }
 
 impl Service<Uri> for Dial {
@@ -129,8 +127,7 @@ impl Service<Uri> for Dial {
         let dial = self.clone();
         Box::pin(async move {
             let connecting = Stream::connect(&dial.address, dial.tls.as_ref());
-            let stream = tokio::time::timeout(dial.patience, connecting).await;
-            stream.unwrap_or(Err(io::ErrorKind::TimedOut.into())).map(TokioIo::new)
+            connect::limited(connecting).await.map_err(io::Error::other)?.map(TokioIo::new)
         })
     }
 }

@@ -1,6 +1,11 @@
 //! How clients of databases handle responses that can be mistaken for something else, from real
 //! servers where they are installed (`ci/external/install`).
 
+mod mysql;
+mod postgres;
+mod server;
+mod slow;
+
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 

@@ -202,7 +202,7 @@ fn queues_have_exactly_the_requested_faults() {
         "qdisc replace dev eth0 parent da50:1 netem limit 20000 delay 40000us 8000us distribution normal rate 32gbit".to_owned(),
         "class del dev eth0 classid da50:1".to_owned(),
         format!("class replace dev eth0 {}", class(2)),
-        "qdisc replace dev eth0 parent da50:2 netem limit 20000 loss 30.00% 25.00%".to_owned(),
+        "qdisc replace dev eth0 parent da50:2 netem limit 20000 loss gemodel 22.5000000% 52.5000000%".to_owned(),
         "qdisc del dev eth0 root".to_owned(),
     ];
     assert_eq!(log(1).lines().collect::<Vec<_>>(), expected);
@@ -501,6 +501,11 @@ fn what_hosts_cannot_do_is_said_when_planning() {
         ("bit-flip", "nodes on this machine"),
     ] {
         lab.here(&format!("danso plan hosts.toml --faults {fault}")).exits(254).says(why);
+    }
+    for kind in ["duplicate", "reorder", "corrupt"] {
+        let fault = format!("[[fault]]\nkind = \"{kind}\"\nargs = {{ correlation = \"25%\" }}\n");
+        lab.test("bursts.toml", &fault);
+        lab.here("danso plan bursts.toml").exits(254).says("leave `correlation` out");
     }
     let said = lab.here("danso plan hosts.toml --faults partition --network switch");
     said.exits(254).says("leave --network out");

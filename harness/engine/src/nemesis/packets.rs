@@ -261,7 +261,8 @@ fn changing(args: Args<'_>, ability: Ability) -> Vec<Need> {
     let with = args.get("with").and_then(Value::str);
     let direction = args.get("direction").and_then(Value::str);
     let inbound = matches!(with, Some("clients" | "all")) && direction != Some("out");
-    let more = [(bursts(args), Packets::InBursts), (inbound, Packets::FromClients)];
+    let kind = if ability == Ability::Loss { Packets::InBursts } else { Packets::ChangedInBursts };
+    let more = [(bursts(args), kind), (inbound, Packets::FromClients)];
     let more = more.into_iter().filter(|(needed, _)| *needed).map(|(_, what)| Need::There(what));
     [Need::Link(ability)].into_iter().chain(more).collect()
 }

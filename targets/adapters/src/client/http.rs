@@ -18,7 +18,6 @@ mod txn;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::lean::VecMap;
@@ -43,10 +42,6 @@ pub(super) const ROW: Row = Row {
     build: |table, settings| Ok(Arc::new(Http::new(table, settings)?)),
 };
 
-/// The connection timeout. If it expires, nothing was sent.
-const CONNECT: Duration = Duration::from_millis(500);
-/// The same with TLS, which needs two more round trips and some computing.
-const SECURE: Duration = Duration::from_millis(1_500);
 /// The default maximum number of bytes of a response.
 const ANSWER: u64 = 1 << 20;
 
@@ -104,8 +99,7 @@ impl ClientProtocol for Http {
 
     fn client(&self, place: Place) -> Box<dyn Client> {
         let address = place.hosts.get(place.home).map(|host| host.address(self.port));
-        let patience = if self.tls.is_some() { SECURE } else { CONNECT };
-        let http = Transport::new(address.unwrap_or_default(), self.tls.clone(), patience);
+        let http = Transport::new(address.unwrap_or_default(), self.tls.clone());
         let (ops, txn, most) = (self.ops.clone(), self.txn.clone(), self.most);
         Box::new(Connection { http, place, ops, txn, most, saved: Saved::default() })
     }

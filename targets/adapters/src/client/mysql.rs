@@ -1,9 +1,9 @@
 //! Client `mysql`: SQL for each operation, over the protocol of MySQL and MariaDB. For the parts
 //! shared with other databases, and the outcomes of operations, see `sql`.
 //!
-//! An interrupted transaction is `fail` only if the server has rolled it back without a warning:
-//! tables of engines without transactions keep their changes, and the server warns about that. Rows
-//! that an `UPDATE` finds count as affected even if they do not change.
+//! Tables of engines without transactions keep their changes, and the server warns about that. So
+//! an operation is `fail` only if neither its error nor its rollback has that warning (see
+//! `warnings`). Rows that an `UPDATE` finds count as affected even if they do not change.
 //!
 //! Definite errors of a request that commits, a single statement or `COMMIT`:
 //!
@@ -14,7 +14,7 @@
 //! | 1020 record has changed since it was read (`innodb_snapshot_isolation`) | the statement is rolled back while it runs |
 //! | 1047 a Galera node that is not part of a primary component | rejected before it has any effect; after a `COMMIT` the transaction is still open, and danso ends it |
 //! | 1290, 1792, 1836 read-only server or transaction | rejected before it has any effect |
-//! | 1054, 1064, 1146 no such column, invalid SQL, no such table | detected before it has any effect |
+//! | 1054, 1064, 1146 no such column, invalid SQL, no such table | detected when the statement is prepared; later they come from a trigger or a function, and are not definite |
 //!
 //! Everything else is `info`, including violated constraints: engines without transactions keep the
 //! rows inserted before the violation. If a test's tables rule that out, it can list 1062 under
@@ -24,22 +24,20 @@
 //! statement that is not in [`UNDONE`]: a procedure commits each of its statements, and `CREATE`,
 //! `LOCK TABLES` and many others commit the transaction around them.
 
-use std::io;
-
 use danso_vocab::Value;
 use danso_vocab::lean::SortOn;
 use danso_vocab::lean::VecMap;
 
-use self::connection::Connection;
-use self::packets::Fields;
+use self::connection::{Connection, Error};
+use self::warnings::Remains;
 use super::Row;
 use super::sql::{self, Answer, Database, Login, Session, Trouble, keyword};
 use crate::template::plain;
 
 mod connection;
-mod login;
-mod packets;
-mod rsa;
+mod panics;
+mod tunnel;
+mod warnings;
 
 /// The registry's row.
 pub(super) const ROW: Row = Row {
@@ -50,6 +48,8 @@ pub(super) const ROW: Row = Row {
 
 /// Errors that prove that a request had no effect.
 const DEFINITE: &[u16] = &[1213, 1205, 1020, 1047, 1290, 1792, 1836, 1054, 1064, 1146];
+/// The error of a Galera node that rejects all statements.
+const NOT_READY: u16 = 1047;
 /// Statements that cannot commit on their own, by their first keyword.
 const UNDONE: &[&str] =
     &["SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "SHOW"];
@@ -92,16 +92,12 @@ impl Database for MySql {
         "?".to_owned()
     }
 
-    fn isolate(level: &str) -> String {
-        format!("SET SESSION TRANSACTION ISOLATION LEVEL {level}")
-    }
-
     fn undoes(sql: &str, _: bool) -> bool {
         UNDONE.contains(&keyword::first(sql).as_str()) || sets_a_name(sql)
     }
 
     async fn open(&self, address: &str) -> Result<Open, Trouble> {
-        Ok(Open(Connection::open(address, &self.0).await?))
+        Ok(Open { connection: Connection::open(address, &self.0).await?, changes_remain: false })
     }
 }
 
@@ -114,59 +110,28 @@ fn sets_a_name(sql: &str) -> bool {
         && !sql.contains("autocommit")
 }
 
-/// Why a request did not succeed.
-#[derive(Debug)]
-enum Error {
-    /// The server rejected it: the code and the message.
-    Refused(u16, String),
-    /// The connection cannot be used any more.
-    Broken(io::Error),
-}
-
-impl From<io::Error> for Error {
-    fn from(error: io::Error) -> Error {
-        Error::Broken(error)
-    }
-}
-
 impl From<Error> for Trouble {
     fn from(error: Error) -> Trouble {
-        let error = match error {
+        match error {
             Error::Refused(code, why) => {
-                let undone = DEFINITE.contains(&code);
-                return Trouble::Refused { code: code.to_string(), why, undone };
+                Trouble::Refused { code: code.to_string(), why, undone: DEFINITE.contains(&code) }
             }
-            Error::Broken(error) => error,
-        };
-        Trouble::Broken(match error.kind() {
-            io::ErrorKind::InvalidData => format!("bad-response: {error}"),
-            io::ErrorKind::FileTooLarge => "response-too-long".to_owned(),
-            // What is wrong with TLS or the login is for people.
-            io::ErrorKind::Other => error.to_string(),
-            _ => "connection-lost".to_owned(),
-        })
+            Error::Broken(why) => Trouble::Broken(why),
+        }
     }
-}
-
-/// The packet, unless it is an error.
-fn refused(packet: Vec<u8>) -> Result<Vec<u8>, Error> {
-    let Some((0xff, rest)) = packet.split_first() else { return Ok(packet) };
-    let mut fields = Fields(rest);
-    let code = fields.number(2)? as u16;
-    // A server that has not greeted yet leaves out the SQLSTATE.
-    if fields.0.first() == Some(&b'#') {
-        fields.bytes(6)?;
-    }
-    Err(Error::Refused(code, String::from_utf8_lossy(fields.0).into_owned()))
 }
 
 /// An open session.
-struct Open(Connection);
+struct Open {
+    connection: Connection,
+    /// Whether changes of the transaction may remain after its error, whatever `ROLLBACK` says.
+    changes_remain: bool,
+}
 
 impl Session for Open {
     const ATOMIC: bool = false;
 
-    async fn normalize(&mut self, isolate: Option<&str>) -> Result<(), Trouble> {
+    async fn normalize(&mut self, level: Option<&str>) -> Result<(), Trouble> {
         match self.command(&format!("SET {}", SESSION.join(", "))).await {
             Err(Trouble::Refused { code, .. }) if code == UNKNOWN_VARIABLE => {
                 for setting in SESSION {
@@ -178,10 +143,14 @@ impl Session for Open {
             }
             done => done?,
         }
-        match isolate {
-            Some(isolate) => self.command(isolate).await,
+        match level {
+            Some(level) => self.isolate(level).await,
             None => Ok(()),
         }
+    }
+
+    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+        self.command(&format!("SET SESSION TRANSACTION ISOLATION LEVEL {level}")).await
     }
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
@@ -192,22 +161,32 @@ impl Session for Open {
     }
 
     async fn prepare(&mut self, sql: &str) -> Result<(), Trouble> {
-        self.0.prepare(sql).await?;
-        Ok(())
+        Ok(self.connection.prepare(sql).await?)
     }
 
     async fn run(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Trouble> {
-        Ok(self.0.execute(sql, args).await?)
+        let result = self.connection.execute(sql, args).await;
+        self.with_warnings(result).await
     }
 
     async fn command(&mut self, sql: &str) -> Result<(), Trouble> {
-        self.0.query(sql).await?;
+        self.connection.query(sql).await?;
         Ok(())
+    }
+
+    async fn begin(&mut self) -> Result<(), Trouble> {
+        self.changes_remain = false;
+        self.command("BEGIN").await
+    }
+
+    async fn commit(&mut self) -> Result<(), Trouble> {
+        let result = self.connection.query("COMMIT").await;
+        self.with_warnings(result).await.map(drop)
     }
 
     async fn rollback(&mut self) -> Result<bool, Trouble> {
         self.command("ROLLBACK").await?;
-        Ok(self.0.warnings() == 0)
+        Ok(!self.connection.has_warnings() && !self.changes_remain)
     }
 
     async fn primary(&mut self) -> Result<bool, Trouble> {
@@ -227,17 +206,32 @@ impl Session for Open {
     }
 
     fn doubt(&self) -> Option<String> {
-        self.0
+        self.connection
             .is_in_transaction()
             .then(|| "uncommitted: the server has left a transaction open".to_owned())
     }
 }
 
 impl Open {
+    /// The result of a request that may write. Its error is not definite if changes may remain.
+    async fn with_warnings(&mut self, result: Result<Answer, Error>) -> Result<Answer, Trouble> {
+        match result {
+            Err(Error::Refused(code, why)) if code != NOT_READY => {
+                // Without the list nothing is proven.
+                let listed = self.connection.query("SHOW WARNINGS").await.unwrap_or_default();
+                let remains = warnings::remains(code, &listed.rows);
+                self.changes_remain |= remains == Remains::Transaction;
+                let undone = DEFINITE.contains(&code) && remains == Remains::Nothing;
+                Err(Trouble::Refused { code: code.to_string(), why, undone })
+            }
+            result => Ok(result?),
+        }
+    }
+
     /// The pairs that `SHOW` returns. A Galera node executes it even while it rejects everything
     /// else.
     async fn show(&mut self, sql: &str) -> Result<Vec<(String, String)>, Trouble> {
-        let rows = self.0.query(sql).await?.rows;
+        let rows = self.connection.query(sql).await?.rows;
         let pair = |row: Vec<Value>| Some((plain(row.first()?), plain(row.get(1)?)));
         Ok(rows.into_iter().filter_map(pair).collect())
     }

@@ -24,7 +24,8 @@
 //! procedure, a `DO` block, `VACUUM` and everything else that is not in [`UNDONE`]. In a
 //! transaction PostgreSQL does not allow them to commit.
 //!
-//! A role, a database or a server may suppress warnings to clients: sessions enable them.
+//! A role, a database or a server may suppress warnings to clients: sessions enable them. Behind a
+//! connection pool each transaction does, and sets its isolation level: see `pool`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -37,11 +38,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
 use tokio_postgres::error::Severity;
-use tokio_postgres::types::Type;
+use tokio_postgres::types::{Kind, Type};
 use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Statement};
 
 use self::cell::{Cell, Parameter};
 use self::metered::Metered;
+use self::pool::Pool;
 use super::Row;
 use super::sql::{self, Answer, Database, Login, Session, Trouble, keyword};
 use crate::template::plain;
@@ -49,6 +51,7 @@ use crate::tls::{Connector, Stream};
 
 mod cell;
 mod metered;
+mod pool;
 
 /// The registry's row.
 pub(super) const ROW: Row = Row {
@@ -93,10 +96,6 @@ impl Database for Postgres {
         format!("${number}")
     }
 
-    fn isolate(level: &str) -> String {
-        format!("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {level}")
-    }
-
     fn undoes(sql: &str, listed: bool) -> bool {
         listed || UNDONE.contains(&keyword::first(sql).as_str())
     }
@@ -116,7 +115,15 @@ impl Database for Postgres {
         let connected = self.config.connect_raw(stream, NoTls).await;
         let (client, connection) = connected.map_err(|error| seen.trouble(&error))?;
         let driver = task::spawn(drive(connection, seen.clone())).abort_handle();
-        Ok(Open { client, driver, seen, most: self.most, prepared: Vec::new() })
+        let (most, prepared) = (self.most, Vec::new());
+        let mut open = Open { client, driver, seen, most, prepared, level: None, pool: None };
+        open.mark();
+        open.pool = match Pool::detect(&open.client).await.map_err(|e| open.seen.trouble(&e)) {
+            // A database with PostgreSQL's protocol that does not know these functions or settings.
+            Err(Trouble::Refused { code, .. }) if is_unknown(&code) => None,
+            pool => pool?,
+        };
+        Ok(open)
     }
 }
 
@@ -170,6 +177,11 @@ fn definite(code: &str) -> bool {
     matches!(code, "25006" | "55P03") || class && code != "40003"
 }
 
+/// Whether the error says that the database lacks a function, a setting or a feature.
+fn is_unknown(code: &str) -> bool {
+    code.starts_with("42") || code == "0A000" || code == "XX000"
+}
+
 /// Transfers messages until the session is dropped.
 async fn drive(
     mut connection: Connection<Metered<Stream>, tokio_postgres::tls::NoTlsStream>,
@@ -198,6 +210,9 @@ struct Open {
     most: u64,
     /// Statements that the server has prepared, by their text.
     prepared: Vec<(String, Statement)>,
+    /// The isolation level, once it is known.
+    level: Option<String>,
+    pool: Option<Pool>,
 }
 
 impl Drop for Open {
@@ -208,6 +223,20 @@ impl Drop for Open {
 }
 
 impl Open {
+    /// The error of a statement, with the fix if the cause is a transaction that danso has added.
+    fn trouble(&self, error: &tokio_postgres::Error) -> Trouble {
+        match self.seen.trouble(error) {
+            Trouble::Refused { code, why, undone }
+                if matches!(&*code, "2D000" | "25001") && self.needs_transaction(true) =>
+            {
+                let fix = "behind a pool, set default_transaction_isolation and \
+                    client_min_messages for the role";
+                Trouble::Refused { code, why: format!("{why}; {fix}"), undone }
+            }
+            trouble => trouble,
+        }
+    }
+
     /// Resets the limit and the warning before a request is sent.
     fn mark(&self) {
         self.seen.left.store(self.most, Ordering::Release);
@@ -218,16 +247,31 @@ impl Open {
 impl Session for Open {
     const ATOMIC: bool = true;
 
-    async fn normalize(&mut self, isolate: Option<&str>) -> Result<(), Trouble> {
-        let all = format!("SET client_min_messages = warning; {}", isolate.unwrap_or_default());
-        match self.command(&all).await {
+    async fn normalize(&mut self, level: Option<&str>) -> Result<(), Trouble> {
+        self.level = level.map(str::to_owned);
+        if self.pool.is_some() {
+            return Ok(());
+        }
+        let isolate = level.map(isolate).unwrap_or_default();
+        match self.command(&format!("SET client_min_messages = warning; {isolate}")).await {
             // A database with PostgreSQL's protocol that does not know this setting.
-            Err(Trouble::Refused { code, .. }) if code == "42704" => match isolate {
-                Some(isolate) => self.command(isolate).await,
+            Err(Trouble::Refused { code, .. }) if code == "42704" => match level {
+                Some(level) => self.isolate(level).await,
                 None => Ok(()),
             },
             done => done,
         }
+    }
+
+    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+        self.level = Some(level.to_owned());
+        if self.pool.is_some() { Ok(()) } else { self.command(&isolate(level)).await }
+    }
+
+    fn needs_transaction(&self, partial: bool) -> bool {
+        self.pool
+            .as_ref()
+            .is_some_and(|pool| pool.needs_transaction(self.level.as_deref(), partial))
     }
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
@@ -237,7 +281,7 @@ impl Session for Open {
     }
 
     async fn prepare(&mut self, sql: &str) -> Result<(), Trouble> {
-        if self.prepared.iter().any(|(text, _)| text == sql) {
+        if self.pool.is_some() || self.prepared.iter().any(|(text, _)| text == sql) {
             return Ok(());
         }
         self.mark();
@@ -251,19 +295,27 @@ impl Session for Open {
 
     async fn run(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Trouble> {
         self.prepare(sql).await?;
-        let found = self.prepared.iter().find(|(text, _)| text == sql);
-        let Some((_, statement)) = found else {
-            return Err(Trouble::Broken("unprepared".to_owned()));
-        };
         self.mark();
-        let trouble = |error| self.seen.trouble(&error);
+        let trouble = |error| self.trouble(&error);
         let args = args.iter().map(Parameter);
-        let rows = self.client.query_raw(statement, args).await.map_err(trouble)?;
+        let rows = match self.prepared.iter().find(|(text, _)| text == sql) {
+            Some((_, statement)) => self.client.query_raw(statement, args).await,
+            None => {
+                // An unnamed statement. The server infers the types of its parameters.
+                let inferred = Type::new(String::new(), 0, Kind::Pseudo, String::new());
+                self.client.query_typed_raw(sql, args.map(|arg| (arg, inferred.clone()))).await
+            }
+        };
+        let rows = rows.map_err(trouble)?;
         pin_mut!(rows);
         let mut answer = Answer::default();
         // Reads to the end: a statement that commits on its own has done so only then.
         while let Some(row) = rows.next().await {
             let row = row.map_err(trouble)?;
+            // Only an unnamed statement gets this far with such a column, and it has run.
+            if let Some(column) = row.columns().iter().find(|c| !cell::read(c.type_())) {
+                return Err(Trouble::Broken(unread(column.name(), column.type_()).word()));
+            }
             let cells = (0..row.len()).map(|i| row.try_get::<_, Cell>(i).map(|cell| cell.0));
             answer.rows.push(cells.collect::<Result<_, _>>().map_err(trouble)?);
         }
@@ -274,6 +326,18 @@ impl Session for Open {
     async fn command(&mut self, sql: &str) -> Result<(), Trouble> {
         self.mark();
         self.client.batch_execute(sql).await.map_err(|e| self.seen.trouble(&e))
+    }
+
+    async fn begin(&mut self) -> Result<(), Trouble> {
+        let level = self.level.as_ref().map(|level| format!(" ISOLATION LEVEL {level}"));
+        let warn =
+            if self.pool.is_some() { "; SET LOCAL client_min_messages = warning" } else { "" };
+        let begun = self.command(&format!("BEGIN{}{warn}", level.unwrap_or_default())).await;
+        // A standby that rejects the level leaves a failed transaction open.
+        if let Err(Trouble::Refused { .. }) = begun {
+            self.command("ROLLBACK").await.map_err(|trouble| Trouble::Broken(trouble.word()))?;
+        }
+        begun
     }
 
     async fn rollback(&mut self) -> Result<bool, Trouble> {
@@ -303,6 +367,11 @@ impl Session for Open {
         let warned = self.seen.warned.load(Ordering::Acquire);
         warned.then(|| "warned: the server has doubts about the commit".to_owned())
     }
+}
+
+/// The statement that sets the isolation level of a session.
+fn isolate(level: &str) -> String {
+    format!("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {level}")
 }
 
 /// The error for a column whose type has no counterpart in [`Value`].

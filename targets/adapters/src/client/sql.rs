@@ -23,6 +23,7 @@
 //! | `statement` | SQL with parameters, and the meaning of its results |
 //! | `transaction` | the statements of a transaction, also of one that consists of micro-operations |
 //! | `keyword` | the kind of a statement |
+//! | `writes` | whether a single statement may have changed something |
 //! | `entry` | the choice of the node, and the settings and tables that a session starts with |
 //! | `worker` | a client, and the outcomes of its operations |
 //!
@@ -42,6 +43,7 @@ mod stand_in;
 mod statement;
 mod transaction;
 mod worker;
+mod writes;
 
 use std::sync::{Arc, OnceLock};
 

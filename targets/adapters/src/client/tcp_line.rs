@@ -14,7 +14,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::lean::{SortOn, VecMap};
@@ -22,14 +21,13 @@ use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
 
 use super::{ClientProtocol, Row, op};
 use crate::mistake::read;
 use crate::place::Place;
 use crate::reading::{Reading, Unread, Values};
 use crate::template::Template;
-use crate::{Mistake, Settings};
+use crate::{Mistake, Settings, connect};
 
 /// The registry's row.
 pub(super) const ROW: Row = Row {
@@ -38,8 +36,6 @@ pub(super) const ROW: Row = Row {
     build: |table, settings| Ok(Arc::new(Lines::new(table, settings)?)),
 };
 
-/// The connection timeout. If it expires, nothing was sent.
-const CONNECT: Duration = Duration::from_millis(500);
 /// The default maximum number of bytes of a line.
 const LINE: u64 = 1 << 20;
 
@@ -211,8 +207,9 @@ impl Asker {
     async fn connect(&self) -> Result<BufReader<TcpStream>, Outcome> {
         let host = self.place.hosts.get(self.place.home);
         let address = host.map(|host| host.address(self.lines.port)).unwrap_or_default();
-        let connected = timeout(CONNECT, TcpStream::connect(address)).await;
-        let Ok(Ok(stream)) = connected else {
+        let connected = connect::limited(TcpStream::connect(address)).await;
+        let late = |why| Outcome::Fail(format!("no-connection: {why}").into());
+        let Ok(stream) = connected.map_err(late)? else {
             return Err(Outcome::Fail("no-connection".into()));
         };
         // Without this option a line may wait for more data; it has no other effect.

@@ -5,16 +5,13 @@
 //! another call.
 
 use std::io;
-use std::time::Duration;
 
 use danso_vocab::Outcome;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::connect::limited;
 use crate::tls::{Connector, Stream};
 
-/// How long connecting and the handshake may take. No part of an operation is sent before they
-/// succeed, so a timeout means that the operation failed.
-const CONNECT: Duration = Duration::from_millis(1_500);
 /// The number of bytes that are read from the socket at a time.
 const CHUNK: usize = 16 << 10;
 /// The maximum number of bytes of a message.
@@ -39,12 +36,13 @@ pub(super) async fn connect<S, F: Future<Output = io::Result<S>>>(
         let stream = Stream::connect(address, tls).await?;
         greet(Wire { stream, unread: Vec::new() }).await
     };
-    match tokio::time::timeout(CONNECT, work).await {
+    match limited(work).await {
         Ok(Ok(session)) => Ok(session),
         Ok(Err(error)) if error.kind() == io::ErrorKind::Other => {
             Err(Outcome::Fail(format!("no-connection: {error}").into()))
         }
-        Ok(Err(_)) | Err(_) => Err(Outcome::Fail("no-connection".into())),
+        Ok(Err(_)) => Err(Outcome::Fail("no-connection".into())),
+        Err(late) => Err(Outcome::Fail(format!("no-connection: {late}").into())),
     }
 }
 

@@ -93,6 +93,10 @@ pub(super) fn way(kind: &str, args: &Args) -> Result<Way, Unavailable> {
             if let Some(name) = ["links", "cut"].iter().find(clients) {
                 return not(name, why);
             }
+            // It passes the correlation to netem, which then misses the share by far.
+            if args.get("correlation").is_some_and(|share| !is_zero(share)) {
+                return not("correlation", "NetworkChaos would affect fewer packets than `share`");
+            }
             if is("believably", true) {
                 return not("believably", "NetworkChaos does not adapt checksums");
             }
@@ -115,6 +119,11 @@ pub(super) fn way(kind: &str, args: &Args) -> Result<Way, Unavailable> {
             "choose another one, or describe it by commands ([faults.NAME] with inject and heal)",
         )),
     }
+}
+
+/// Whether a share is zero, as in `"0%"`.
+fn is_zero(share: &Value) -> bool {
+    crate::template::plain(share).trim_end_matches('%').trim().parse() == Ok(0.0)
 }
 
 /// The default of `grace`, which a plan always contains.
@@ -338,6 +347,15 @@ mod tests {
 
     fn args(of: &[(&str, Value)]) -> Args {
         of.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect()
+    }
+
+    #[test]
+    fn a_correlation_is_refused() {
+        for kind in ["loss", "duplicate", "reorder", "corrupt"] {
+            assert!(way(kind, &args(&[("correlation", "0%".into())])).is_ok());
+            let refused = way(kind, &args(&[("correlation", "25%".into())])).unwrap_err();
+            assert_eq!(refused.fix, "leave correlation out");
+        }
     }
 
     fn place() -> Place {

@@ -235,6 +235,10 @@ impl Hosts for Named {
             Need::Link(Ability::Duplicate) => self.duplicate(),
             Need::Link(Ability::Delay | Ability::Reorder | Ability::Corrupt)
             | Need::There(Packets::InBursts) => self.change(),
+            Need::There(Packets::ChangedInBursts) => Err(Unavailable::new(
+                "with a correlation, netem on the hosts affects far fewer packets than `share`",
+                "leave `correlation` out; only `loss` supports it on hosts",
+            )),
             Need::There(Packets::FromClients) => self.change_inbound(),
             Need::There(Packets::Believable) => Err(Unavailable::new(
                 "the kernels of hosts do not correct the checksums of packets that they corrupt",

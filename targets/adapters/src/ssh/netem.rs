@@ -5,6 +5,10 @@
 //! link into a class, which has a netem queue; all other packets pass at once. Outgoing packets are
 //! changed on the host that sends them. Packets from clients, who are on no host, pass the queue of
 //! an extra interface (ifb) on the host that receives them.
+//!
+//! netem's own correlation is never used. It compares the share with a running average of random
+//! numbers, so that 10% with a correlation of 50% affects 0.12% of the packets. Loss in bursts uses
+//! its Gilbert-Elliott model, and the other faults have no correlation here.
 
 use std::fmt::Write;
 use std::time::{Duration, Instant};
@@ -52,17 +56,19 @@ impl Queue {
                 netem += " rate 32gbit";
             }
         }
-        for (name, Chance { share, correlation }) in [
-            ("loss", policy.loss),
+        if policy.loss.share > 0.0 {
+            // The probabilities of entering and of leaving the state in which packets are lost.
+            let Chance { share, correlation } = policy.loss;
+            let [enter, leave] = [share, 1.0 - share].map(|to| to * (1.0 - correlation) * 100.0);
+            let _ = write!(netem, " loss gemodel {enter:.7}% {leave:.7}%");
+        }
+        for (name, Chance { share, .. }) in [
             ("duplicate", policy.duplicate),
             ("corrupt", policy.corrupt),
             ("reorder", policy.reorder),
         ] {
             if share > 0.0 {
                 let _ = write!(netem, " {name} {:.2}%", share * 100.0);
-            }
-            if share > 0.0 && correlation > 0.0 {
-                let _ = write!(netem, " {:.2}%", correlation * 100.0);
             }
         }
         Some(Queue { inbound, netem })
@@ -76,6 +82,11 @@ impl Queue {
     fn is_exclusive(&self) -> bool {
         self.netem.contains(" duplicate ")
     }
+}
+
+/// Whether a policy has a correlation that netem cannot provide.
+pub(super) fn has_other_bursts(policy: &Policy) -> bool {
+    [policy.duplicate, policy.corrupt, policy.reorder].iter().any(|chance| chance.correlation > 0.0)
 }
 
 /// The part of a policy that needs a queue. The packet filter draws losses, and duplicates of
@@ -223,19 +234,58 @@ mod tests {
         let normal = " delay 40000us 8000us distribution normal rate 32gbit";
         assert_eq!(delay(40, 8, Distribution::Normal), normal);
         assert_eq!(delay(0, 8, Distribution::Uniform), " delay 1us 8000us rate 32gbit");
-        let chance = Chance { share: 0.3, correlation: 0.25 };
-        let reorder = Policy { reorder: chance, ..Policy::default() };
-        assert_eq!(netem(reorder), " delay 1000us reorder 30.00% 25.00%");
+        let reorder = Policy { reorder: Chance::new(0.3), ..Policy::default() };
+        assert_eq!(netem(reorder), " delay 1000us reorder 30.00%");
         let some = Chance::new(0.005);
-        let both = Policy { duplicate: chance, corrupt: some, ..Policy::default() };
-        assert_eq!(netem(both), " duplicate 30.00% 25.00% corrupt 0.50%");
-        assert_eq!(netem(Policy { loss: chance, ..Policy::default() }), " loss 30.00% 25.00%");
+        assert_eq!(netem(Policy { corrupt: some, ..Policy::default() }), " corrupt 0.50%");
+        let chance = Chance { share: 0.3, correlation: 0.25 };
+        let bursts = Policy { loss: chance, ..Policy::default() };
+        assert_eq!(netem(bursts), " loss gemodel 22.5000000% 52.5000000%");
+        assert!(!has_other_bursts(&bursts) && !has_other_bursts(&reorder));
+        assert!(has_other_bursts(&Policy { reorder: chance, ..Policy::default() }));
         let lost = Policy { loss: some, ..Policy::default() };
         let twice = Policy { duplicate: some, ..Policy::default() };
         for others in [lost, twice, Policy::CUT, Policy::default()] {
             assert_eq!(Queue::new(false, &others), None, "the packet filter does that");
         }
         assert!(Queue::new(true, &twice).is_some());
+    }
+
+    /// Which packets Linux drops for these arguments of `loss gemodel`. Its chain has a good and a
+    /// bad state. By default a packet is lost exactly if it arrives in the bad one, and each packet
+    /// changes the state if a random number of 32 bits is below that state's probability.
+    fn dropped_by_the_kernel(arguments: &str, packets: usize) -> Vec<bool> {
+        let scaled = |percent: &str| {
+            let share = percent.strip_suffix('%').unwrap().parse::<f64>().unwrap() / 100.0;
+            (share * f64::from(u32::MAX)).round() as u64
+        };
+        let arguments = arguments.strip_prefix(" loss gemodel ").expect(arguments);
+        let (enter, leave) = arguments.split_once(' ').unwrap();
+        let (enter, leave) = (scaled(enter), scaled(leave));
+        let (mut rng, mut bad) = (danso_vocab::Rng::new(1), false);
+        let packet = |_| {
+            let lost = bad;
+            bad ^= rng.below(1 << 32) < if bad { leave } else { enter };
+            lost
+        };
+        (0..packets).map(packet).collect()
+    }
+
+    #[test]
+    fn loss_in_bursts_has_the_reported_share_and_correlation() {
+        const PACKETS: usize = 500_000;
+        for (share, correlation) in
+            [(0.1, 0.25), (0.1, 0.5), (0.1, 0.75), (0.01, 0.25), (0.5, 0.95), (1.0, 0.5)]
+        {
+            let policy = Policy { loss: Chance { share, correlation }, ..Policy::default() };
+            let lost = dropped_by_the_kernel(&netem(policy), PACKETS);
+            let count = lost.iter().filter(|lost| **lost).count() as f64;
+            let reported = rarest(false, &policy) as f64 / 10_000.0 * PACKETS as f64;
+            assert!((count / reported - 1.0).abs() < 0.05, "{policy:?}: {count}");
+            let again = lost.windows(2).filter(|pair| pair[0] && pair[1]).count() as f64 / count;
+            let expected = correlation + (1.0 - correlation) * share;
+            assert!((again - expected).abs() < 0.02, "{policy:?}: {again}");
+        }
     }
 
     #[test]

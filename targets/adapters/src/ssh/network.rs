@@ -84,6 +84,10 @@ impl HostNetwork {
         if let Some(ability) = policy.needs().find(|a| !Backend::Hosts.can(*a)) {
             return Err(NetworkError(format!("the network `hosts` cannot do `{ability}`")));
         }
+        if super::netem::has_other_bursts(policy) {
+            let why = "the network `hosts` supports a correlation only for loss";
+            return Err(NetworkError(why.to_owned()));
+        }
         if policy.fix_checksum {
             let why = "the network `hosts` cannot corrupt packets believably";
             return Err(NetworkError(why.to_owned()));

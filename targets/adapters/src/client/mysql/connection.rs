@@ -1,304 +1,299 @@
-//! [`Connection`]: statements and their results.
+//! [`Connection`]: a connection of `mysql_async`, with limits on responses. The crate sends every
+//! request once, and never reconnects.
 
 use std::io;
 
 use danso_vocab::Value;
+use futures_util::FutureExt;
+use mysql_async::consts::StatusFlags;
+use mysql_async::prelude::{Protocol, Queryable};
+use mysql_async::{Conn, DriverError, IoError, OptsBuilder, QueryResult, Value as Cell};
 
-use super::packets::{Fields, Packets, push_length};
-use super::{Error, login, refused};
+use super::panics;
+use super::tunnel::Tunnel;
 use crate::client::sql::{Answer, Login};
-use crate::client::wire::nonsense;
 use crate::template::plain;
 
 /// The number of prepared statements that a session keeps.
 const PREPARED: usize = 256;
+/// The size of a value or a result in addition to that of its text.
+const OVERHEAD: u64 = 16;
+/// The default of MySQL's `max_allowed_packet`. The crate has one limit for requests and responses,
+/// so a lower `max-response` is applied to the rows.
+const PACKET: u64 = 64 << 20;
 
-/// Commands.
-const QUERY: u8 = 3;
-const PREPARE: u8 = 0x16;
-const EXECUTE: u8 = 0x17;
-const CLOSE: u8 = 0x19;
+/// Why a request did not succeed.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Error {
+    /// The server rejected it: the code and the message.
+    Refused(u16, String),
+    /// The connection cannot be used any more: the reason, for the history.
+    Broken(String),
+}
 
-/// In the server's status: a transaction is open; another result follows.
-const IN_TRANSACTION: u64 = 1;
-const MORE_RESULTS: u64 = 8;
+impl Error {
+    pub(super) fn lost() -> Error {
+        Error::Broken("connection-lost".to_owned())
+    }
 
-/// Types of parameters.
-const NULL: u8 = 6;
-const LONGLONG: u8 = 8;
-const VAR_STRING: u8 = 0xfd;
+    pub(super) fn too_long() -> Error {
+        Error::Broken("response-too-long".to_owned())
+    }
+}
 
-/// The size of a value in addition to that of its text.
-const CELL: u64 = 16;
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Error {
+        match error.kind() {
+            io::ErrorKind::InvalidData => Error::Broken(format!("bad-response: {error}")),
+            // The crate reports these two as text.
+            io::ErrorKind::Other if error.to_string().contains("max_allowed_packet") => {
+                Error::too_long()
+            }
+            io::ErrorKind::Other if error.to_string() == "bytes remaining on stream" => {
+                Error::lost()
+            }
+            // Such as a certificate that is not trusted.
+            io::ErrorKind::Other => Error::Broken(error.to_string()),
+            _ => Error::lost(),
+        }
+    }
+}
+
+impl From<mysql_async::Error> for Error {
+    fn from(error: mysql_async::Error) -> Error {
+        use mysql_async::Error::{Driver, Io, Server};
+        match error {
+            Server(error) => Error::Refused(error.code, error.message),
+            Io(IoError::Io(error)) => error.into(),
+            Driver(DriverError::ConnectionClosed) => Error::lost(),
+            Driver(DriverError::UnknownAuthPlugin { name }) => unsupported_login(&name),
+            Driver(DriverError::CleartextPluginDisabled) => {
+                unsupported_login("mysql_clear_password")
+            }
+            Driver(DriverError::UnexpectedPacket { .. }) => {
+                Error::Broken("bad-response: an unexpected packet".to_owned())
+            }
+            Driver(error) => Error::Broken(error.to_string()),
+            error => Error::Broken(error.to_string()),
+        }
+    }
+}
+
+fn unsupported_login(plugin: &str) -> Error {
+    Error::Broken(format!(
+        "the user must log in with {plugin}: use mysql_native_password or caching_sha2_password"
+    ))
+}
+
+/// Runs a request. A panic of the crate becomes an error.
+async fn guarded<T>(request: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    panics::catch(request).await.unwrap_or_else(|message| {
+        Err(match ["ed25519", "parsec"].into_iter().find(|plugin| message.contains(plugin)) {
+            Some(plugin) => unsupported_login(plugin),
+            None if message == "message too long" => {
+                Error::Broken("the password is too long for the server's key: use tls".to_owned())
+            }
+            None => Error::Broken(format!("bad-response: {message}")),
+        })
+    })
+}
 
 /// An open session.
 pub(super) struct Connection {
-    packets: Packets,
-    /// The maximum number of bytes of a result.
+    /// Taken out during a request, and put back only after the whole response. So a connection
+    /// with a pending response is never used again.
+    socket: Option<Socket>,
+    /// The maximum number of bytes of a response.
     most: u64,
-    prepared: Vec<Prepared>,
-    /// The server's status after the last request, and its number of warnings.
-    status: u64,
-    warnings: u64,
 }
 
-/// A statement that the server has prepared.
-struct Prepared {
-    sql: String,
-    number: [u8; 4],
-    parameters: usize,
+/// A connection that closes at once when it is dropped.
+struct Socket {
+    conn: Option<Conn>,
+    _tunnel: Option<Tunnel>,
 }
 
-/// A column of a result in the binary format.
-struct Column {
-    kind: u8,
-    unsigned: bool,
+impl Drop for Socket {
+    fn drop(&mut self) {
+        // Otherwise the crate reads the rest of a response in the background, however long that
+        // is. The server ends the session whether or not it receives the request to quit.
+        if let Some(conn) = self.conn.take() {
+            let _ = panics::catch(conn.disconnect()).now_or_never();
+        }
+    }
+}
+
+/// What to send.
+enum Request<'a> {
+    Query(&'a str),
+    Prepare(&'a str),
+    Execute(&'a str, &'a [Value]),
 }
 
 impl Connection {
     /// Connects to `address`, `host:port`, and logs in.
     pub(super) async fn open(address: &str, login: &Login) -> Result<Connection, Error> {
-        let packets = login::open(address, login).await?;
-        let (most, prepared) = (login.most, Vec::new());
-        Ok(Connection { packets, most, prepared, status: 0, warnings: 0 })
+        let parts =
+            address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
+        let invalid = || Error::Broken(format!("invalid address \"{address}\""));
+        let (host, port) = parts.ok_or_else(invalid)?;
+        let options = OptsBuilder::default()
+            .ip_or_hostname(host.trim_start_matches('[').trim_end_matches(']'))
+            .tcp_port(port)
+            .user(Some(login.user.reveal()))
+            .pass(login.password.as_ref().map(|password| password.reveal()))
+            .db_name(login.database.as_ref().map(|database| database.reveal()))
+            // The server's Unix socket bypasses the network and its faults, and may belong to
+            // another server on this machine.
+            .prefer_socket(false)
+            .tcp_nodelay(true)
+            .client_found_rows(true)
+            .stmt_cache_size(PREPARED)
+            // Without these two the crate queries them, which a Galera node may reject.
+            .max_allowed_packet(Some(usize::try_from(login.most.max(PACKET)).unwrap_or(usize::MAX)))
+            .wait_timeout(Some(28_800));
+        let connect = |options| guarded(async { Ok(Conn::new(options).await?) });
+        let (conn, tunnel) = match &login.tls {
+            None => (connect(options).await?, None),
+            Some(tls) => {
+                let mut tunnel = Tunnel::open(address, tls.clone())?;
+                match connect(options.socket(Some(tunnel.path()))).await {
+                    Ok(conn) => (conn, Some(tunnel)),
+                    Err(refused @ Error::Refused(..)) => return Err(refused),
+                    Err(broken) => return Err(tunnel.error().map_or(broken, Error::from)),
+                }
+            }
+        };
+        let socket = Socket { conn: Some(conn), _tunnel: tunnel };
+        Ok(Connection { socket: Some(socket), most: login.most })
+    }
+
+    fn conn(&self) -> Option<&Conn> {
+        self.socket.as_ref()?.conn.as_ref()
     }
 
     /// Whether the server has left a transaction open.
     pub(super) fn is_in_transaction(&self) -> bool {
-        self.status & IN_TRANSACTION != 0
+        let last = self.conn().and_then(Conn::last_ok_packet);
+        last.is_some_and(|ok| ok.status_flags().contains(StatusFlags::SERVER_STATUS_IN_TRANS))
     }
 
-    /// The number of warnings about the last statement.
-    pub(super) fn warnings(&self) -> u64 {
-        self.warnings
+    /// Whether the last statement had warnings.
+    pub(super) fn has_warnings(&self) -> bool {
+        self.conn().is_some_and(|conn| conn.get_warnings() > 0)
     }
 
     /// Runs a statement without parameters, which the server does not prepare.
     pub(super) async fn query(&mut self, sql: &str) -> Result<Answer, Error> {
-        self.request(QUERY, sql.as_bytes()).await?;
-        self.results(false).await
+        self.send(Request::Query(sql)).await
+    }
+
+    /// Makes the server parse a statement, unless it has.
+    pub(super) async fn prepare(&mut self, sql: &str) -> Result<(), Error> {
+        self.send(Request::Prepare(sql)).await.map(drop)
     }
 
     /// Runs a prepared statement. It is prepared first, unless it is already.
     pub(super) async fn execute(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Error> {
-        let at = self.prepare(sql).await?;
-        let Prepared { number, parameters, .. } = &self.prepared[at];
-        if *parameters != args.len() {
-            let why = format!(
-                "the statement has {parameters} parameters, but {} values were given",
-                args.len()
-            );
-            return Err(io::Error::other(why).into());
-        }
-        // One iteration, without a cursor.
-        let mut request = [&number[..], &[0, 1, 0, 0, 0]].concat();
-        if !args.is_empty() {
-            let mut nulls = vec![0; args.len().div_ceil(8)];
-            for (at, _) in args.iter().enumerate().filter(|(_, arg)| arg.is_nil()) {
-                nulls[at / 8] |= 1 << (at % 8);
-            }
-            request.append(&mut nulls);
-            // The types of the parameters follow.
-            request.push(1);
-            let mut values = Vec::new();
-            for arg in args {
-                let kind = match arg {
-                    Value::Nil => NULL,
-                    Value::Bool(_) | Value::Int(_) => LONGLONG,
-                    _ => VAR_STRING,
-                };
-                request.extend_from_slice(&[kind, 0]);
-                match arg {
-                    Value::Nil => {}
-                    Value::Bool(yes) => values.extend_from_slice(&i64::from(*yes).to_le_bytes()),
-                    Value::Int(number) => values.extend_from_slice(&number.to_le_bytes()),
-                    text => {
-                        let text = plain(text);
-                        push_length(&mut values, text.len());
-                        values.extend_from_slice(text.as_bytes());
-                    }
+        self.send(Request::Execute(sql, args)).await
+    }
+
+    async fn send(&mut self, request: Request<'_>) -> Result<Answer, Error> {
+        let mut socket = self.socket.take().ok_or_else(Error::lost)?;
+        let (conn, most) = (socket.conn.as_mut().ok_or_else(Error::lost)?, self.most);
+        let answer = guarded(async {
+            match request {
+                Request::Query(sql) => read(conn.query_iter(sql).await?, most).await,
+                Request::Prepare(sql) => Ok(conn.prep(sql).await.map(|_| Answer::default())?),
+                Request::Execute(sql, args) => {
+                    let args: Vec<Cell> = args.iter().map(parameter).collect();
+                    read(conn.exec_iter(sql, args).await?, most).await
                 }
             }
-            request.append(&mut values);
+        });
+        let answer = answer.await;
+        if !matches!(answer, Err(Error::Broken(_))) {
+            self.socket = Some(socket);
         }
-        self.request(EXECUTE, &request).await?;
-        self.results(true).await
-    }
-
-    /// Makes the server parse a statement, unless it has; its place among the prepared ones.
-    pub(super) async fn prepare(&mut self, sql: &str) -> Result<usize, Error> {
-        if let Some(known) = self.prepared.iter().position(|known| known.sql == sql) {
-            return Ok(known);
-        }
-        if self.prepared.len() == PREPARED {
-            let oldest = self.prepared.remove(0);
-            // There is no response.
-            self.request(CLOSE, &oldest.number).await?;
-        }
-        self.request(PREPARE, sql.as_bytes()).await?;
-        let packet = self.receive(self.most).await?;
-        let mut fields = Fields(&packet[1..]);
-        let number = fields.number(4)? as u32;
-        let (columns, parameters) = (fields.number(2)?, fields.number(2)?);
-        for count in [parameters, columns].into_iter().filter(|count| *count > 0) {
-            // Their descriptions, and an end.
-            for _ in 0..=count {
-                self.receive(self.most).await?;
-            }
-        }
-        let (number, parameters) = (number.to_le_bytes(), parameters as usize);
-        self.prepared.push(Prepared { sql: sql.to_owned(), number, parameters });
-        Ok(self.prepared.len() - 1)
-    }
-
-    async fn request(&mut self, command: u8, content: &[u8]) -> io::Result<()> {
-        (self.status, self.warnings) = (0, 0);
-        self.packets.begin(&[&[command], content].concat()).await
-    }
-
-    /// The next packet, which is not empty.
-    async fn receive(&mut self, most: u64) -> Result<Vec<u8>, Error> {
-        let packet = refused(self.packets.receive(most).await?)?;
-        if packet.is_empty() { Err(nonsense("an empty packet").into()) } else { Ok(packet) }
-    }
-
-    /// The first result of a request. A procedure can have more, which are read too.
-    async fn results(&mut self, binary: bool) -> Result<Answer, Error> {
-        let mut left = self.most;
-        let first = self.result(binary, &mut left).await?;
-        while self.status & MORE_RESULTS != 0 {
-            self.result(binary, &mut left).await?;
-        }
-        Ok(first)
-    }
-
-    async fn result(&mut self, binary: bool, left: &mut u64) -> Result<Answer, Error> {
-        let packet = self.receive(self.most).await?;
-        let mut fields = Fields(&packet);
-        let count = match fields.length()? {
-            Some(0) => {
-                let affected = fields.length()?.unwrap_or_default();
-                fields.length()?;
-                (self.status, self.warnings) = (fields.number(2)?, fields.number(2)?);
-                return Ok(Answer { rows: Vec::new(), affected });
-            }
-            Some(count) => count,
-            None => return Err(nonsense("a request for a file").into()),
-        };
-        let mut columns = Vec::new();
-        for _ in 0..count {
-            columns.push(column(&self.receive(self.most).await?)?);
-        }
-        self.receive(self.most).await?;
-        let mut rows = Vec::new();
-        loop {
-            let packet = self.receive(self.most).await?;
-            // A row that begins with this byte is longer.
-            if packet[0] == 0xfe && packet.len() < 9 {
-                let mut fields = Fields(&packet[1..]);
-                (self.warnings, self.status) = (fields.number(2)?, fields.number(2)?);
-                return Ok(Answer { affected: rows.len() as u64, rows });
-            }
-            let row = if binary { values(&packet, &columns)? } else { texts(&packet, &columns)? };
-            let size = CELL * row.len() as u64 + packet.len() as u64;
-            *left = left.checked_sub(size).ok_or(io::Error::from(io::ErrorKind::FileTooLarge))?;
-            rows.push(row);
-        }
+        answer
     }
 }
 
-fn column(packet: &[u8]) -> io::Result<Column> {
-    let mut fields = Fields(packet);
-    // The names of its table and of itself, the length of the rest, its character set and width.
-    for _ in 0..6 {
-        fields.string()?;
+/// Reads a whole response of at most `most` bytes, and returns its first result. A procedure can
+/// have more results, and can fail after any of them.
+async fn read<P: Protocol>(
+    mut response: QueryResult<'_, 'static, P>,
+    most: u64,
+) -> Result<Answer, Error> {
+    let mut left = most;
+    let first = result(&mut response, &mut left).await?;
+    while !response.is_empty() {
+        left = left.checked_sub(OVERHEAD).ok_or_else(Error::too_long)?;
+        result(&mut response, &mut left).await?;
     }
-    fields.bytes(7)?;
-    let (kind, flags) = (fields.number(1)? as u8, fields.number(2)?);
-    Ok(Column { kind, unsigned: flags & 0x20 != 0 })
+    // What remains has no rows: the final status, or an error.
+    response.drop_result().await?;
+    Ok(first)
 }
 
-/// A row of the text format.
-fn texts(packet: &[u8], columns: &[Column]) -> io::Result<Vec<Value>> {
-    let mut fields = Fields(packet);
-    columns.iter().map(|_| text(fields.string()?)).collect()
-}
-
-/// A row of the binary format.
-fn values(packet: &[u8], columns: &[Column]) -> io::Result<Vec<Value>> {
-    let mut fields = Fields(packet);
-    fields.number(1)?;
-    // Its first two bits are not used.
-    let nulls = fields.bytes((columns.len() + 2).div_ceil(8))?;
-    let value = |(at, column): (usize, &Column)| {
-        if nulls[at / 8] >> (at % 8) & 1 == 1 { Ok(Value::Nil) } else { value(&mut fields, column) }
-    };
-    (2..).zip(columns).map(value).collect()
-}
-
-fn value(fields: &mut Fields<'_>, column: &Column) -> io::Result<Value> {
-    let odd = |what: &str| nonsense(&format!("{what}: cast it to a number or text"));
-    let size = match column.kind {
-        1 => 1,
-        // SMALLINT and YEAR.
-        2 | 13 => 2,
-        3 | 9 => 4,
-        LONGLONG => 8,
-        4 | 5 => return Err(odd("a fraction")),
-        7 | 10..=12 => return Err(odd("a time")),
-        NULL => return Ok(Value::Nil),
-        _ => return text(fields.string()?),
-    };
-    let (number, unused) = (fields.number(size)?, 64 - 8 * size as u32);
-    if column.unsigned {
-        return i64::try_from(number).map(Value::Int).map_err(|_| odd("a number too large"));
+async fn result<P: Protocol>(
+    response: &mut QueryResult<'_, 'static, P>,
+    left: &mut u64,
+) -> Result<Answer, Error> {
+    // Read now, because the end of this result loads the next one.
+    let changed = response.columns_ref().is_empty().then(|| response.affected_rows());
+    let mut rows = Vec::new();
+    while let Some(row) = response.next().await? {
+        let cells = row.unwrap();
+        let text = |cell: &Cell| if let Cell::Bytes(bytes) = cell { bytes.len() as u64 } else { 0 };
+        let size = cells.iter().map(|cell| OVERHEAD + text(cell)).sum();
+        *left = left.checked_sub(size).ok_or_else(Error::too_long)?;
+        rows.push(cells.into_iter().map(value).collect::<Result<_, _>>()?);
     }
-    // Its highest bit is the sign.
-    Ok(Value::Int((number << unused).cast_signed() >> unused))
+    Ok(Answer { affected: changed.unwrap_or(rows.len() as u64), rows })
 }
 
-fn text(bytes: Option<&[u8]>) -> io::Result<Value> {
-    let Some(bytes) = bytes else { return Ok(Value::Nil) };
-    let text = str::from_utf8(bytes);
-    let odd = |_| nonsense("bytes that are no UTF-8: cast it to a number or text");
-    text.map(|text| Value::Str(text.to_owned())).map_err(odd)
+/// A parameter to be bound.
+fn parameter(value: &Value) -> Cell {
+    match value {
+        Value::Nil => Cell::NULL,
+        Value::Bool(yes) => Cell::Int((*yes).into()),
+        Value::Int(number) => Cell::Int(*number),
+        text => Cell::Bytes(plain(text).into_bytes()),
+    }
+}
+
+/// A received value.
+fn value(cell: Cell) -> Result<Value, Error> {
+    let odd = |what| Error::Broken(format!("bad-response: {what}: cast it to a number or text"));
+    match cell {
+        Cell::NULL => Ok(Value::Nil),
+        Cell::Int(number) => Ok(Value::Int(number)),
+        Cell::UInt(number) => {
+            i64::try_from(number).map(Value::Int).map_err(|_| odd("a number too large"))
+        }
+        Cell::Bytes(bytes) => {
+            String::from_utf8(bytes).map(Value::Str).map_err(|_| odd("bytes that are not UTF-8"))
+        }
+        Cell::Float(_) | Cell::Double(_) => Err(odd("a fraction")),
+        Cell::Date(..) | Cell::Time(..) => Err(odd("a time")),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(kind: u8, unsigned: bool, bytes: &[u8]) -> Result<Value, String> {
-        let mut fields = Fields(bytes);
-        value(&mut fields, &Column { kind, unsigned }).map_err(|error| error.to_string())
-    }
-
     #[test]
     fn values_are_numbers_or_text() {
-        assert_eq!(read(1, false, &[0xfd]), Ok(Value::Int(-3)));
-        assert_eq!(read(1, true, &[0xfd]), Ok(Value::Int(253)));
-        assert_eq!(read(2, false, &[0xfe, 0xff]), Ok(Value::Int(-2)));
-        assert_eq!(read(3, false, &[1, 0, 0, 0x80]), Ok(Value::Int(1 - (1 << 31))));
-        assert_eq!(read(8, false, &i64::MIN.to_le_bytes()), Ok(Value::Int(i64::MIN)));
-        assert_eq!(read(8, true, &i64::MAX.to_le_bytes()), Ok(Value::Int(i64::MAX)));
-        assert_eq!(read(0xfd, false, b"\x04it's"), Ok("it's".into()));
-        // A DECIMAL is sent as text.
-        assert_eq!(read(246, false, b"\x031.5"), Ok("1.5".into()));
-        for (kind, bytes) in [(8, &[0xff; 8][..]), (5, &[0; 8]), (12, &[0]), (0xfd, &[1, 0xff])] {
-            let why = read(kind, true, bytes).unwrap_err();
+        for ours in [Value::Nil, Value::Int(-3), "it's".into()] {
+            assert_eq!(value(parameter(&ours)), Ok(ours));
+        }
+        assert_eq!(parameter(&Value::from([1, 2])), Cell::Bytes(b"[1,2]".to_vec()));
+        assert_eq!(parameter(&true.into()), Cell::Int(1));
+        for odd in [Cell::Double(0.5), Cell::UInt(u64::MAX), Cell::Bytes(vec![0xff])] {
+            let Err(Error::Broken(why)) = value(odd) else { panic!("it has no counterpart") };
             assert!(why.ends_with(": cast it to a number or text"), "{why}");
         }
-        assert_eq!(read(8, false, &[0; 7]), Err("a packet too short".to_owned()));
-    }
-
-    #[test]
-    fn rows_have_nulls() {
-        let columns: Vec<Column> = (0..9).map(|_| Column { kind: 1, unsigned: false }).collect();
-        // The seventh and the ninth.
-        let row = values(&[0, 0, 0b101, 1, 2, 3, 4, 5, 6, 8], &columns).unwrap();
-        let nil = |at: usize| row[at] == Value::Nil;
-        assert_eq!((0..9).filter(|at| nil(*at)).collect::<Vec<_>>(), [6, 8]);
-        assert_eq!(row[7], Value::Int(8));
-        assert_eq!(texts(b"\x011\xfb", &columns[..2]).unwrap(), ["1".into(), Value::Nil]);
     }
 }

@@ -24,8 +24,12 @@ async fn server(welcome: Vec<u8>, answer: Vec<u8>, endless: bool) -> String {
         let mut heard = [0; 1024];
         assert_ne!(stream.read(&mut heard).await.unwrap(), 0);
         stream.write_all(&welcome).await.unwrap();
-        if stream.read(&mut heard).await.unwrap() == 0 {
-            return;
+        // The question whether this is a pool, which gets no row, and the test's request.
+        for response in [[message(b'C', b"SELECT 0\0"), message(b'Z', b"I")].concat(), Vec::new()] {
+            if !matches!(stream.read(&mut heard).await, Ok(1..)) {
+                return;
+            }
+            stream.write_all(&response).await.unwrap();
         }
         while stream.write_all(&answer).await.is_ok() {
             if !endless {

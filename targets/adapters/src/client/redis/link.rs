@@ -1,19 +1,12 @@
 //! [`Link`]: a connection with at most one outstanding command.
 
 use std::io::ErrorKind;
-use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
 use super::resp::{self, Reply, code};
+use crate::connect;
 use crate::tls::{Connector, Stream};
-
-/// The connection timeout. If it expires, nothing was sent.
-const CONNECT: Duration = Duration::from_millis(500);
-/// The same with TLS, which needs two more round trips and some computing.
-const SECURE: Duration = Duration::from_millis(1_500);
-/// The timeout of each command of the greeting.
-const GREETING: Duration = Duration::from_millis(500);
 
 /// The start of every connection.
 #[derive(Debug, Default)]
@@ -35,20 +28,22 @@ impl Link {
     /// # Errors
     /// If that fails: the reason, in a word.
     pub(super) async fn new(server: &str, greeting: &Greeting, most: u64) -> Result<Link, String> {
-        let patience = if greeting.tls.is_some() { SECURE } else { CONNECT };
-        let connecting = Stream::connect(server, greeting.tls.as_ref());
-        let stream = match tokio::time::timeout(patience, connecting).await {
-            Ok(Ok(stream)) => stream,
+        let opened = connect::limited(Link::open(server, greeting, most)).await;
+        opened.map_err(|late| format!("no-connection: {late}"))?
+    }
+
+    async fn open(server: &str, greeting: &Greeting, most: u64) -> Result<Link, String> {
+        let stream = match Stream::connect(server, greeting.tls.as_ref()).await {
+            Ok(stream) => stream,
             // Such as a certificate that is not trusted.
-            Ok(Err(error)) if error.kind() == ErrorKind::Other => {
+            Err(error) if error.kind() == ErrorKind::Other => {
                 return Err(format!("no-connection: {error}"));
             }
-            _ => return Err("no-connection".to_owned()),
+            Err(_) => return Err("no-connection".to_owned()),
         };
         let mut link = Link { server: server.to_owned(), stream: BufReader::new(stream) };
         for command in &greeting.commands {
-            let asked = tokio::time::timeout(GREETING, link.ask(command, most)).await;
-            match asked.map_err(|_| "no-greeting")?? {
+            match link.ask(command, most).await? {
                 reply if reply.is("OK") => {}
                 Reply::Error(error) => return Err(format!("no-greeting: {}", code(&error))),
                 _ => return Err("no-greeting".to_owned()),

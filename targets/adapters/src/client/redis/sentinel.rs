@@ -5,23 +5,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::command::login;
 use super::link::{Greeting, Link};
 use super::resp::{Reply, code, pack};
-use crate::Mistake;
 use crate::place::Place;
 use crate::secret::Secret;
 use crate::tls::{Connector, Tls};
+use crate::{Mistake, connect};
 
 /// How long a response is valid.
 const FRESH: Duration = Duration::from_millis(500);
-/// How long a sentinel may take to respond.
-const PATIENCE: Duration = Duration::from_millis(300);
-
+/// How long a client waits for a sentinel before it also asks the next one.
+const NEXT: Duration = Duration::from_millis(300);
 /// The same with TLS.
-const SECURE: Duration = Duration::from_millis(900);
+const NEXT_WITH_TLS: Duration = Duration::from_millis(900);
 
 /// `sentinels = { port = 26379, master = "mymaster" }`: one beside every node.
 #[derive(Debug, Deserialize)]
@@ -96,34 +95,36 @@ impl Sentinels {
     pub(super) async fn primary(&mut self, most: u64) -> Result<&String, String> {
         let mut why = "no-primary".to_owned();
         if self.asked.is_none_or(|asked| asked.elapsed() > FRESH) {
-            let patience = if self.monitor.greeting.tls.is_some() { SECURE } else { PATIENCE };
-            for sentinel in &self.all {
-                match tokio::time::timeout(patience, self.named(sentinel, most)).await {
-                    Ok(Ok(Some(named))) => {
-                        self.primary = Some(named);
-                        self.asked = Some(Instant::now());
-                        break;
-                    }
-                    Ok(Err(refused)) => why = format!("no-primary: {refused}"),
-                    Ok(Ok(None)) | Err(_) => {}
+            let delay = if self.monitor.greeting.tls.is_some() { NEXT_WITH_TLS } else { NEXT };
+            let attempts = self.all.iter().map(|sentinel| self.named(sentinel, most)).collect();
+            let asking = connect::first(attempts, delay, |refused: Option<String>| {
+                if let Some(refused) = refused {
+                    why = format!("no-primary: {refused}");
                 }
+            });
+            let named = match self.primary {
+                // The other half is for the last known primary.
+                Some(_) => timeout(connect::remaining() / 2, asking).await.ok().flatten(),
+                None => {
+                    connect::limited(asking).await.map_err(|late| format!("no-primary: {late}"))?
+                }
+            };
+            if named.is_some() {
+                (self.primary, self.asked) = (named, Some(Instant::now()));
             }
         }
         self.primary.as_ref().ok_or(why)
     }
 
-    /// The primary that this sentinel names, if any; an error if it rejects the query.
-    async fn named(&self, sentinel: &str, most: u64) -> Result<Option<String>, String> {
-        let mut link = match Link::new(sentinel, &self.monitor.greeting, most).await {
-            Ok(link) => link,
-            Err(why) if why == "no-connection" => return Ok(None),
-            Err(why) => return Err(why),
-        };
-        let Ok(reply) = link.ask(&self.monitor.question, most).await else { return Ok(None) };
+    /// The primary that this sentinel names. The error is its reason if it rejects the query.
+    async fn named(&self, sentinel: &str, most: u64) -> Result<String, Option<String>> {
+        let link = Link::new(sentinel, &self.monitor.greeting, most).await;
+        let mut link = link.map_err(|why| (why != "no-connection").then_some(why))?;
+        let reply = link.ask(&self.monitor.question, most).await.map_err(|_| None)?;
         if let Reply::Error(error) = &reply {
-            return Err(code(error).to_owned());
+            return Err(Some(code(error).to_owned()));
         }
-        Ok(address(&reply))
+        address(&reply).ok_or(None)
     }
 }
 

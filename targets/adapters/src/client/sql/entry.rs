@@ -13,10 +13,11 @@ use super::Isolation;
 use super::session::{Database, Session, Trouble};
 use super::statement::Op;
 use super::transaction::Txn;
+use crate::connect;
 use crate::place::Place;
 
-/// How long opening a session may take. If it fails, nothing was sent.
-const OPEN: Duration = Duration::from_millis(700);
+/// How long the search for the primary waits for a node before it also asks the next one.
+const NEXT_NODE: Duration = Duration::from_millis(700);
 
 /// The choice of the node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -69,30 +70,21 @@ impl<D: Database> Shared<D> {
         at: &mut usize,
     ) -> Result<D::Session, String> {
         let hosts = place.hosts.len();
-        let mut why = "no node to ask".to_owned();
-        for _ in 0..hosts {
-            let node = *at;
-            // Set before the attempt: if this call times out, the next one continues from here.
-            if to == To::Primary {
-                *at = (node + 1) % hosts;
-            }
+        let asked = if to == To::Primary { hosts } else { hosts.min(1) };
+        let attempt = |node: usize| async move {
             let address = place.hosts[node].address(self.port);
-            match tokio::time::timeout(OPEN, self.log_in(to, &address)).await {
-                Ok(Ok(mut session)) => {
-                    *at = node;
-                    let name = place.hosts[node].id.to_string();
-                    self.log(&mut session, node, &name).await.map_err(|t| t.word())?;
-                    self.begin(&mut session, node).await?;
-                    return Ok(session);
-                }
-                Ok(Err(trouble)) => why = trouble.word(),
-                Err(_) => why = "no answer".to_owned(),
-            }
-            if to == To::Home {
-                break;
-            }
-        }
-        Err(why)
+            self.log_in(to, &address).await.map(|session| (node, session))
+        };
+        let attempts = (0..asked).map(|next| attempt((*at + next) % hosts)).collect();
+        let mut why = "no node to ask".to_owned();
+        let found = connect::first(attempts, NEXT_NODE, |trouble: Trouble| why = trouble.word());
+        let found = connect::limited(found).await?;
+        let (node, mut session) = found.ok_or(why)?;
+        *at = node;
+        let name = place.hosts[node].id.to_string();
+        self.log(&mut session, node, &name).await.map_err(|trouble| trouble.word())?;
+        self.begin(&mut session, node).await?;
+        Ok(session)
     }
 
     async fn log_in(&self, to: To, address: &str) -> Result<D::Session, Trouble> {
@@ -100,8 +92,7 @@ impl<D: Database> Shared<D> {
         if to == To::Primary && !session.primary().await? {
             return Err(Trouble::Broken("no primary".to_owned()));
         }
-        let isolate = self.isolation.get().map(|level| D::isolate(level.sql()));
-        session.normalize(isolate.as_deref()).await?;
+        session.normalize(self.isolation.get().map(|level| level.sql())).await?;
         Ok(session)
     }
 
@@ -121,7 +112,7 @@ impl<D: Database> Shared<D> {
             settings.first_mut().and_then(|(_, level)| Some((Isolation::parse(level)?, level)));
         if let Some((found, shown)) = level {
             let level = *self.isolation.get_or_init(|| found);
-            session.command(&D::isolate(level.sql())).await?;
+            session.isolate(level.sql()).await?;
             level.sql().clone_into(shown);
         }
         if logged().insert(node) {

@@ -36,10 +36,6 @@ impl<const ATOMIC: bool> Database for Handle<ATOMIC> {
         format!("${number}")
     }
 
-    fn isolate(level: &str) -> String {
-        level.to_owned()
-    }
-
     fn undoes(sql: &str, _: bool) -> bool {
         !sql.starts_with("PART")
     }
@@ -71,6 +67,10 @@ impl<const ATOMIC: bool> Session for Open<ATOMIC> {
 
     async fn normalize(&mut self, isolate: Option<&str>) -> Result<(), Trouble> {
         self.say(&format!("normalize {}", isolate.unwrap_or_default())).await.map(drop)
+    }
+
+    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+        self.say(level).await.map(drop)
     }
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {

@@ -207,6 +207,8 @@ async fn a_server_is_verified_and_the_reason_recorded_if_it_is_not_trusted() {
             (secured, format!(r#"{{"ca":"{ca}","server-name":"db.test"}}"#), "ok"),
             (secured, r#"{"verify":false}"#.to_owned(), "ok"),
             (secured, format!(r#"{{"ca":"{ca}"}}"#), "not valid for name"),
+            (secured, format!(r#"{{"ca":"{ca}","verify-name":false}}"#), "ok"),
+            (secured, format!(r#"{{"ca":"{other}","verify-name":false}}"#), "invalid peer"),
             (
                 secured,
                 format!(r#"{{"ca":"{other}","server-name":"db.test"}}"#),

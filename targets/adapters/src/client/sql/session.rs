@@ -17,9 +17,6 @@ pub(in crate::client) trait Database: Send + Sync + Sized + 'static {
     /// The placeholder of the parameter with this number, from 1, in a statement.
     fn parameter(number: usize) -> String;
 
-    /// The statement that sets the isolation level of a session's transactions.
-    fn isolate(level: &str) -> String;
-
     /// Whether this statement has no effect when it fails or is rolled back. False for every
     /// statement that may commit on its own. `listed`: it is part of a transaction.
     fn undoes(sql: &str, listed: bool) -> bool;
@@ -35,12 +32,21 @@ pub(in crate::client) trait Session: Send + Sync {
     const ATOMIC: bool;
 
     /// Sets everything that changes the meaning of a response, whatever the server, the database or
-    /// the role has set; `isolate` is the statement that sets the isolation level, if that is
-    /// known.
+    /// the role has set, and the isolation level if that is known.
     fn normalize(
         &mut self,
-        isolate: Option<&str>,
+        level: Option<&str>,
     ) -> impl Future<Output = Result<(), Trouble>> + Send;
+
+    /// Sets the isolation level of all later statements and transactions, as in `READ COMMITTED`.
+    fn isolate(&mut self, level: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+
+    /// Whether these settings apply to a single statement only if it runs in a transaction.
+    /// `partial`: the statement may commit on its own.
+    fn needs_transaction(&self, partial: bool) -> bool {
+        let _ = partial;
+        false
+    }
 
     /// The session's settings that explain the database's behaviour, by name. The isolation level
     /// comes first.
@@ -58,6 +64,16 @@ pub(in crate::client) trait Session: Send + Sync {
 
     /// Runs a statement that has neither parameters nor a result.
     fn command(&mut self, sql: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+
+    /// Begins a transaction.
+    fn begin(&mut self) -> impl Future<Output = Result<(), Trouble>> + Send {
+        self.command("BEGIN")
+    }
+
+    /// Commits a transaction.
+    fn commit(&mut self) -> impl Future<Output = Result<(), Trouble>> + Send {
+        self.command("COMMIT")
+    }
 
     /// Rolls back a transaction. Returns whether the server guarantees that it had no effect.
     fn rollback(&mut self) -> impl Future<Output = Result<bool, Trouble>> + Send;

@@ -45,6 +45,8 @@ pub(super) struct Session {
     pub(super) begun: bool,
     /// What it has written so far.
     pub(super) pending: Vec<String>,
+    /// The error of its last statement.
+    pub(super) error: Option<&'static str>,
 }
 
 impl Session {
@@ -124,8 +126,15 @@ impl StandIn {
 
     fn run(&self, session: &mut Session, sql: &str, args: &[String]) -> Reply {
         self.heard.lock().unwrap().push(sql.to_owned());
-        if let Some(reply) = (self.rule)(sql) {
-            return reply;
+        let reply = (self.rule)(sql).unwrap_or_else(|| self.usual(session, sql, args));
+        session.error = if let Reply::Refused(code) = reply { Some(code) } else { None };
+        reply
+    }
+
+    fn usual(&self, session: &mut Session, sql: &str, args: &[String]) -> Reply {
+        if sql == "SHOW WARNINGS" {
+            let row = |code: &str| ["Error", code, "no"].map(str::to_owned).to_vec();
+            return Reply::Rows(session.error.into_iter().map(row).collect());
         }
         match keyword::first(sql).as_str() {
             "BEGIN" => {

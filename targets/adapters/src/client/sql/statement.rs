@@ -8,9 +8,10 @@ use serde::Deserialize;
 use super::entry::To;
 use super::keyword;
 use super::session::Database;
+use super::writes::Writes;
 use crate::Mistake;
 use crate::client::op;
-use crate::reading::{Reading, Unread};
+use crate::reading::{Reading, Unread, Values};
 use crate::template::{Part, Template, plain};
 
 /// One operation, as `[client.ops]` has it.
@@ -51,8 +52,8 @@ pub(super) struct Op {
     pub(super) transaction: bool,
     /// Whether a part of it may be committed although the whole fails.
     pub(super) partial: bool,
-    /// Whether it is one statement that only changes rows.
-    pub(super) changes: bool,
+    /// What its first statement may change.
+    pub(super) writes: Writes,
     /// The meaning of the last response.
     pub(super) ok: Take,
     /// Where it goes, if not to the node of most operations.
@@ -93,9 +94,6 @@ enum What {
     Affected,
 }
 
-/// Statements that affect only rows they change.
-const CHANGE: &[&str] = &["INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "UPSERT"];
-
 /// The available parts. The default is `value`.
 const WHAT: &[(&str, What)] = &[
     // The first column of the first row; nil if there is no row.
@@ -109,14 +107,16 @@ const WHAT: &[(&str, What)] = &[
 ];
 
 impl Take {
-    pub(super) fn new(text: &str) -> Result<Take, String> {
+    /// Parses `text`, which may refer to the values that earlier steps have `saved`.
+    pub(super) fn new(text: &str, saved: &BTreeSet<String>) -> Result<Take, String> {
         let (first, rest) = text.split_once('|').map_or((text, None), |(f, r)| (f, Some(r)));
         let found = WHAT.iter().find(|(word, _)| *word == first.trim());
         let (what, steps) = match found {
             Some((_, what)) => (*what, rest),
             None => (What::Value, Some(text)),
         };
-        let reading = steps.map(Reading::new).transpose();
+        let reading =
+            steps.map(|steps| op::reading(steps, &|name| saved.contains(name))).transpose();
         let reading = reading.map_err(|e| {
             format!("{e}; before them may stand value (the usual one), rows, map or affected")
         })?;
@@ -127,7 +127,7 @@ impl Take {
     ///
     /// # Errors
     /// If the response is invalid, or an `expect` fails.
-    pub(super) fn of(&self, answer: &Answer) -> Result<Value, Unread> {
+    pub(super) fn of(&self, answer: &Answer, values: Values<'_>) -> Result<Value, Unread> {
         let rows = &answer.rows;
         let value = match self.0 {
             What::Value => rows.first().and_then(|row| row.first()).cloned().unwrap_or_default(),
@@ -152,7 +152,7 @@ impl Take {
                 Value::Map(map)
             }
         };
-        self.1.of(value)
+        self.1.read(value, values)
     }
 }
 
@@ -160,7 +160,8 @@ impl Op {
     /// Parses the request for an operation of a database.
     pub(super) fn new<D: Database>(table: &OpTable) -> Result<Op, Mistake> {
         let parameter = D::parameter;
-        let ok = Take::new(&table.ok).map_err(|e| Mistake::new(e).at("ok"))?;
+        let saved = table.steps.iter().flat_map(|step| step.save.keys().cloned()).collect();
+        let ok = Take::new(&table.ok, &saved).map_err(|e| Mistake::new(e).at("ok"))?;
         let known = BTreeSet::new();
         let plain = |sql: &str| Step::new(sql, parameter, &known).map_err(|m| m.at("send"));
         let (steps, transaction) = match &table.send {
@@ -177,8 +178,8 @@ impl Op {
             return Err(Mistake::new("no statement: say what to send").at("send"));
         }
         let partial = steps.iter().any(|step| !D::undoes(&step.sql, transaction));
-        let changes = !transaction && CHANGE.contains(&keyword::first(&steps[0].sql).as_str());
-        Ok(Op { steps, transaction, partial, changes, ok, to: table.to })
+        let writes = Writes::from_sql(&steps[0].sql);
+        Ok(Op { steps, transaction, partial, writes, ok, to: table.to })
     }
 }
 
@@ -188,7 +189,10 @@ fn stepped(tables: &[StepTable], parameter: fn(usize) -> String) -> Result<Vec<S
     for (i, table) in tables.iter().enumerate() {
         let here = |mistake: Mistake| mistake.at(&i.to_string()).at("steps");
         let mut step = Step::new(&table.send, parameter, &saved).map_err(|m| here(m.at("send")))?;
-        let take = |text: &str, at: &str| Take::new(text).map_err(|e| here(Mistake::new(e).at(at)));
+        let earlier = saved.clone();
+        let take = |text: &str, at: &str| {
+            Take::new(text, &earlier).map_err(|e| here(Mistake::new(e).at(at)))
+        };
         step.ok = table.ok.as_ref().map(|text| take(text, "ok")).transpose()?;
         for (name, text) in &table.save {
             step.save.push((name.clone(), take(text, "save")?));
@@ -197,6 +201,18 @@ fn stepped(tables: &[StepTable], parameter: fn(usize) -> String) -> Result<Vec<S
         steps.push(step);
     }
     Ok(steps)
+}
+
+/// The values of the names in the statements of `call`, and in the steps that read their responses.
+pub(super) fn values(
+    call: &Call,
+    process: Process,
+    saved: &BTreeMap<String, Value>,
+) -> impl Fn(&str) -> Result<Value, String> {
+    move |name| match saved.get(name) {
+        Some(value) => Ok(value.clone()),
+        None => op::value(name, call, process),
+    }
 }
 
 impl Step {
@@ -235,10 +251,7 @@ impl Step {
         process: Process,
         saved: &BTreeMap<String, Value>,
     ) -> Result<Vec<Value>, String> {
-        let value = |name: &str| match saved.get(name) {
-            Some(value) => Ok(value.clone()),
-            None => op::value(name, call, process),
-        };
+        let value = values(call, process, saved);
         self.parameters
             .iter()
             .map(|template| match template.parts.as_slice() {

@@ -20,7 +20,7 @@ use super::statement::{Answer, Op, Step, Take};
 use crate::Mistake;
 use crate::client::txn;
 use crate::mistake::read;
-use crate::reading::Unread;
+use crate::reading::{Unread, Values};
 
 /// `[client.ops.txn]`.
 #[derive(Debug, Deserialize)]
@@ -55,6 +55,8 @@ pub(super) struct Txn {
 pub(super) struct Transaction<'a> {
     /// Its statements, each with the call that has the values of its parameters.
     pub(super) steps: Vec<(&'a Step, Cow<'a, Call>)>,
+    /// The call that it performs.
+    pub(super) call: &'a Call,
     /// Whether a part of it may be committed although the whole fails.
     pub(super) partial: bool,
     /// Whether it consists of reads only.
@@ -66,8 +68,8 @@ pub(super) struct Transaction<'a> {
 enum Returns<'a> {
     /// A part of the last response.
     Last(&'a Take),
-    /// The micro-operations of this call, with the values that were read.
-    Mops(&'a Call),
+    /// The micro-operations of the call, with the values that were read.
+    Mops,
 }
 
 impl Txn {
@@ -84,7 +86,8 @@ impl Txn {
             let Some(mop) = mop else { continue };
             let step = Step::new(&mop.send, D::parameter, &BTreeSet::new());
             let mut step = step.map_err(|mistake| mistake.at("send").at(entry))?;
-            let ok = mop.ok.as_deref().or(usual).map(Take::new).transpose();
+            let ok =
+                mop.ok.as_deref().or(usual).map(|ok| Take::new(ok, &BTreeSet::new())).transpose();
             step.ok = ok.map_err(|why| Mistake::new(why).at("ok").at(entry))?;
             steps.insert(entry, step);
         }
@@ -112,7 +115,7 @@ impl Txn {
             None => Err(format!("unsupported: client.ops.txn has no {}", mop.f)),
         };
         let steps = calls.into_iter().map(step).collect::<Result<_, _>>()?;
-        Ok(Transaction { steps, partial: self.partial, reads, result: Returns::Mops(call) })
+        Ok(Transaction { steps, call, partial: self.partial, reads, result: Returns::Mops })
     }
 }
 
@@ -120,17 +123,28 @@ impl<'a> Transaction<'a> {
     /// The transaction of an operation with several statements.
     pub(super) fn new(op: &'a Op, call: &'a Call) -> Transaction<'a> {
         let steps = op.steps.iter().map(|step| (step, Cow::Borrowed(call))).collect();
-        Transaction { steps, partial: op.partial, reads: false, result: Returns::Last(&op.ok) }
+        Transaction {
+            steps,
+            call,
+            partial: op.partial,
+            reads: false,
+            result: Returns::Last(&op.ok),
+        }
     }
 
     /// Its result, given the results of its steps and the last response.
     ///
     /// # Errors
     /// If that response is invalid, or an `expect` fails.
-    pub(super) fn result(&self, steps: Vec<Value>, last: &Answer) -> Result<Value, Unread> {
+    pub(super) fn result(
+        &self,
+        steps: Vec<Value>,
+        last: &Answer,
+        values: Values<'_>,
+    ) -> Result<Value, Unread> {
         match self.result {
-            Returns::Last(take) => take.of(last),
-            Returns::Mops(call) => Ok(txn::answer(call, steps)),
+            Returns::Last(take) => take.of(last, values),
+            Returns::Mops => Ok(txn::answer(self.call, steps)),
         }
     }
 }

@@ -7,7 +7,8 @@
 //! | any other error of a statement that commits on its own, or of a commit | `info` |
 //! | an error before the commit of a transaction was sent, or an `expect` | `fail` if the server guarantees that it had no effect, else `info` |
 //! | an error or an `expect` of an operation that may have committed a part of itself, as a procedure can | `info`; `fail` if `fail` names the error |
-//! | an `expect` on a statement that has changed rows and committed | `info` |
+//! | an `expect` on a single statement that has changed rows and committed | `info` |
+//! | an `expect` on a single statement whose response does not show its changes (see `writes`) | `info`; `fail` if `fail` names `mismatch` |
 //! | a success that may not be committed | `info` |
 //! | a session that breaks | `fail` if it could not have committed by then, else `info` |
 //! | success | `ok` with the values read |
@@ -23,11 +24,15 @@ use danso_vocab::{Call, Outcome, Value};
 
 use super::entry::{Shared, To};
 use super::session::{Database, Session, Trouble};
-use super::statement::{Answer, Op};
+use super::statement::{Answer, Op, values};
 use super::transaction::Transaction;
 use crate::client::txn::TXN;
 use crate::place::Place;
 use crate::reading::Unread;
+
+/// The entry of `fail` by which the user declares that a statement that misses its `expect` has
+/// changed nothing.
+const MISMATCH: &str = "mismatch";
 
 /// Why a transaction is not committed.
 enum Broke {
@@ -112,6 +117,11 @@ impl<D: Database> Client for Worker<D> {
             };
             let (outcome, session) = match &work {
                 Work::Transaction(transaction) => self.transaction(session, transaction).await,
+                Work::Statement(op) if session.needs_transaction(op.partial) => {
+                    let mut transaction = Transaction::new(op, call);
+                    transaction.partial = !D::undoes(&op.steps[0].sql, true);
+                    self.transaction(session, &transaction).await
+                }
                 Work::Statement(op) => self.statement(session, op, call).await,
             };
             let open = if to.is_some() { &mut self.reads } else { &mut self.open };
@@ -141,20 +151,22 @@ impl<D: Database> Worker<D> {
     /// An operation of one statement, which commits on its own.
     async fn statement(&self, mut session: D::Session, op: &Op, call: &Call) -> End<D::Session> {
         let step = &op.steps[0];
-        let args = match step.args(call, self.place.process, &BTreeMap::new()) {
+        let (process, saved) = (self.place.process, BTreeMap::new());
+        let args = match step.args(call, process, &saved) {
             Ok(args) => args,
             Err(why) => return fail(why, Some(session)),
         };
         if let Err(trouble) = session.prepare(&step.sql).await {
             return self.unsent(&trouble, session);
         }
+        let values = values(call, process, &saved);
         match session.run(&step.sql, &args).await {
-            Ok(answer) => match (session.doubt(), op.ok.of(&answer)) {
+            Ok(answer) => match (session.doubt(), op.ok.of(&answer, &values)) {
                 (Some(doubt), _) => Self::doubted(session, doubt).await,
-                (None, Err(Unread::Failed(why))) if op.changes && answer.affected > 0 => {
-                    let why = format!("{why}: {} rows changed and committed", answer.affected);
-                    info(why, Some(session))
-                }
+                (None, Err(Unread::Failed(why))) => match self.committed(op, &answer) {
+                    Some(changes) => info(format!("{why}: {changes}"), Some(session)),
+                    None => (Outcome::Fail(why), Some(session)),
+                },
                 (None, read) => (read.map_or_else(Unread::outcome, Outcome::Ok), Some(session)),
             },
             Err(trouble) if self.definite(op.partial, &trouble) => {
@@ -162,6 +174,16 @@ impl<D: Database> Worker<D> {
             }
             Err(trouble) => info(trouble.word(), None),
         }
+    }
+
+    /// The changes that a single statement with this response may have committed, if any.
+    fn committed(&self, op: &Op, answer: &Answer) -> Option<String> {
+        let claimed = || self.shared.fail.iter().any(|code| code == MISMATCH);
+        if op.writes.affected_rows && answer.affected > 0 {
+            return Some(format!("{} rows changed and committed", answer.affected));
+        }
+        let unknown = op.writes.unreported && !claimed();
+        unknown.then(|| "the statement may have committed changes".to_owned())
     }
 
     /// An operation that is a transaction.
@@ -175,7 +197,7 @@ impl<D: Database> Worker<D> {
                 return self.unsent(&trouble, session);
             }
         }
-        if let Err(trouble) = session.command("BEGIN").await {
+        if let Err(trouble) = session.begin().await {
             return self.unsent(&trouble, session);
         }
         let value = match self.steps(&mut session, work).await {
@@ -185,7 +207,7 @@ impl<D: Database> Worker<D> {
                 return self.refused(session, work.partial, &trouble).await;
             }
         };
-        match session.command("COMMIT").await {
+        match session.commit().await {
             Ok(()) => match session.doubt() {
                 Some(doubt) => Self::doubted(session, doubt).await,
                 None => (Outcome::Ok(value), Some(session)),
@@ -209,16 +231,22 @@ impl<D: Database> Worker<D> {
             Unread::Failed(why) => Broke::Off(why.to_string()),
             Unread::Nonsense(why) => Broke::Off(format!("bad-response: {why}")),
         };
+        let process = self.place.process;
         for (step, call) in &work.steps {
-            let args = step.args(call, self.place.process, &saved).map_err(Broke::Off)?;
+            let args = step.args(call, process, &saved).map_err(Broke::Off)?;
             answer = session.run(&step.sql, &args).await.map_err(Broke::Down)?;
-            let result = step.ok.as_ref().map(|ok| ok.of(&answer)).transpose();
+            let result = step
+                .ok
+                .as_ref()
+                .map(|ok| ok.of(&answer, &values(call, process, &saved)))
+                .transpose();
             results.push(result.map_err(off)?.unwrap_or_default());
             for (name, take) in &step.save {
-                saved.insert(name.clone(), take.of(&answer).map_err(off)?);
+                let value = take.of(&answer, &values(call, process, &saved)).map_err(off)?;
+                saved.insert(name.clone(), value);
             }
         }
-        work.result(results, &answer).map_err(off)
+        work.result(results, &answer, &values(work.call, process, &saved)).map_err(off)
     }
 
     /// The outcome of a transaction that has certainly not committed as a whole.

@@ -54,16 +54,26 @@ fn mistakes_are_refused() {
 fn answers_are_taken_apart() {
     let answer =
         Answer { rows: vec![vec![0.into(), "7".into()], vec![1.into(), Value::Nil]], affected: 2 };
-    let taken = |text: &str| Take::new(text).unwrap().of(&answer);
+    let (call, saved) = (Call::new("cas", [2, 3]), BTreeMap::from([("a".to_owned(), 0.into())]));
+    let from = |answer: &Answer, text: &str| {
+        let take = Take::new(text, &saved.keys().cloned().collect()).unwrap();
+        take.of(answer, &values(&call, Process(1), &saved))
+    };
+    let taken = |text: &str| from(&answer, text);
+    assert_eq!(taken("affected | expect {old} | nil"), Ok(Value::Nil));
+    assert_eq!(taken("expect {a} | nil"), Ok(Value::Nil));
     assert_eq!(taken("int"), Ok(0.into()));
     assert_eq!(taken("value"), Ok(0.into()));
     assert_eq!(taken("affected | expect 2 | nil"), Ok(Value::Nil));
-    assert_eq!(taken("affected | expect 1"), Err(Unread::Failed("mismatch".into())));
+    assert_eq!(
+        taken("affected | expect 1"),
+        Err(Unread::Failed("mismatch: expected 1, got 2".into()))
+    );
     assert_eq!(taken("map"), Ok(Value::from_entries([("0", "7".into()), ("1", Value::Nil)])));
     let rows: Value = vec![vec![0.into(), Value::from("7")], vec![1.into(), Value::Nil]].into();
     assert_eq!(taken("rows"), Ok(rows));
     let one = Answer { rows: vec![vec![3.into()], vec![4.into()]], affected: 2 };
-    assert_eq!(Take::new("rows").unwrap().of(&one), Ok(vec![3, 4].into()));
-    assert!(matches!(Take::new("map").unwrap().of(&one), Err(Unread::Nonsense(_))));
-    assert_eq!(Take::new("or 5").unwrap().of(&Answer::default()), Ok(5.into()));
+    assert_eq!(from(&one, "rows"), Ok(vec![3, 4].into()));
+    assert!(matches!(from(&one, "map"), Err(Unread::Nonsense(_))));
+    assert_eq!(from(&Answer::default(), "or 5"), Ok(5.into()));
 }

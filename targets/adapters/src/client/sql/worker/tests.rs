@@ -1,5 +1,6 @@
 use std::sync::Mutex as Slot;
 
+use danso_engine::deadline;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Process};
 
@@ -18,7 +19,7 @@ struct Test<const ATOMIC: bool> {
     heard: Arc<Slot<Vec<String>>>,
 }
 
-const ONE: &str = r#"{"send":"S","ok":"affected | expect 1 | nil"}"#;
+const ONE: &str = r#"{"send":"UPDATE","ok":"affected | expect 1 | nil"}"#;
 const TWO: &str = r#"{"send":["A","B"],"ok":"affected | expect 1 | nil"}"#;
 const MOPS: &str = r#"{
     "read": {"send": "R"}, "append": {"send": "A", "ok": "affected | expect 1"},
@@ -111,15 +112,15 @@ async fn end<const ATOMIC: bool>(
 #[tokio::test]
 async fn a_statement_ends_as_the_table_says() {
     let table: &[(&str, Reply, &str, bool)] = &[
-        ("S", yes, "ok", true),
-        ("S", none, "fail", true),
-        ("S", || refused("40001", true), "fail", true),
-        ("S", || refused("USER", false), "fail", true),
-        ("S", || refused("XX000", false), "info", false),
-        ("S", broken, "info", false),
-        ("S", || Ok(Answer { rows: Vec::new(), affected: DOUBTED }), "info", true),
-        ("prepare S", || refused("XX000", false), "fail", true),
-        ("prepare S", broken, "fail", false),
+        ("UPDATE", yes, "ok", true),
+        ("UPDATE", none, "fail", true),
+        ("UPDATE", || refused("40001", true), "fail", true),
+        ("UPDATE", || refused("USER", false), "fail", true),
+        ("UPDATE", || refused("XX000", false), "info", false),
+        ("UPDATE", broken, "info", false),
+        ("UPDATE", || Ok(Answer { rows: Vec::new(), affected: DOUBTED }), "info", true),
+        ("prepare UPDATE", || refused("XX000", false), "fail", true),
+        ("prepare UPDATE", broken, "fail", false),
     ];
     for (at, answer, word, kept) in table {
         assert_eq!(end::<true>(ONE, at, *answer).await, (*word, *kept), "{at}: {:?}", answer());
@@ -172,7 +173,7 @@ async fn a_transaction_is_rolled_back_and_never_committed_when_a_step_fails() {
 #[tokio::test]
 async fn a_call_that_is_dropped_takes_its_session_along() {
     let hangs = |sql: &str| match sql {
-        "S" => Err(Trouble::Broken("never".to_owned())),
+        "UPDATE" => Err(Trouble::Broken("never".to_owned())),
         _ => yes(),
     };
     let mut test = test::<true>(ONE, To::Home, hangs);
@@ -188,7 +189,7 @@ async fn the_primary_is_looked_for_from_home_on_and_again_after_a_refusal() {
     let server = |sql: &str| match sql {
         "primary n1:1" => none(),
         "open n2:1" => broken(),
-        "S" => refused("25006", true),
+        "UPDATE" => refused("25006", true),
         _ => yes(),
     };
     let mut test = test::<true>(ONE, To::Primary, server);
@@ -196,25 +197,23 @@ async fn the_primary_is_looked_for_from_home_on_and_again_after_a_refusal() {
         assert_eq!(word(&test.call().await), "fail");
         let heard = test.heard();
         assert!(heard.contains("primary n1:1"), "{heard}");
-        assert!(heard.ends_with("prepare S, S"), "{heard}");
+        assert!(heard.ends_with("prepare UPDATE, UPDATE"), "{heard}");
     }
     test.call().await;
     assert!(test.heard().starts_with("open n1:1"), "it begins where it was last");
 }
 
-#[tokio::test]
-async fn a_node_that_does_not_answer_is_not_the_next_one_asked() {
+#[tokio::test(start_paused = true)]
+async fn a_node_that_does_not_answer_does_not_hide_the_primary() {
     let server = |sql: &str| match sql {
         "open n2:1" => Err(Trouble::Broken("never".to_owned())),
         "primary n3:1" => none(),
         _ => yes(),
     };
     let mut test = test::<true>(ONE, To::Primary, server);
-    // The operation times out before the opening of the session does.
-    assert!(tokio::time::timeout(Duration::from_millis(20), test.call()).await.is_err());
-    assert_eq!(test.heard(), "open n2:1");
-    assert_eq!(word(&test.call().await), "ok");
-    assert!(test.heard().starts_with("open n3:1, primary n3:1"));
+    let outcome = deadline::scope("load.timeout", Duration::from_millis(100), test.call()).await;
+    assert_eq!(word(&outcome), "ok");
+    assert!(test.heard().starts_with("open n2:1, open n3:1, primary n3:1"));
 }
 
 #[tokio::test]
@@ -243,7 +242,7 @@ async fn after_a_lost_connection_the_primary_is_asked_for_again() {
         // n2 is the primary until the connection breaks, then n3.
         "primary n2:1" if !lost.load(std::sync::atomic::Ordering::Relaxed) => none(),
         "primary n3:1" => none(),
-        "S" if !lost.swap(true, std::sync::atomic::Ordering::Relaxed) => broken(),
+        "UPDATE" if !lost.swap(true, std::sync::atomic::Ordering::Relaxed) => broken(),
         _ => yes(),
     };
     let mut test = test::<true>(ONE, To::Primary, server);

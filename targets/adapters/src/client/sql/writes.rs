@@ -1,0 +1,211 @@
+//! [`Writes`]: what the text of a statement reveals about its changes. A single statement has
+//! committed before an `expect` sees its response, so a mismatch is `fail` only if nothing changed.
+//!
+//! Triggers, rules and views are not visible in the text. They are assumed to write only if the
+//! statement reports affected rows.
+
+use super::keyword;
+
+/// The changes that a successful statement may have made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Writes {
+    /// The rows that it reports as affected.
+    pub(super) affected_rows: bool,
+    /// Changes that its response does not show: those of a procedure, a function or a `WITH`.
+    pub(super) unreported: bool,
+}
+
+const READS: &[&str] = &["SELECT", "VALUES", "TABLE", "SHOW", "WITH"];
+const CHANGES: &[&str] = &["INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "UPSERT"];
+
+/// Words before a parenthesis that do not call anything that writes: keywords, types, and built-in
+/// functions.
+const HARMLESS: &str = "\
+    ALL AND ANY ARRAY AS BETWEEN BY CASE CONFLICT DISTINCT ELSE EXCEPT EXISTS FILTER FROM GROUP \
+    HAVING ILIKE IN INDEX INTERSECT INTERVAL IS JOIN KEY LATERAL LIKE LIMIT MATERIALIZED NOT OFFSET \
+    ON OR OVER PARTITION RETURNING ROW SELECT SET SOME THEN UNION USING VALUE VALUES WHEN WHERE \
+    BINARY CHAR DECIMAL NUMERIC TIMESTAMP VARCHAR \
+    ABS ARRAY_AGG ARRAY_APPEND ARRAY_CAT ARRAY_LENGTH ARRAY_POSITION ARRAY_REMOVE ARRAY_TO_JSON \
+    ARRAY_TO_STRING AVG BOOL_AND BOOL_OR CARDINALITY CAST CEIL CEILING CHAR_LENGTH CLOCK_TIMESTAMP \
+    COALESCE CONCAT CONCAT_WS CONVERT COUNT CURRENT_TIMESTAMP DATE_ADD DATE_SUB EXTRACT FIND_IN_SET \
+    FLOOR GENERATE_SERIES GREATEST GROUP_CONCAT IF IFNULL ISNULL JSONB_AGG JSONB_BUILD_ARRAY \
+    JSONB_BUILD_OBJECT JSONB_SET JSON_AGG JSON_ARRAY JSON_ARRAYAGG JSON_ARRAY_APPEND \
+    JSON_BUILD_ARRAY JSON_BUILD_OBJECT JSON_EXTRACT JSON_LENGTH JSON_OBJECT JSON_OBJECTAGG JSON_SET \
+    JSON_UNQUOTE JSON_VALUE LAST_INSERT_ID LEAST LEFT LENGTH LOWER MAKE_INTERVAL MAX MD5 MIN MOD \
+    NOW NULLIF PG_SLEEP POSITION RAND RANDOM REPEAT REPLACE RIGHT ROUND ROW_NUMBER SIGN SLEEP \
+    STATEMENT_TIMESTAMP STRING_AGG STRING_TO_ARRAY SUBSTR SUBSTRING SUM TIMESTAMPADD TO_JSON \
+    TO_JSONB TRIM UNIX_TIMESTAMP UNNEST UPPER UTC_TIMESTAMP";
+
+impl Writes {
+    pub(super) fn from_sql(sql: &str) -> Writes {
+        let first = keyword::first(sql);
+        let affected_rows = CHANGES.contains(&first.as_str());
+        let known = affected_rows || READS.contains(&first.as_str());
+        let Some(tokens) = tokens(sql).filter(|_| known) else {
+            return Writes { affected_rows, unreported: true };
+        };
+        let mut writes = Writes { affected_rows, unreported: false };
+        let token = |at: Option<usize>| at.and_then(|at| tokens.get(at)).map_or("", String::as_str);
+        for (at, word) in tokens.iter().enumerate() {
+            let (before, after) = (token(at.checked_sub(1)), token(Some(at + 1)));
+            let changes = CHANGES.contains(&word.as_str()) && after != "(";
+            // Not so in `FOR UPDATE`, `FOR NO KEY UPDATE` and `ON DUPLICATE KEY UPDATE`.
+            if changes && !matches!(before, "FOR" | "KEY") {
+                match depth(&tokens[..at]) {
+                    0 => writes.affected_rows = true,
+                    _ => writes.unreported = true,
+                }
+            }
+            // `SELECT … INTO` creates a table or a file, `NEXT VALUE FOR` advances a sequence.
+            let creates = word == "INTO" && !writes.affected_rows;
+            let advances = word == "NEXTVAL" || before == "NEXT" && word == "VALUE";
+            writes.unreported |= creates || advances || after == "(" && is_call(&tokens[..=at]);
+        }
+        writes
+    }
+}
+
+/// The number of parentheses and brackets that are open after these tokens.
+fn depth(tokens: &[String]) -> usize {
+    let count = |sign: &str| tokens.iter().filter(|token| *token == sign).count();
+    (count("(") + count("[")).saturating_sub(count(")") + count("]"))
+}
+
+/// Whether the last token, which a parenthesis follows, may name a function that writes.
+fn is_call(tokens: &[String]) -> bool {
+    let (name, mut before) = match tokens {
+        [before @ .., name] if name.starts_with(|c| is_in_word(c) || c == '"') => (name, before),
+        _ => return false,
+    };
+    let mut qualified = false;
+    while let [rest @ .., _, dot] = before
+        && dot == "."
+    {
+        (before, qualified) = (rest, true);
+    }
+    // The columns of a table or of an alias.
+    let columns = matches!(before.last().map(String::as_str), Some("INTO" | "AS" | "WITH"));
+    !columns && (qualified || !HARMLESS.split(' ').any(|harmless| harmless == name))
+}
+
+fn is_in_word(c: char) -> bool {
+    c.is_alphanumeric() || c == '_' || c == '$'
+}
+
+/// The words of `sql` in capitals, and its signs, without comments. A string is `'`, a quoted name
+/// `"`. `None` if databases disagree on where a string or a comment ends.
+fn tokens(sql: &str) -> Option<Vec<String>> {
+    let (mut tokens, mut rest) = (Vec::new(), sql.trim_start());
+    while let Some(first) = rest.chars().next() {
+        let tail = &rest[first.len_utf8()..];
+        rest = match first {
+            '\'' | '"' | '`' => {
+                let (_, after) = tail.split_once(first).filter(|(text, _)| !text.contains('\\'))?;
+                tokens.push(if first == '\'' { "'" } else { "\"" }.to_owned());
+                after
+            }
+            '-' if tail.starts_with('-') => {
+                let comment = tail[1..].strip_prefix([' ', '\t'])?;
+                comment.split_once('\n').map_or("", |(_, after)| after)
+            }
+            '/' if tail.starts_with('*') => {
+                let (comment, after) = tail[1..].split_once("*/")?;
+                if comment.starts_with(['!', 'M']) || comment.contains("/*") {
+                    return None;
+                }
+                after
+            }
+            // A comment in MySQL, unless it is one of PostgreSQL's operators for JSON.
+            '#' if !tail.starts_with(['>', '-']) => return None,
+            // PostgreSQL's strings in dollar signs, as opposed to its parameters.
+            '$' if !tail.starts_with(|c: char| c.is_ascii_digit()) => return None,
+            _ => {
+                let word = rest.find(|c| !is_in_word(c)).unwrap_or(rest.len());
+                let (token, after) = rest.split_at(word.max(first.len_utf8()));
+                tokens.push(token.to_ascii_uppercase());
+                after
+            }
+        }
+        .trim_start();
+    }
+    Some(tokens)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn all(expected: &str, statements: &[&str]) {
+        for sql in statements {
+            let found = match Writes::from_sql(sql) {
+                Writes { unreported: true, .. } => "anything",
+                Writes { affected_rows: true, .. } => "affected rows",
+                _ => "nothing",
+            };
+            assert_eq!(found, expected, "{sql}");
+        }
+    }
+
+    #[test]
+    fn queries_with_built_in_functions_write_nothing() {
+        all(
+            "nothing",
+            &[
+                "SELECT v FROM kv WHERE k = $1 AND (v IN (1, 2) OR NOT (v > 3))",
+                "select count(*), coalesce(max(v), 0)::numeric(9) from kv for update",
+                "SELECT v FROM kv FOR NO KEY UPDATE",
+                "WITH a (v) AS (SELECT 1) SELECT replace('it''s', 'delete f(', '') FROM a",
+                "SELECT v #> '{a}' FROM kv -- f(1), update\n /* g(2) */ WHERE é = ?",
+                "(SELECT 1) UNION (SELECT 2)",
+            ],
+        );
+    }
+
+    #[test]
+    fn plain_changes_write_the_rows_that_they_report() {
+        all(
+            "affected rows",
+            &[
+                "UPDATE kv SET v = concat(v, ?) WHERE k = ? AND v = ?",
+                "INSERT INTO s.\"kv\" (k, v) VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = 1",
+                "INSERT INTO `kv`(k) VALUES (?) ON DUPLICATE KEY UPDATE v = VALUES(v)",
+                "DELETE FROM q WHERE id = (SELECT min(id) FROM q FOR UPDATE) RETURNING v",
+                "WITH old AS (SELECT 1) UPDATE kv SET v = 2 FROM old",
+                "WITH old AS (SELECT 1) INSERT INTO kv SELECT * FROM old",
+            ],
+        );
+    }
+
+    #[test]
+    fn everything_else_may_write_anything() {
+        all(
+            "anything",
+            &[
+                "CALL put($1, NULL)",
+                "DO $$ BEGIN END $$",
+                "EXPLAIN ANALYZE INSERT INTO kv VALUES (1)",
+                "WITH i AS (INSERT INTO item VALUES ($1) RETURNING v) SELECT 0 FROM i",
+                "WITH d AS (delete FROM a) UPDATE b SET v = 1 WHERE false",
+                "WITH d AS (WITH e AS (SELECT 1) DELETE FROM a) SELECT 1 WHERE false",
+                "SELECT * FROM [INSERT INTO kv VALUES (1) RETURNING v]",
+                "SELECT put($1)",
+                "SELECT * FROM put /* now */ ($1)",
+                "SELECT count(\"put\"(1))",
+                "SELECT mine.count(1)",
+                "SELECT merge(1)",
+                "VALUES (put(1))",
+                "UPDATE kv SET v = 1 WHERE put(?) = 7",
+                "INSERT INTO kv (v) SELECT 1 WHERE put(1)",
+                "SELECT nextval('ids')",
+                "SELECT NEXT VALUE FOR ids",
+                "SELECT 1 INTO copy",
+                "SELECT 'a\\'', put(1), ''",
+                "SELECT $a$'$a$, put(1), $a$'$a$",
+                "SELECT 1 # it's\n, put(1) # it's",
+                "SELECT 1 --put(1)",
+                "SELECT 1 /*! , put(1) */",
+            ],
+        );
+    }
+}
