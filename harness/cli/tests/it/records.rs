@@ -1,5 +1,8 @@
 //! `danso check` on histories with one record per operation, as applications log them.
 
+mod fields;
+mod limits;
+
 use crate::harness::{danso, project};
 
 #[test]
