@@ -24,6 +24,7 @@ mod outcome;
 mod record;
 mod row;
 mod rows;
+mod shape;
 mod span;
 mod stamp;
 mod store;

@@ -104,6 +104,11 @@ fn is_elsewhere(survey: &Survey, field: &Unused, f: usize) -> bool {
     others.any(|(other, total)| field.usage(other).all > 0 && complete(total))
 }
 
+/// Whether any operation has a value or a result.
+fn is_complete(survey: &Survey) -> bool {
+    survey.totals.iter().any(|total| total.with_value + total.with_result > 0)
+}
+
 /// Whether a field only labels records: it is in all of them, and it is an id, a constant or a
 /// property of the client.
 fn is_label(survey: &Survey, field: &Unused) -> bool {
@@ -183,16 +188,21 @@ fn result<'s>(survey: &'s Survey, f: usize, total: &Total) -> Gap<'s> {
         let own = !is_elsewhere(survey, field, f);
         if needs {
             total.with_result == 0
-        } else if field.topic.is_metadata() {
-            // Counts and sequence numbers are often equal to a small value by chance.
-            written(field) && (field.has_text || own && usage.with_result_field == 0)
         } else if total.with_result > 0 || usage.with_result_field > 0 {
-            written(field) && own
+            // Counts and sequence numbers are often equal to a small value by chance.
+            written(field) && own && (field.has_text || !field.topic.is_metadata())
+        } else if field.topic.is_metadata() {
+            let text = matches!(field.topic, Topic::Message | Topic::Level | Topic::Id);
+            written(field) && field.has_text || own && !text && is_complete(survey)
         } else {
-            let says_success = field.values.iter().all(|seen| words::is_success(&seen.text));
-            let flag = !own && (field.is_flag() && field.has_text || says_success);
-            written(field)
-                || !flag && field.topic != Topic::Outcome && (own || !is_label(survey, field))
+            let each = || field.values.iter().map(|seen| seen.text.as_str());
+            let is_outcome = |text| words::is_success(text) || words::is_not_found(text);
+            let flag = !own && field.is_flag() && field.has_text || each().all(is_outcome);
+            let label = || {
+                field.topic == Topic::Outcome
+                    || !each().any(words::confirms) && is_label(survey, field)
+            };
+            written(field) || !flag && (own || !label())
         }
     };
     Some((Role::Result, best(survey.fields.iter().filter(fits).collect(), written)))

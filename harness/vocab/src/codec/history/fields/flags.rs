@@ -119,6 +119,11 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
     let sparse = totals.clone().any(|(f, total)| field.usage(f).ok < total.ok);
     let partial = totals.any(|(f, total)| (1..total.ok).contains(&field.usage(f).ok));
     let named = field.topic == Topic::Outcome;
+    // Text in only some operations of one name may be an error message.
+    let unexplained = partial
+        && field.has_text
+        && field.topic == Topic::Unknown
+        && field.usage.iter().all(|usage| usage.stated == 0);
     let codes =
         !field.has_more && values.iter().all(|seen| words::http_status(&seen.text).is_some());
     let good = |seen: &Seen| words::is_success(&seen.text) || named && seen.text == "0";
@@ -132,7 +137,8 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
     let differs = values.len() > 1 || sparse;
     let seen = match worded {
         Some(seen) if differs || named => seen,
-        _ if has_good && !field.has_more
+        _ if unexplained
+            || has_good && !field.has_more
             || named && (values.len() > 1 || partial || codes || sparse && field.has_text) =>
         {
             others().min_by_key(|seen| seen.ok)?

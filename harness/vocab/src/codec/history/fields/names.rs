@@ -136,6 +136,9 @@ impl Topic {
         if has("request req op operation event call run test") && has("id no num number") {
             return Topic::Id;
         }
+        if has("key path") && !has("idempotency trace size len length bytes") {
+            return Topic::Object;
+        }
         match TOPICS.iter().find(|(_, list)| has(list)) {
             // `trace.id` and `host.name` are about their object.
             _ if words == ["id"] || words == ["name"] => match parts.next() {
@@ -174,7 +177,7 @@ mod tests {
             (Topic::Measure, "latency_ms timeout_ms logged_at Attempt"),
             (Topic::Outcome, "http_status rc Output.ErrCode"),
             (Topic::Location, "host host.name serverAddr"),
-            (Topic::Object, "path name Input.Name"),
+            (Topic::Object, "path name Input.Name session_key nodePath"),
             (Topic::Unknown, "id Input.Id colour timed_out"),
         ] {
             for name in names.split(' ') {

@@ -80,6 +80,8 @@ pub(super) struct Usage {
     /// Among those that succeeded.
     pub(super) without_result: u64,
     pub(super) with_result_field: u64,
+    /// Those for which another field states the success.
+    pub(super) stated: u64,
     /// How often it is false and true among those that succeeded, and where first.
     pub(super) truths: [(u64, Place); 2],
     pub(super) first: Place,
@@ -228,6 +230,7 @@ impl Survey {
             }
             usage.all += 1;
             usage.ok += u64::from(ok);
+            usage.stated += u64::from(ok && facts.stated);
             usage.without_value += u64::from(facts.arg.is_none());
             usage.without_result += u64::from(ok && facts.ret.is_none());
             usage.with_result_field += u64::from(ok && facts.has_result_field);
@@ -289,7 +292,8 @@ impl Survey {
             total.ok += u64::from(status == Status::Ok);
             total.with_value += u64::from(!arg.is_nil());
             total.with_list += u64::from(arg.list().is_some());
-            total.with_result += u64::from(!ret.is_nil());
+            total.with_result +=
+                u64::from(!ret.is_nil() && !ret.str().is_some_and(words::confirms));
             if at < 4 * SAMPLES {
                 let parts = |value: &Value| -> Vec<u64> {
                     let elements = value.list().unwrap_or_default().iter().take(4);

@@ -80,6 +80,11 @@ pub(in super::super) fn http_status(text: &str) -> Option<u16> {
     code.parse().ok().filter(|code| whole && (100..600).contains(code))
 }
 
+/// Whether a result only says that the operation worked.
+pub(in super::super) fn confirms(text: &str) -> bool {
+    ["ok", "success", "done"].iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
 /// Whether text reports success.
 pub(super) fn is_success(text: &str) -> bool {
     let more = ["ack", "acked", "applied", "commit", "committed", "accepted", "none", "good"];

@@ -15,10 +15,11 @@ use super::order::arrange;
 use super::outcome::{Stated, explained, stated};
 use super::record::{Problem, Record};
 use super::row::{Deed, Fault, NONE, OPEN, Row};
+use super::shape::Shapes;
 use super::span::{NO_END, Spans};
 use super::stamp::Commas;
 use super::store::Store;
-use super::values::{Parts, parts};
+use super::values::{Parts, found, parts};
 use super::zero::Zeros;
 use crate::codec::ReadError;
 use crate::codec::history::ReadOptions;
@@ -37,6 +38,7 @@ pub(super) struct Collector<'o> {
     spans: Spans,
     flags: Flags,
     zeros: Zeros,
+    shapes: Shapes,
     nodes: Nodes,
     /// Operation names as written in files, and their ids.
     names: FxHashMap<String, u32>,
@@ -70,6 +72,7 @@ impl<'o> Collector<'o> {
             spans: Spans::default(),
             flags: Flags::default(),
             zeros: Zeros::default(),
+            shapes: Shapes::default(),
             nodes: Nodes::default(),
             names: FxHashMap::default(),
             missing: BTreeSet::new(),
@@ -173,7 +176,9 @@ impl<'o> Collector<'o> {
         if stated.missing {
             parts.ret = Cell::Empty;
         }
-        let found = self.found(record, f, &mut parts)?;
+        let found = found(record, name, &mut parts, &mut self.fields)?;
+        self.zeros.has_found |= found;
+        self.shapes.see(record, name, self.store.rows.len());
         if self.store.fs.get(f) == "cas"
             && stated.flag.is_some()
             && !record.has(Column::Result)
@@ -235,55 +240,11 @@ impl<'o> Collector<'o> {
         }
     }
 
-    /// Applies a field that says whether a read found a value. Returns whether it says so.
-    fn found<'a>(
-        &mut self,
-        record: &Record<'a>,
-        f: u32,
-        parts: &mut Parts<'a>,
-    ) -> Result<bool, Problem> {
-        let entry = record.entry(Column::Found);
-        let Some(text) = entry.cell.text() else { return Ok(false) };
-        let (name, given) = (self.store.fs.get(f).as_str(), record.is_given(Column::Found));
-        // `found: 1` may as well be the value that was found.
-        let has_value = [Column::Arg, Column::Result, Column::Returned]
-            .into_iter()
-            .any(|column| !record.get(column).is_nil());
-        let is_value = |truth: &bool| *truth && text == "1" && !has_value && !given;
-        match words::truth(&text).filter(|truth| !is_value(truth)) {
-            Some(truth) if name == "contains" && !record.has(Column::Result) => {
-                parts.ret = Cell::Json(if truth { "true" } else { "false" });
-            }
-            Some(truth) if words::answers(name) => {
-                self.zeros.has_found = true;
-                if truth {
-                    return Ok(true);
-                }
-                if !parts.ret.is_blank() && parts.ret != Cell::Json("-1") {
-                    let value = brief(&parts.ret.text().unwrap_or_default());
-                    let message = format!(
-                        "this `{name}` found nothing, but returned `{value}`: correct one of the two, or give the flag the role `ignore` with --field"
-                    );
-                    return Err(Problem::at(Column::Found, message));
-                }
-                parts.ret = Cell::Empty;
-            }
-            Some(_) => {}
-            None if given => {
-                return Err(Problem::at(
-                    Column::Found,
-                    format!("`{}` is neither true nor false", brief(&text)),
-                ));
-            }
-            None => self.fields.unused_in_record(entry.id, Some(&text)),
-        }
-        Ok(false)
-    }
-
     /// Passes what the last row says to the statistics on unused fields.
     fn survey(&mut self, record: &Record<'_>, parts: &Parts<'_>, stated: bool) {
         let Some(row) = self.store.rows.last() else { return };
         let hash = |cell: Cell<'_>| cell.text().map(|text| digest(&text));
+        let confirms = || parts.ret.text().is_some_and(|text| words::confirms(&text));
         let store = &self.store;
         self.fields.record(|| Facts {
             f: store.fs.get(row.f),
@@ -292,9 +253,10 @@ impl<'o> Collector<'o> {
             client: Some(row.client).filter(|client| *client != NONE),
             key: (row.key != NONE).then_some(u64::from(row.key)),
             arg: hash(parts.arg),
-            ret: hash(parts.ret),
+            ret: hash(parts.ret).filter(|_| !confirms()),
             has_result_field: (record.has(Column::Result) || record.has(Column::Returned))
-                && !record.lacks_result,
+                && !record.lacks_result
+                && !confirms(),
             compound: parts.arg.is_compound()
                 && !matches!(store.fs.get(row.f).as_str(), "cas" | "write" | "put" | "enqueue")
                 || words::answers(store.fs.get(row.f)) && !parts.arg.is_blank(),
@@ -453,7 +415,15 @@ impl<'o> Collector<'o> {
     /// If they do not make a history, or unused fields probably carry meaning.
     pub(super) fn finish(self) -> Result<Collected, Fault> {
         let Collector {
-            options, mut store, mut fields, mut etcd, mut notices, zeros, nodes, ..
+            options,
+            mut store,
+            mut fields,
+            mut etcd,
+            mut notices,
+            zeros,
+            shapes,
+            nodes,
+            ..
         } = self;
         let whole = |message| Fault { source: 0, line: 1, message };
         fields.finish().map_err(|error| whole(error.message))?;
@@ -472,6 +442,7 @@ impl<'o> Collector<'o> {
         notices.extend(fields.close_records(operations).map_err(|Doubt { place, message }| {
             Fault { source: place.source, line: place.line, message }
         })?);
+        shapes.check(&store, &fields)?;
         let begins_with_zero = zeros.settle(&mut store, &mut notices);
         let history = arrange(&mut store, &mut notices, &options.stop)?;
         Ok(Collected { history, notices, begins_with_zero })

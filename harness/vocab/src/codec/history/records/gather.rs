@@ -7,7 +7,7 @@ use super::column::{Column, GIVEN, Name};
 use super::object::fields;
 use super::record::{Entry, Problem, Record};
 use crate::Status;
-use crate::codec::history::fields::{FieldId, Fields, Mark, Role, plain, words};
+use crate::codec::history::fields::{FieldId, Fields, MOST_FIELDS, Mark, Role, plain, words};
 
 /// Objects that are nested more deeply count as one field.
 const DEEPEST: usize = 8;
@@ -86,6 +86,12 @@ impl Gatherer<'_> {
         (id, meaning): (FieldId, Meaning),
         mut cell: Cell<'a>,
     ) -> Result<(), Problem> {
+        record.count += 1;
+        if record.count > 4 * MOST_FIELDS {
+            return Err(Problem::whole(
+                "this record has too many fields: remove those that do not matter",
+            ));
+        }
         if meaning.ignored {
             return Ok(());
         }
@@ -279,17 +285,20 @@ impl Gatherer<'_> {
         {
             input = record.take(Column::Arg);
         }
+        let output = record.take(Column::Output);
+        let answered =
+            output.cell.object().is_some_and(|object| self.has_parts(output, object, keyed));
         if let Some(object) = input.cell.object() {
-            let names = unnamed && !(typed && plain(self.fields.path(input.id)) == "value");
+            let is_value = || plain(self.fields.path(input.id)) == "value";
+            let names = unnamed && !(typed && is_value()) || keyed && answered && !is_value();
             record.unfolded = names || self.has_parts(input, object, keyed);
             match record.unfolded {
                 true => self.descend(record, Scope::Input, input.id, object)?,
                 false => self.put(record, Column::Arg, input)?,
             }
         }
-        let output = record.take(Column::Output);
         let Some(object) = output.cell.object() else { return Ok(()) };
-        if !record.unfolded && !self.has_parts(output, object, keyed) {
+        if !record.unfolded && !answered {
             return self.put(record, Column::Result, output);
         }
         record.unfolded = true;

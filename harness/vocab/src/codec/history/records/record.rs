@@ -39,6 +39,8 @@ pub(super) struct Entry<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Record<'a> {
     entries: [Entry<'a>; COLUMNS],
+    /// The number of its fields so far, including nested ones.
+    pub(super) count: usize,
     /// The fields that the user made parts of the key, each with the position of its option.
     pub(super) keys: Vec<(usize, Cell<'a>)>,
     /// The outcome that the user gave one of its values, and that value as a reason.

@@ -62,7 +62,9 @@ impl Stamps {
         {
             return Ok(OPEN);
         }
-        let time = if let Some(unit) = unit.filter(|_| !self.named && !text.contains(':')) {
+        let time = if let Some(unit) =
+            unit.filter(|_| !self.named && !text.contains(':') && !text.ends_with('s'))
+        {
             self.column = Some(unit);
             let unit = match unit {
                 TimeUnit::Seconds => "s",

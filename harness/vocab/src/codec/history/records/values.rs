@@ -169,3 +169,47 @@ fn result<'a>(record: &Record<'a>, f: &str, fields: &mut Fields) -> Cell<'a> {
     }
     taken.cell
 }
+
+/// Applies a field that says whether a read found a value. Returns whether it says so.
+pub(super) fn found<'a>(
+    record: &Record<'a>,
+    name: &str,
+    parts: &mut Parts<'a>,
+    fields: &mut Fields,
+) -> Result<bool, Problem> {
+    let entry = record.entry(Column::Found);
+    let Some(text) = entry.cell.text() else { return Ok(false) };
+    let given = record.is_given(Column::Found);
+    // `found: 1` may as well be the value that was found.
+    let has_value = [Column::Arg, Column::Result, Column::Returned]
+        .into_iter()
+        .any(|column| !record.get(column).is_nil());
+    let is_value = |truth: &bool| *truth && text == "1" && !has_value && !given;
+    match words::truth(&text).filter(|truth| !is_value(truth)) {
+        Some(truth) if name == "contains" && !record.has(Column::Result) => {
+            parts.ret = Cell::Json(if truth { "true" } else { "false" });
+        }
+        Some(truth) if words::answers(name) => {
+            if truth {
+                return Ok(true);
+            }
+            if !parts.ret.is_blank() && parts.ret != Cell::Json("-1") {
+                let value = brief(&parts.ret.text().unwrap_or_default());
+                let message = format!(
+                    "this `{name}` found nothing, but returned `{value}`: correct one of the two, or give the flag the role `ignore` with --field"
+                );
+                return Err(Problem::at(Column::Found, message));
+            }
+            parts.ret = Cell::Empty;
+        }
+        Some(_) => {}
+        None if given => {
+            return Err(Problem::at(
+                Column::Found,
+                format!("`{}` is neither true nor false", brief(&text)),
+            ));
+        }
+        None => fields.unused_in_record(entry.id, Some(&text)),
+    }
+    Ok(false)
+}

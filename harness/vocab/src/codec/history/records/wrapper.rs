@@ -61,6 +61,7 @@ fn search(object: &[u8], path: &str, depth: usize, options: &ReadOptions) -> Opt
         rest = after.trim_ascii_start().strip_prefix(b":")?.trim_ascii_start();
         if role(&path, options) == Some(Role::Operations)
             || has_operations(rest, options)
+            || path == "operations" && rest.starts_with(b"[]")
             || depth < DEEPEST
                 && search(rest, &format!("{path}."), depth + 1, options) == Some(true)
         {

@@ -133,6 +133,12 @@ fn fields_that_carry_meaning_are_questioned_and_can_be_named() {
             "write 1 -> ok; write 2 -> info (ECONNRESET)",
         ),
         (
+            "op key value >why / write x 1 - / write x 2 elections",
+            "why=error",
+            "write x 1 -> ok; write x 2 -> info (elections)",
+        ),
+        ("op value >state / write 1 - / read - 9", "state=result", "write 1 -> ok; read -> 9"),
+        (
             "op value >result >hit / read - 0 false / write 0 - - / read - 0 true",
             "hit=found",
             "read -> nil; write 0 -> ok; read -> 0",
@@ -288,6 +294,23 @@ fn nested_fields_are_named_by_their_path() {
     let bank = r#"{"Input":{"Op":"read"},"Output":{"a":5,"b":6},"Call":1,"Return":2}"#;
     assert!(rejected(bank, "").contains("--field Output=result"));
     assert_eq!(operations(bank, "Output=result"), "read -> {a: 5, b: 6}");
+}
+
+#[test]
+fn objects_without_a_common_field_are_not_values() {
+    let text = r#"{"op":"write","input":{"sent":1},"start":1,"end":2}
+{"op":"read","input":{},"output":{"got":1},"start":3,"end":4}"#;
+    assert!(rejected(text, "").contains("--field input.sent=value, and --field output.got=result"));
+    assert!(rejected(text, "got=result").contains("--field input.sent=value"));
+    assert_eq!(operations(text, "sent=value got=result"), "write 1 -> ok; read -> 1");
+    assert!(operations(text, "input=value output=result").starts_with("write {sent: 1} -> ok"));
+    assert!(operations(&text.replace("got", "sent"), "").ends_with("-> {sent: 1}"));
+    let versioned =
+        text.replace(r#"{"sent":1}"#, "1").replace(r#""got":1"#, r#""value":1,"version":2"#);
+    assert!(operations(&versioned, "").ends_with("-> {value: 1, version: 2}"));
+    let confirmed = "op,value,result,got,start,end\nwrite,1,OK,,1,2\nread,,OK,1,3,4\n";
+    assert!(rejected(confirmed, "").contains("--field got=result"));
+    assert_eq!(operations(confirmed, "got=result"), "write 1 -> ok; read -> 1");
 }
 
 #[test]
