@@ -12,7 +12,7 @@ const ANOMALY: &str = "non-sequential";
 
 pub(super) const LEVEL: Level = Level {
     name: "sequential",
-    implies: &["causal+"],
+    implies: &["causal", "causal+"],
     anomalies: &[ANOMALY],
     objects: REPLICATED,
     decide: |subject| subject.judge(ANOMALY, RULE),

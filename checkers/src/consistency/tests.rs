@@ -1,5 +1,6 @@
 //! The levels are compared with their literal definitions, see [`oracle`] for registers,
 //! [`growing`] for logs, growing sets and growing counters, and [`replayed`] for other objects.
+//! [`stores`] does not depend on these definitions: it simulates the protocols that provide the levels.
 
 mod examples;
 mod exhaustive;
@@ -9,6 +10,7 @@ mod random;
 mod replayed;
 mod settled;
 mod soon;
+mod stores;
 mod timed;
 
 use danso_checkers_common::testing::show;

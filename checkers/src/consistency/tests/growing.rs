@@ -263,8 +263,12 @@ impl World<'_> {
         match level {
             "sequential" => self.is_explained(&|_| true, &|_| true, &|a, b| self.is_earlier(a, b)),
             "causal" => processes().all(|p| has_view(p, &|a, b| causes[a][b])),
-            // What a read can have been influenced by is in it.
-            "causal+" => self.satisfies("causal") && includes(&|read, add| causes[add][read]),
+            // One order of the additions agrees with their causes, and a read includes its causes.
+            "causal+" => {
+                let adds = |op: usize| self.small.adds(op).is_some();
+                self.is_explained(&adds, &|_| false, &|a, b| causes[a][b])
+                    && includes(&|read, add| causes[add][read])
+            }
             "pram" => processes().all(|p| has_view(p, &|a, b| self.is_earlier(a, b))),
             "read-your-writes" => includes(&|read, add| self.is_earlier(add, read)),
             "monotonic-reads" => includes(&|read, add| {

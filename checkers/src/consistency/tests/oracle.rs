@@ -123,7 +123,7 @@ impl World<'_> {
                 // A compare-and-set comes after the write that it replaced.
                 self.has_view(p, &|a, b| self.is_earlier(a, b) || self.replaces(b, a))
             }),
-            "causal+" => self.satisfies("causal") && self.converges(&causes),
+            "causal+" => self.converges(&causes),
             _ => processes().all(|p| {
                 self.happened.iter().all(|op| self.is_current(level, p, &self.ops[*op].key))
             }),

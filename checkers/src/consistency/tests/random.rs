@@ -221,8 +221,8 @@ fn levels_are_what_their_definitions_say() {
     println!("violated and allowed: {seen:?}");
     assert!(seen.iter().flatten().all(|count| *count > 50), "{seen:?}");
     // Each level differs from the next one.
-    let held = seen.map(|[_, allowed]| allowed);
-    assert!(held[4..].windows(2).all(|pair| pair[0] > pair[1]), "{held:?}");
+    let [.., pram, causal, convergent, sequential] = seen.map(|[_, allowed]| allowed);
+    assert!(pram > causal && causal.min(convergent) > sequential, "{seen:?}");
 }
 
 #[test]
