@@ -8,8 +8,8 @@
 //! | `commit-offsets {key: offset …}` | nothing |
 //! | `list-committed-offsets [key …]` | `{key: offset …}`; 0, or nothing, for a log without a commit |
 //!
-//! `assign`, `subscribe` and `crash`, as Jepsen's clients have them, are ignored: a poll specifies
-//! where it begins.
+//! `assign`, `subscribe` and `crash` are ignored among these operations: a poll specifies where it
+//! begins. Jepsen and Maelstrom record another form, in which it does not; see `kafka/jepsen.rs`.
 //!
 //! What is judged, for each key. An offset is *known* if a send returned it or a poll showed it;
 //! not every offset needs to hold a message.
@@ -34,6 +34,7 @@
 //! message.
 
 mod commits;
+mod jepsen;
 mod logs;
 mod polls;
 #[cfg(test)]
@@ -52,7 +53,7 @@ use logs::Logs;
 /// The checker `kafka`.
 pub const KAFKA: Spec<dyn Checker> = Spec {
     name: "kafka",
-    about: "send, poll, commit-offsets, list-committed-offsets: logs with offsets",
+    about: "send, poll, commit-offsets, list-committed-offsets, or Jepsen's form: logs with offsets",
     params: &[ParamSpec {
         name: "settle",
         about: "how long after the load servers may take to show all their messages",
@@ -106,11 +107,24 @@ impl Checker for Kafka {
             "invented-value",
             "aborted-read",
             "invented-commit",
+            "precommitted-read",
+            "G1c",
         ]
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        KNOWN.check(history, fit, || self.judge(history, limits))
+        let end = self.end(history);
+        if jepsen::is_used_by(history) {
+            let judge = |ledger: &mut Ledger| jepsen::judge(history, end, limits, ledger);
+            return jepsen::KNOWN
+                .check(history, jepsen::fit, || self.judge(history, limits, judge));
+        }
+        let judge = |ledger: &mut Ledger| {
+            let mut logs = Logs::new(history, limits, ledger)?;
+            polls::judge(history, &mut logs, end, limits, ledger)?;
+            commits::judge(history, &logs, ledger)
+        };
+        KNOWN.check(history, fit, || self.judge(history, limits, judge))
     }
 }
 
@@ -138,16 +152,17 @@ fn fit(op: Op<'_>) -> Fit {
 }
 
 impl Kafka {
-    fn judge(self, history: &History, limits: &Limits) -> Finding {
+    fn judge(
+        self,
+        history: &History,
+        limits: &Limits,
+        judge: impl FnOnce(&mut Ledger) -> Result<(), String>,
+    ) -> Finding {
         if let Some(why) = too_large(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
         let mut ledger = Ledger::default();
-        let judged = Logs::new(history, limits, &mut ledger).and_then(|mut logs| {
-            polls::judge(history, &mut logs, self.end(history), limits, &mut ledger)?;
-            commits::judge(history, &logs, &mut ledger)
-        });
-        if let Err(why) = judged {
+        if let Err(why) = judge(&mut ledger) {
             return Finding::unknown(self.name(), why);
         }
         if ledger.figure("acknowledged") == 0 {
@@ -155,7 +170,8 @@ impl Kafka {
         }
         ledger.finding(self.name(), |ledger| {
             let [sent, polls] = ["acknowledged", "polls"].map(|name| ledger.figure(name));
-            format!("{sent} acknowledged messages kept their offsets in {polls} polls")
+            let unchecked = jepsen::unchecked(ledger);
+            format!("{sent} acknowledged messages kept their offsets in {polls} polls{unchecked}")
         })
     }
 }

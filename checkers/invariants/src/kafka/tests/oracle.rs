@@ -250,5 +250,7 @@ fn the_definitions_read_aloud_say_the_same() {
         found.extend(names);
     }
     assert_eq!(verdicts.len(), 3, "{verdicts:?}");
-    assert_eq!(found.len(), Kafka::default().anomalies().len(), "{found:?}");
+    let of_transactions = ["precommitted-read", "G1c"];
+    let others = Kafka::default().anomalies().iter().filter(|name| !of_transactions.contains(name));
+    assert_eq!(found.len(), others.count(), "{found:?}");
 }

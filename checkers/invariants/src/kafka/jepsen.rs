@@ -1,0 +1,117 @@
+//! Histories of logs as Jepsen and Maelstrom record them: operations are lists of micro-operations,
+//! and a poll names no offset.
+//!
+//! | operation | argument | result |
+//! | --- | --- | --- |
+//! | `send`, `poll`, `txn` | a list of `[send key message]` and `[poll]` | `[send key [offset message]]`, `[poll {key [[offset message] …]}]` |
+//! | `assign`, `subscribe` | `[key …]` | |
+//! | `crash` | | |
+//!
+//! Every list is a transaction, and consumers read committed messages. A transaction of unknown
+//! outcome has committed if a poll returns one of its messages. The polls of a transaction count
+//! whatever its outcome is. Sends of different transactions may interleave.
+//!
+//! | module | anomalies |
+//! | --- | --- |
+//! | `messages` | `inconsistent-offsets`, `duplicate`, `invented-value`, `aborted-read`, `nonmonotonic-send` |
+//! | `consumers` | `poll-skip`, `nonmonotonic-poll` |
+//! | `loss` | `lost-write` |
+//! | `visibility` | `precommitted-read`, `G1c` |
+
+mod consumers;
+mod loss;
+mod messages;
+mod parse;
+#[cfg(test)]
+mod tests;
+mod visibility;
+
+use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::ledger::Ledger;
+use danso_vocab::{History, Limits, Op, Time};
+
+use consumers::Consumers;
+use messages::Messages;
+use parse::Transactions;
+
+pub(super) const KNOWN: Known = Known {
+    names: &["send", "poll", "txn", "assign", "subscribe", "crash"],
+    certain: &[],
+    before: &[
+        "poll-skip",
+        "nonmonotonic-poll",
+        "nonmonotonic-send",
+        "inconsistent-offsets",
+        "duplicate",
+        "invented-value",
+        "aborted-read",
+        "precommitted-read",
+        "G1c",
+    ],
+};
+
+/// How an operation fits. One of another form ends the check with its own reason.
+pub(super) fn fit(op: Op<'_>) -> Fit {
+    match op.f() {
+        f if KNOWN.names.contains(&f) => Fit::Known,
+        "debug-topic-partitions" => Fit::Irrelevant,
+        _ => Fit::other(op),
+    }
+}
+
+/// Whether a history has this form, by its first operation that sends or polls.
+pub(super) fn is_used_by(history: &History) -> bool {
+    let first = history.ops().find(|op| parse::is_transaction(*op));
+    first.is_some_and(|op| op.key_id().is_none() && op.arg().list().is_some())
+}
+
+/// Judges a history. No poll before `end` is final.
+///
+/// # Errors
+/// If an operation has another form, or the time limit is reached.
+pub(super) fn judge(
+    history: &History,
+    end: Time,
+    limits: &Limits,
+    ledger: &mut Ledger,
+) -> Result<(), String> {
+    let transactions = Transactions::parse(history, limits)?;
+    let messages = Messages::collect(&transactions, limits, ledger)?;
+    visibility::judge(&transactions, &messages, limits, ledger)?;
+    let consumers = Consumers::follow(history, &transactions, &messages, end, limits, ledger)?;
+    loss::judge(&transactions, &messages, &consumers, ledger);
+    consumers.report(&transactions.keys, ledger);
+    if ledger.figure("polls") == 0 {
+        ledger.doubt(|| "no poll succeeded, so it is unknown what the logs contain".to_owned());
+    }
+    Ok(())
+}
+
+/// What a valid verdict does not cover, as the end of a sentence.
+pub(super) fn unchecked(ledger: &Ledger) -> String {
+    let mut parts = Vec::new();
+    match ledger.figure("unpolled") {
+        0 => {}
+        n if ledger.figure("polled") == 0 => parts.push(format!(
+            "whether any of the {n} messages can be read, since no poll returned one"
+        )),
+        n => parts.push(format!(
+            "whether {n} messages at the ends of their logs are lost, since no poll reached them"
+        )),
+    }
+    let moves = [
+        ("moved-by-assign", "after an `assign`"),
+        ("moved-by-rebalance", "under `subscribe`, where a rebalance may explain them"),
+    ];
+    for (figure, when) in moves {
+        match ledger.figure(figure) {
+            0 => {}
+            n => parts.push(format!("{n} polls that skip or repeat messages {when}")),
+        }
+    }
+    match ledger.figure("unknown-polls") {
+        0 => {}
+        n => parts.push(format!("{n} polls of unknown outcome")),
+    }
+    if parts.is_empty() { String::new() } else { format!("; not checked: {}", parts.join("; ")) }
+}
