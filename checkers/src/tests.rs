@@ -1,4 +1,5 @@
 //! Tests of all checkers together.
 
+mod finals;
 mod known;
 mod live;

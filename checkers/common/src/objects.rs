@@ -98,6 +98,14 @@ pub fn who(op: Op<'_>) -> String {
     format!("{}'s {} ({})", op.process(), op.f(), op.id())
 }
 
+/// The number of final reads that did not succeed, as the end of a sentence.
+pub fn unanswered(count: u64) -> String {
+    match count {
+        0 => String::new(),
+        _ => format!("; not checked: the replicas of {count} final reads that did not succeed"),
+    }
+}
+
 /// ` at 1.204 s`, with `word` instead of `at`; empty if the history has no times.
 pub fn when(history: &History, word: &str, time: Time) -> String {
     if history.end() == Time::ZERO { String::new() } else { format!(" {word} {time}") }

@@ -15,9 +15,13 @@
 //! | `same-updates-different-state` | two replicas that had received the same updates (`{value, seen}`) were in different states: no strong eventual consistency |
 //!
 //! A replica is the node that an operation names. If no operation names a node, replicas cannot be
-//! compared, and only the last read of all is final; it counts if a second client read the same.
+//! compared, and only the last read of all is final; it counts if a second client read the same, or
+//! if there is only one client or replica.
 //! Reads that overlap have no order: if the last ones differ, the verdict is unknown. It is also
 //! unknown if the final read of a replica is missing, or if the history ends before a key is quiet.
+//!
+//! Every read that is marked as final (Jepsen's `:final? true`) must show all updates that had been
+//! acknowledged when it began. Such reads may differ by updates of unknown outcome.
 //!
 //! An update is over when its client received the outcome or gave up; an update that is still open
 //! at the end of a history keeps its key from becoming quiet. If a history marks its closing phase,
@@ -39,18 +43,20 @@ pub mod specs;
 mod staleness;
 #[cfg(test)]
 mod tests;
+mod uncertain;
 mod words;
 
 use std::time::Duration;
 
 use danso_checkers_common::known::Known;
 use danso_checkers_common::ledger::too_large;
-use danso_vocab::{Checker, Finding, History, Limits, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
 use key::{Begin, Key};
 use quiet::Quiet;
 use replicas::Replicas;
 use report::Report;
+use uncertain::Uncertain;
 use words::Words;
 
 /// The type of the replicated object.
@@ -207,6 +213,8 @@ impl Eventual {
             }
             limits.progress.decided();
         }
+        let unanswered = |op: &Op<'_>| op.is_final() && op.f() == "read" && !op.is_ok();
+        report.unanswered = history.ops().filter(unanswered).count() as u64;
         report.finding(self.name(), &begin.replicas)
     }
 
@@ -223,9 +231,11 @@ impl Eventual {
         let mut elements = elements::Elements::default();
         let key = Key::new(self, history, rows, begin, &mut elements)?;
         quiet::same_updates(&key, report);
-        let finals = quiet::finals(&key, self.grace, report);
+        let mut finals = quiet::finals(&key, self.grace, report);
+        let uncertain = Uncertain::new(self.object, &key, &mut elements);
         let words = Words { object: self.object, elements: &elements };
-        quiet::agreement(&key, &finals, &words, report);
+        quiet::agreement(&key, &finals, &words, &uncertain, report);
+        finals.extend(quiet::premature(&key, self.grace));
         match self.object {
             Object::Register | Object::LastWriteRegister => {
                 let rule = (self.object == Object::LastWriteRegister, &self.initial);

@@ -4,7 +4,8 @@
 //! **Operations.** `spend [coin, owner]` returns the height of the block in which the coin is
 //! spent, from 1. `read` returns the blocks of one node from the first one on: `{hash, parent,
 //! spends: [[coin, owner] …]}`, where `parent` is the hash of the block before. Chains may have
-//! different lengths, because nodes lag behind each other.
+//! different lengths, because nodes lag behind each other; a read that is marked as final must have
+//! the blocks of all spends that had been acknowledged when it began.
 //!
 //! **Hashes** are not computed again, so any function may be used. If a block is changed without
 //! its hash, nodes differ (`altered-block`) or the spend of a client is missing (`lost-spend`).
@@ -240,6 +241,21 @@ impl<'h> Chains<'h> {
                 None => ledger.doubt(|| {
                     format!("no read shows block {height}, in which {} spent coin {coin}", op.id())
                 }),
+            }
+        }
+        for (read, chain) in self.reads.iter().filter(|(read, _)| read.is_final()) {
+            let due = self.spent.iter().filter(|(op, ..)| op.res_rank() < read.inv_rank());
+            let highest = due.max_by_key(|(.., height)| *height);
+            if let Some((op, spend, height)) = highest.filter(|it| it.2 > chain.len() as i64) {
+                let because = format!(
+                    "{}'s spend of {spend} ({}) was acknowledged for block {height}, but {}'s final read ({}) ends with block {}",
+                    op.process(),
+                    op.id(),
+                    read.process(),
+                    read.id(),
+                    chain.len()
+                );
+                self.report(ledger, "lost-spend", &[*op, *read], because);
             }
         }
         for (read, chain) in &self.reads {

@@ -1,7 +1,7 @@
 //! Whether the replicas of an object converge, for each kind of object.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_checkers_common::known::is_blank;
@@ -56,7 +56,7 @@ pub(super) fn converges(
     let finding = checker.check(&history, limits);
     match (finding.verdict, finding.anomalies.first()) {
         (Verdict::Valid, _) if matches!(object, Object::Log | Object::GrowingSet) => {
-            Ends::new(given).differ(object).unwrap_or(finding)
+            Ends::new(given, object).differ(object).unwrap_or(finding)
         }
         (Verdict::Invalid, Some(anomaly))
             if object == Object::Log && anomaly.name == "duplicate-element" =>
@@ -79,13 +79,16 @@ struct End<'h> {
     parts: Vec<Op<'h>>,
 }
 
+/// A key and a node. A read of a log that is marked as final also has its row, so that it is alone.
+type Place = (Option<u32>, Option<NodeId>, Option<usize>);
+
 /// The last reads of logs or sets, which show the same elements, by key and replica.
 struct Ends<'h> {
-    of: BTreeMap<(Option<u32>, Option<NodeId>), End<'h>>,
+    of: BTreeMap<Place, End<'h>>,
 }
 
 impl<'h> Ends<'h> {
-    fn new(history: &'h History) -> Ends<'h> {
+    fn new(history: &'h History, object: Object) -> Ends<'h> {
         let is_read = |op: Op<'_>| matches!(op.f(), "read" | "contains" | "member");
         // By key: the last event of an update, and its rank if that is known.
         let mut quiet = FxHashMap::<_, (Option<u32>, Option<u32>)>::default();
@@ -100,7 +103,8 @@ impl<'h> Ends<'h> {
         };
         let mut of = BTreeMap::<_, End<'_>>::new();
         for op in history.ops().filter(|op| is_read(*op) && op.is_ok() && is_late(op)) {
-            let End { whole, parts } = of.entry((op.key_id(), op.node())).or_default();
+            let marked = (object == Object::Log && op.is_final()).then(|| op.row());
+            let End { whole, parts } = of.entry((op.key_id(), op.node(), marked)).or_default();
             if op.f() == "read" && is_blank(&op.arg()) {
                 whole.retain(|other| other.res_rank() >= op.inv_rank());
                 parts.retain(|part| part.res_rank() >= op.inv_rank());
@@ -116,9 +120,9 @@ impl<'h> Ends<'h> {
     fn differ(&self, object: Object) -> Option<Finding> {
         let mut unsure = None;
         let mut last = None::<Op<'_>>;
-        for ((key, _), End { whole, parts }) in &self.of {
+        for ((key, ..), End { whole, parts }) in &self.of {
             let Some(end) = whole.last().copied() else { continue };
-            let differs = |a, b| object == Object::Log && list(a) != list(b);
+            let differs = |a, b| object == Object::Log && common(a, b) != common(b, a);
             if let Some(other) = whole.iter().find(|other| differs(**other, end)) {
                 unsure.get_or_insert((*other, end));
                 continue;
@@ -153,6 +157,13 @@ impl<'h> Ends<'h> {
 fn list(read: Op<'_>) -> Vec<Value> {
     let ret = read.ret().unwrap_or_default();
     shown(&ret).list().unwrap_or_default().to_vec()
+}
+
+/// The entries of a read that another one has, too. Reads that are marked as final may differ by
+/// entries of unknown outcome.
+fn common(read: Op<'_>, other: Op<'_>) -> Vec<Value> {
+    let other: BTreeSet<Value> = list(other).into_iter().collect();
+    list(read).into_iter().filter(|entry| other.contains(entry)).collect()
 }
 
 /// Whether a read of one element agrees with a read of all.

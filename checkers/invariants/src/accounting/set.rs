@@ -7,7 +7,9 @@
 //! are unknown, and only the last read of all is final: an element that a later read shows is not
 //! lost, even if another client read too early.
 //!
-//! Reads that overlap have no order, so several reads of a node can be its last. An element that
+//! Every read that is marked as final (Jepsen's `:final? true`) is final, whatever other reads show.
+//!
+//! Other reads that overlap have no order, so several reads of a node can be its last. An element that
 //! all of them lack is lost. An element that only some of them lack makes the verdict `unknown`.
 //!
 //! If no read began that late, the last read is judged by the elements that had been acknowledged
@@ -23,7 +25,7 @@ pub(super) mod tests;
 
 use danso_checkers_common::known::{self, Fit, Known};
 use danso_checkers_common::ledger::{Ledger, in_time};
-use danso_checkers_common::objects::{Object, judge_each, listed, misread};
+use danso_checkers_common::objects::{Object, judge_each, listed, misread, unanswered};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
 use super::elements::{Bits, Elements, Strange, shown};
@@ -111,7 +113,8 @@ pub(super) fn check<'h>(
     let finding = ledger.finding(name, |ledger| {
         let on = if keys > 1 { format!(" of {keys} sets") } else { String::new() };
         let [reads, elements] = ["final-reads", "acknowledged"].map(|name| ledger.figure(name));
-        format!("each of {reads} final reads{on} has all {elements} acknowledged elements")
+        let rest = unanswered(ledger.figure("unanswered-final-reads"));
+        format!("each of {reads} final reads{on} has all {elements} acknowledged elements{rest}")
     });
     KNOWN.check(history, fit, || finding)
 }

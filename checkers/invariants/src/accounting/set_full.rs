@@ -225,6 +225,8 @@ impl<'h> Book<'_, 'h> {
         // Elements that no later read shows, by the read that lacks them.
         let mut lost = BTreeMap::<u32, Vec<u32>>::new();
         let (mut stable, mut never) = (0, 0);
+        // The elements that a read lacked, with the time for which they had been known.
+        let mut late = Vec::new();
         for (number, element) in elements.iter().filter(|(_, e)| e.begun != History::NEVER) {
             let life = &lives[number as usize];
             match self.fate(element.known(), life) {
@@ -242,15 +244,18 @@ impl<'h> Book<'_, 'h> {
                 Fate::Stable { stale } => {
                     stable += 1;
                     let until = self.op(life.absent).filter(|_| stale).map(Op::inv_time);
-                    took.push(until.map_or(0, |until| until.0.saturating_sub(life.since)));
+                    let age = until.map_or(0, |until| until.0.saturating_sub(life.since));
+                    took.push(age);
                     if stale {
                         self.ledger.count("stale", 1);
-                        if linearizable {
-                            self.stale(elements, element, life);
-                        }
+                        late.extend(linearizable.then_some((age, number)));
                     }
                 }
             }
+        }
+        late.sort_by_key(|(age, _)| std::cmp::Reverse(*age));
+        for (_, number) in late {
+            self.stale(elements, elements.get(number), &lives[number as usize]);
         }
         self.ledger.count("stable", stable);
         self.ledger.count("never-read", never);

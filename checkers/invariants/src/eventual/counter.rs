@@ -1,7 +1,7 @@
 //! Counters: a replica ends with the sum of the additions that happened.
 
 use danso_linearizable::models::counter;
-use danso_vocab::{OpId, Value};
+use danso_vocab::{Op, OpId, Value};
 use rustc_hash::FxHashSet;
 
 use super::key::{Key, Read, lives};
@@ -23,13 +23,43 @@ pub(super) fn judge(key: &Key<'_>, finals: &Finals<'_, '_>, initial: i64, report
     early(key, initial, &mut reported, report);
     let sums = Sums::new(key, initial);
     for (who, read) in finals {
+        let is_later = |op: &Op<'_>| op.is_ok() && op.res_rank() > read.op.inv_rank();
+        if read.op.is_final() && key.updates.iter().any(is_later) {
+            premature(key, initial, read, report);
+            continue;
+        }
         if sums.has(read.state) || !reported.insert(read.state) {
             continue;
         }
         let short = i128::from(read.state) < sums.low && sums.least_delta >= 0;
         let name = if short { "lost-increment" } else { "wrong-sum" };
-        report.anomaly(name, key, || explain(key, &sums, &key.replicas.name(*who), read));
+        report.anomaly(name, key, || explain(key, &sums, &who.to_string(), read));
     }
+}
+
+/// Judges a read that is marked as final, although some additions were acknowledged after it began.
+fn premature(key: &Key<'_>, initial: i64, read: &Read<'_>, report: &mut Report) {
+    let (mut low, mut high) = (i128::from(initial), i128::from(initial));
+    let mut only_grows = true;
+    for op in key.updates.iter().filter(|op| lives(**op) && op.inv_rank() < read.op.res_rank()) {
+        let delta = i128::from(counter::added(op.f(), &op.arg()).unwrap_or(0));
+        let is_due = op.is_ok() && op.res_rank() < read.op.inv_rank();
+        low += if is_due { delta } else { delta.min(0) };
+        high += if is_due { delta } else { delta.max(0) };
+        only_grows &= delta >= 0;
+    }
+    let sum = i128::from(read.state);
+    if (low..=high).contains(&sum) {
+        return;
+    }
+    report.anomaly(if only_grows && sum < low { "lost-increment" } else { "wrong-sum" }, key, || {
+        let because = format!(
+            "{} is final and returned {sum}, but the additions before it and during it make a sum \
+             from {low} to {high}",
+            who(read.op, key)
+        );
+        (vec![read.op.id()], because, Vec::new())
+    });
 }
 
 /// Checks reads during the load: no replica can have counted an addition that had not begun.

@@ -142,7 +142,8 @@ impl<'h> Key<'h> {
         let answer = self.history.value(id);
         let (value, seen) = match &*answer {
             Value::Map(map) if map.len() == 2 && map.contains_key("seen") => {
-                (map.get("value").unwrap_or(&Value::Nil), map.get("seen"))
+                let value = map.get("value").ok_or_else(|| strange(op, "{value, seen}"))?;
+                (value, map.get("seen"))
             }
             plain => (register::plain(plain), None),
         };

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use danso_checkers_common::brief::joined;
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{History, Op, OpId, Process, Time};
 use rustc_hash::FxHashMap;
@@ -12,6 +12,7 @@ use rustc_hash::FxHashMap;
 use super::key::{Key, Read, lives};
 use super::replicas::{Replica, Replicas};
 use super::report::Report;
+use super::uncertain::Uncertain;
 use super::words::Words;
 
 /// When a key is quiet: all its updates are over and the closing phase, if there is one, began.
@@ -57,104 +58,126 @@ impl Quiet {
         quiet
     }
 
-    /// Whether this operation began when the key was quiet.
+    /// Whether this operation began when the key was quiet. One that is marked as final does not
+    /// wait for updates that never end.
     fn before(self, op: Op<'_>) -> bool {
-        self.open.is_none()
+        (self.open.is_none() || op.is_final())
             && self.index.is_none_or(|index| op.id().0 > index)
             && self.rank.is_none_or(|rank| op.inv_rank() > rank)
     }
 }
 
-/// The last read of each replica, by replica.
+/// The final reads, by replica: the last one of each, and all that are marked as final.
 pub(super) type Finals<'k, 'h> = Vec<(Replica, &'k Read<'h>)>;
 
 /// The final reads of a key; missing ones are reported.
 pub(super) fn finals<'k, 'h>(
     key: &'k Key<'h>,
-
     grace: Duration,
     report: &mut Report,
 ) -> Finals<'k, 'h> {
     let from = key.quiet.time + grace;
-    let late = || {
-        let quiet = |read: &&Read<'_>| key.quiet.before(read.op) && read.op.inv_time() >= from;
-        key.reads.iter().filter(quiet)
-    };
+    let quiet = |read: &&Read<'_>| key.quiet.before(read.op) && read.op.inv_time() >= from;
     // Reads are sorted by invocation.
-    let mut last = FxHashMap::<Replica, &Read<'h>>::default();
-    for read in late() {
-        if let Some(who) = key.replicas.who(read.op) {
-            last.insert(who, read);
+    let late = key.reads.iter().filter(quiet);
+    let late = late.filter_map(|read| Some((key.replicas.who(read.op)?, read)));
+    let (mut finals, mut others): (Finals<'k, 'h>, Finals<'k, 'h>) =
+        late.partition(|(_, read)| read.op.is_final());
+    // Other reads of their replicas count only if they began after the marked ones had ended.
+    let mut ends = FxHashMap::<Replica, u32>::default();
+    for (who, read) in &finals {
+        for who in [*who, Replica::Any] {
+            let end = ends.entry(who).or_default();
+            *end = read.op.res_rank().max(*end);
         }
     }
-    let mut there: Vec<Replica> = last.keys().copied().collect();
+    others.retain(|(who, read)| ends.get(who).is_none_or(|end| *end < read.op.inv_rank()));
+    let mut last: FxHashMap<Replica, &Read<'h>> = others.iter().copied().collect();
+    let mut there: Vec<Replica> = finals.iter().chain(&others).map(|(who, _)| *who).collect();
     there.sort_unstable();
+    there.dedup();
+    let is_marked = !finals.is_empty();
+    report.marked += finals.len() as u64;
     report.reads += key.reads.len() as u64;
     report.updates += key.updates.iter().filter(|op| op.is_ok()).count() as u64;
     let name = || key.value.as_ref().map(|k| format!("{k}: ")).unwrap_or_default();
     // If two reads overlap, either may be the last.
     let mut unsure = false;
-    for read in late() {
-        let Some(who) = key.replicas.who(read.op) else { continue };
-        let Some(other) = last.get(&who).copied() else { continue };
+    for (who, read) in &others {
+        let Some(other) = last.get(who).copied() else { continue };
         if read.state != other.state && other.op.inv_rank() < read.op.res_rank() {
-            last.remove(&who);
+            last.remove(who);
             unsure = true;
             report.gap(|| {
-                let (of, a, b) = (key.replicas.name(who), read.op.id(), other.op.id());
-                format!("{}the last reads of {of} overlap and differ ({a}, {b})", name())
+                let (a, b) = (read.op.id(), other.op.id());
+                format!("{}the last reads of {who} overlap and differ ({a}, {b})", name())
             });
         }
     }
-    let mut finals: Finals<'k, 'h> = last.into_iter().collect();
-    finals.sort_on(|(who, _)| *who);
+    finals.extend(last);
+    finals.sort_by_key(|(who, read)| (*who, read.op.row()));
     if !key.updates.iter().any(|op| lives(*op)) {
         return finals;
     }
-    if let Some(missing) = key.replicas.missing(&there) {
-        report.gap(|| match key.quiet.open {
-            Some(open) => format!("{}an update ({open}) is still open at the end", name()),
-            None => {
-                let after = match grace.is_zero() {
-                    true => String::new(),
-                    false => format!("{} ", human(grace)),
-                };
+    let gap = match (key.replicas.missing(&there), key.replicas, &finals[..]) {
+        (Some(missing), ..) => Some(no_final_read(key, &missing, grace)),
+        (None, Replicas::Unnamed { marked, .. }, _) if is_marked => {
+            let count = there.iter().filter(|who| **who != Replica::Any).count();
+            (count < *marked).then(|| {
                 format!(
-                    "{}no read of {missing} succeeded that began {after}after the last update was \
-                     over ({})",
-                    name(),
-                    key.quiet.time
+                    "there are {marked} replicas, but the final reads of only {count} succeeded"
                 )
-            }
-        });
-    } else if let (Replicas::Unnamed(least), [(_, last)]) = (key.replicas, &finals[..]) {
-        let mut clients = FxHashMap::<Process, i64>::default();
-        clients.extend(late().map(|read| (read.op.process(), read.state)));
-        let agree = clients.values().filter(|state| **state == last.state).count();
-        if agree < *least {
-            report.gap(|| {
+            })
+        }
+        (None, Replicas::Unnamed { agreeing, .. }, [(_, last)]) => {
+            let clients: FxHashMap<Process, i64> =
+                others.iter().map(|(_, read)| (read.op.process(), read.state)).collect();
+            let agree = clients.values().filter(|state| **state == last.state).count();
+            (agree < *agreeing).then(|| {
                 format!(
-                    "{}no operation names its node, and only {agree} of {least} clients agree \
-                     with the last read ({})",
-                    name(),
+                    "no operation names its node, so {agreeing} clients must agree with the last \
+                     read ({}), but only {agree} did; if there is one replica, pass --param replicas=1",
                     last.op.id()
                 )
-            });
-        } else {
-            report.keys += 1;
+            })
         }
-    } else if !unsure {
-        report.keys += 1;
+        _ => None,
+    };
+    match gap {
+        Some(gap) => report.gap(|| name() + &gap),
+        None => report.keys += u64::from(!unsure),
     }
     finals
 }
+
+fn no_final_read(key: &Key<'_>, missing: &str, grace: Duration) -> String {
+    if let Some(open) = key.quiet.open {
+        return format!("an update ({open}) is still open at the end");
+    }
+    let after = if grace.is_zero() { String::new() } else { format!("{} ", human(grace)) };
+    let time = key.quiet.time;
+    format!(
+        "no read of {missing} succeeded that began {after}after the last update was over ({time})"
+    )
+}
+
+/// The reads that are marked as final although the key was not quiet. They need not agree with
+/// others, but must show the updates that had been acknowledged when they began.
+pub(super) fn premature<'k, 'h>(key: &'k Key<'h>, grace: Duration) -> Finals<'k, 'h> {
+    let is_it = |read: &&Read<'_>| read.op.is_final() && !key.quiet.before(read.op);
+    let reads = key.reads.iter().filter(|_| grace.is_zero()).filter(is_it);
+    reads.filter_map(|read| Some((key.replicas.who(read.op)?, read))).collect()
+}
+
+/// The number of different final states that are compared with each other.
+const COMPARED: usize = 64;
 
 /// Reports final reads that differ; if they agree, records how long convergence took.
 pub(super) fn agreement(
     key: &Key<'_>,
     finals: &Finals<'_, '_>,
-
     words: &Words<'_>,
+    uncertain: &Uncertain,
     report: &mut Report,
 ) {
     let mut groups: Vec<(&Read<'_>, Vec<Replica>)> = Vec::new();
@@ -162,39 +185,44 @@ pub(super) fn agreement(
     for (who, read) in finals {
         let place = *places.entry(read.state).or_insert(groups.len());
         match groups.get_mut(place) {
+            Some((_, members)) if members.last() == Some(who) => {}
             Some((_, members)) => members.push(*who),
             None => groups.push((read, vec![*who])),
         }
     }
-    match &groups[..] {
-        [] => {}
-        [(agreed, _)] => {
-            let behind = |read: &&Read<'_>| read.state != agreed.state && key.quiet.before(read.op);
-            let took =
-                key.reads.iter().rev().find(behind).map(|r| r.op.inv_time() - key.quiet.time);
-            report.convergence.push(Time::from(took.unwrap_or_default()).0);
-        }
-        [(one, ones), (other, others), ..] => report.anomaly("divergence", key, || {
-            let waited = human(one.op.inv_time().max(other.op.inv_time()) - key.quiet.time);
-            let because = format!(
-                "{waited} after the last update{} was over, {} read {} ({}) but {} read {} ({}){}",
-                super::report::of_key(key),
-                key.replicas.names(ones),
-                words.state(one),
-                one.op.id(),
-                key.replicas.names(others),
-                words.state(other),
-                other.op.id(),
-                words.difference(one, other),
-            );
-            let says = |(read, members): &(&Read<'_>, Vec<Replica>)| {
-                let (names, state) = (key.replicas.names(members), words.state(read));
-                format!("{names} ended with {state} ({})", read.op)
-            };
-            let ops = groups.iter().map(|(read, _)| read.op.id()).collect();
-            (ops, because, groups.iter().map(says).collect())
-        }),
+    if let [(agreed, _)] = &groups[..] {
+        let behind = |read: &&Read<'_>| read.state != agreed.state && key.quiet.before(read.op);
+        let took = key.reads.iter().rev().find(behind).map(|r| r.op.inv_time() - key.quiet.time);
+        report.convergence.push(Time::from(took.unwrap_or_default()).0);
     }
+    // The mark promises acknowledged updates. Others may take effect during the final reads.
+    let is_marked = finals.iter().any(|(_, read)| read.op.is_final());
+    let firsts = groups.iter().enumerate().take(COMPARED);
+    let mut pairs = firsts.flat_map(|(at, a)| groups[at + 1..].iter().map(move |b| (a, b)));
+    let found = pairs.find(|(a, b)| !(is_marked && uncertain.explains(a.0, b.0, words.elements)));
+    let Some(((one, ones), (other, others))) = found else {
+        report.undecided += u64::from(groups.len() > 1);
+        return;
+    };
+    report.anomaly("divergence", key, || {
+        let waited = human(one.op.inv_time().max(other.op.inv_time()) - key.quiet.time);
+        let because = format!(
+            "{waited} after the last update{} was over, {} read {} ({}) but {} read {} ({}){}",
+            super::report::of_key(key),
+            joined(ones, "and"),
+            words.state(one),
+            one.op.id(),
+            joined(others, "and"),
+            words.state(other),
+            other.op.id(),
+            words.difference(one, other),
+        );
+        let says = |(read, members): &(&Read<'_>, Vec<Replica>)| {
+            format!("{} ended with {} ({})", joined(members, "and"), words.state(read), read.op)
+        };
+        let ops = groups.iter().map(|(read, _)| read.op.id()).collect();
+        (ops, because, groups.iter().map(says).collect())
+    });
 }
 
 /// Reads of replicas that had received the same updates must show the same state (strong eventual

@@ -102,12 +102,12 @@ fn lost<'w>(
 
     report: &mut Report,
 ) {
-    // Only writes that had not ended by then can overwrite the acknowledged write that began last.
-    let Some(newest) = key.updates.iter().rev().find(|op| op.is_ok()).copied() else { return };
     let mut reported = FxHashSet::default();
-    for (who, read) in finals {
+    for (name, read) in finals {
+        // Only writes that had not ended by then can overwrite the acknowledged write that began last.
+        let is_due = |op: &&Op<'_>| op.is_ok() && op.res_rank() < read.op.inv_rank();
+        let Some(newest) = key.updates.iter().rev().find(is_due).copied() else { continue };
         let held = of(read.state).map(|w| key.updates[w.last as usize]);
-        let name = key.replicas.name(*who);
         let because = match held {
             None if read.state == initial => format!(
                 "{name} ended without any value{} ({}), but {} was acknowledged",

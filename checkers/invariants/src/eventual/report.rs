@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_checkers_common::ledger::{Ledger, anomaly};
+use danso_checkers_common::objects::unanswered;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
 
@@ -19,6 +20,11 @@ pub(super) struct Report {
     pub(super) updates: u64,
     /// Successful reads.
     pub(super) reads: u64,
+    /// Reads that are marked as final: those that count, and those that did not succeed.
+    pub(super) marked: u64,
+    pub(super) unanswered: u64,
+    /// Keys whose final reads differ only by updates of unknown outcome.
+    pub(super) undecided: u64,
     /// For each key that converged, the time until then, ns.
     pub(super) convergence: Vec<u64>,
     /// For each read of a known version, the minimum number of versions it was behind.
@@ -60,12 +66,24 @@ impl Report {
         let finding = self.ledger.finding(checker, |_| {
             let who = match replicas {
                 Replicas::Nodes(nodes) => format!("all {} replicas", nodes.len()),
-                Replicas::Unnamed(_) => "the clients that read last".to_owned(),
+                Replicas::Unnamed { .. } if self.marked > 0 => {
+                    format!("the {} final reads", self.marked)
+                }
+                Replicas::Unnamed { .. } => "the clients that read last".to_owned(),
             };
+            let unanswered = unanswered(self.unanswered);
+            if self.undecided > 0 {
+                return format!(
+                    "{who} show all acknowledged updates of {} keys; not checked: whether {} of \
+                     these converge, since their final reads differ by updates of unknown \
+                     outcome{unanswered}",
+                    self.keys, self.undecided
+                );
+            }
             let slowest = human(Duration::from_nanos(slowest[2]));
             format!(
                 "{who} agreed in the end on each of {} keys, the last of them {slowest} after it was \
-                 quiet",
+                 quiet{unanswered}",
                 self.keys
             )
         });

@@ -50,10 +50,11 @@ pub(super) fn judge(
             continue;
         }
         let members = elements.members(read.state);
-        let name = || format!("{} ended", key.replicas.name(*who));
+        let name = || format!("{who} ended");
         for (element, fate) in fates.iter().enumerate() {
             let is_in = members.binary_search(&(element as u32)).is_ok();
-            if let Some(kept) = fate.kept.filter(|_| !is_in) {
+            let is_due = |op: Op<'_>| !op.is_ok() || op.res_rank() < read.op.inv_rank();
+            if let Some(kept) = fate.kept.filter(|at| !is_in && is_due(key.updates[*at as usize])) {
                 let add = key.updates[kept as usize];
                 report.anomaly("lost-element", key, || {
                     let because = format!(
@@ -68,7 +69,8 @@ pub(super) fn judge(
                     (vec![read.op.id(), add.id()], because, Vec::new())
                 });
             }
-            if fate.gone && is_in {
+            if fate.gone && is_in && updates.history_of(key, element as u32).into_iter().all(is_due)
+            {
                 report.anomaly("resurrected-element", key, || {
                     let value = elements.value(element as u32);
                     let history = updates.history_of(key, element as u32);

@@ -43,19 +43,18 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
     let mut rows = rows.to_vec();
     rows.sort_unstable();
     let mut events = Vec::with_capacity(2 * rows.len());
-    let mut numbered = true;
+    // An operation whose invocation is not in the file has the id of its completion.
+    let has_invocation = |op: Op<'_>| op.res_index() != Some(op.id().0);
+    let numbered = rows.iter().all(|row| has_invocation(history.row(*row as usize)));
     for row in &rows {
         let op = history.row(*row as usize);
-        // An operation whose invocation is not in the file has the id of its completion.
-        let early = op.res_index() == Some(op.id().0);
-        numbered &= !early;
         let call = Call {
             f: Cow::Owned(op.f().to_owned()),
             key: op.key().map(Cow::into_owned),
             arg: op.arg().into_owned(),
         };
         let invoke = Event::Invoke { process: op.process(), node: op.node(), call };
-        let begun = if early { (0, op.id().0) } else { (1, op.id().0) };
+        let begun = (if numbered { op.id().0 } else { op.inv_rank() }, 0);
         events.push((begun, op.inv_time(), invoke));
         let ended = op.res_rank() <= upto || op.res_rank() == History::NEVER;
         let (Some(index), Some(time), true) = (op.res_index(), op.res_time(), ended) else {
@@ -67,14 +66,19 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
             Status::Fail => Outcome::Fail(reason()),
             Status::Info => Outcome::Info(reason()),
         };
-        events.push(((1, index), time, Event::Complete { process: op.process(), outcome }));
+        let place = match op.res_rank() {
+            _ if numbered => (index, 0),
+            History::NEVER => (op.inv_rank(), 1),
+            rank => (rank, 0),
+        };
+        events.push((place, time, Event::Complete { process: op.process(), outcome }));
     }
     events.sort_on(|(at, _, _)| *at);
     let mut builder = HistoryBuilder::new();
     if !timed {
         builder.untimed();
     }
-    let number = |((_, index), time, event)| (if numbered { index } else { 0 }, time, event);
+    let number = |((index, _), time, event)| (if numbered { index } else { 0 }, time, event);
     let events: Vec<(u32, Time, Event)> = events.into_iter().map(number).collect();
     for (index, time, event) in &events {
         if numbered {
@@ -83,7 +87,8 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
         builder.push(*time, event.clone()).ok()?;
     }
     let ids = rows.iter().map(|row| history.row(*row as usize).id()).collect();
-    Some(Restricted { history: builder.finish(), events, ids })
+    let marks = |op: Op<'_>| history.row(rows[op.row()] as usize).marks();
+    Some(Restricted { history: builder.finish().with_marks(marks), events, ids })
 }
 
 /// Whether both histories have the same real-time order.

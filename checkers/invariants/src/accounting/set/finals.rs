@@ -37,6 +37,9 @@ pub(in crate::accounting) struct Finals<'h> {
     quiet: bool,
     /// Nodes without a successful read after the last acknowledged add, and the last attempt.
     silent: BTreeMap<NodeId, OpId>,
+    /// The number of reads that are marked as final and returned no list; one of them that succeeded.
+    unanswered: u64,
+    empty: Option<Op<'h>>,
 }
 
 /// Whether the final reads of one node, or of the set as a whole, show an element.
@@ -70,23 +73,49 @@ impl<'h> Finals<'h> {
                 *begun = read.inv_rank().max(*begun);
             }
         }
+        // Other reads count only if they began after the marked ones had ended.
+        let mut marked = BTreeMap::<Option<NodeId>, u32>::new();
+        for read in answered.clone().filter(|read| read.is_final() && (!quiet || is_quiet(read))) {
+            for source in [None, source(read)] {
+                let ended = marked.entry(source).or_default();
+                *ended = read.res_rank().max(*ended);
+            }
+        }
         let is_last = |read: &Op<'_>| {
             (!quiet || is_quiet(read))
                 && latest.get(&source(*read)).is_some_and(|begun| *begun < read.res_rank())
+                && marked.get(&source(*read)).is_none_or(|ended| *ended < read.inv_rank())
         };
-        let mut finals: Vec<Op<'h>> = answered.filter(is_last).collect();
+        let mut finals: Vec<Op<'h>> =
+            answered.filter(|read| read.is_final() || is_last(read)).collect();
         finals.sort_on(|read| read.row());
-        let mut groups = BTreeMap::<Option<NodeId>, Vec<usize>>::new();
+        // Each marked read is a group of its own.
+        let mut groups = BTreeMap::<(Option<NodeId>, Option<usize>), Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {
-            groups.entry(source(*read)).or_default().push(place);
+            groups
+                .entry((source(*read), read.is_final().then_some(place)))
+                .or_default()
+                .push(place);
         }
-        let failed = reads.filter(|read| is_quiet(read) && shown(*read).is_none());
+        let marked = || reads.clone().filter(|read| read.is_final() && shown(*read).is_none());
+        let (empty, unanswered) = (marked().find(|read| read.is_ok()), marked().count() as u64);
+        let failed = reads.clone().filter(|read| is_quiet(read) && shown(*read).is_none());
         let mut silent = BTreeMap::new();
         silent.extend(failed.filter_map(|read| Some((read.node()?, read.id()))));
-        silent.retain(|node, _| !groups.contains_key(&Some(*node)));
+        for (node, _) in groups.keys() {
+            node.and_then(|node| silent.remove(&node));
+        }
         let all = finals.into_iter().map(|read| Final { read, shows: Bits::default(), size: 0 });
         let groups = groups.into_values().collect();
-        Finals { all: all.collect(), groups, any: Bits::default(), quiet, silent }
+        Finals {
+            all: all.collect(),
+            groups,
+            any: Bits::default(),
+            quiet,
+            silent,
+            empty,
+            unanswered,
+        }
     }
 
     /// Records that a read, which may be a final one, shows an element.
@@ -119,6 +148,12 @@ impl<'h> Finals<'h> {
             });
         } else if elements.acknowledged == 0 {
             ledger.doubt(|| format!("no add{of} was acknowledged, so nothing could be lost"));
+        }
+        if self.unanswered > 0 {
+            ledger.count("unanswered-final-reads", self.unanswered);
+        }
+        if let Some(read) = self.empty {
+            ledger.doubt(|| format!("the final read{of} ({}) returned nil, not a list", read.id()));
         }
         for (node, read) in &self.silent {
             ledger.doubt(|| {

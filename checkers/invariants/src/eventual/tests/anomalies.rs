@@ -133,13 +133,17 @@ fn without_nodes_the_last_read_counts_if_two_clients_agree() {
     // One client read early and never again.
     assert_valid(&read(read(read(script(), 3, 0), 1, 5), 2, 5).check(Object::GCounter));
     let late = read(read(script(), 1, 0), 2, 5).check(Object::GCounter);
-    assert_unknown(&late, "only 1 of 2 clients agree with the last read (#4)");
+    assert_unknown(&late, "2 clients must agree with the last read (#4), but only 1 did");
     shows(
         &read(read(script(), 1, 5), 2, 0).check(Object::GCounter),
         &["lost-increment"],
         "the object ended with 0 (#4)",
     );
-    assert_unknown(&read(script(), 1, 5).check(Object::GCounter), "only 1 of 2 clients");
+    assert_unknown(&read(script(), 2, 5).check(Object::GCounter), "pass --param replicas=1");
+    assert_valid(&read(script(), 2, 5).check_by(&eventual(Object::GCounter, 0.into()).replicas(1)));
+    // A single client, also after a timeout.
+    assert_valid(&read(script(), 1, 5).check(Object::GCounter));
+    assert_valid(&read(script().by(1, 0, "add", 1, info()), 2, 5).check(Object::GCounter));
     assert_unknown(&script().check(Object::GCounter), "no read of any client succeeded");
 }
 

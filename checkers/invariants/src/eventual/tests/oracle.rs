@@ -29,11 +29,25 @@ fn oracle(object: Object, history: &History) -> Option<Verdict> {
     let nodes: BTreeSet<u32> =
         history.ops().filter_map(|op| op.node()).map(|n| n.0.into()).collect();
     let complete = match nodes.is_empty() {
-        true => agreed >= 2,
+        true => agreed >= 2 || agreed == 1 && has_one_client(history),
         false => nodes.iter().all(|node| finals.contains_key(node)),
     };
     let something = live.iter().any(|op| op.is_ok());
     Some(if complete && something { Verdict::Valid } else { Verdict::Unknown })
+}
+
+/// Whether each process began after all earlier ones had given up on an operation.
+fn has_one_client(history: &History) -> bool {
+    history.ops().all(|later| {
+        let mut earlier = history.ops().take(later.row());
+        earlier.all(|op| {
+            let gave_up = |last: Op<'_>| {
+                (last.process(), last.status()) == (op.process(), Status::Info)
+                    && last.res_index().is_some_and(|end| end < later.id().0)
+            };
+            op.process() == later.process() || history.ops().any(gave_up)
+        })
+    })
 }
 
 /// A state without regard to the order of elements.
