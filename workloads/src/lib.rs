@@ -41,6 +41,7 @@ pub mod unique_ids;
 pub mod write_skew;
 
 use danso_vocab::Workload;
+pub use mix::mix_without;
 
 /// All bundled workloads.
 pub const WORKLOADS: &[&Workload] = &[

@@ -12,7 +12,7 @@
 //! **Closing.** After everything has healed, one worker reads the coordinator's journal until no
 //! saga is open, or for `recovery` milliseconds, then the journals of all services to their ends,
 //! their states, and the coordinator's journal once more. This order ensures that the reads include
-//! every effect of a saga whose end was read.
+//! every effect of a saga whose end was read. States are not read if `mix` leaves them out.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -201,6 +201,7 @@ const PATIENCE: u32 = 60;
 /// The closing phase of the first worker.
 struct Closing {
     task: Task,
+    reads_states: bool,
     /// How many entries of this task's journal have been read.
     from: usize,
     /// How many entries of the coordinator's journal have been read.
@@ -217,6 +218,7 @@ impl Closing {
     fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
         Ok(Closing {
             task: if info.worker == 0 { Task::Quiescence } else { Task::Done },
+            reads_states: mix::has(params, "state"),
             from: 0,
             decided: 0,
             open: BTreeSet::new(),
@@ -228,7 +230,10 @@ impl Closing {
     }
 
     fn advance(&mut self) {
-        self.task = self.task.next();
+        self.task = match self.task.next() {
+            Task::State(_) if !self.reads_states => Task::Tail,
+            next => next,
+        };
         (self.from, self.failures) = (0, 0);
     }
 

@@ -20,19 +20,21 @@
 //! An entry of a service is `{saga, step, kind}` with kind `apply`, `compensate`,
 //! `null-compensation`, or without effect `refuse`, `blocked`, `repeated`; and, where known, `key`
 //! (the idempotency key), `after` (how many of the decider's records had been written when it was
-//! requested) and the fields that the ledgers name. An entry of the decider is `{saga, kind}` with
+//! requested), `at` (a timestamp) and the fields that the ledgers name. An entry of the decider is `{saga, kind}` with
 //! kind `begin`, `decide` (with `outcome`: `commit` or `abort`), `done` (with `step` and `action`:
 //! `apply` or `compensate`), `end` (with `outcome`: `committed` or `aborted`).
 //!
 //! **What is decided.** Missing effects are reported only for sagas whose end was known before the
-//! journal was read to its end; a wrong order only if it is proven, by one journal or by the chain
-//! of messages (`windows.rs`); conservation within the bounds that sagas in progress leave. So a
+//! journal was read to its end; a wrong order only if it is proven, by one journal, by the chain
+//! of messages (`windows.rs`) or by timestamps (`timestamps.rs`); conservation within the bounds that sagas in progress leave. So a
 //! valid system is not accused because of events that no client read. A `fail`ed order is taken as
-//! the promise that no effect of it remains.
+//! the promise that no effect of it remains. A valid verdict names the orders that are unknown and the
+//! fields that are missing.
 //!
 //! **Cost.** O(n log n) for n operations and entries, the logarithm for pages only; below 100 bytes
 //! an entry in addition to the history.
 
+mod amounts;
 mod case;
 mod definition;
 mod entry;
@@ -46,6 +48,8 @@ mod pages;
 mod picture;
 mod precedence;
 mod tally;
+mod timestamps;
+mod unchecked;
 mod windows;
 
 #[cfg(test)]
@@ -65,6 +69,8 @@ use judge::Judge;
 pub use picture::{Happening, Picture};
 pub use precedence::{Edge, Event};
 use tally::Tally;
+use timestamps::Timestamps;
+use unchecked::Unchecked;
 use windows::Windows;
 
 /// Sagas judged between two checks of the stop flag.
@@ -133,8 +139,10 @@ impl Sagas {
         for rewritten in &evidence.rewritten {
             tally.add("journal-rewritten", || journal_rewritten(history, rewritten));
         }
+        let timestamps = Timestamps::new(history, evidence, &windows);
+        let definition = &self.definition;
         let mut judge =
-            Judge::new(history, &self.definition, evidence, &effects, &records, &windows);
+            Judge::new(history, definition, evidence, &effects, &records, &windows, &timestamps);
         for saga in 0..sagas {
             if saga % BATCH == 0 && limits.stop.is_tripped() {
                 let reason = format!("stopped after {saga} of {sagas} sagas");
@@ -145,7 +153,9 @@ impl Sagas {
         let figures = judge.figures;
         keys::reused_keys(history, evidence, &mut tally);
         let dirty = isolation::dirty_reads(history, &self.definition, evidence, &mut tally);
-        ledger::conservation(history, &self.definition, evidence, &records, &mut tally);
+        let mut unchecked = Unchecked::default();
+        unchecked.orders(&figures, &timestamps);
+        ledger::conservation(history, definition, evidence, &records, &mut tally, &mut unchecked);
 
         let mut missing = evidence.missing.clone();
         if !evidence.decisions.asked {
@@ -171,7 +181,7 @@ impl Sagas {
             Finding::valid(
                 name,
                 format!(
-                    "{} sagas committed and {} were compensated, with {} compensations{none}",
+                    "{} sagas committed and {} were compensated, with {} compensations{none}{unchecked}",
                     figures.committed, figures.aborted, figures.compensations
                 ),
             )
@@ -185,6 +195,8 @@ impl Sagas {
             ("entries", (evidence.effects.saga.len() + evidence.decisions.saga.len()) as u64),
             ("compensations", figures.compensations),
             ("null-compensations", figures.null_compensations),
+            ("unordered-steps", figures.unordered_steps),
+            ("unordered-compensations", figures.unordered_compensations),
             ("dirty-reads", dirty),
             ("states", evidence.states.len() as u64),
         ] {

@@ -27,6 +27,8 @@ pub(super) struct Entry<'h> {
     pub(super) step: Option<&'h str>,
     pub(super) key: Option<&'h str>,
     pub(super) after: u32,
+    /// Its timestamp.
+    pub(super) at: Option<&'h Value>,
     /// All fields of the entry.
     pub(super) fields: &'h BTreeMap<String, Value>,
 }
@@ -74,6 +76,7 @@ impl<'h> Entry<'h> {
                 ));
             }
         };
-        Ok(Entry { saga, kind, step, key, after, fields })
+        let at = fields.get("at").filter(|at| !at.is_nil());
+        Ok(Entry { saga, kind, step, key, after, at, fields })
     }
 }

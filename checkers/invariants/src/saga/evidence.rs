@@ -1,6 +1,6 @@
 //! The sagas of a history, in columns: orders, effects, decisions, final states.
 //!
-//! An effect takes 42 bytes and an entry in the table of idempotency keys, a decider's record 14.
+//! An effect takes 50 bytes and an entry in the table of idempotency keys, a decider's record 14.
 
 use danso_checkers_common::brief::strange;
 use danso_vocab::{History, Op, Status, Value};
@@ -12,6 +12,9 @@ use super::pages::{Page, Pages};
 
 /// No position, row or saga.
 pub(super) const NONE: u32 = u32::MAX;
+
+/// An amount that is missing, or not an integer.
+pub(super) const NO_AMOUNT: i64 = i64::MIN;
 
 /// The effect of a journal entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -35,7 +38,10 @@ pub(super) struct Effects<'h> {
     pub(super) act: Vec<Act>,
     /// How many of the decider's records had been written when this effect was requested.
     pub(super) after: Vec<u32>,
+    pub(super) at: Vec<Option<&'h Value>>,
+    /// [`NONE`] if the entry does not name it.
     pub(super) object: Vec<u32>,
+    /// [`NO_AMOUNT`] if the entry has none.
     pub(super) measure: Vec<i64>,
     pub(super) key: Vec<Option<&'h str>>,
     /// The read that first showed it.
@@ -137,7 +143,7 @@ impl<'h> Evidence<'h> {
                 let value = lent(history, ret);
                 let row = op.row() as u32;
                 if op.f() == "state" {
-                    let Some(value) = value.filter(|v| v.map().is_some()) else {
+                    let Some(value) = value.filter(|v| v.is_nil() || v.map().is_some()) else {
                         return Err(strange(op, "a map"));
                     };
                     all.states.push(State { service, value, row });
@@ -179,7 +185,7 @@ impl<'h> Evidence<'h> {
             + e.row.capacity() * 4
             + e.step.capacity()
             + e.act.capacity()
-            + e.measure.capacity() * 8
+            + (e.measure.capacity() + e.at.capacity()) * 8
             + e.key.capacity() * 16;
         let d = &self.decisions;
         let records = d.saga.capacity() * 4 + d.what.capacity() * 3 + d.row.capacity() * 4;
@@ -275,18 +281,19 @@ impl<'h> Evidence<'h> {
             };
             let ledger = definition.steps[step].ledger.as_ref();
             let object = ledger.and_then(|l| l.object.as_deref());
-            let object = object.and_then(|field| entry.fields.get(field)?.str()).unwrap_or("");
+            let object = object.map_or(Some(""), |field| entry.fields.get(field)?.str());
             let measure = ledger.and_then(|l| l.measure.as_deref());
             let measure = measure.map_or(Some(1), |field| entry.fields.get(field)?.int());
             let saga = self.saga(entry.saga);
-            let object = self.object(object);
+            let object = object.map_or(NONE, |name| self.object(name));
             let effects = &mut self.effects;
             effects.saga.push(saga);
             effects.step.push(step as u8);
             effects.act.push(act);
             effects.after.push(entry.after);
             effects.object.push(object);
-            effects.measure.push(measure.unwrap_or(0));
+            effects.measure.push(measure.unwrap_or(NO_AMOUNT));
+            effects.at.push(entry.at);
             effects.key.push(entry.key);
             effects.row.push(*row);
         }

@@ -33,7 +33,8 @@ pub(super) fn dirty_reads(
             if step.ledger.as_ref().is_none_or(|l| l.object.is_none()) {
                 continue;
             }
-            let open = &mut open[effects.object[at] as usize];
+            // The entry may not name its object.
+            let Some(open) = open.get_mut(effects.object[at] as usize) else { continue };
             match effects.act[at] {
                 Act::Compensate => open.retain(|other| what(*other as usize) != what(at)),
                 Act::Null => {}

@@ -12,6 +12,7 @@ use super::evidence::{Act, Evidence, NONE};
 use super::figure::{Highlight, Missing};
 use super::precedence::Event;
 use super::tally::Tally;
+use super::timestamps::Timestamps;
 use super::windows::Windows;
 
 /// Statistics collected while judging.
@@ -25,6 +26,9 @@ pub(super) struct Figures {
     pub(super) null_compensations: u64,
     /// Sagas that ended too late for missing effects to be judged.
     pub(super) unsettled: u64,
+    /// Sagas in which the order of some steps is unknown, and that of some compensations.
+    pub(super) unordered_steps: u64,
+    pub(super) unordered_compensations: u64,
 }
 
 /// Judges sagas one by one.
@@ -35,6 +39,7 @@ pub(super) struct Judge<'a, 'h> {
     pub(super) effects: &'a Rows,
     pub(super) records: &'a Rows,
     pub(super) windows: &'a Windows,
+    timestamps: &'a Timestamps,
     needs: Vec<u32>,
     /// The journal of each step.
     journal: Vec<u32>,
@@ -52,6 +57,7 @@ impl<'a, 'h> Judge<'a, 'h> {
         effects: &'a Rows,
         records: &'a Rows,
         windows: &'a Windows,
+        timestamps: &'a Timestamps,
     ) -> Judge<'a, 'h> {
         let journal = |step: &super::definition::SagaStep| {
             evidence.journals.iter().position(|j| j.service == step.service).unwrap_or(0) as u32
@@ -63,6 +69,7 @@ impl<'a, 'h> Judge<'a, 'h> {
             effects,
             records,
             windows,
+            timestamps,
             needs: definition.predecessors(),
             journal: definition.steps.iter().map(journal).collect(),
             pivots: definition.of_kind(StepKind::Pivot),
@@ -133,7 +140,9 @@ impl<'a, 'h> Judge<'a, 'h> {
             self.unfounded(&case, tally);
         }
         self.incomplete(&case, tally);
-        self.order(&case, tally);
+        let [steps, compensations] = self.order(&case, tally);
+        self.figures.unordered_steps += u64::from(steps);
+        self.figures.unordered_compensations += u64::from(compensations);
     }
 
     /// Reports effects applied twice, or applied after they were compensated.

@@ -7,47 +7,19 @@
 //! specified. For each service's last state: the held amount is the sum over committed sagas,
 //! within the bounds left by sagas that may have been in progress when it was read (interval
 //! arithmetic).
-
-use std::collections::BTreeSet;
+//!
+//! A difference that a missing field can explain is not an anomaly; the verdict names that field.
 
 use danso_checkers_common::rows::Rows;
-use danso_vocab::lean::IntoTree;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, OpId, Value};
 
+use super::amounts::Amounts;
 use super::definition::{Definition, Ledger, SagaStep};
-use super::evidence::{Act, Evidence, Journal, NONE, State, lent};
+use super::evidence::{Act, Evidence, Journal, NO_AMOUNT, NONE, State, What, lent};
 use super::tally::Tally;
+use super::unchecked::Unchecked;
 
 const NAME: &str = "conservation-violated";
-
-/// The amount of `object` in `field` of a state; a missing field counts as 0.
-fn amount(state: &Value, field: &str, object: &str) -> i64 {
-    let value = state.get(field);
-    match value.and_then(Value::map) {
-        Some(map) => map.get(object).and_then(Value::int).unwrap_or(0),
-        None => value.and_then(Value::int).filter(|_| object.is_empty()).unwrap_or(0),
-    }
-}
-
-/// The amount of `object` that a state reports as held.
-fn held(state: &Value, ledger: &Ledger, object: &str) -> i64 {
-    let part = |(field, off): &(danso_vocab::Name, bool)| {
-        let n = amount(state, field, object);
-        if *off { -n } else { n }
-    };
-    ledger.held.iter().map(part).sum()
-}
-
-/// The objects that occur in a state.
-fn objects<'v>(state: &'v Value, ledger: &'v Ledger) -> BTreeSet<&'v str> {
-    let fields = ledger.held.iter().map(|(f, _)| f).chain(ledger.free.iter().flatten());
-    let names = fields.filter_map(|field| state.get(field)).flat_map(|value| {
-        let keys = value.map().map(|m| m.keys().map(String::as_str));
-        keys.into_iter().flatten().chain(value.int().map(|_| ""))
-    });
-    names.into_tree()
-}
 
 /// Checks all states and effects. O(n + s·o) for n effects and s states of o objects.
 pub(super) fn conservation(
@@ -56,21 +28,21 @@ pub(super) fn conservation(
     evidence: &Evidence<'_>,
     records: &Rows,
     tally: &mut Tally,
+    unchecked: &mut Unchecked,
 ) {
-    for (i, step) in definition.steps.iter().enumerate() {
+    for (number, step) in definition.steps.iter().enumerate() {
         let Some(ledger) = &step.ledger else { continue };
+        let mut audit = Audit { history, evidence, number, step, ledger, tally, unchecked };
         let ours = evidence.states.iter().filter(|s| s.service == step.service);
         let mut states: Vec<&State<'_>> = ours.collect();
-        for state in &states {
-            adds_up(history, step, ledger, state, tally);
-        }
+        states.iter().for_each(|state| audit.adds_up(state));
         if let Some(journal) = evidence.journals.iter().find(|j| j.service == step.service) {
-            follows(history, i, step, evidence, journal, &mut states, tally);
-            moved(history, i, step, evidence, journal, tally);
+            audit.follows(journal, &mut states);
+            audit.moved(journal);
         }
-        let last = states.iter().max_by_key(|s| history.row(s.row as usize).inv_rank());
-        if let Some(last) = last {
-            totals(history, step, evidence, records, last, tally);
+        match states.iter().max_by_key(|s| history.row(s.row as usize).inv_rank()) {
+            Some(last) => audit.totals(records, last),
+            None => unchecked.state(&step.service),
         }
     }
 }
@@ -80,186 +52,231 @@ fn anomaly(because: String, key: &str, ops: Vec<OpId>, explain: Vec<String>) -> 
     Anomaly { name: NAME.into(), key, ops, because, explain, figure: None }
 }
 
-fn adds_up(
-    history: &History,
-    step: &SagaStep,
-    ledger: &Ledger,
-    state: &State<'_>,
-    tally: &mut Tally,
-) {
-    let Some([initial, free]) = &ledger.free else { return };
-    let op = history.row(state.row as usize);
-    for object in objects(state.value, ledger) {
-        let had = amount(state.value, initial, object);
-        let has = amount(state.value, free, object);
-        let gone = held(state.value, ledger, object);
-        let of = if object.is_empty() { String::new() } else { format!(" of {object}") };
-        if had != has + gone {
-            let t = format!(
-                "{} had {had}{of} in the beginning, but {} read {has} free and {gone} held, which \
-                 is {}",
-                step.service,
-                op.id(),
-                has + gone
-            );
-            tally.add(NAME, || anomaly(t, object, vec![op.id()], vec![state.value.to_string()]));
-        } else if has < 0 {
-            let t = format!(
-                "{} gave away more{of} than it had: {} read {has} free",
-                step.service,
-                op.id()
-            );
-            tally.add(NAME, || anomaly(t, object, vec![op.id()], vec![state.value.to_string()]));
-        }
-    }
+/// ` of widget-1`, or nothing for a step without objects.
+fn of(object: &str) -> String {
+    if object.is_empty() { String::new() } else { format!(" of {object}") }
 }
 
-/// Checks that each state matches its journal: folds the journal once for all states.
-fn follows(
-    history: &History,
+/// The checks of one step.
+struct Audit<'a, 'h> {
+    history: &'a History,
+    evidence: &'a Evidence<'h>,
     number: usize,
-    step: &SagaStep,
-    evidence: &Evidence<'_>,
-    journal: &Journal,
-    states: &mut [&State<'_>],
-    tally: &mut Tally,
-) {
-    let Some(ledger) = &step.ledger else { return };
-    let includes = |s: &&State<'_>| s.value.get("journal").and_then(Value::int).unwrap_or(-1);
-    states.sort_on(includes);
-    let mut net = vec![0_i64; evidence.objects.len()];
-    let (mut at, effects) = (journal.range.start, &evidence.effects);
-    for state in states.iter() {
-        let Ok(count) = usize::try_from(includes(state)) else { continue };
-        if journal.range.start + count > journal.range.end {
-            continue; // it includes entries that no client read
+    step: &'a SagaStep,
+    ledger: &'a Ledger,
+    tally: &'a mut Tally,
+    unchecked: &'a mut Unchecked,
+}
+
+impl<'a> Audit<'a, '_> {
+    fn amounts(&self, state: &State<'a>) -> Amounts<'a> {
+        Amounts { state: state.value, ledger: self.ledger }
+    }
+
+    fn id(&self, row: u32) -> OpId {
+        self.history.row(row as usize).id()
+    }
+
+    fn report(&mut self, state: &State<'_>, object: &str, because: String) {
+        let ops = vec![self.id(state.row)];
+        self.tally.add(NAME, || anomaly(because, object, ops, vec![state.value.to_string()]));
+    }
+
+    fn state_lacks(&mut self, field: &str) {
+        self.unchecked.field(&format!("the state of {}", self.step.service), field);
+    }
+
+    /// The amount of these objects that a state reports as held, if it is certainly outside the range.
+    fn held_outside(
+        &mut self,
+        state: &State<'a>,
+        objects: &[&str],
+        (least, most): (i128, i128),
+    ) -> Option<i128> {
+        let held = self.amounts(state).held(objects);
+        if !held.may_be(least, most) {
+            return Some(held.known);
         }
-        while at < journal.range.start + count {
-            let sign = match effects.act[at] {
-                Act::Apply => 1,
-                Act::Compensate => -1,
-                Act::Null | Act::Idle => 0,
+        if !(least..=most).contains(&held.known) || held.missing.len() == self.ledger.held.len() {
+            held.missing.iter().for_each(|(field, _)| self.state_lacks(field));
+        }
+        None
+    }
+
+    fn adds_up(&mut self, state: &State<'a>) {
+        let Some([initial, free]) = &self.ledger.free else { return };
+        let (amounts, service, id) = (self.amounts(state), &self.step.service, self.id(state.row));
+        for field in [initial, free].into_iter().filter(|field| amounts.get(field, "").is_none()) {
+            self.state_lacks(field);
+        }
+        for object in amounts.objects() {
+            let of = of(object);
+            let Some(has) = amounts.get(free, object) else {
+                self.state_lacks(free);
+                continue;
             };
-            if usize::from(effects.step[at]) == number {
-                net[effects.object[at] as usize] += sign * effects.measure[at];
+            let had = amounts.get(initial, object);
+            let outside = match had {
+                Some(had) => self.held_outside(state, &[object], (had - has, had - has)),
+                None => {
+                    self.state_lacks(initial);
+                    None
+                }
+            };
+            if let Some((had, gone)) = had.zip(outside) {
+                let because = format!(
+                    "{service} had {had}{of} in the beginning, but {id} read {has} free and {gone} \
+                     held, which is {}",
+                    has + gone
+                );
+                self.report(state, object, because);
+            } else if has < 0 {
+                let because =
+                    format!("{service} gave away more{of} than it had: {id} read {has} free");
+                self.report(state, object, because);
             }
-            at += 1;
         }
-        let op = history.row(state.row as usize);
-        let mut seen = objects(state.value, ledger);
-        seen.extend(net.iter().zip(&evidence.objects).filter(|(n, _)| **n != 0).map(|(_, o)| *o));
-        for object in seen {
-            let says = held(state.value, ledger, object);
-            let did = evidence.find_object(object).map_or(0, |id| net[id as usize]);
-            if says == did {
+    }
+
+    /// Whether an effect of this step changes amounts, and in which direction.
+    fn sign(&self, at: usize) -> Option<i128> {
+        let effects = &self.evidence.effects;
+        match effects.act[at] {
+            _ if usize::from(effects.step[at]) != self.number => None,
+            Act::Apply => Some(1),
+            Act::Compensate => Some(-1),
+            Act::Null | Act::Idle => None,
+        }
+    }
+
+    /// Checks that each state matches its journal: folds the journal once for all states.
+    fn follows(&mut self, journal: &Journal, states: &mut [&State<'a>]) {
+        let includes = |s: &State<'_>| usize::try_from(s.value.get("journal")?.int()?).ok();
+        states.sort_by_key(|state| includes(state));
+        let Evidence { effects, objects, .. } = self.evidence;
+        let mut net = vec![0_i128; objects.len()];
+        let mut done = journal.range.start;
+        for state in states.iter() {
+            // It may include entries that no client read.
+            let Some(count) = includes(state).filter(|count| *count <= journal.range.len()) else {
+                continue;
+            };
+            for at in std::mem::replace(&mut done, journal.range.start + count)..done {
+                let Some(sign) = self.sign(at) else { continue };
+                if effects.object[at] == NONE || effects.measure[at] == NO_AMOUNT {
+                    return; // the sums are unknown from here on
+                }
+                net[effects.object[at] as usize] += sign * i128::from(effects.measure[at]);
+            }
+            let mut seen = self.amounts(state).objects();
+            seen.extend(net.iter().zip(objects).filter(|(n, _)| **n != 0).map(|(_, o)| *o));
+            for object in seen {
+                let did = self.evidence.find_object(object).map_or(0, |id| net[id as usize]);
+                let Some(says) = self.held_outside(state, &[object], (did, did)) else { continue };
+                let because = format!(
+                    "{} holds {says}{} as {} read, but the first {count} entries of its journal add \
+                     up to {did}",
+                    self.step.service,
+                    of(object),
+                    self.id(state.row)
+                );
+                self.report(state, object, because);
+            }
+        }
+    }
+
+    /// Checks that every effect moved the amount and the object that its order specified.
+    fn moved(&mut self, journal: &Journal) {
+        let (evidence, step, effects) = (self.evidence, self.step, &self.evidence.effects);
+        let place = format!("the journal of {}", step.service);
+        let (measure, object) = (self.ledger.measure.as_deref(), self.ledger.object.as_deref());
+        for at in journal.range.clone() {
+            let Some(sign) = self.sign(at) else { continue };
+            let did = Some(effects.measure[at]).filter(|amount| *amount != NO_AMOUNT);
+            let on = evidence.objects.get(effects.object[at] as usize).copied();
+            let lacks = [object.filter(|_| on.is_none()), measure.filter(|_| did.is_none())];
+            lacks.into_iter().flatten().for_each(|field| self.unchecked.field(&place, field));
+            let row = evidence.orders[effects.saga[at] as usize].row;
+            if row == NONE {
                 continue;
             }
-            let of = if object.is_empty() { String::new() } else { format!(" of {object}") };
-            let t = format!(
-                "{} holds {says}{of} as {} read, but the first {count} entries of its journal add \
-                 up to {did}",
-                step.service,
-                op.id()
-            );
-            tally.add(NAME, || anomaly(t, object, vec![op.id()], vec![state.value.to_string()]));
-        }
-    }
-}
-
-/// Checks that every effect moved the amount and the object that its order specified.
-fn moved(
-    history: &History,
-    number: usize,
-    step: &SagaStep,
-    evidence: &Evidence<'_>,
-    journal: &Journal,
-    tally: &mut Tally,
-) {
-    let Some(ledger) = &step.ledger else { return };
-    let effects = &evidence.effects;
-    for at in journal.range.clone() {
-        let row = evidence.orders[effects.saga[at] as usize].row;
-        let acts = matches!(effects.act[at], Act::Apply | Act::Compensate);
-        if row == NONE || !acts || usize::from(effects.step[at]) != number {
-            continue;
-        }
-        let order = history.row(row as usize);
-        let Some(arg) = lent(history, order.arg_id()) else { continue };
-        let wanted = ledger.measure.as_deref().map(|field| arg.get(field).and_then(Value::int));
-        let on = ledger.object.as_deref().and_then(|field| arg.get(field)?.str()).unwrap_or("");
-        let (did, object) = (effects.measure[at], evidence.objects[effects.object[at] as usize]);
-        if wanted.is_none_or(|w| w.is_none_or(|w| w == did)) && on == object {
-            continue;
-        }
-        let saga = evidence.sagas[effects.saga[at] as usize];
-        let wanted = wanted.flatten().map_or(String::new(), |w| format!("{w} "));
-        let t = format!(
-            "{} of saga {saga} moved {did} {object} (position {} of the journal of {}), but {} \
-             ordered {wanted}{on}",
-            if effects.act[at] == Act::Apply { &step.name } else { &step.undo },
-            at - journal.range.start,
-            step.service,
-            order.id()
-        );
-        let read = history.row(effects.row[at] as usize).id();
-        let explain = vec![format!("ordered by {order}")];
-        tally.add(NAME, || anomaly(t, saga, vec![order.id(), read], explain));
-    }
-}
-
-/// Checks that the last state holds what committed sagas ordered.
-fn totals(
-    history: &History,
-    step: &SagaStep,
-    evidence: &Evidence<'_>,
-    records: &Rows,
-    state: &State<'_>,
-    tally: &mut Tally,
-) {
-    let Some(ledger) = &step.ledger else { return };
-    let op = history.row(state.row as usize);
-    let known = |row: u32| history.row(row as usize).res_rank() < op.inv_rank();
-    let (mut least, mut most, mut under_way) = (0_i64, 0_i64, 0_u64);
-    for (saga, order) in evidence.orders.iter().enumerate() {
-        let records = records.of(saga as u32);
-        if order.row == NONE {
-            if !records.is_empty() {
-                return; // the amount that this saga moves is unknown
+            let order = self.history.row(row as usize);
+            let ordered = |field: Option<&str>| lent(self.history, order.arg_id())?.get(field?);
+            let wanted = ordered(measure).and_then(Value::int);
+            let named = ordered(object).and_then(Value::str);
+            let lacks = [object.filter(|_| named.is_none()), measure.filter(|_| wanted.is_none())];
+            lacks.into_iter().flatten().for_each(|field| self.unchecked.field("orders", field));
+            if did.zip(wanted).is_none_or(|(a, b)| a == b)
+                && on.zip(named).is_none_or(|(a, b)| a == b)
+            {
+                continue;
             }
-            continue;
-        }
-        let arg = lent(history, history.row(order.row as usize).arg_id());
-        let moves = match &ledger.measure {
-            None => Some(1),
-            Some(field) => arg.and_then(|arg| arg.get(field)?.int()),
-        };
-        let Some(moves) = moves.filter(|m| *m >= 0) else { return };
-        use super::evidence::What;
-        let ended = |what: What| {
-            let at = records.iter().find(|r| evidence.decisions.what[**r as usize] == what);
-            at.is_some_and(|at| known(evidence.decisions.row[*at as usize]))
-        };
-        if (order.committed && known(order.row)) || ended(What::Committed) {
-            least += moves;
-            most += moves;
-        } else if !ended(What::Aborted)
-            && history.row(order.row as usize).inv_rank() < op.res_rank()
-        {
-            most += moves;
-            under_way += 1;
+            let what = |amount: Option<i64>, object: Option<&str>| {
+                let words =
+                    amount.map(|it| it.to_string()).into_iter().chain(object.map(Into::into));
+                words.collect::<Vec<String>>().join(" ")
+            };
+            let saga = evidence.sagas[effects.saga[at] as usize];
+            let because = format!(
+                "{} of saga {saga} moved {} (position {} of {place}), but {} ordered {}",
+                if sign > 0 { &step.name } else { &step.undo },
+                what(did, on),
+                at - journal.range.start,
+                order.id(),
+                what(wanted, named)
+            );
+            let ops = vec![order.id(), self.id(effects.row[at])];
+            self.tally
+                .add(NAME, || anomaly(because, saga, ops, vec![format!("ordered by {order}")]));
         }
     }
-    let holds: i64 =
-        objects(state.value, ledger).iter().map(|o| held(state.value, ledger, o)).sum();
-    if (least..=most).contains(&holds) {
-        return;
+
+    /// Checks that the last state holds what committed sagas ordered.
+    fn totals(&mut self, records: &Rows, state: &State<'a>) {
+        let (history, evidence) = (self.history, self.evidence);
+        let op = history.row(state.row as usize);
+        let known = |row: u32| history.row(row as usize).res_rank() < op.inv_rank();
+        let (mut least, mut most, mut under_way) = (0_i128, 0_i128, 0_u64);
+        for (saga, order) in evidence.orders.iter().enumerate() {
+            let records = records.of(saga as u32);
+            if order.row == NONE {
+                if !records.is_empty() {
+                    return; // the amount that this saga moves is unknown
+                }
+                continue;
+            }
+            let arg = lent(history, history.row(order.row as usize).arg_id());
+            let moves = match &self.ledger.measure {
+                None => 1,
+                Some(field) => match arg.and_then(|arg| arg.get(field)?.int()) {
+                    Some(moves @ 0..) => i128::from(moves),
+                    Some(_) => return,
+                    None => return self.unchecked.field("orders", field),
+                },
+            };
+            let ended = |what: What| {
+                let at = records.iter().find(|r| evidence.decisions.what[**r as usize] == what);
+                at.is_some_and(|at| known(evidence.decisions.row[*at as usize]))
+            };
+            if (order.committed && known(order.row)) || ended(What::Committed) {
+                least += moves;
+                most += moves;
+            } else if !ended(What::Aborted)
+                && history.row(order.row as usize).inv_rank() < op.res_rank()
+            {
+                most += moves;
+                under_way += 1;
+            }
+        }
+        let objects: Vec<&str> = self.amounts(state).objects().into_iter().collect();
+        let Some(holds) = self.held_outside(state, &objects, (least, most)) else { return };
+        let because = format!(
+            "{} holds {holds} in all as {} read, but sagas that had committed ordered {least}, and the \
+             {under_way} others that may have been in progress explain at most {} more",
+            self.step.service,
+            op.id(),
+            most - least
+        );
+        self.report(state, "", because);
     }
-    let t = format!(
-        "{} holds {holds} in all as {} read, but sagas that had committed ordered {least}, and the \
-         {under_way} others that may have been in progress explain at most {} more",
-        step.service,
-        op.id(),
-        most - least
-    );
-    tally.add(NAME, || anomaly(t, "", vec![op.id()], vec![state.value.to_string()]));
 }

@@ -3,11 +3,12 @@
 //!
 //! Required, if both events exist, for a step i that j needs: T_i before T_j; T_i before C_i; T_j
 //! before C_i; C_j before C_i; the beginning before every T; every T before the decision to commit;
-//! the decision to abort before every C. Proven: the windows of `windows.rs`, and positions in one
-//! journal. A legal total order exists exactly if the two together have no cycle.
+//! the decision to abort before every C. Proven: the windows of `windows.rs`, positions in one
+//! journal, and the timestamps of `timestamps.rs`. A legal total order exists exactly if the two together have no cycle.
 
 use super::case::{Case, steps};
 use super::evidence::{Act, NONE};
+use super::timestamps::Timestamps;
 use super::windows::Windows;
 
 /// An event of a saga.
@@ -43,7 +44,7 @@ pub enum Edge {
     Decision,
     /// Both events are in one journal, in this order.
     Journal,
-    /// The decider's records prove this order.
+    /// The decider's records or timestamps prove this order.
     HappensBefore,
 }
 
@@ -77,6 +78,14 @@ pub(super) struct Node {
     pub(super) journal: u32,
     low: u32,
     high: u32,
+    time: Option<i128>,
+}
+
+impl Node {
+    /// Whether only timestamps can show that this event came before the other one.
+    pub(super) fn needs_timestamps(&self, later: &Node) -> bool {
+        self.journal != later.journal && self.high >= later.low
+    }
 }
 
 /// A saga's events, few enough for masks of 64 bits.
@@ -91,7 +100,7 @@ impl<'a> Precedence<'a> {
     /// service of each, `retriable` the steps that may be applied after the decision to commit.
     pub(super) fn new(
         case: &Case,
-        windows: &Windows,
+        (windows, timestamps): (&Windows, &Timestamps),
         needs: &'a [u32],
         journal: &[u32],
         retriable: u32,
@@ -107,14 +116,15 @@ impl<'a> Precedence<'a> {
             for i in steps(case.has[act as usize]) {
                 let at = case.first[act as usize][i];
                 let (low, high) = (windows.low[at as usize], windows.high[at as usize]);
-                nodes.push(Node { event: event(i as u8), at, journal: journal[i], low, high });
+                let (event, time) = (event(i as u8), timestamps.get(at));
+                nodes.push(Node { event, at, journal: journal[i], low, high, time });
             }
         }
         for (event, at) in
             [(Event::Begin, case.begin), (Event::Commit, case.commit), (Event::Abort, case.abort)]
         {
             if at != NONE {
-                nodes.push(Node { event, at, journal: NONE, low: at + 1, high: at });
+                nodes.push(Node { event, at, journal: NONE, low: at + 1, high: at, time: None });
             }
         }
         Precedence { nodes, needs, retriable }
@@ -125,7 +135,18 @@ impl<'a> Precedence<'a> {
         if a.journal == b.journal {
             return (a.at < b.at).then_some(Edge::Journal);
         }
-        (a.high < b.low).then_some(Edge::HappensBefore)
+        let is_earlier = a.time.zip(b.time).is_some_and(|(a, b)| a < b);
+        (a.high < b.low || is_earlier).then_some(Edge::HappensBefore)
+    }
+
+    /// Whether one of these rules applies to two events whose order is unknown.
+    pub(super) fn is_unproven(&self, rules: &[Edge]) -> bool {
+        self.nodes.iter().any(|a| {
+            self.nodes.iter().any(|b| {
+                self.required(a.event, b.event).is_some_and(|rule| rules.contains(&rule))
+                    && self.observed(a, b).is_none()
+            })
+        })
     }
 
     /// The rule that requires `a` before `b`, if there is one.

@@ -4,6 +4,7 @@
 mod anomalies;
 mod figures;
 mod limits;
+mod missing;
 mod oracle;
 mod random;
 mod simulate;

@@ -8,8 +8,9 @@ use super::super::tally::Tally;
 use super::Judge;
 
 impl Judge<'_, '_> {
-    /// S3, S6, S7 and decisions in the wrong order.
-    pub(super) fn order(&self, case: &Case, tally: &mut Tally) {
+    /// S3, S6, S7 and decisions in the wrong order. Returns whether the order of some steps is
+    /// unknown, and that of some compensations.
+    pub(super) fn order(&self, case: &Case, tally: &mut Tally) -> [bool; 2] {
         let precedence = self.precedence(case);
         let mut reported = false;
         for (first, second, why) in precedence.contradictions() {
@@ -22,7 +23,8 @@ impl Judge<'_, '_> {
             }
             reported = true;
             let (a, b) = (self.words(first.event), self.words(second.event));
-            let t = format!("saga {}: {b} came before {a}", self.saga(case));
+            let by = if second.needs_timestamps(&first) { ", by their timestamps" } else { "" };
+            let t = format!("saga {}: {b} came before {a}{by}", self.saga(case));
             let guilt = Highlight::Against(first.event, second.event);
             self.blame(tally, anomaly(why, first.event), case, t, &guilt);
         }
@@ -59,6 +61,10 @@ impl Judge<'_, '_> {
             );
             self.blame(tally, name, case, t, &Highlight::Cycle);
         }
+        [
+            precedence.is_unproven(&[Edge::ProgramOrder]),
+            precedence.is_unproven(&[Edge::ReverseOrder, Edge::NoLateStep]),
+        ]
     }
 }
 

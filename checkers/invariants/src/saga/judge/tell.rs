@@ -73,7 +73,8 @@ impl<'h> Judge<'_, 'h> {
     }
 
     pub(super) fn precedence(&self, case: &Case) -> Precedence<'_> {
-        Precedence::new(case, self.windows, &self.needs, &self.journal, self.retriable)
+        let known = (self.windows, self.timestamps);
+        Precedence::new(case, known, &self.needs, &self.journal, self.retriable)
     }
 
     pub(super) fn words(&self, event: Event) -> String {

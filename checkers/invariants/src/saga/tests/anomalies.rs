@@ -28,7 +28,9 @@ fn shows(story: Story, names: &[&str]) {
 fn a_sound_business_is_valid() {
     let finding = business().finding();
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
-    assert_eq!(finding.reason, "2 sagas committed and 2 were compensated, with 2 compensations");
+    let want = "2 sagas committed and 2 were compensated, with 2 compensations; conservation was not \
+                checked for inventory, payment and shipping, since no `state` was read";
+    assert_eq!(finding.reason, want);
 }
 
 #[test]
@@ -292,6 +294,7 @@ fn stock(initial: i64, free: i64, reserved: i64, journal: i64) -> Value {
     Value::from_entries([
         ("initial", of(initial)),
         ("stock", of(free)),
+        ("sold", of(0)),
         ("reserved", of(reserved)),
         ("journal", journal.into()),
     ])
