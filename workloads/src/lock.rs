@@ -11,6 +11,9 @@
 //! until it releases it, as most programs do, and it always releases it: so a holder that lingers
 //! and the client that acquired the lock in the meantime are two holders.
 //!
+//! **Simpler locks.** `mix` may leave out `write`, `read` and, if leases expire, `release`. If `acquire`
+//! returns no token, the argument of `release` is `{owner}`.
+//!
 //! **Values.** Worker *w* of *n* writes *w*, *w* + *n*, *w* + 2*n*…, each to the resource with the
 //! same name as its lock.
 
@@ -33,8 +36,13 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
     closing: |params, info| {
-        let reads = (0..locks(params)?).map(|n| Call::new("read", ()).on(lock(n)));
-        Ok(Box::new(AskEach::new(info, reads.collect())))
+        let load = Load::new(params, info)?;
+        let calls = match load.reads {
+            // The others may still be held.
+            0 => vec![load.acquire(lock(load.locks))],
+            _ => (0..load.locks).map(|n| Call::new("read", ()).on(lock(n))).collect(),
+        };
+        Ok(Box::new(AskEach::new(info, calls)))
     },
     checkers: |params| {
         let lease = match forgets(params) {
@@ -49,10 +57,14 @@ pub const WORKLOAD: Workload = Workload {
 const OPS: &[OpSpec] = &[
     OpSpec {
         f: "acquire",
-        about: "take the lock until its lease expires: the fencing token",
+        about: "{owner ttl-ms}: take the lock until its lease expires: the fencing token, or nil",
         reads: false,
     },
-    OpSpec { f: "release", about: "release the lock with this token", reads: false },
+    OpSpec {
+        f: "release",
+        about: "release the lock with this token; {owner} if there is none",
+        reads: false,
+    },
     OpSpec {
         f: "write",
         about: "{token value}: write to the resource that the lock protects",
@@ -78,7 +90,20 @@ const PARAMS: &[ParamSpec] = &[
         about: "when clients stop using a lock: when its `lease` expires, or only at its `release`",
         default: || "lease".into(),
     },
+    ParamSpec {
+        name: "mix",
+        about: "how often to acquire and to read, relative to each other; holders write and release unless that is 0",
+        default: default_mix,
+    },
 ];
+
+fn default_mix() -> Value {
+    let weights = [("acquire", 2), ("release", 1), ("write", 1), ("read", 1)];
+    Value::from_entries(weights.map(|(f, weight)| (f, Value::Int(weight))))
+}
+
+/// How long a holder that does not write keeps its lock, at most.
+const HOLD: Duration = Duration::from_millis(50);
 
 fn lock(number: u64) -> Value {
     Value::Str(format!("l{number}"))
@@ -106,6 +131,8 @@ fn forgets(params: &Params) -> Result<bool, ParamError> {
 enum Plan {
     /// Wait until the lease has expired.
     Linger,
+    /// Keep the lock for a moment.
+    Hold,
     /// Write this many times.
     Write(u64),
     /// Release the lock.
@@ -115,7 +142,7 @@ enum Plan {
 /// A lock that this worker acquired.
 struct Held {
     lock: Value,
-    token: i64,
+    token: Option<i64>,
     plan: Plan,
 }
 
@@ -124,17 +151,37 @@ struct Load {
     lease: Duration,
     linger: u64,
     forgets: bool,
+    /// The weights of `acquire` and `read`.
+    acquires: u64,
+    reads: u64,
+    releases: bool,
+    writes: bool,
     owner: Value,
     value: i64,
     step: i64,
     held: Option<Held>,
     /// The lock that was just acquired, and its token.
-    got: Option<(Value, i64)>,
+    got: Option<(Value, Option<i64>)>,
 }
 
 impl Load {
     fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+        // Plans of earlier releases have no mix.
+        let usual = Params::stored([("mix".to_owned(), default_mix())].into());
+        let weights = mix::weights(if params.get("mix").is_nil() { &usual } else { params }, OPS)?;
+        let [acquires, releases, writes, reads] = std::array::from_fn(|op| weights[op]);
+        if acquires == 0 {
+            return Err(mix::bad(params, "mix", "a map in which `acquire` is not 0"));
+        }
+        if releases == 0 && !forgets(params)? {
+            let want = "a map in which `release` is not 0, since held-until is `release`";
+            return Err(mix::bad(params, "mix", want));
+        }
         Ok(Load {
+            acquires,
+            reads,
+            releases: releases > 0,
+            writes: writes > 0,
             locks: locks(params)?,
             lease: lease(params)?,
             linger: params.int("linger", 0..=100)? as u64,
@@ -147,9 +194,23 @@ impl Load {
         })
     }
 
-    fn write(&mut self, lock: Value, token: i64) -> Step {
+    fn acquire(&self, lock: Value) -> Call {
+        let ttl = i64::try_from(self.lease.as_millis()).unwrap_or(i64::MAX);
+        let arg = Value::from_entries([("owner", self.owner.clone()), ("ttl-ms", ttl.into())]);
+        Call::new("acquire", arg).on(lock)
+    }
+
+    /// What a holder does when it has finished. One whose lock has no token may not expire, so it
+    /// always releases it.
+    fn finish(&self, token: Option<i64>, rng: &mut Rng) -> Option<Plan> {
+        let releases = self.releases && (!self.forgets || token.is_none() || rng.chance(9, 10));
+        releases.then_some(Plan::Release)
+    }
+
+    fn write(&mut self, lock: Value, token: Option<i64>) -> Step {
         self.value += self.step;
-        let arg = Value::from_entries([("token", token.into()), ("value", self.value.into())]);
+        let token = token.map_or(Value::Nil, Value::Int);
+        let arg = Value::from_entries([("token", token), ("value", self.value.into())]);
         Step::Invoke(Call::new("write", arg).on(lock))
     }
 }
@@ -158,45 +219,56 @@ impl Generator for Load {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if let Some((lock, token)) = self.got.take() {
             let lingers = rng.chance(self.linger, 100);
-            let plan = if lingers { Plan::Linger } else { Plan::Write(rng.between(1, 3)) };
+            let plan = match (lingers, self.writes) {
+                (true, _) => Plan::Linger,
+                (false, true) => Plan::Write(rng.between(1, 3)),
+                (false, false) => Plan::Hold,
+            };
             self.held = Some(Held { lock, token, plan });
         }
         let Some(Held { lock, token, plan }) = self.held.take() else {
             let lock = lock(rng.below(self.locks));
-            if rng.chance(1, 3) {
+            if rng.chance(self.reads, self.reads + self.acquires) {
                 return Step::Invoke(Call::new("read", ()).on(lock));
             }
-            let ttl = i64::try_from(self.lease.as_millis()).unwrap_or(i64::MAX);
-            let arg = Value::from_entries([("owner", self.owner.clone()), ("ttl-ms", ttl.into())]);
-            return Step::Invoke(Call::new("acquire", arg).on(lock));
+            return Step::Invoke(self.acquire(lock));
         };
         match plan {
             Plan::Linger => {
-                self.held = Some(Held { lock, token, plan: Plan::Write(1) });
+                let next = if self.writes { Some(Plan::Write(1)) } else { self.finish(token, rng) };
+                self.held = next.map(|plan| Held { lock, token, plan });
                 Step::Wait(self.lease + self.lease / 4)
+            }
+            Plan::Hold => {
+                self.held = self.finish(token, rng).map(|plan| Held { lock, token, plan });
+                Step::Wait(HOLD.min(self.lease / 4) * rng.between(1, 10) as u32 / 10)
             }
             Plan::Write(times) => {
                 let next = match times {
                     2.. => Some(Plan::Write(times - 1)),
-                    _ => (!self.forgets || rng.chance(9, 10)).then_some(Plan::Release),
+                    _ => self.finish(token, rng),
                 };
                 self.held = next.map(|plan| Held { lock: lock.clone(), token, plan });
                 self.write(lock, token)
             }
-            Plan::Release => Step::Invoke(Call::new("release", token).on(lock)),
+            Plan::Release => {
+                let owner = || Value::from_entries([("owner", self.owner.clone())]);
+                Step::Invoke(Call::new("release", token.map_or_else(owner, Value::Int)).on(lock))
+            }
         }
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
         match (&*call.f, outcome) {
-            ("acquire", Outcome::Ok(ret)) => {
+            ("acquire", Outcome::Ok(ret)) if ret.bool() != Some(false) => {
                 let token = ret.get("token").unwrap_or(ret).int();
-                self.got = call.key.clone().zip(token);
+                self.got = call.key.clone().map(|lock| (lock, token));
             }
-            // After a write that failed or has an unknown outcome the worker does not write again …
-            ("write", Outcome::Fail(_) | Outcome::Info(_)) if self.forgets => self.held = None,
-            // … but with `held-until = "release"` it still releases the lock.
+            // After a write that failed or has an unknown outcome the worker does not write again.
+            // With `held-until = "release"`, or without a token, it still releases the lock.
             ("write", Outcome::Fail(_) | Outcome::Info(_)) => {
+                let expires = |held: &Held| self.forgets && held.token.is_some();
+                self.held = self.held.take().filter(|held| self.releases && !expires(held));
                 self.held.iter_mut().for_each(|held| held.plan = Plan::Release);
             }
             _ => {}
@@ -248,6 +320,30 @@ mod tests {
         }
         assert!(acquired > 300 && released > acquired * 8 / 10, "{released} of {acquired}");
         assert!((acquired / 10..acquired / 3).contains(&lingered), "{lingered} of {acquired}");
+    }
+
+    #[test]
+    fn a_lock_without_tokens_and_resource_is_acquired_and_released() {
+        let mix = Value::from_entries([("acquire", 1.into()), ("release", 1.into())]);
+        let params = Params::complete(PARAMS, &[("mix".to_owned(), mix)].into()).unwrap();
+        let info = WorkerInfo { worker: 0, workers: 2, nodes: 3 };
+        let mut load = (WORKLOAD.generator)(&params, info).unwrap();
+        let (mut rng, mut held, mut released) = (Rng::new(7), None, 0);
+        for made in 0..1_000 {
+            let Step::Invoke(call) = load.next(&mut rng) else { continue };
+            let ret = [Value::Nil, true.into(), false.into()][made % 5 % 3].clone();
+            if call.f == "release" {
+                assert_eq!((&call.key, call.arg.get("owner")), (&held.take(), Some(&"w0".into())));
+                released += 1;
+            } else {
+                assert_eq!((&*call.f, &held), ("acquire", &None));
+                held = call.key.clone().filter(|_| ret != false.into());
+            }
+            load.observe(&call, &Outcome::Ok(ret));
+        }
+        assert!(released > 100, "{released}");
+        let closing = (WORKLOAD.closing)(&params, info).unwrap().next(&mut rng);
+        assert!(matches!(closing, Step::Invoke(call) if call.f == "acquire"));
     }
 
     #[test]

@@ -145,3 +145,46 @@ fn checkers_accept_calls_of_unknown_outcome() {
         }
     }
 }
+
+/// A client that lacks an operation gets the advice to use this mix.
+#[test]
+fn a_mix_without_an_operation_is_offered_only_if_it_works() {
+    let mut optional = Vec::new();
+    for workload in WORKLOADS {
+        for op in workload.ops {
+            let Some(mix) = mix_without(workload, &BTreeMap::new(), &[op.f]) else { continue };
+            optional.push(format!("{} {}", workload.name, op.f));
+            let params = Params::complete(workload.params, &[("mix".to_owned(), mix)].into());
+            let params = params.unwrap();
+            for (worker, make) in
+                (0..8).flat_map(|n| [(n, workload.generator), (n, workload.closing)])
+            {
+                let mut generator =
+                    make(&params, WorkerInfo { worker, workers: 8, nodes: 3 }).unwrap();
+                let mut rng = Rng::new(worker.into());
+                for n in 0..1_000 {
+                    let Step::Invoke(call) = generator.next(&mut rng) else { continue };
+                    assert_ne!(call.f, op.f, "{}", workload.name);
+                    let outcome = match rng.below(6) {
+                        0 => Outcome::Info("timeout".into()),
+                        1 => Outcome::Fail("refused".into()),
+                        2 => Outcome::Ok(Value::List(Vec::new())),
+                        3 => Outcome::Ok(Value::from_entries([
+                            ("value", n.into()),
+                            ("delivery", n.into()),
+                        ])),
+                        _ => Outcome::Ok(n.into()),
+                    };
+                    generator.observe(&call, &outcome);
+                }
+            }
+        }
+    }
+    let has = |words: &str| optional.iter().any(|it| it == words);
+    for words in ["lock write", "lock read", "lock release", "register cas", "saga-orders state"] {
+        assert!(has(words), "{words}: {optional:?}");
+    }
+    for words in ["lock acquire", "register read", "set add", "saga-orders journal", "echo echo"] {
+        assert!(!has(words), "{words}: {optional:?}");
+    }
+}

@@ -205,15 +205,10 @@ fn declared(spec: &Spec, own: &Overrides, kind: &'static Kind) -> anyhow::Result
             let why = no_such("operation", odd, &known);
             return Err(spec.blame(Some(About::Setting(path.into())), &format!("{name}: {why}")));
         }
-        if let Some(op) = ops.into_iter().find(|op| asked(op) && !speaks.iter().any(|s| s == op)) {
+        let missing: Vec<&str> = ops.filter(|op| !speaks.iter().any(|s| s == op)).collect();
+        if let Some(op) = missing.iter().find(|op| asked(op)) {
             let about = About::Setting(["client", "ops"].map(str::to_owned).into());
-            return Err(spec.blame(
-                Some(about),
-                &format!(
-                    "there is no `{op}`, which the workload {name} asks for: say how to {op}, or \
-                     leave it out of params.mix"
-                ),
-            ));
+            return Err(spec.blame(Some(about), &missing_op(workload, &params, op, &missing)));
         }
         if let Some(entry) = missing_entry(workload, &params, speaks) {
             let about = About::Setting(["client", "ops", "txn"].map(str::to_owned).into());
@@ -223,6 +218,28 @@ fn declared(spec: &Spec, own: &Overrides, kind: &'static Kind) -> anyhow::Result
     }
     let (target, nodes) = (built.target, built.nodes);
     Ok(ResolvedTest { target, nodes, options, workload, params, network: kind.network })
+}
+
+/// The error for a client that lacks these operations, of which the test asks for `first`.
+fn missing_op(
+    workload: &Workload,
+    params: &BTreeMap<String, Value>,
+    first: &str,
+    missing: &[&str],
+) -> String {
+    let without = |ops: &[&str]| danso_workloads::mix_without(workload, params, ops);
+    let name = workload.name;
+    if let Some(Value::Map(mix)) = without(missing) {
+        let weights: Vec<String> =
+            mix.iter().map(|(f, weight)| format!("{f} = {weight}")).collect();
+        return format!(
+            "there is no `{first}`, which the workload {name} asks for: say how to {first}, or \
+             leave it out with params.mix = {{ {} }}",
+            weights.join(", ")
+        );
+    }
+    let op = missing.iter().find(|op| without(&[op]).is_none()).unwrap_or(&first);
+    format!("there is no `{op}`, which the workload {name} needs: say how to {op}")
 }
 
 /// The entry of `[client.ops.txn]` for a micro-operation of this workload, if the client has only

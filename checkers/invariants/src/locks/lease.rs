@@ -8,7 +8,8 @@
 //!
 //! **Tokens** (Kleppmann, *How to do distributed locking*, 2016; Burrows, OSDI 2006 §2.4:
 //! sequencers). A lock acquired after another acquisition had ended has a greater token, and no
-//! token is issued twice.
+//! token is issued twice. Tokens are optional: without them a release belongs to the last acquisition
+//! of its `owner` or its process, and the verdict says that they were not checked.
 //!
 //! **The resource** accepts no write with a smaller token than one it has accepted: none that
 //! begins after a write with a greater token was acknowledged or read.
@@ -74,10 +75,21 @@ impl Checker for LeaseLock {
         let finding = ledger.finding(self.name(), |ledger| {
             let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
             let [acquired, accepted] = ["acquired", "accepted"].map(|name| ledger.figure(name));
-            format!(
-                "{acquired} acquisitions{on} never had two holders, and the {accepted} accepted \
-                 writes never had a smaller token than one before"
-            )
+            let mut reason = format!("{acquired} acquisitions{on} never had two holders");
+            if accepted > 0 {
+                reason += &format!(
+                    ", and the {accepted} accepted writes never had a smaller token than one before"
+                );
+            }
+            match ledger.figure("without-token") {
+                0 => {}
+                n if n == acquired => reason += "; fencing tokens were not checked, since no acquire returned one",
+                n => reason += &format!("; fencing tokens were not checked for {n} acquisitions that returned none"),
+            }
+            if accepted == 0 {
+                reason += "; the guarded resource was not checked, since it accepted no write with a token";
+            }
+            reason
         });
         KNOWN.check(history, fit, || finding)
     }
@@ -93,12 +105,16 @@ const KNOWN: Known = Known {
 fn fit(op: Op<'_>) -> Fit {
     match (op.f(), op.ret().as_deref()) {
         ("acquire", Some(Value::Nil | Value::Bool(_) | Value::Int(_)) | None) => Fit::Known,
+        ("acquire", Some(ret @ Value::Map(_))) if fenced(ret).is_some() => Fit::Known,
+        // Something like `{acquired: false}` may be a refusal.
         ("acquire", Some(Value::Map(map)))
-            if map.get("token").is_none_or(|t| t.int().is_some()) =>
+            if !map.contains_key("token") && map.values().all(|it| it.bool() != Some(false)) =>
         {
             Fit::Known
         }
-        ("acquire", _) => Fit::Odd("expected {token}, with a number, or false if the lock is held"),
+        ("acquire", _) => Fit::Odd(
+            "expected {token} with a number, nil for a lock without tokens, or false if the lock is held",
+        ),
         ("release" | "write" | "read", _) => Fit::Known,
         _ => Fit::Unknown,
     }
@@ -141,6 +157,10 @@ impl<'h> Book<'_, 'h> {
     fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
         let mut holds = self.holds(limits)?;
         ledger.count("acquired", holds.len() as u64);
+        let without = holds.iter().filter(|hold| hold.token.is_none()).count();
+        if without > 0 {
+            ledger.count("without-token", without as u64);
+        }
         if holds.is_empty() {
             let of = self.object.of();
             ledger.doubt(|| format!("no acquire{of} ever succeeded"));
@@ -156,6 +176,7 @@ impl<'h> Book<'_, 'h> {
         let mut holds: Vec<Hold<'h>> = Vec::new();
         let mut by_token = FxHashMap::<i64, usize>::default();
         let mut by_process = FxHashMap::<Process, usize>::default();
+        let mut by_owner = FxHashMap::<Value, usize>::default();
         for (i, op) in self.object.ops().enumerate() {
             in_time(i, limits)?;
             match (op.f(), granted(op)) {
@@ -165,6 +186,7 @@ impl<'h> Book<'_, 'h> {
                     let over =
                         if self.lease == 0 { u64::MAX } else { begun.0.saturating_add(sure) };
                     by_process.insert(op.process(), holds.len());
+                    by_owner.extend(op.arg().get("owner").map(|it| (it.clone(), holds.len())));
                     if let Some(token) = token {
                         by_token.insert(token, holds.len());
                     }
@@ -175,7 +197,8 @@ impl<'h> Book<'_, 'h> {
                 // Whatever the outcome, the client no longer relied on the lock.
                 ("release", _) => {
                     let token = token(&op.arg());
-                    let own = by_process.get(&op.process()).copied().filter(|own| {
+                    let named = op.arg().get("owner").and_then(|owner| by_owner.get(owner));
+                    let own = named.or(by_process.get(&op.process())).copied().filter(|own| {
                         token.is_none() || holds[*own].token.is_none() || holds[*own].token == token
                     });
                     let other = token.and_then(|token| by_token.get(&token).copied());

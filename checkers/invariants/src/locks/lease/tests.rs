@@ -283,3 +283,27 @@ fn nothing_acquired_is_unknown() {
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert_eq!(finding.reason, "no acquire of lock ever succeeded");
 }
+
+#[test]
+fn a_lock_without_tokens_is_checked_for_two_holders() {
+    let owner = |name: &str| Value::from_entries([("owner", name.into())]);
+    let check = |granted: Value, releases: bool| {
+        let mut script = Script::default();
+        script.op(0, 0, Call::new("acquire", owner("a")), Status::Ok, granted.clone());
+        // After a timeout the client continues as another process.
+        script.op(0, 0, Call::new("write", 1), Status::Info, ());
+        if releases {
+            script.op(2, 0, Call::new("release", owner("a")), Status::Ok, ());
+        }
+        script.op(1, 0, Call::new("acquire", owner("b")), Status::Ok, granted);
+        LeaseLock::new(0).check(&script.history(), &Limits::default())
+    };
+    for granted in [Value::Nil, true.into(), Value::from_entries([("held", true.into())])] {
+        let finding = check(granted.clone(), true);
+        assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
+        assert!(finding.reason.contains("fencing tokens were not checked"), "{}", finding.reason);
+        assert_eq!(check(granted, false).anomalies[0].name, "two-holders");
+    }
+    let refused = Value::from_entries([("acquired", false.into())]);
+    assert_eq!(check(refused, false).verdict, Verdict::Unknown);
+}
