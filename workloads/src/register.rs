@@ -64,7 +64,11 @@ fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
 const OPS: &[OpSpec] = &[
     OpSpec { f: "read", about: "the value; nil if there is none", reads: true },
     OpSpec { f: "write", about: "replace the value", reads: false },
-    OpSpec { f: "cas", about: "[old new]: replace the value if it is old", reads: false },
+    OpSpec {
+        f: "cas",
+        about: "[old new]: replace the value if it is old; old is nil (null) for \"if there is none\"",
+        reads: false,
+    },
 ];
 
 const PARAMS: &[ParamSpec] = &[

@@ -333,6 +333,7 @@ impl Decider {
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
         violated.sort_on(|violation| violation.at);
+        let violated = violation::stalest_first(violated, history);
         let (invalid, unknown) = (violated.len(), undecided.len());
         let mut finding = if invalid > 0 {
             let shown =

@@ -8,12 +8,43 @@
 
 use std::hint::select_unpredictable;
 
+use danso_vocab::Time;
+
 use super::object::{Access, Class, Item, Object};
 use super::search::reduce::with_evidence;
 use super::search::timeline::events;
 
 /// The first operation, by response, that no order can explain, if there is one.
 pub(super) fn find(object: &Object<'_>) -> Option<Item> {
+    sweep(object, |_, _| true)
+}
+
+/// The reads of values that had been overwritten, the one whose value had been gone longest first.
+pub(super) fn stalest(object: &Object<'_>) -> Vec<Item> {
+    // The invocations of acknowledged writes, each with the earliest end of it and the later ones.
+    let writes = object.items.iter().filter(|item| item.must() && object.leaves(item).is_some());
+    let mut writes: Vec<(u64, Option<Time>)> =
+        writes.map(|item| (item.inv + SHIFT, object.op(item).res_time())).collect();
+    writes.sort_unstable();
+    for at in (1..writes.len()).rev() {
+        writes[at - 1].1 = writes[at - 1].1.min(writes[at].1);
+    }
+    let mut stale = Vec::new();
+    sweep(object, |read, left| {
+        let gone = writes.get(writes.partition_point(|(begun, _)| *begun <= left));
+        let (gone, begun) = (gone.and_then(|(_, end)| *end), object.op(&read).inv_time());
+        if left != NEVER_YET && matches!(object.access(&read), Some(Access::Reads(_))) {
+            stale.extend(gone.filter(|gone| *gone < begun).map(|gone| (begun - gone, read)));
+        }
+        false
+    });
+    stale.sort_by_key(|(age, _)| std::cmp::Reverse(*age));
+    stale.into_iter().map(|(_, read)| read).collect()
+}
+
+/// The first impossible operation that `accept` accepts. That also gets the latest completion of an
+/// operation that leaves its value.
+fn sweep(object: &Object<'_>, mut accept: impl FnMut(Item, u64) -> bool) -> Option<Item> {
     if !object.register {
         return None;
     }
@@ -28,7 +59,9 @@ pub(super) fn find(object: &Object<'_>) -> Option<Item> {
             sweep.begin(at, &items[at], touch);
         } else if sweep.left[touch.needs as usize] <= sweep.since[at] {
             // No operation can have left the value that this one needs, now that it completes.
-            return Some(object.items[at]);
+            if accept(object.items[at], sweep.left[touch.needs as usize]) {
+                return Some(object.items[at]);
+            }
         } else {
             sweep.end(&items[at], touch);
         }

@@ -275,10 +275,15 @@ impl Judge<'_> {
     }
 
     fn unknown(&self, op: Op<'_>) -> Judged {
-        Judged::undecided(format!(
-            "the model `{}` does not know the operation {op}: another model, or another workload?",
-            self.model.name()
-        ))
+        let name = self.model.name();
+        let hint = match (name, op.f()) {
+            ("register" | "cas-register", "get" | "put") => {
+                "use --model kv, or add --as put=write --as get=read"
+            }
+            ("register" | "cas-register", "append") => "use --model kv or --model append-log",
+            _ => "another model, or another workload? --as FROM=TO renames operations",
+        };
+        Judged::undecided(format!("the model `{name}` does not know the operation {op}: {hint}"))
     }
 
     pub(super) fn budget(&self) -> Budget {
@@ -328,7 +333,16 @@ impl Judge<'_> {
         let whole = Whole { model: self.model, history: object.history, rows, chosen: false };
         let prober = || Prober::new(whole, object, self.budget());
         if let Some(stuck) = impossible::find(object) {
-            return explain_known(&mut prober(), stuck);
+            let first = explain_known(&mut prober(), stuck)?;
+            if !first.is_stale_read() {
+                return Some(first);
+            }
+            let stalest = impossible::stalest(object).into_iter().take(BLAMED);
+            let mut others = stalest.filter_map(|read| explain_known(&mut prober(), read));
+            return Some(match others.find(Violation::is_stale_read) {
+                Some(other) => Violation { at: first.at, ..other },
+                None => first,
+            });
         }
         let read = unwritten::find(object, self.model)?;
         explain_unwritten(&mut prober(), &read)

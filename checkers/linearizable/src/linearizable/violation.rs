@@ -24,6 +24,8 @@ mod sets;
 mod unwritten;
 mod words;
 
+use std::time::Duration;
+
 use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
@@ -95,6 +97,30 @@ pub(super) struct Violation {
     pub(super) anomaly: Anomaly,
     /// The rank of the response that made it impossible.
     pub(super) at: u32,
+}
+
+impl Violation {
+    pub(super) fn is_stale_read(&self) -> bool {
+        self.anomaly.name == "stale-read"
+    }
+
+    /// For a stale read: how long the operation that it missed had finished when it began.
+    fn age(&self, history: &History) -> Option<Duration> {
+        let op = |nth: usize| history.op(*self.anomaly.ops.get(nth)?);
+        let (begun, ended) = (op(0)?.inv_time(), op(1)?.res_time()?);
+        (ended <= begun).then(|| begun - ended)
+    }
+}
+
+/// Sorts the stale reads among these violations, the most stale first. The others keep their places.
+pub(super) fn stalest_first(violations: Vec<Violation>, history: &History) -> Vec<Violation> {
+    let places: Vec<bool> = violations.iter().map(Violation::is_stale_read).collect();
+    let (mut stale, others): (Vec<_>, Vec<_>) =
+        violations.into_iter().partition(Violation::is_stale_read);
+    stale.sort_by_key(|violation| std::cmp::Reverse(violation.age(history)));
+    let (mut stale, mut others) = (stale.into_iter(), others.into_iter());
+    let next = |is_stale| if is_stale { stale.next() } else { others.next() };
+    places.into_iter().filter_map(next).collect()
 }
 
 /// Explains why an object, or operations chosen from it, are not linearizable. `None` if the
@@ -205,9 +231,12 @@ fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<
         pattern.rows.retain(stays);
     }
     // A compare-and-set among them may itself lack the value it needs: that would explain nothing.
-    let only = (object.register && !whole.is_set()).then(|| pattern.rows[0]);
+    // Nor would an operation on a log that lacks the earlier entries, which are not listed.
+    let is_log = whole.model.name() == "append-log";
+    let only = (object.register && !whole.is_set() || is_log).then(|| pattern.rows[0]);
     // A read of all elements also shows those that other operations added.
-    let is_part = whole.is_set() && !object.register && core.len() > 1;
+    let is_part =
+        whole.is_set() && !object.register && core.len() > 1 || pattern.name == "divergent-offset";
     let orders = match is_part {
         true => Orders::default(),
         false => Orders::new(object, &mut prober.machine, &core, only),

@@ -16,7 +16,7 @@ pub const REGISTER: Spec<dyn Linearizability> = Spec {
 /// The checker `cas-register`.
 pub const CAS_REGISTER: Spec<dyn Linearizability> = Spec {
     name: "cas-register",
-    about: "read -> value, write value, cas [old new], delete",
+    about: "read -> value, write value, cas [old new] (old is nil for \"if there is none\"), delete",
     params: &[INITIAL],
     make: |params| Ok(super::cas_register(params.get("initial").clone())),
 };

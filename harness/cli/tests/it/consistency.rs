@@ -1,4 +1,8 @@
-//! `--consistency` for single operations.
+//! `--consistency` for single operations, and other checks of single objects.
+
+mod advice;
+mod explanations;
+mod locks;
 
 use serde_json::Value;
 
@@ -13,7 +17,7 @@ fn the_levels_that_hold_are_reported_with_a_counterexample() {
     check(&["register", "--consistency", "all"])
         .exits(0)
         .says("Ruled out: sequential (non-sequential)")
-        .says("Strongest possible: causal+")
+        .says("Strongest possible: causal+, causal")
         .says("anomaly     non-sequential");
     check(&["register", "--consistency", "causal,eventual"]).exits(0).says("verdict     valid");
     check(&["register", "--consistency", "sequential"]).exits(1).says("non-sequential");

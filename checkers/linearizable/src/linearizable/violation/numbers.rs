@@ -87,10 +87,22 @@ pub(super) fn log(case: &Case<'_, '_>) -> Option<Pattern> {
         entry.item.row != x.row
             && same.is_some_and(|mine| mine.value != entry.value || mine.appends && entry.appends)
     };
-    if let Some(Entry { at, item, .. }) = entries.iter().find(differs) {
-        let because =
-            format!("{} and {} disagree about offset {at}", case.who(x), case.whose(item));
-        return case.pattern("divergent-offset", [*item], because);
+    if let Some(other) = entries.iter().find(differs) {
+        let (mine, at) = (by_offset[&other.at], other.at);
+        let mut because = format!(
+            "{} and {} disagree about offset {at}: the former has {} there, the latter {}",
+            case.who(x),
+            case.whose(other.item),
+            brief(mine.value),
+            brief(other.value)
+        );
+        if let Some(append) = lost(case, other, mine).or_else(|| lost(case, mine, other)) {
+            let (value, id) = (brief(append.arg()), append.id());
+            because += &format!(
+                "; the acknowledged append of {value} ({id}) was lost: no later read shows it"
+            );
+        }
+        return case.pattern("divergent-offset", [other.item], because);
     }
     let moved = |entry: &&Entry<'_>| {
         by_value.get(entry.value).is_some_and(|it| it.at != entry.at)
@@ -109,7 +121,14 @@ pub(super) fn log(case: &Case<'_, '_>) -> Option<Pattern> {
     let later = case.others().filter(|item| case.class(item).f == "append" && item.inv > x.res);
     if let Some(earlier) = earlier {
         let name = if reads { "stale-read" } else { "reordered" };
-        return case.pattern(name, case.others(), case.although(earlier));
+        let mut because = case.although(earlier);
+        if let Some(last) = entries.iter().rfind(|entry| entry.item.row == earlier.row) {
+            because += &format!(", with {} at offset {}", brief(last.value), last.at);
+        } else if case.class(earlier).f == "read" {
+            because += &format!(", and {}", answered(case.object, earlier));
+        }
+        let rest = case.others().filter(|item| item.row != earlier.row);
+        return case.pattern(name, [earlier].into_iter().chain(rest), because);
     }
     if let Some(later) = later.min_by_key(|item| item.inv).filter(|_| reads) {
         let (did, whose) = (case.did(), case.whose(later));
@@ -120,6 +139,24 @@ pub(super) fn log(case: &Case<'_, '_>) -> Option<Pattern> {
         return case.pattern("future-read", case.others(), because);
     }
     too_few(case, *by_offset.keys().max()?, 0)
+}
+
+/// The acknowledged append of an entry, if another one has replaced it and no read shows it again.
+fn lost<'h>(case: &Case<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Option<Op<'h>> {
+    let (old, new) = (case.object.op(entry.item), case.object.op(by.item));
+    let shows = |op: Op<'_>, value: &Value| {
+        let has = |ret: &Value| ret == value || ret.list().is_some_and(|all| all.contains(value));
+        op.f() == "read" && op.ret().is_some_and(|ret| has(&ret))
+    };
+    let later = || case.whole.ops().filter(|op| op.inv_rank() > old.res_rank());
+    let is_replaced = old.res_rank() < new.inv_rank() || later().any(|op| shows(op, by.value));
+    let is_gone = !later().any(|op| op.res_rank() >= new.inv_rank() && shows(op, entry.value));
+    let is_its = |op: &Op<'_>| op.f() == "append" && op.is_ok() && *op.arg() == *entry.value;
+    let append = match entry.appends {
+        true => Some(old),
+        false => case.whole.ops().filter(is_its).find(|op| op.inv_rank() < old.res_rank()),
+    };
+    append.filter(|_| is_replaced && is_gone && entry.value != by.value)
 }
 
 /// Whether a value is at more offsets than it was appended.

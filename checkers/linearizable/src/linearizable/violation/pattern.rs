@@ -226,7 +226,15 @@ impl<'c, 'h> Case<'c, 'h> {
         let read = known().filter(sees).max_by_key(|item| item.inv);
         match (write, read) {
             (Some(m), Some(z)) if self.refuted && z.inv > m.inv => self.by_read(z),
-            (Some(m), _) => self.by_write(m),
+            (Some(m), _) => {
+                let pattern = self.by_write(m)?;
+                if pattern.name != "stale-read" || self.refuted || self.element.is_some() {
+                    return Some(pattern);
+                }
+                // The first write that replaced the value shows how stale the read is.
+                let first = known().filter(replaces).min_by_key(|item| item.res)?;
+                Some(self.gone_by(first, &[], "stale-read", self.missed(first)))
+            }
             (None, read) => read.and_then(|z| self.by_read(z)),
         }
     }
@@ -243,6 +251,13 @@ impl<'c, 'h> Case<'c, 'h> {
         }
     }
 
+    /// That *x* missed the write `m`.
+    fn missed(&self, m: &Item) -> String {
+        let (did, whose) = (self.did(), whose(self.object, m));
+        let before = before(self.object, m, &self.x);
+        format!("{did} although {whose} had finished {before} it began, and {}", self.gone())
+    }
+
     fn by_write(&self, m: &Item) -> Option<Pattern> {
         let new = self.object.leaves(m).unwrap_or(self.value);
         let saw_new =
@@ -250,10 +265,7 @@ impl<'c, 'h> Case<'c, 'h> {
         let saw = || self.items.iter().filter(saw_new);
         let seen = saw().find(|item| self.ended(item, &self.x));
         let (v, u) = (self.v(), self.object.values.get(new));
-        let (did, whose) = (self.did(), whose(self.object, m));
-        let before = before(self.object, m, &self.x);
-        let plain =
-            format!("{did} although {whose} had finished {before} it began, and {}", self.gone());
+        let plain = self.missed(m);
         let (name, because) = match (self.object.access(&self.x), self.again(new), seen) {
             _ if self.element.is_some() => (self.name_in_set()?, plain),
             (Some(Access::Swaps { .. }), ..) => ("lost-update", plain),

@@ -25,9 +25,26 @@ pub(super) const KINDS: &[Kind] = &[
         ended(early, late) && early.ret() > late.ret()
     }),
     ("{} although too few operations can have come before it", |s, p| s.lacks(s.op(p[0]))),
-    ("{} and {} disagree about offset {}", |s, p| {
-        let [one, other] = [p[0], p[1]].map(|text| (s.at(text, p[2]), s.op(text).f() == "append"));
-        one.0.is_some() && other.0.is_some() && (one.0 != other.0 || one.1 && other.1)
+    (
+        "{} and {} disagree about offset {}: the former has {} there, the latter {}; the acknowledged append of {} ({}) was lost: no later read shows it",
+        |s, p| {
+            let (append, both) = (s.op(p[6]), [s.op(p[0]), s.op(p[1])]);
+            let mut readers = s.readers(p[5]);
+            s.disagree(p)
+                && append.is_ok()
+                && append.arg().to_string() == p[5]
+                && p[3..5].contains(&p[5])
+                && !readers.any(|read| both.iter().all(|op| ended(*op, read)))
+        },
+    ),
+    ("{} and {} disagree about offset {}: the former has {} there, the latter {}", |s, p| {
+        s.disagree(p)
+    }),
+    ("{} although {} had finished {}before it began, with {} at offset {}", |s, p| {
+        ended(s.op(p[1]), s.op(p[0])) && s.at(p[1], p[4]).is_some_and(|it| it.to_string() == p[3])
+    }),
+    ("{} although {} had finished {}before it began, and returned {}", |s, p| {
+        ended(s.op(p[1]), s.op(p[0])) && s.op(p[1]).ret().is_some_and(|it| it.to_string() == p[3])
     }),
     ("{} has {} at offset {}, {} has it at {}, and it was appended less often", |s, p| {
         let (one, other) = (s.at(p[0], p[2]), s.at(p[3], p[4]));
@@ -40,6 +57,14 @@ pub(super) const KINDS: &[Kind] = &[
 impl<'h> Scene<'_, 'h> {
     fn begins(&self, at: &str) -> bool {
         self.initial == at
+    }
+
+    /// Whether two operations have these values at an offset, which cannot both be there.
+    fn disagree(&self, p: &[&str]) -> bool {
+        let has =
+            |op: &str, value: &str| self.at(op, p[2]).is_some_and(|it| it.to_string() == value);
+        let appends = |op: &str| self.op(op).f() == "append";
+        has(p[0], p[3]) && has(p[1], p[4]) && (p[3] != p[4] || appends(p[0]) && appends(p[1]))
     }
 
     /// The steps of a counter.
