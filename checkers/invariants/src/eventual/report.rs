@@ -66,9 +66,7 @@ impl Report {
         let finding = self.ledger.finding(checker, |_| {
             let who = match replicas {
                 Replicas::Nodes(nodes) => format!("all {} replicas", nodes.len()),
-                Replicas::Unnamed { .. } if self.marked > 0 => {
-                    format!("the {} final reads", self.marked)
-                }
+                Replicas::Unnamed { .. } if self.marked > 0 => "all final reads".to_owned(),
                 Replicas::Unnamed { .. } => "the clients that read last".to_owned(),
             };
             let unanswered = unanswered(self.unanswered);

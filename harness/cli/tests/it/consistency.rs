@@ -17,7 +17,7 @@ fn the_levels_that_hold_are_reported_with_a_counterexample() {
     check(&["register", "--consistency", "all"])
         .exits(0)
         .says("Ruled out: sequential (non-sequential)")
-        .says("Strongest possible: causal+, causal")
+        .says("Strongest possible: causal, causal+")
         .says("anomaly     non-sequential");
     check(&["register", "--consistency", "causal,eventual"]).exits(0).says("verdict     valid");
     check(&["register", "--consistency", "sequential"]).exits(1).says("non-sequential");

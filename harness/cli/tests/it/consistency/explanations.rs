@@ -4,8 +4,10 @@ use serde_json::json;
 
 use crate::harness::{Ran, danso};
 
-/// Checks operations that take 1 ms each: their start in ms, name, key, argument and result.
-fn check(model: &str, ops: &[(u64, &str, &str, Option<i64>, Option<i64>)]) -> Ran {
+/// An operation that takes 1 ms: its start in ms, name, key, argument and result.
+type Op = (u64, &'static str, &'static str, Option<i64>, Option<i64>);
+
+fn check(model: &str, ops: &[Op]) -> Ran {
     let dir = tempfile::tempdir().unwrap();
     let events = ops.iter().enumerate().flat_map(|(process, (ms, f, key, arg, ret))| {
         [("invoke", *ms, arg), ("ok", ms + 1, ret)].map(|(kind, ms, value)| {

@@ -9,9 +9,9 @@ fn run(flag: &str) -> Ran {
 workload = "lock"
 params = {{ locks = 1, linger = 0, held-until = "release", mix = {{ acquire = 1, release = 1 }} }}
 load = {{ processes = 3, rate = 100, time = "3s", timeout = "10s" }}
-nodes = 1
 
 [target]
+nodes = 1
 kind = "process"
 command = ["python3", "{{dir}}/locks.py", "{{ip}}", "{{port}}", "{flag}"]
 ready = "tcp {{addr}}"
