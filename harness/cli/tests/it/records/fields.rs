@@ -99,3 +99,9 @@ fn the_duration_of_a_monotonic_clock_is_that_of_the_history() {
     let history = "op,value,start_s,end_s\nwrite,1,1126,1127\nread,1,1140,1141\n";
     check(history, "--model register").exits(0).says("2 in 15.0 s");
 }
+
+#[test]
+fn put_and_get_on_a_register_suggest_another_model() {
+    let history = "op,value,start,end\nput,1,1,2\nget,1,3,4\n";
+    check(history, "--model register").exits(2).says("--model kv").says("--as put=write");
+}
