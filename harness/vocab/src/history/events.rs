@@ -46,8 +46,9 @@ pub(crate) struct Scattered {
 }
 
 impl Scattered {
+    /// Begins with an event that has the number `first`.
     pub(super) fn from(first: u32) -> Scattered {
-        Scattered { first, ..Scattered::default() }
+        Scattered { first, names: Vec::new(), next: Some(first) }
     }
 
     /// Adds one event.

@@ -149,6 +149,18 @@ fn completions_alone_are_concurrent_with_those_of_the_same_time() {
 }
 
 #[test]
+fn indices_order_the_completions_of_a_process() {
+    let text = edn(&[
+        ":index 1 :process 0 :type :ok :f :write :value 2",
+        ":index 0 :process 0 :type :ok :f :write :value 1",
+    ]);
+    assert_eq!(
+        shown(&lenient(&text).unwrap().history),
+        ["#0 p0 write 1 -> 1", "#1 p0 write 2 -> 2"]
+    );
+}
+
+#[test]
 fn what_cannot_be_repaired_safely_is_refused_all_the_same() {
     for text in [
         // The value written is unknown.
