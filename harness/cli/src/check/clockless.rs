@@ -30,6 +30,11 @@ pub(super) fn qualify(
             level.status = LevelStatus::Undecided;
         }
     }
+    let survey = levels.filter(|levels| levels.required.is_empty());
+    let proven = survey.map(|levels| strongest_allowed(levels)).unwrap_or_default();
+    if finding.verdict == Verdict::Valid && !proven.is_empty() {
+        finding.reason += &format!("; proven: {}", proven.join(", "));
+    }
     match (finding.verdict, untested) {
         (Verdict::Valid, Some((what, fix))) => {
             finding.verdict = Verdict::Unknown;
@@ -38,6 +43,14 @@ pub(super) fn qualify(
         (Verdict::Invalid, _) => {}
         _ => finding.reason += &format!("; {NO_CLOCK}, so nothing was checked against real time"),
     }
+}
+
+/// The levels that hold and that no other such level implies.
+fn strongest_allowed(levels: &IsolationLevels) -> Vec<&str> {
+    let allowed = || levels.levels.iter().filter(|level| level.status == LevelStatus::Allowed);
+    let strongest =
+        allowed().filter(|level| !allowed().any(|other| other.implies.contains(&level.name)));
+    strongest.map(|level| &*level.name).collect()
 }
 
 /// A requirement that involves real time, and what to ask for instead.
