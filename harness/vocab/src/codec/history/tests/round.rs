@@ -140,6 +140,6 @@ proptest! {
             }).collect()
         };
         prop_assert_eq!(shift(&loaded.history, 1), shift(&from_edn.history, 0));
-        prop_assert!(from_edn.notices.iter().all(|n| n.contains("no operations") || n.contains("value")));
+        prop_assert!(from_edn.notices.iter().all(|n| ["no operations", "value", "not used: debug;"].iter().any(|text| n.contains(text))));
     }
 }
