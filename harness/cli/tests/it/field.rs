@@ -1,6 +1,8 @@
 //! Histories from the field: the output of other tools, Windows and converters.
 
+mod expected;
 mod limits;
+mod notations;
 
 use std::path::Path;
 
