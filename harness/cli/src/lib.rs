@@ -9,6 +9,7 @@
 mod alive;
 mod args;
 mod boxed;
+mod budget;
 mod certificate;
 mod check;
 mod child;

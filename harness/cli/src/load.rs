@@ -16,7 +16,7 @@ use danso_vocab::codec::{self, ReadError};
 use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
 
 use crate::args::ReadArgs;
-use crate::check::Budget;
+use crate::budget::Budget;
 use crate::exit::usage;
 use limits::Input;
 

@@ -5,7 +5,7 @@ use danso_checkers::ties;
 use danso_vocab::codec::history::Disorder;
 use danso_vocab::{History, Verdict};
 
-use crate::check::Budget;
+use crate::budget::Budget;
 use crate::exit::usage;
 use crate::load::Loaded;
 
