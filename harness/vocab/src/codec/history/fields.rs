@@ -8,6 +8,7 @@ mod doubt;
 mod flags;
 mod groups;
 mod names;
+mod reason;
 mod role;
 mod survey;
 pub(super) mod words;

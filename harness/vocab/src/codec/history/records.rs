@@ -21,6 +21,7 @@ mod node;
 mod object;
 mod order;
 mod outcome;
+mod peek;
 mod record;
 mod row;
 mod rows;

@@ -4,19 +4,12 @@ use rustc_hash::FxHashSet;
 
 use super::groups::Groups;
 use super::names::Topic;
-use super::survey::{Place, Survey, Total, Unused};
+use super::reason::Reason;
+use super::survey::{Survey, Total, Unused};
 use super::{Doubt, Role, flags, option, words};
 
 /// The number of fields that are offered for one role.
 const OFFERED: usize = 4;
-
-/// One reason for doubt.
-pub(super) struct Reason<'s> {
-    pub(super) fields: Vec<&'s str>,
-    pub(super) place: Place,
-    /// What is suspicious, and what to try.
-    pub(super) text: String,
-}
 
 /// All reasons in one message. Each field is suspected once.
 pub(super) fn find(survey: &Survey) -> Option<Doubt> {

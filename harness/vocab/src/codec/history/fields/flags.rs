@@ -1,7 +1,7 @@
 //! Unused fields that may state the outcome of an operation.
 
-use super::doubt::Reason;
 use super::names::{Topic, troubling};
+use super::reason::Reason;
 use super::survey::{Place, Seen, Survey, Unused};
 use super::{option, words};
 

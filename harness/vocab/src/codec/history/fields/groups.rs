@@ -4,8 +4,8 @@ use std::hash::Hash;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::doubt::Reason;
 use super::names::Topic;
+use super::reason::Reason;
 use super::survey::{Facts, Survey, Unused};
 use super::{option, words};
 

@@ -2,9 +2,9 @@
 
 use super::cell::Cell;
 use super::collect::Collector;
-use super::detect::{comment, preamble};
 use super::gather::{Meaning, Scope};
 use super::object::fields;
+use super::peek::{comment, preamble};
 use super::record::{Problem, Record};
 use super::stamp::Commas;
 use super::wrapper;

@@ -3,7 +3,7 @@
 
 use super::cell::brief;
 use super::collect::Collector;
-use super::detect::{Shape, role};
+use super::peek::{Shape, role};
 use crate::codec::ReadError;
 use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{FieldId, Role, option, plain};
