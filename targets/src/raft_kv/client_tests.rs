@@ -135,7 +135,7 @@ async fn a_read_may_always_fail_but_never_answers_nonsense() {
     let cases: &[(Answers, _)] = &[
         (&[INDEFINITE], fail("lost-leadership")),
         (&[(0, "")], fail("no-response")),
-        (&[(200, r#"{"value":0.5}"#)], fail("bad-response")),
+        (&[(200, r#"{"value":0.}"#)], fail("bad-response")),
         (&[(200, "{}")], fail("bad-response")),
         (&[(404, "no such route")], fail("bad-response")),
     ];

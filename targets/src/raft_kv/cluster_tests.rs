@@ -159,7 +159,7 @@ async fn curl_can_use_any_node() {
             (Method::DELETE, &key, "", 200, "{}"),
             (Method::GET, &key, "", 404, "absent"),
             (Method::PUT, &key, "3", 400, "bad-request"),
-            (Method::PUT, &key, r#"{"value":1.5}"#, 400, "bad-request"),
+            (Method::PUT, &key, r#"{"value":1.}"#, 400, "bad-request"),
             (Method::PUT, &key, r#"{"value":1,"ttl":2}"#, 400, "bad-request"),
         ];
         for (method, path, body, status, part) in steps {

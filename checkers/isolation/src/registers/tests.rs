@@ -123,6 +123,10 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("rw-022.edn", "only values are read that no transaction wrote"),
 ];
 
+/// A history without invocations in which one process writes a register and then reads nil. Elle
+/// derives no real-time order from it, and so does not see that the register is not linearizable.
+const NOT_LINEARIZABLE: &str = "rw-006.edn";
+
 /// The answers of Elle on the histories of its own tests. Where the checker has another one, brute
 /// force must agree with the checker: Elle does not know that a value was never written, nor orders of
 /// versions that follow from several transactions.
@@ -185,6 +189,8 @@ fn verdicts_are_those_of_elle_or_of_brute_force() {
         match (truth, finding.verdict) {
             (Some(false), Verdict::Invalid) => proved += 1,
             (Some(true), Verdict::Valid) if !assumes => proved += 1,
+            (_, Verdict::Invalid)
+                if file == NOT_LINEARIZABLE && options.contains(":linearizable-keys? true") => {}
             (_, Verdict::Unknown) if EXCEPTIONS.iter().any(|(name, _)| *name == file) => {}
             _ => different.push(format!("{file} {options} {expected} {names}: {}", finding.reason)),
         }

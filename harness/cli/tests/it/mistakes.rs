@@ -73,7 +73,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("headers = { x", "header = { x", "20:1", &["did you mean `headers`?"]),
     ("{ x = \"y\" }", "{ \"x y\" = \"y\" }", "20:21", &["`x y` is not the name of a header"]),
     ("read = { send", "raed = { send", "22:1", &["did you mean `read`?"]),
-    ("\nread = ", "\n# ", "21:9", &["no `read`", "register asks for"]),
+    ("\nread = ", "\n# ", "21:9", &["no `read`", "register needs"]),
     ("send = \"GET", "sned = \"GET", "22:10", &["did you mean `send`?"]),
     ("\"GET /{key}\"", "\"get /{key}\"", "22:17", &["METHOD /path"]),
     ("\"GET /{key}\"", "\"GET {key}\"", "22:17", &["begins with a slash"]),

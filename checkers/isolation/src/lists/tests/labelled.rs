@@ -9,6 +9,9 @@ use super::super::super::ListAppend;
 
 /// Files with other answers than Elle's, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[
+    ("la-006.edn", "the indices contradict the lines: danso follows the indices, Elle the lines"),
+    ("la-013.edn", "as la-006.edn"),
+    ("la-014.edn", "as la-006.edn"),
     ("la-036.edn", "completions without invocations lose the value of a failed transaction"),
     ("la-037.edn", "the same, of transactions that failed or whose outcome is unknown"),
     ("la-040.edn", "one process has five transactions open, so their completions are ambiguous"),
