@@ -64,8 +64,6 @@ use danso_checkers_common::known::{Fit, Known};
 use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
-use danso_vocab::lean::IntoTree;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{
     Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, Params, Value, Verdict,
 };
@@ -177,7 +175,7 @@ pub(crate) fn checker(spec: &CheckerSpec, given: &BTreeMap<String, Value>) -> Ma
     let is_level = |name: &String| PARAMS.contains(&name.as_str());
     let is_own = |name: &String| !is_level(name) && name != bounded_staleness::PARAM;
     let own = given.iter().filter(|(name, _)| is_own(name));
-    let own: BTreeMap<_, _> = own.map(|(name, value)| (name.clone(), value.clone())).into_tree();
+    let own: BTreeMap<_, _> = own.map(|(name, value)| (name.clone(), value.clone())).collect();
     let made = spec.checker(&own)?;
     let other = made.object().map(|_| OTHER);
     let Some(kind) = KINDS.iter().find(|kind| kind.checker == spec.name).or(other) else {
@@ -360,7 +358,7 @@ impl Consistency {
             place.unwrap_or(first.len())
         };
         let mut order: Vec<usize> = levels_of(self.kind.object).collect();
-        order.sort_on(place);
+        order.sort_by_key(place);
         order
     }
 

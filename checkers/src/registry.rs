@@ -10,7 +10,6 @@ use danso_checkers_common::spec::{self, Spec};
 use danso_invariants::{accounting, delivery, eventual, hash_chain, kafka, locks, saga};
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
 
 use crate::consistency;
@@ -127,7 +126,7 @@ impl CheckerSpec {
             value.is_nil() && self.params.iter().any(|param| param.name == name)
         };
         let given = given.iter().filter(|(name, value)| !is_default(name, value));
-        let given = given.map(|(name, value)| (name.clone(), value.clone())).into_tree();
+        let given = given.map(|(name, value)| (name.clone(), value.clone())).collect();
         if consistency::is_selected(self, &given) {
             return consistency::checker(self, &given);
         }
@@ -144,7 +143,7 @@ impl CheckerSpec {
     /// If it is not a value of such an object.
     pub fn starting(&self, initial: Value) -> Made {
         let name = self.initial().map(|param| param.name.to_owned());
-        self.checker(&name.map(|name| (name, initial)).into_tree())
+        self.checker(&name.map(|name| (name, initial)).into_iter().collect())
     }
 
     /// The parameter for the object's initial value, which `--initial` sets.

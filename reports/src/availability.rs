@@ -12,8 +12,6 @@ mod sentence;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{FaultId, History, NodeId, Note, Op, Time};
 
 use crate::windows::{self, Window};
@@ -111,7 +109,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     let spans = faults.iter().map(|fault| fault.span).chain(undisturbed(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
-    spans.sort_dyn_by_key(|(_, span)| span.start);
+    spans.sort_by_key(|(_, span)| span.start);
     let mut history = Sent::new(record.history);
     let (mut quiet, mut has_quiet) = (Requested::default(), false);
     let mut kinds = BTreeMap::<String, (u64, [Requested; 2])>::new();
@@ -145,7 +143,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         for ((sum, side), group) in sums.iter_mut().zip(sides).zip(&groups) {
             sum.add(side, group);
         }
-        let nodes = nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).into_tree();
+        let nodes = nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect();
         measured.insert(i, Measured { window: fault.window.clone(), sentence, nodes });
     }
     let kind = |(kind, (faults, [affected, others])): (String, (u64, [Requested; 2]))| {
@@ -153,7 +151,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     };
     Some(Availability {
         undisturbed: has_quiet.then(|| quiet.sum()),
-        kinds: kinds.into_iter().map(kind).into_tree(),
+        kinds: kinds.into_iter().map(kind).collect(),
         faults: measured.into_values().collect(),
     })
 }
@@ -220,7 +218,7 @@ fn undisturbed(record: &Record<'_>, faults: &[InForce<'_>]) -> Vec<Span> {
     let mut from = phase("load").unwrap_or(first);
     let end = phase("heal").unwrap_or(record.history.end().0);
     let mut around: Vec<Span> = faults.iter().map(|fault| fault.around).collect();
-    around.sort_dyn_by_key(|span| span.start);
+    around.sort_by_key(|span| span.start);
     around.push(Span { start: end, stop: end });
     let mut quiet = Vec::new();
     for span in around {
@@ -235,8 +233,8 @@ fn undisturbed(record: &Record<'_>, faults: &[InForce<'_>]) -> Vec<Span> {
 /// All nodes of the cluster, as far as they are known.
 fn members(record: &Record<'_>) -> BTreeSet<NodeId> {
     match record.plan {
-        Some(plan) => NodeId::all(plan.target.nodes()).into_tree(),
-        None => record.history.ops().filter_map(Op::node).into_tree(),
+        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().collect(),
+        None => record.history.ops().filter_map(Op::node).collect(),
     }
 }
 

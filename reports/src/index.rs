@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_vocab::lean::SortOn;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::inert;
@@ -208,7 +207,7 @@ fn cell(test: &Test) -> Markup {
 
 fn list(suite: &Suite) -> Markup {
     let mut tests: Vec<_> = suite.tests.iter().collect();
-    tests.sort_dyn_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
+    tests.sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
     let chosen = suite.tests.iter().any(|t| t.chosen.is_some());
     html! {
         div .scroller tabindex="0" role="region" aria-labelledby="tests-title" {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, Op, Status, Value};
 
 use crate::inert;
@@ -135,7 +134,7 @@ pub(crate) fn relevant(whole: &Value, anomaly: &Anomaly) -> String {
     }
     let marks = |c: char| ".,:;()[]{}\"".contains(c);
     let words: BTreeSet<&str> =
-        anomaly.because.split_whitespace().map(|word| word.trim_matches(marks)).into_tree();
+        anomaly.because.split_whitespace().map(|word| word.trim_matches(marks)).collect();
     let is_key = |leaf: &Value| anomaly.key.as_ref() == Some(leaf);
     let is_named = |leaf: &Value| match leaf {
         Value::Str(text) => words.contains(text.as_str()),

@@ -6,7 +6,6 @@ mod stored;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
-use danso_vocab::lean::SortOn;
 
 pub use stored::{read, write};
 
@@ -196,7 +195,7 @@ impl Suite {
     /// The tests that make the suite fail, worst first.
     pub fn bad(&self) -> Vec<&Test> {
         let mut bad: Vec<_> = self.tests.iter().filter(|t| self.is_bad(t.outcome)).collect();
-        bad.sort_dyn_by_key(|t| std::cmp::Reverse(t.outcome));
+        bad.sort_by_key(|t| std::cmp::Reverse(t.outcome));
         bad
     }
 

@@ -1,7 +1,6 @@
 //! The periods in which faults were active: the background of every plot over time.
 
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{FaultId, NodeId, Time};
 
 use crate::{Record, inert};
@@ -58,7 +57,7 @@ pub(crate) fn all(record: &Record<'_>) -> Vec<Window> {
     if record.results.faults.is_empty() {
         windows = from_notes(record, end);
     }
-    windows.sort_dyn_by_key(|w| (w.start, w.id));
+    windows.sort_by_key(|w| (w.start, w.id));
     windows
 }
 

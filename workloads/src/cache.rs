@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
@@ -38,7 +37,7 @@ fn staleness(params: &Params) -> Option<Box<dyn Checker>> {
         ("consistency".to_owned(), "bounded-staleness".into()),
         ("staleness".to_owned(), params.get("staleness").clone()),
     ];
-    let made = danso_checkers::find("register")?.checker(&given.into_tree());
+    let made = danso_checkers::find("register")?.checker(&given.into());
     Some(Box::new(Lists(made.ok()?.into_checker())))
 }
 
@@ -110,9 +109,7 @@ impl Load {
     fn several(&mut self, key: Value, rng: &mut Rng) -> Value {
         if rng.chance(1, 2) {
             let others = (1..LISTED).map(|_| self.rounds.next(rng));
-            return Value::List(
-                others.chain([key]).into_tree::<BTreeSet<_>>().into_iter().collect(),
-            );
+            return Value::List(others.chain([key]).collect::<BTreeSet<_>>().into_iter().collect());
         }
         let mut prefix = key.to_string();
         prefix.pop();

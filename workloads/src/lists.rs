@@ -9,7 +9,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{
     Call, Checker, Event, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op, OpId,
     Outcome, Process, Status, Time, Value, Verdict,
@@ -98,7 +97,7 @@ fn as_reads(history: &History) -> Option<(History, Vec<OpId>)> {
             }
         }
     }
-    events.sort_on(|(time, index, ..)| (*time, *index));
+    events.sort_by_key(|(time, index, ..)| (*time, *index));
     let (mut builder, mut ids) = (HistoryBuilder::new(), Vec::new());
     if history.end() == Time::ZERO {
         builder.untimed();

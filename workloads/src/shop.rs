@@ -9,7 +9,6 @@
 use std::time::Duration;
 
 use danso_checkers::accounting::SetFull;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
     WorkerInfo, Workload,
@@ -38,7 +37,7 @@ const SESSIONS: &str = "read-your-writes,monotonic-reads";
 
 /// The checker of [`SESSIONS`].
 fn sessions() -> Option<Box<dyn Checker>> {
-    let levels = [("consistency".to_owned(), SESSIONS.into())].into_tree();
+    let levels = [("consistency".to_owned(), SESSIONS.into())].into();
     let made = danso_checkers::find("set")?.checker(&levels);
     Some(made.ok()?.into_checker())
 }

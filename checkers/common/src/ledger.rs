@@ -1,4 +1,4 @@
-//! [`Ledger`]: the findings so far of a checker that examines one item after the other.
+//! [`FindingBuilder`]: the findings so far of a checker that examines one item after the other.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,7 @@ pub fn in_time(step: usize, limits: &Limits) -> Result<(), String> {
 /// Collects anomalies, doubts and statistics for a [`Finding`]. Stores only a few anomalies of each
 /// name, however many there are.
 #[derive(Debug, Default)]
-pub struct Ledger {
+pub struct FindingBuilder {
     anomalies: Vec<Anomaly>,
     /// The number of anomalies of each name.
     found: BTreeMap<&'static str, u64>,
@@ -50,7 +50,7 @@ pub struct Ledger {
     stats: BTreeMap<Name, u64>,
 }
 
-impl Ledger {
+impl FindingBuilder {
     /// Counts an anomaly, and gives it this name. `make` is called only if it will be shown.
     pub fn anomaly(&mut self, name: &'static str, make: impl FnOnce() -> Anomaly) {
         let found = self.found.entry(name).or_default();
@@ -88,7 +88,7 @@ impl Ledger {
     pub fn finding(
         self,
         checker: &'static str,
-        decided: impl FnOnce(&Ledger) -> String,
+        decided: impl FnOnce(&FindingBuilder) -> String,
     ) -> Finding {
         let is_valid = self.found.is_empty() && !self.has_doubts();
         let reason = if is_valid { decided(&self) } else { String::new() };
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn an_anomaly_outweighs_doubts_and_few_are_shown() {
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         ledger.count("reads", 2);
         ledger.doubt(|| "too short".to_owned());
         for _ in 0..25 {
@@ -145,14 +145,15 @@ mod tests {
 
     #[test]
     fn a_doubt_is_unknown() {
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         for n in 0..5 {
             ledger.doubt(|| format!("doubt {n}"));
         }
         let finding = ledger.finding("books", |_| String::new());
         assert_eq!(finding.verdict, Verdict::Unknown);
         assert_eq!(finding.reason, "doubt 0; doubt 1; doubt 2; and 2 more");
-        let finding = Ledger::default().finding("books", |l| format!("{} left", l.figure("cash")));
+        let finding =
+            FindingBuilder::default().finding("books", |l| format!("{} left", l.figure("cash")));
         assert_eq!((finding.verdict, &*finding.reason), (Verdict::Valid, "0 left"));
     }
 }

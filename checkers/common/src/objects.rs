@@ -2,7 +2,7 @@
 
 use danso_vocab::{Anomaly, History, Op, Status, Time, Value};
 
-use crate::ledger::{Ledger, anomaly};
+use crate::ledger::{FindingBuilder, anomaly};
 use crate::numbering::{Ids, NONE};
 
 /// The operations with one key, or all of a history without keys.
@@ -80,9 +80,9 @@ pub fn judge_each<'h>(
     history: &'h History,
     names: &[&str],
     nothing: &str,
-    judge: &mut dyn FnMut(&Object<'h>, &mut Ledger) -> Result<(), String>,
-) -> Ledger {
-    let mut ledger = Ledger::default();
+    judge: &mut dyn FnMut(&Object<'h>, &mut FindingBuilder) -> Result<(), String>,
+) -> FindingBuilder {
+    let mut ledger = FindingBuilder::default();
     let judged = objects(history, &|f| names.contains(&f)).and_then(|all| match all.is_empty() {
         true => Err(nothing.to_owned()),
         false => all.iter().try_for_each(|object| judge(object, &mut ledger)),

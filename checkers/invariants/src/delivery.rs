@@ -28,7 +28,7 @@ mod surplus;
 mod tests;
 
 use danso_checkers_common::known::Known;
-use danso_checkers_common::ledger::{Ledger, anomaly};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 
@@ -214,7 +214,7 @@ impl Delivery {
             Ok(accounts) => accounts,
             Err(reason) => return Finding::unknown(self.name(), reason),
         };
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         ledger.count("attempted", accounts.sends.items().len() as u64);
         ledger.count("acknowledged", accounts.acknowledged);
         let decided = surplus::check(self, &accounts, limits, &mut ledger)
@@ -257,7 +257,7 @@ impl Delivery {
 fn enter(
     name: &'static str,
     accounts: &Accounts<'_>,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
     make: impl FnOnce() -> (String, Vec<u32>),
 ) {
     ledger.anomaly(name, || {

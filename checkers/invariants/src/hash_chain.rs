@@ -16,7 +16,7 @@ mod tests;
 use std::borrow::Cow;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
 use danso_checkers_common::objects::{Object, judge_each};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
@@ -142,11 +142,17 @@ impl<'h> Chains<'h> {
         chains
     }
 
-    fn report(&self, ledger: &mut Ledger, name: &'static str, ops: &[Op<'_>], because: String) {
+    fn report(
+        &self,
+        ledger: &mut FindingBuilder,
+        name: &'static str,
+        ops: &[Op<'_>],
+        because: String,
+    ) {
         ledger.anomaly(name, || anomaly(self.key.clone(), ops.iter().copied(), because));
     }
 
-    fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
+    fn judge(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
         let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
         ledger.count("reads", self.reads.len() as u64);
         ledger.count("spends", self.spent.len() as u64);
@@ -186,7 +192,7 @@ impl<'h> Chains<'h> {
     }
 
     /// Judges a chain on its own.
-    fn alone(&self, ledger: &mut Ledger, read: Op<'h>, chain: &[Block<'h>]) {
+    fn alone(&self, ledger: &mut FindingBuilder, read: Op<'h>, chain: &[Block<'h>]) {
         let who = || format!("{}'s read ({})", read.process(), read.id());
         let broken = chain.windows(2).position(|pair| pair[1].parent != pair[0].hash);
         if let Some(at) = broken {
@@ -221,7 +227,7 @@ impl<'h> Chains<'h> {
 
     /// Judges what clients know: each acknowledged spend must be in its block, in every chain that
     /// has this block.
-    fn acknowledged(&self, ledger: &mut Ledger, first: &[(Op<'h>, Block<'h>)]) {
+    fn acknowledged(&self, ledger: &mut FindingBuilder, first: &[(Op<'h>, Block<'h>)]) {
         let mut owners = FxHashMap::<&Value, (Op<'h>, &Value)>::default();
         let mut at = FxHashMap::<usize, Vec<(Op<'h>, &Value)>>::default();
         for (op, spend, height) in &self.spent {

@@ -43,7 +43,7 @@ mod tests;
 use std::time::Duration;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly, too_large};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly, too_large};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::event::note;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, Value};
@@ -115,11 +115,11 @@ impl Checker for Kafka {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let end = self.end(history);
         if jepsen::is_used_by(history) {
-            let judge = |ledger: &mut Ledger| jepsen::judge(history, end, limits, ledger);
+            let judge = |ledger: &mut FindingBuilder| jepsen::judge(history, end, limits, ledger);
             return jepsen::KNOWN
                 .check(history, jepsen::fit, || self.judge(history, limits, judge));
         }
-        let judge = |ledger: &mut Ledger| {
+        let judge = |ledger: &mut FindingBuilder| {
             let mut logs = Logs::new(history, limits, ledger)?;
             polls::judge(history, &mut logs, end, limits, ledger)?;
             commits::judge(history, &logs, ledger)
@@ -156,12 +156,12 @@ impl Kafka {
         self,
         history: &History,
         limits: &Limits,
-        judge: impl FnOnce(&mut Ledger) -> Result<(), String>,
+        judge: impl FnOnce(&mut FindingBuilder) -> Result<(), String>,
     ) -> Finding {
         if let Some(why) = too_large(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         if let Err(why) = judge(&mut ledger) {
             return Finding::unknown(self.name(), why);
         }
@@ -178,7 +178,7 @@ impl Kafka {
 
 /// Reports an anomaly of this name.
 fn blame<'h>(
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
     name: &'static str,
     key: &str,
     ops: impl IntoIterator<Item = Op<'h>> + Clone,

@@ -11,7 +11,6 @@ pub use leader::Leader;
 pub use lease::LeaseLock;
 
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Checker, Op, ParamSpec};
 
 /// The checker `lock`.
@@ -53,7 +52,7 @@ struct Greatest<'h> {
 
 impl<'h> Greatest<'h> {
     fn new(mut open: Vec<(Op<'h>, i64)>) -> Greatest<'h> {
-        open.sort_on(|(op, _)| std::cmp::Reverse(op.res_rank()));
+        open.sort_by_key(|(op, _)| std::cmp::Reverse(op.res_rank()));
         Greatest { open, ended: None }
     }
 

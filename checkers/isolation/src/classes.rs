@@ -28,7 +28,6 @@
 mod tests;
 
 use danso_vocab::Stop;
-use danso_vocab::lean::SortOn;
 
 use super::cycles::{Found, Path, Rule, Search, Walks};
 use super::graph::{Graph, Kinds};
@@ -170,7 +169,7 @@ pub(crate) fn classify(graph: &Graph, stop: &Stop) -> Result<Vec<Cycle>, Stopped
         cycle.steps.retain(|(_, kind)| *kind != Kinds::PASS);
         cycle.steps.iter_mut().for_each(|(node, _)| *node = nodes[*node as usize]);
     }
-    found.sort_on(|cycle| cycle.bound);
+    found.sort_by_key(|cycle| cycle.bound);
     Ok(found)
 }
 

@@ -2,7 +2,6 @@
 
 use danso_checkers_common::known::{Fit, Known};
 use danso_checkers_common::spec::Spec;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Checker, History, Limits, Op, Stop};
 
 use super::checker::{Isolation, Model, Transactional};
@@ -114,7 +113,7 @@ pub(super) fn judge_snapshots(lists: &Lists<'_, '_>, judged: &mut Judged, limits
         Ok(more) => {
             let new = more.cycles.into_iter().filter(|cycle| open.contains(&cycle.bound));
             judged.cycles.extend(new);
-            judged.cycles.sort_on(|cycle| cycle.bound);
+            judged.cycles.sort_by_key(|cycle| cycle.bound);
             judged.evidence = more.evidence;
             judged.evidence.retain(|(bound, _)| open.contains(bound));
             judged.undecided = more.undecided;

@@ -18,7 +18,6 @@ mod tests;
 mod timeline;
 
 use danso_vocab::Limits;
-use danso_vocab::lean::SortOn;
 
 use super::cases::{Cases, Step};
 use super::classes::{Bound, Class, Cycle, Order, classify};
@@ -248,7 +247,7 @@ impl Open {
         let bounds: Vec<Bound> = cycles.iter().map(|cycle| cycle.bound).collect();
         let is_implied = |by: Bound| bounds.iter().any(|other| by != *other && by.covers(*other));
         cycles.retain(|cycle| !is_implied(cycle.bound));
-        cycles.sort_on(|cycle| cycle.bound);
+        cycles.sort_by_key(|cycle| cycle.bound);
         Ok(Judged { cycles, evidence, undecided, graph })
     }
 

@@ -10,7 +10,6 @@ use std::collections::BinaryHeap;
 
 use danso_checkers_common::rows::Rows;
 use danso_vocab::Stop;
-use danso_vocab::lean::SortOn;
 
 use super::cycles::{Components, Walks};
 
@@ -36,7 +35,7 @@ pub(crate) fn connected(
         .filter(|(from, to, _)| from < to)
         .collect();
     // Pairs with ranges of similar length share a pass, so that few long ones do not slow down all.
-    open.sort_on(|(from, to, _)| ((to - from).ilog2(), *from));
+    open.sort_by_key(|(from, to, _)| ((to - from).ilog2(), *from));
     let mut reached = vec![[0_u64; PAIRS / 64]; nodes.len()];
     for group in open.chunks(PAIRS) {
         if stop.is_tripped() {

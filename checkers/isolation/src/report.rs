@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
 
 use super::faults::{Fault, FaultKind};
@@ -97,7 +96,7 @@ impl<'r> Report<'r> {
         checker: &'static str,
         standing: Result<Standing, String>,
     ) -> (Finding, Option<IsolationLevels>) {
-        self.shown.sort_on(|anomaly| severity(&anomaly.name));
+        self.shown.sort_by_key(|anomaly| severity(&anomaly.name));
         let counts = self.found.iter().filter(|(name, _)| self.requirement.prohibits(name));
         let counts: Vec<String> =
             counts.map(|(name, count)| format!("{count} {}", reported(name))).collect();

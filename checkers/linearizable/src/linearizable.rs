@@ -57,7 +57,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use danso_checkers_common::objects::{Object, objects};
 use danso_vocab::certificate::Certifier;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
 
 pub use crate::verify::RemovalRules;
@@ -246,7 +245,7 @@ impl Decider {
         }
         // The largest first, so that no thread is left with a large one at the end.
         let mut order: Vec<usize> = (0..objects.len()).collect();
-        order.sort_on(|i| std::cmp::Reverse(objects[*i].rows.len()));
+        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].rows.len()));
         let (next, done) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
         std::thread::scope(|scope| {
             for _ in 0..threads {
@@ -332,7 +331,7 @@ impl Decider {
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
-        violated.sort_on(|violation| violation.at);
+        violated.sort_by_key(|violation| violation.at);
         let violated = violation::stalest_first(violated, history);
         let (invalid, unknown) = (violated.len(), undecided.len());
         let mut finding = if invalid > 0 {

@@ -17,7 +17,6 @@ mod removal;
 use std::borrow::Cow;
 
 use danso_vocab::certificate::{Claim, Core, Proof, Rejected, Removal};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Access, History, Model, Op, OpId, Parts, Ret, Status, Unit, Value, Verdict};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -361,7 +360,7 @@ pub(crate) fn refute<M: Model + ?Sized>(part: &Part<'_, '_, M>) -> Result<(), Re
         holds(known, || format!("the model does not know {op}"))?;
     }
     let mut ends: Vec<usize> = (0..ops.len()).filter(|i| ops[*i].must()).collect();
-    ends.sort_on(|i| ops[*i].end);
+    ends.sort_by_key(|i| ops[*i].end);
     let (mut open, mut next, mut left) = (Vec::new(), 0, MOST);
     let mut reached = FxHashSet::from_iter([(Vec::<usize>::new(), model.init())]);
     for ending in ends {

@@ -9,7 +9,6 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use danso_invariants::eventual::{Object, eventual};
-use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{
     Anomaly, Call, Checker, Event, History, HistoryBuilder, Limits, OpId, Outcome, Process,
@@ -139,7 +138,7 @@ fn with_earlier_reads(history: &History, delay: u64) -> Option<(History, Vec<OpI
             events.push((end.0, op.res_index().unwrap_or(op.id().0), None, complete));
         }
     }
-    events.sort_on(|(time, index, ..)| (*time, *index));
+    events.sort_by_key(|(time, index, ..)| (*time, *index));
     let (mut builder, mut ids) = (HistoryBuilder::new(), Vec::new());
     for (time, _, id, event) in events {
         ids.extend(id);

@@ -5,7 +5,6 @@
 
 use danso_isolation::explain;
 use danso_linearizable::models::counter::added;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -48,7 +47,7 @@ pub(super) fn breach(
         }
     }
     let mut all: Vec<Counter<'_>> = counters.into_values().collect();
-    all.sort_on(|counter| counter.reads.first().map(|(op, _)| op.row()));
+    all.sort_by_key(|counter| counter.reads.first().map(|(op, _)| op.row()));
     let found = all.iter().find_map(|counter| counter.invented(initial));
     Ok(found.or_else(|| all.iter().find_map(|counter| counter.breach(name, past, initial))))
 }
@@ -130,7 +129,7 @@ impl<'h> Counter<'h> {
     /// one order of all operations, these come first.
     fn early(&self, name: &'static str, initial: i128) -> Option<Anomaly> {
         let mut own = self.own();
-        own.sort_on(|(read, shown, _)| (*shown, read.row()));
+        own.sort_by_key(|(read, shown, _)| (*shown, read.row()));
         let (mut sum, mut last) = (initial, FxHashMap::default());
         let found = own.iter().position(|(read, shown, added)| {
             let before = last.insert(read.process(), (*read, *added));
@@ -139,14 +138,14 @@ impl<'h> Counter<'h> {
         })?;
         let (read, shown, _) = own[found];
         let mut reads: Vec<Op<'_>> = last.values().map(|(read, _)| *read).collect();
-        reads.sort_on(|read| read.row());
+        reads.sort_by_key(|read| read.row());
         let because = format!(
             "{} shows {shown}, but {sum} had been added before it and before reads of at most {shown}",
             read.id()
         );
         let mut ops: Vec<Op<'_>> =
             reads.iter().flat_map(|read| self.added_before(*read)).chain(reads.clone()).collect();
-        ops.sort_on(|op| op.row());
+        ops.sort_by_key(|op| op.row());
         Some(self.anomaly(name, ops, because))
     }
 

@@ -6,7 +6,6 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use danso_vocab::lean::SortOn;
 use include_dir::{Dir, DirEntry, include_dir};
 
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../targets/external");
@@ -18,7 +17,7 @@ pub(crate) fn systems() -> Vec<(String, String)> {
         let name = file.path().with_extension("").to_string_lossy().into_owned();
         systems.push((name, about(file.contents_utf8().unwrap_or_default())));
     }
-    systems.sort_dyn();
+    systems.sort();
     systems
 }
 

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Finding, History, OpSpec, Plan, Results, Verdict};
 
 mod availability;
@@ -46,7 +45,7 @@ pub(crate) fn judge(
         findings,
         levels: BTreeMap::new(),
         faults,
-        counts: history.counts().into_iter().map(|(f, c)| (f.to_owned(), c)).into_tree(),
+        counts: history.counts().into_iter().map(|(f, c)| (f.to_owned(), c)).collect(),
         environment: BTreeMap::new(),
         interrupted,
     }
@@ -83,7 +82,7 @@ fn interruption(history: &History, is_run: bool) -> Option<String> {
 /// The operations in the plan's mix; `None` if it has no mix.
 pub(crate) fn asked_for(plan: &Plan) -> Option<BTreeSet<&str>> {
     let mix = plan.workload.params.get("mix")?.map()?;
-    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).into_tree())
+    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect())
 }
 
 #[cfg(test)]

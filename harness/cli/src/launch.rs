@@ -15,7 +15,6 @@ use danso_engine::progress::{Interrupt, Monitor};
 use danso_engine::site::Site;
 use danso_engine::{Facts, RunError, Setup};
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{
     History, NodeId, Params, Plan, Results, Timestamp, Value, Workload, codec, warning,
 };
@@ -168,7 +167,7 @@ impl Launch<'_> {
             connect: connect.clone(),
             load: self.parts.generators(false),
             closing: self.parts.generators(true),
-            reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).into_tree(),
+            reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.watch.as_ref().map(Watch::stop_load).unwrap_or_default(),

@@ -2,7 +2,6 @@
 
 mod render;
 
-use danso_vocab::lean::SortOn;
 use include_dir::{Dir, include_dir};
 
 pub(crate) use self::render::render;
@@ -32,7 +31,7 @@ pub(crate) fn pages() -> Vec<Page> {
             Some(Page { topic: file.path().file_stem()?.to_str()?, title, text })
         })
         .collect();
-    pages.sort_dyn_by_key(|page| page.topic);
+    pages.sort_by_key(|page| page.topic);
     pages
 }
 

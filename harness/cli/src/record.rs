@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use danso_reports::{NodeLog, Record};
 use danso_vocab::Results;
-use danso_vocab::lean::IntoTree;
 
 use crate::load::{self, Loaded};
 
@@ -41,5 +40,5 @@ pub(crate) fn machine() -> BTreeMap<String, String> {
         ("kernel".to_owned(), kernel),
         ("processors".to_owned(), cpus.to_string()),
     ]
-    .into_tree()
+    .into()
 }

@@ -1,6 +1,6 @@
 //! Runs one plan several times, and counts how often a result occurred.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Plan, Results};
 
 use crate::child::{self, Ended, Order};
@@ -34,7 +33,7 @@ impl Attempt {
 /// The names of all anomalies.
 pub(crate) fn anomalies(results: &Results) -> BTreeSet<String> {
     let found = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    found.map(|anomaly| anomaly.name.to_string()).into_tree()
+    found.map(|anomaly| anomaly.name.to_string()).collect()
 }
 
 /// How to repeat.
@@ -65,7 +64,7 @@ impl Repeat<'_> {
         child::write_plan(self.plan, &file)?;
         let args = [file.to_string_lossy().into_owned()];
         let (next, over) = (AtomicU32::new(1), AtomicBool::new(false));
-        let done = Mutex::new(VecMap::new());
+        let done = Mutex::new(BTreeMap::new());
         let count = Arc::new(AtomicU32::new(0));
         let _live = Live::runs(count.clone(), self.times);
         let one = |number: u32| -> anyhow::Result<()> {

@@ -1,12 +1,12 @@
 //! [`Cluster`]: a running target.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
@@ -52,15 +52,15 @@ pub struct Cluster {
     pub(crate) leaders: Leaders,
     pub(crate) site: Site,
     layers: Mutex<Layers>,
-    holds: Mutex<VecMap<(NodeId, Hold), u32>>,
-    starts: Mutex<VecMap<NodeId, Arc<RwLock<()>>>>,
+    holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
+    starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
 }
 
 /// The policies that active faults apply to links, one layer for each fault.
 #[derive(Default)]
 struct Layers {
     next: u64,
-    layers: VecMap<u64, Vec<(Link, Policy)>>,
+    layers: BTreeMap<u64, Vec<(Link, Policy)>>,
 }
 
 impl Layers {

@@ -3,10 +3,10 @@
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
 //! new process with a new client takes its place.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::lean::VecSet;
 use danso_vocab::{Call, Event, Generator, NodeId, Outcome, Process, Rng, Step};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -43,7 +43,7 @@ pub(crate) struct WorkerContext {
     pub(crate) timeout: Duration,
     pub(crate) retry_policy: Arc<RetryPolicy>,
     /// Operations without side effects: indeterminate ones are recorded as `fail`.
-    pub(crate) reads: Arc<VecSet<&'static str>>,
+    pub(crate) reads: Arc<BTreeSet<&'static str>>,
 }
 
 /// The rate of operations, and when to stop.

@@ -1,11 +1,11 @@
 //! Prepares what the faults of a schedule need: separate clocks, disks and control groups; and
 //! the private temporary folders of nodes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 
@@ -123,7 +123,7 @@ impl Cluster {
         remote: &Arc<dyn Remote>,
         log: &str,
         open: impl Fn(&dyn Remote, NodeId, &Path) -> Result<T, String> + Copy + Send + 'static,
-    ) -> Result<VecMap<NodeId, T>, String> {
+    ) -> Result<BTreeMap<NodeId, T>, String> {
         let opening = self.nodes().into_iter().map(|node| {
             let (remote, log) = (remote.clone(), self.site.node(node).join(log));
             task::spawn_blocking(move || {
@@ -134,6 +134,6 @@ impl Cluster {
         let opened = join_all(opening.collect::<Vec<_>>()).await.into_iter();
         opened
             .map(|done| done.unwrap_or_else(|e| Err(format!("its thread is lost: {e}"))))
-            .try_into_tree()
+            .collect()
     }
 }

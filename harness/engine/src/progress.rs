@@ -1,10 +1,10 @@
 //! [`Monitor`]: the current state of a run, for display; and [`Interrupt`]: how to request its end.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use danso_vocab::history::Counts;
-use danso_vocab::lean::VecMap;
 use danso_vocab::{FaultId, Outcome};
 use tokio::sync::watch;
 
@@ -15,7 +15,7 @@ pub struct Monitor {
     fail: AtomicU64,
     info: AtomicU64,
     phase: Mutex<String>,
-    active: Mutex<VecMap<FaultId, String>>,
+    active: Mutex<BTreeMap<FaultId, String>>,
 }
 
 impl Monitor {

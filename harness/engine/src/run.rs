@@ -1,12 +1,12 @@
 //! [`run`]: from a plan to a history. Start, load under faults, heal, closing operations, stop.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
-use danso_vocab::lean::{SortOn, VecSet};
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, Rng, Step, Value, WorkerInfo, warning};
 use futures_util::future::{join_all, select_all};
 use tokio::sync::watch;
@@ -56,7 +56,7 @@ pub struct Setup {
     /// What workers do after all faults are healed.
     pub closing: Generators,
     /// Operations without side effects.
-    pub reads: VecSet<&'static str>,
+    pub reads: BTreeSet<&'static str>,
     /// How to end it early.
     pub interrupt: Interrupt,
     /// Is called with every event as it is recorded.
@@ -458,7 +458,7 @@ impl Controller {
         while let Some(worker) = working.join_next().await {
             done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
         }
-        done.sort_dyn_by_key(Worker::index);
+        done.sort_by_key(Worker::index);
         Ok(done)
     }
 

@@ -6,13 +6,13 @@
 //! locked as long as its controller runs, so that a cleanup cannot interfere with a run in
 //! progress.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
 use std::sync::Mutex;
 
 use danso_vocab::codec::json;
-use danso_vocab::lean::VecMap;
 use danso_vocab::{FaultId, Value};
 use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
@@ -119,7 +119,7 @@ pub fn leftovers(path: &Path) -> io::Result<Option<Remains>> {
     };
     let body = text.strip_prefix(HEADER).ok_or_else(|| wrong(1))?;
     let whole = body.rfind('\n').map_or("", |end| &body[..end]);
-    let mut open = VecMap::new();
+    let mut open = BTreeMap::new();
     for (number, line) in whole.lines().enumerate() {
         let parsed = entry(line).ok_or_else(|| wrong(number + 2))?;
         match parsed {

@@ -27,7 +27,6 @@ pub mod generator;
 pub mod history;
 pub mod isolation;
 #[doc(hidden)]
-pub mod lean;
 pub mod live;
 pub mod model;
 pub mod plan;

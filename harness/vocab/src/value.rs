@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::lean::IntoTree;
-
 /// A datum a client sent or received. No floats, so that it is `Eq` and `Hash`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Value {
@@ -72,7 +70,7 @@ impl Value {
 
     /// A map from entries: `Value::from_entries([("a", 1.into())])`.
     pub fn from_entries<const N: usize>(entries: [(&str, Value); N]) -> Value {
-        Value::Map(entries.into_iter().map(|(k, v)| (k.to_owned(), v)).into_tree())
+        Value::Map(entries.into_iter().map(|(k, v)| (k.to_owned(), v)).collect())
     }
 
     /// The same.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Note, Value};
 
 use crate::inert;
@@ -83,7 +82,7 @@ pub(super) fn list(nodes: &[NodeId]) -> String {
 fn cut_off(window: &Window, cut: &Value, members: &BTreeSet<NodeId>) -> Cut {
     let pairs = cut.list().unwrap_or_default().iter().filter_map(Value::pair);
     let links: BTreeSet<(&str, &str)> =
-        pairs.filter_map(|(from, to)| from.str().zip(to.str())).into_tree();
+        pairs.filter_map(|(from, to)| from.str().zip(to.str())).collect();
     let to_client = |(from, to): &(&str, &str)| *from == "clients" || *to == "clients";
     if !links.is_empty() && links.iter().all(to_client) {
         return Cut::Clients;

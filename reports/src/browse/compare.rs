@@ -9,7 +9,6 @@ mod text;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Results};
 
@@ -61,7 +60,7 @@ impl Measured {
             let at = |per_mille: usize| waits[(waits.len() * per_mille).div_ceil(1000).max(1) - 1];
             (f.to_owned(), QUANTILES.map(|(_, per_mille)| at(per_mille)))
         });
-        Measured { waits: waits.into_tree(), availability: availability::measure(record) }
+        Measured { waits: waits.collect(), availability: availability::measure(record) }
     }
 }
 

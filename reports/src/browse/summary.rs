@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Plan, Results};
 
 use super::{Run, State};
@@ -34,7 +33,7 @@ impl Run {
         match plan {
             Ok(plan) => {
                 let kinds = plan.schedule.injections.iter().map(|i| i.fault.kind.to_string());
-                run.faults = kinds.into_tree::<BTreeSet<_>>().into_iter().collect();
+                run.faults = kinds.collect::<BTreeSet<_>>().into_iter().collect();
                 (run.name, run.seed) = (plan.name.clone(), Some(plan.seed));
                 run.target.clone_from(&plan.target.name);
                 run.workload.clone_from(&plan.workload.name);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{Op, Status};
 
 use crate::Record;
@@ -50,7 +49,7 @@ pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
     if total <= most {
         return Choice { rows: (0..total as u32).collect(), rule: None };
     }
-    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(most).into_tree();
+    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(most).collect();
     let mut kept = vec![false; total];
     named.iter().for_each(|row| kept[*row] = true);
 
@@ -128,7 +127,7 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
         let edges = |w: Window| [w.start.0, w.stop.0];
         marks.extend(windows::all(record).into_iter().flat_map(edges));
     }
-    marks.sort_dyn();
+    marks.sort();
     marks.dedup();
     let distance = |op: Op<'_>| {
         let at = begin(op);

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Time};
 
 use crate::windows::Window;
@@ -107,7 +106,7 @@ fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Tim
             }
         }
     }
-    changes.values_mut().for_each(|changes| changes.sort_dyn_by_key(|(time, _)| *time));
+    changes.values_mut().for_each(|changes| changes.sort_by_key(|(time, _)| *time));
     changes
 }
 

@@ -1,7 +1,6 @@
 //! The arrows of a graph: their styles by kind, their labels, and a list of them as text.
 
 use danso_vocab::figure::Edge;
-use danso_vocab::lean::SortOn;
 use maud::{Markup, html};
 
 use super::bend::{Curve, Rect, length};
@@ -91,7 +90,7 @@ impl Label {
 pub(super) fn labels(edges: &[Drawn<'_>], curves: &[Curve], boxes: &[Rect]) -> Vec<Label> {
     let mut labels: Vec<Label> = Vec::new();
     let mut order: Vec<usize> = (0..edges.len()).collect();
-    order.sort_dyn_by_key(|i| !edges[*i].edge.guilty);
+    order.sort_by_key(|i| !edges[*i].edge.guilty);
     for i in order {
         let edge = edges[i].edge;
         if !edge.guilty && edges.len() > LABELLED {
@@ -166,7 +165,7 @@ fn sample(class: &str, guilty: bool) -> Markup {
 /// see the drawing.
 pub(super) fn list(record: &Record<'_>, part: &Part<'_>) -> Markup {
     let mut edges: Vec<&Drawn<'_>> = part.edges.iter().collect();
-    edges.sort_dyn_by_key(|e| !e.edge.guilty);
+    edges.sort_by_key(|e| !e.edge.guilty);
     if edges.is_empty() {
         return html! {};
     }

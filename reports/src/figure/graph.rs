@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use danso_vocab::figure::{Edge, Graph, Vertex};
-use danso_vocab::lean::SortOn;
 use maud::{Markup, html};
 
 use super::bend::{self, Rect};
@@ -165,7 +164,7 @@ fn is_one_circle(n: usize, edges: &[(usize, usize)]) -> bool {
 /// The edges without those that close cycles: edges in the anomaly's cycle are removed first.
 fn forward(n: usize, edges: &[Drawn<'_>]) -> Vec<(usize, usize)> {
     let mut order: Vec<&Drawn<'_>> = edges.iter().collect();
-    order.sort_dyn_by_key(|edge| edge.edge.guilty);
+    order.sort_by_key(|edge| edge.edge.guilty);
     let mut reach = vec![vec![false; n]; n];
     let mut kept = Vec::new();
     for Drawn { from, to, .. } in order {

@@ -1,7 +1,6 @@
 //! Latencies by operation and outcome: quantiles over time, and as a table.
 
 use danso_vocab::Status;
-use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use maud::{Markup, html};
 use plotters::element::{Circle, PathElement};
@@ -86,7 +85,7 @@ fn lines(tally: &Tally<'_>, waits: &Waits<'_>, per_mille: usize) -> Vec<Vec<(f64
 
 fn table(waits: &[Waits<'_>]) -> Markup {
     let mut rows: Vec<&Waits<'_>> = waits.iter().collect();
-    rows.sort_dyn_by_key(|w| (w.f, w.status));
+    rows.sort_by_key(|w| (w.f, w.status));
     let cell = |waits: &Waits<'_>, per_mille| quantile(&waits.all, per_mille).map(human);
     let table = html! {
         table {

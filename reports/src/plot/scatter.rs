@@ -1,6 +1,5 @@
 //! The latency of each operation, over time.
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Op, Status};
 use plotters::element::{Circle, Cross, TriangleMarker};
 use plotters::style::Color;
@@ -76,13 +75,13 @@ fn choose(history: &History) -> (Vec<Point>, usize) {
     let mut ok: Vec<Op<'_>> = of(Status::Ok).collect();
     let room = MOST - chosen.len();
     if ok.len() > room {
-        ok.sort_on(|op| (std::cmp::Reverse(took(op)), op.row()));
+        ok.sort_by_key(|op| (std::cmp::Reverse(took(op)), op.row()));
         let mut rest = ok.split_off(SLOWEST);
-        rest.sort_on(|op| op.row());
+        rest.sort_by_key(|op| op.row());
         ok.extend(sample(&rest, room - SLOWEST));
     }
     chosen.extend(ok);
-    chosen.sort_on(|op| op.row());
+    chosen.sort_by_key(|op| op.row());
     let point = |op: Op<'_>| Point {
         at: op.inv_time().secs(),
         // A logarithmic scale has no zero.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{History, Plan, Time};
 use plotters::element::Circle;
@@ -33,7 +32,7 @@ pub(super) fn draw(history: &History, plan: Option<&Plan>, backdrop: &Backdrop) 
     };
     let count = stale.len() as u64;
     if stale.len() > MOST {
-        stale.sort_on(|s| std::cmp::Reverse(s.1));
+        stale.sort_by_key(|s| std::cmp::Reverse(s.1));
         let rest = stale.split_off(STALEST);
         let room = MOST - STALEST;
         stale.extend((0..room).map(|i| rest[i * rest.len() / room]));

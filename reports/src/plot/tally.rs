@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, NodeId, Status, Time};
 
 /// The possible widths of slots, in seconds: the first that needs at most `MOST` slots is used.
@@ -114,14 +112,14 @@ impl<'h> Tally<'h> {
                 waits[slot].push(Time::from(latency).0);
             }
         }
-        let nodes = (1..).zip(nodes).filter_map(|(id, n)| Some((NodeId(id), n?))).into_tree();
+        let nodes = (1..).zip(nodes).filter_map(|(id, n)| Some((NodeId(id), n?))).collect();
         let mut waits: Vec<Waits<'h>> = waits
             .into_iter()
             .enumerate()
             .filter(|(_, slots)| !slots.is_empty())
             .map(|(i, slots)| sorted(fs[i / 3], STATUSES[i % 3], slots))
             .collect();
-        waits.sort_on(|w| std::cmp::Reverse(w.all.len()));
+        waits.sort_by_key(|w| std::cmp::Reverse(w.all.len()));
         Some(Tally { slots, outcomes, nodes, waits })
     }
 }

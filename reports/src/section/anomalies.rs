@@ -4,7 +4,6 @@ mod card;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, Name, Value, Verdict};
 use maud::{Markup, html};
 
@@ -130,7 +129,7 @@ fn to_card(record: &Record<'_>, found: &Found<'_>, has_card: bool, words: &str) 
 
 /// Whether keys distinguish the anomalies.
 fn keys_differ(found: &[Found<'_>]) -> bool {
-    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).into_tree();
+    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect();
     keys.len() == found.len()
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Results, Verdict, warning};
 use maud::{Markup, html};
@@ -241,7 +240,7 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
 
 /// The kinds of faults, each once.
 fn kinds(faults: &[FaultReport]) -> String {
-    let kinds: BTreeSet<&str> = faults.iter().map(|fault| &*fault.kind).into_tree();
+    let kinds: BTreeSet<&str> = faults.iter().map(|fault| &*fault.kind).collect();
     let mut words: Vec<String> = kinds.iter().take(6).map(|kind| inert::brief(kind, 24)).collect();
     if kinds.len() > 6 {
         words.push(format!("{} more", kinds.len() - 6));

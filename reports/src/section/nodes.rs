@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use danso_vocab::event::note;
 use danso_vocab::history::Counts;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, Note, Time, Value};
 use maud::{Markup, html};
@@ -42,7 +41,7 @@ struct Node<'r> {
 
 fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
     let planned = record.plan.map_or(0, |plan| plan.target.nodes());
-    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_tree();
+    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_iter().collect();
     let mut notes: BTreeMap<NodeId, Vec<(Time, &Note)>> = BTreeMap::new();
     for (_, time, what) in record.history.notes() {
         for id in &what.nodes {

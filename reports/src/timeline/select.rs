@@ -3,8 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use danso_vocab::lean::IntoTree;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, Op, Process, Status, Value};
 
 /// The maximum number of operations in one timeline.
@@ -75,7 +73,7 @@ pub(super) fn around<'h>(
         .iter()
         .filter_map(|op| near.binary_search_by_key(&op.row(), |near| near.row()).ok())
         .collect();
-    at.sort_dyn();
+    at.sort();
     at.dedup();
 
     let shown = choose(&near, &at, others)?;
@@ -126,8 +124,8 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
         left.min(right)
     };
     let mut rest: Vec<usize> = (from..to).filter(|p| own.binary_search(p).is_err()).collect();
-    rest.sort_dyn_by_key(|p| (distance(*p), *p));
-    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).into_tree();
+    rest.sort_by_key(|p| (distance(*p), *p));
+    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect();
     for p in rest {
         let process = near[p].process();
         if shown.len() < most && (lanes.len() < MOST_LANES || lanes.contains(&process)) {
@@ -135,7 +133,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
             shown.push(p);
         }
     }
-    shown.sort_dyn();
+    shown.sort();
     shown.dedup();
     Some(shown)
 }

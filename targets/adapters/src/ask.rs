@@ -143,7 +143,9 @@ impl Ask {
 /// The body, if the status is from 200 to 299.
 async fn get(url: &str) -> Result<String, String> {
     // Each request has its own connection: the next call may run on another runtime.
-    let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE).build();
+    // An error means that a provider is installed already.
+    let _ = crate::tls::provider().install_default();
+    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).timeout(PATIENCE).build();
     let http = http.map_err(|e| format!("no HTTP client: {e}"))?;
     let mut response = http.get(url).send().await.map_err(|e| said(&e))?;
     let status = response.status();

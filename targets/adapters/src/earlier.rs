@@ -17,7 +17,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_engine::target::{Client, Fut, Startup};
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Value};
 
 /// The range of integer keys in each run.
@@ -88,7 +87,7 @@ impl Earlier {
             }
             Some(Value::List(_)) => {
                 let elements = answers.iter().filter_map(Value::list).flatten().cloned();
-                let elements: BTreeSet<_> = elements.into_tree();
+                let elements: BTreeSet<_> = elements.collect();
                 if !elements.is_empty() {
                     let greatest = elements.iter().filter_map(Value::int).max().unwrap_or(-1);
                     // A round number is easier to recognize.
@@ -205,7 +204,7 @@ fn keys_of(f: &str, value: Value, change: &dyn Fn(Value) -> Value) -> Value {
                 Value::Str(key) => key,
                 other => other.to_string(),
             };
-            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).into_tree())
+            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).collect())
         }
         // [key …]
         ("list-committed-offsets", Value::List(keys)) => {
@@ -249,7 +248,7 @@ fn plain(value: Value, prefix: &str) -> Value {
         Value::Map(all) => Value::Map(
             all.into_iter()
                 .map(|(key, value)| (key.replace(prefix, ""), plain(value, prefix)))
-                .into_tree(),
+                .collect(),
         ),
         value => value,
     }

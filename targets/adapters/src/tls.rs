@@ -181,7 +181,7 @@ impl Connector {
 
 /// ring builds in a third of the time of aws-lc, whose only advantage here are post-quantum keys.
 #[expect(deprecated, reason = "rustls deprecates ring for want of post-quantum algorithms")]
-fn provider() -> CryptoProvider {
+pub(crate) fn provider() -> CryptoProvider {
     ring::default_provider()
 }
 

@@ -6,11 +6,12 @@
 //! and Ghemawat, *MapReduce*, OSDI 2004, 3.3: the master ignores the completion of a task that is
 //! already completed).
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
 use crate::raft::{Machine, Moment};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of records in a task.
 const TASK: usize = 20;
@@ -21,7 +22,7 @@ pub(crate) struct Job {
     /// Records that belong to no task yet.
     waiting: Vec<i64>,
     /// The tasks that are not finished, by number.
-    tasks: VecMap<u64, Task>,
+    tasks: BTreeMap<u64, Task>,
     /// The processed records.
     result: Vec<i64>,
 }

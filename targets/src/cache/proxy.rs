@@ -25,7 +25,6 @@ use crate::kit::{self, Boot, Input, Now, Ready, Response, Ticket, json};
 use crate::raft::encoded::Encoded;
 use crate::raft::node::{Parcel, RecordOf};
 use crate::raft::{Host, Service, Settings};
-use danso_vocab::lean::VecMap;
 
 /// How long a node waits for another one, in ns.
 const PATIENCE: u64 = 100_000_000;
@@ -101,9 +100,9 @@ pub(crate) struct Proxy {
     policy: Policy,
     store: Host<Store>,
     entries: BTreeMap<Query, Entry>,
-    fetches: VecMap<Ticket, Fetch>,
-    asked: VecMap<u64, Asked>,
-    lists: VecMap<u64, List>,
+    fetches: BTreeMap<Ticket, Fetch>,
+    asked: BTreeMap<u64, Asked>,
+    lists: BTreeMap<u64, List>,
     next: u64,
     messages: Vec<(NodeId, Message)>,
     answers: Vec<(Ticket, Response)>,
@@ -220,8 +219,8 @@ impl Proxy {
 
     /// Ends the reads that other nodes have not answered in time.
     fn take_over(&mut self, now: Now) {
-        while let Some((_, asked)) = self.asked.pop_first_if(|_, asked| asked.until <= now.mono) {
-            let Asked { query, reader, .. } = asked;
+        while let Some(due) = self.asked.first_entry().filter(|it| it.get().until <= now.mono) {
+            let Asked { query, reader, .. } = due.remove();
             match reader {
                 Reader::List(_) => {
                     let response = Response::error(503, "incomplete", true);
@@ -258,9 +257,9 @@ impl kit::Node for Proxy {
             policy,
             store: Host::new(store, records, now),
             entries: BTreeMap::new(),
-            fetches: VecMap::new(),
-            asked: VecMap::new(),
-            lists: VecMap::new(),
+            fetches: BTreeMap::new(),
+            asked: BTreeMap::new(),
+            lists: BTreeMap::new(),
             // No answer to a question from before a restart is mistaken for another one.
             next: u64::from(start) << 32,
             messages: Vec::new(),

@@ -2,7 +2,8 @@
 //! al., *A comprehensive study of convergent and commutative replicated data types*, 2011,
 //! specification 7).
 
-use danso_vocab::lean::VecMap;
+use std::collections::BTreeMap;
+
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -14,9 +15,9 @@ use super::settings::Bug;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Counter {
     #[serde(with = "pairs")]
-    up: VecMap<u16, u64>,
+    up: BTreeMap<u16, u64>,
     #[serde(with = "pairs")]
-    down: VecMap<u16, u64>,
+    down: BTreeMap<u16, u64>,
 }
 
 impl Counter {
@@ -34,7 +35,7 @@ impl Counter {
 
     /// The value of the counter: the sum of all additions minus all subtractions.
     pub(super) fn value(&self) -> Value {
-        let sum = |side: &VecMap<u16, u64>| side.values().map(|n| i128::from(*n)).sum::<i128>();
+        let sum = |side: &BTreeMap<u16, u64>| side.values().map(|n| i128::from(*n)).sum::<i128>();
         let value = sum(&self.up) - sum(&self.down);
         Value::Int(value.clamp(i64::MIN.into(), i64::MAX.into()) as i64)
     }

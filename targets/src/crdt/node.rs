@@ -13,7 +13,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +22,6 @@ use super::set::{Set, Tag};
 use super::settings::{Bug, Settings};
 use crate::kit::http::Method;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// The messages between replicas. Keys are `counter/NAME` and `set/NAME`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -62,11 +60,11 @@ pub(crate) struct Replica {
     peers: Vec<NodeId>,
     settings: Settings,
     rng: Rng,
-    objects: VecMap<Key, Object>,
+    objects: BTreeMap<Key, Object>,
     /// The number of tags assigned so far: no tag is assigned twice.
     tags: u64,
     /// When the last message from each peer arrived, in ns.
-    heard: VecMap<NodeId, u64>,
+    heard: BTreeMap<NodeId, u64>,
     unreachable: BTreeSet<NodeId>,
     next_gossip: u64,
     /// Removals, and when this replica received them.
@@ -96,7 +94,7 @@ impl Node for Replica {
             peers,
             settings: boot.settings,
             rng: boot.rng,
-            objects: VecMap::new(),
+            objects: BTreeMap::new(),
             tags: 0,
             unreachable: BTreeSet::new(),
             next_gossip: now.mono,
@@ -107,7 +105,7 @@ impl Node for Replica {
             match record {
                 Record::Join(key, State(state)) => drop(replica.join(now, &key, &state)),
                 Record::Forget(key, tags) => {
-                    let tags = tags.into_iter().map(|(node, number)| Tag(node, number)).into_tree();
+                    let tags = tags.into_iter().map(|(node, number)| Tag(node, number)).collect();
                     replica.forget(&key, &tags);
                 }
                 Record::Tags(given) => replica.tags = replica.tags.max(given),
@@ -282,8 +280,8 @@ impl Replica {
     /// This replica's states of all keys whose digests differ from these.
     fn differing(&self, digests: &[(Key, u64)]) -> Vec<(Key, State)> {
         let theirs: BTreeMap<&Key, u64> =
-            digests.iter().map(|(key, digest)| (key, *digest)).into_tree();
-        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).into_tree();
+            digests.iter().map(|(key, digest)| (key, *digest)).collect();
+        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).collect();
         let state = |key: &Key| {
             let ours = self.objects.get(key).cloned().unwrap_or_else(|| Object::empty(key));
             (theirs.get(key) != Some(&ours.digest())).then(|| (key.clone(), State(ours)))

@@ -70,11 +70,12 @@ impl Hasher for Fnv {
 
 /// Maps with numeric keys, as lists of pairs: JSON keys are always strings.
 pub(super) mod pairs {
-    use danso_vocab::lean::{IntoTree, VecMap};
+    use std::collections::BTreeMap;
+
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     pub(in crate::crdt) fn serialize<S: Serializer>(
-        map: &VecMap<u16, u64>,
+        map: &BTreeMap<u16, u64>,
         out: S,
     ) -> Result<S::Ok, S::Error> {
         map.iter().collect::<Vec<_>>().serialize(out)
@@ -82,7 +83,7 @@ pub(super) mod pairs {
 
     pub(in crate::crdt) fn deserialize<'de, D: Deserializer<'de>>(
         from: D,
-    ) -> Result<VecMap<u16, u64>, D::Error> {
-        Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_tree())
+    ) -> Result<BTreeMap<u16, u64>, D::Error> {
+        Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_iter().collect())
     }
 }

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::codec::json;
-use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +32,7 @@ pub(super) struct Set {
 impl Set {
     /// A delta state: joining it to this state adds `element` under a new tag.
     pub(super) fn add(element: &Value, tag: Tag) -> Set {
-        let elements = [(json::to_string(element), [tag].into_tree())].into_tree();
+        let elements = [(json::to_string(element), [tag].into())].into();
         Set { elements, removed: BTreeSet::new() }
     }
 
@@ -50,7 +49,7 @@ impl Set {
     pub(super) fn value(&self) -> Value {
         let elements = self.elements.keys().filter_map(|text| json::from_str(text).ok());
         let mut elements: Vec<Value> = elements.collect();
-        elements.sort_dyn();
+        elements.sort();
         Value::List(elements)
     }
 

@@ -18,7 +18,6 @@ use super::settings::{Bug, KNOWN, OPTIONS};
 use crate::kit::http::Method;
 use crate::kit::{self, Boot, Input, Now, Ready, Request, Response, Ticket};
 use crate::raft::{Host, Service, Settings};
-use danso_vocab::lean::VecMap;
 
 /// The number of records in a block.
 const BLOCK: usize = 4;
@@ -69,9 +68,9 @@ pub(crate) struct FileNode {
     bug: Option<Bug>,
     names: Host<Names>,
     blocks: BTreeMap<BlockId, Vec<i64>>,
-    steps: VecMap<Ticket, Step>,
-    writes: VecMap<u64, Write>,
-    reads: VecMap<u64, Read>,
+    steps: BTreeMap<Ticket, Step>,
+    writes: BTreeMap<u64, Write>,
+    reads: BTreeMap<u64, Read>,
     next: u64,
     records: Vec<Record>,
     messages: Vec<(NodeId, Message)>,
@@ -330,9 +329,9 @@ impl kit::Node for FileNode {
             bug,
             names: Host::new(names, table, now),
             blocks,
-            steps: VecMap::new(),
-            writes: VecMap::new(),
-            reads: VecMap::new(),
+            steps: BTreeMap::new(),
+            writes: BTreeMap::new(),
+            reads: BTreeMap::new(),
             // No answer to a question from before a restart is mistaken for another one.
             next: u64::from(start) << 32,
             records: Vec::new(),

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use danso_vocab::lean::{IntoTree, SortOn, VecMap};
 use danso_vocab::{NodeId, Value};
 
 use super::options;
@@ -18,7 +17,7 @@ pub(crate) struct NodeArgs {
     pub(crate) id: NodeId,
     pub(crate) listen: SocketAddr,
     /// The other nodes.
-    pub(crate) peers: VecMap<NodeId, SocketAddr>,
+    pub(crate) peers: BTreeMap<NodeId, SocketAddr>,
     pub(crate) data: PathBuf,
     pub(crate) seed: u64,
     pub(crate) options: BTreeMap<String, Value>,
@@ -27,7 +26,7 @@ pub(crate) struct NodeArgs {
 impl NodeArgs {
     /// Parses these arguments of a node of `target`.
     pub(crate) fn parse(target: &str, args: Vec<String>) -> Result<NodeArgs, String> {
-        let mut given: VecMap<&'static str, String> = VecMap::new();
+        let mut given: BTreeMap<&'static str, String> = BTreeMap::new();
         let mut options = BTreeMap::new();
         let mut args = args.into_iter();
         while let Some(arg) = args.next() {
@@ -66,7 +65,7 @@ impl NodeArgs {
     /// All nodes, in order.
     pub(crate) fn all(&self) -> Vec<NodeId> {
         let mut all: Vec<NodeId> = self.peers.keys().copied().chain([self.id]).collect();
-        all.sort_dyn();
+        all.sort();
         all
     }
 }
@@ -82,12 +81,12 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 }
 
 /// `1=IP:PORT,2=IP:PORT,…`; may include the node itself; empty if it is the only node.
-fn parse_peers(text: &str) -> Result<VecMap<NodeId, SocketAddr>, String> {
+fn parse_peers(text: &str) -> Result<BTreeMap<NodeId, SocketAddr>, String> {
     let pairs = text.split(',').filter(|part| !part.is_empty()).map(|part| {
         let (id, at) = part
             .split_once('=')
             .ok_or_else(|| format!("`{part}` in --peers is not a peer: write ID=IP:PORT"))?;
         Ok((node_id(id)?, address(at)?))
     });
-    pairs.try_into_tree()
+    pairs.collect()
 }

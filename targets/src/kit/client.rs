@@ -40,8 +40,7 @@ impl Nodes {
     /// The nodes at these addresses, in order of their ids.
     pub(crate) fn new(addresses: Vec<SocketAddr>, home: usize) -> Nodes {
         // Building fails only for invalid TLS and resolver settings, and none are set here.
-        let http = reqwest::Client::builder()
-            .no_proxy()
+        let http = crate::kit::http_client::builder()
             .tcp_nodelay(true)
             .pool_max_idle_per_host(1)
             .connect_timeout(CONNECT)

@@ -3,6 +3,7 @@
 //! Requests accumulate while the disk is busy, so that one fsync and one message to each peer serve
 //! all of them.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -16,7 +17,6 @@ use super::http::{Request, Response};
 use super::journal::Journal;
 use super::peers::Outbox;
 use super::{Now, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of inputs in one step.
 const BATCH: usize = 1_024;
@@ -44,7 +44,7 @@ pub(super) struct Driver {
     outbox: Outbox,
     inbound: mpsc::Receiver<Inbound>,
     clocks: Clocks,
-    clients: VecMap<Ticket, oneshot::Sender<Response>>,
+    clients: BTreeMap<Ticket, oneshot::Sender<Response>>,
     tickets: u64,
 }
 
@@ -57,7 +57,7 @@ impl Driver {
         inbound: mpsc::Receiver<Inbound>,
         clocks: Clocks,
     ) -> Driver {
-        let clients = VecMap::new();
+        let clients = BTreeMap::new();
         Driver { node, journal, outbox, inbound, clocks, clients, tickets: 0 }
     }
 

@@ -45,6 +45,7 @@ pub(crate) mod client;
 mod driver;
 mod encoded;
 pub(crate) mod http;
+pub(crate) mod http_client;
 pub(crate) mod journal;
 pub(crate) mod json;
 pub(crate) mod listen;

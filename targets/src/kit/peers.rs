@@ -4,6 +4,7 @@
 //! it depends on. Messages for a peer that is waiting for the response to a POST are sent in that
 //! response.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -14,7 +15,6 @@ use tokio::sync::mpsc;
 
 use super::driver::Inbound;
 use super::encoded::list;
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of messages waiting for one peer; more are dropped.
 const QUEUE: usize = 1_024;
@@ -27,21 +27,20 @@ const PATIENCE: Duration = Duration::from_millis(300);
 
 /// The outgoing messages to all peers, each as JSON.
 pub(super) struct Outbox {
-    queues: VecMap<NodeId, mpsc::Sender<Vec<u8>>>,
+    queues: BTreeMap<NodeId, mpsc::Sender<Vec<u8>>>,
 }
 
 impl Outbox {
     /// Starts the tasks. Messages in the responses of peers are passed to `inbound`.
     pub(super) fn start(
         from: NodeId,
-        peers: &VecMap<NodeId, SocketAddr>,
+        peers: &BTreeMap<NodeId, SocketAddr>,
         inbound: &mpsc::Sender<Inbound>,
     ) -> Result<Outbox, String> {
-        let mut queues = VecMap::new();
+        let mut queues = BTreeMap::new();
         for (peer, address) in peers {
             let (sender, queue) = mpsc::channel(QUEUE);
-            let client = reqwest::Client::builder()
-                .no_proxy()
+            let client = crate::kit::http_client::builder()
                 .tcp_nodelay(true)
                 .pool_max_idle_per_host(1)
                 .connect_timeout(PATIENCE)

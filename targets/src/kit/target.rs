@@ -195,7 +195,7 @@ async fn post(url: &str) -> Result<reqwest::Response, String> {
 /// An HTTP client for one request, with a connection of its own: the next call may come from
 /// another runtime.
 pub(crate) fn http(patience: Duration) -> Result<reqwest::Client, String> {
-    let built = reqwest::Client::builder().no_proxy().timeout(patience).build();
+    let built = crate::kit::http_client::builder().timeout(patience).build();
     built.map_err(|e| format!("no HTTP client: {e}"))
 }
 

@@ -10,8 +10,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::{SortOn, VecMap};
-
 use super::chain::Chain;
 use super::keys::Keys;
 use super::message::{Block, Certified, Message, Phase, Proposal, Record, Vote};
@@ -58,7 +56,7 @@ impl Rules {
         };
         let mut nodes: Vec<u16> = votes.iter().map(|vote| vote.node).collect();
         if self.bug != Some(Bug::CountTwice) {
-            nodes.sort_dyn();
+            nodes.sort();
             nodes.dedup();
         }
         nodes.len() >= self.quorum() && votes.iter().all(fits)
@@ -102,7 +100,7 @@ enum Step {
 pub(super) struct Agreement {
     pub(super) round: u64,
     /// The proposals by round, each with the hash of its block.
-    proposals: VecMap<u64, (String, Proposal)>,
+    proposals: BTreeMap<u64, (String, Proposal)>,
     votes: BTreeMap<(Phase, u64), Vec<Vote>>,
     lock: Option<Certified>,
     /// The round and the step in which the node waits, and until when.
@@ -226,7 +224,7 @@ impl Agreement {
 
     /// A later round in which at least one honest node is.
     fn later_round(&self, rules: &Rules) -> Option<u64> {
-        let mut rounds = VecMap::<u16, u64>::new();
+        let mut rounds = BTreeMap::<u16, u64>::new();
         let votes = self.votes.values().flatten().map(|vote| (vote.node, vote.round));
         let proposals = self.proposals.values().map(|(_, p)| (p.node, p.round));
         for (node, round) in votes.chain(proposals) {
@@ -234,7 +232,7 @@ impl Agreement {
             *last = round.max(*last);
         }
         let mut rounds: Vec<u64> = rounds.into_values().collect();
-        rounds.sort_dyn_by(|a, b| b.cmp(a));
+        rounds.sort_by(|a, b| b.cmp(a));
         rounds.get(rules.tolerated()).copied().filter(|round| *round > self.round)
     }
 

@@ -5,7 +5,8 @@
 //! It signs everything with its own key. Clients do not sign their requests, so it could also spend
 //! coins that no client wants to spend, but it does not.
 
-use danso_vocab::lean::IntoTree;
+use std::collections::BTreeMap;
+
 use danso_vocab::{NodeId, Rng, Value};
 use serde::Serialize;
 
@@ -13,7 +14,6 @@ use super::agreement::Rules;
 use super::keys::hash;
 use super::message::{Block, Certified, Message, Proposal, Record, Spend, Vote};
 use crate::kit::{Ready, Response};
-use danso_vocab::lean::VecMap;
 
 /// The number of messages that it remembers to send them again.
 const OLD: usize = 200;
@@ -34,13 +34,13 @@ pub(super) struct Malice {
     counts: [i64; 3],
     old: Vec<Message>,
     /// The other block that it proposes to some nodes, by the hash of the first one.
-    forged: VecMap<String, Block>,
+    forged: BTreeMap<String, Block>,
 }
 
 impl Malice {
     /// An honest node.
     pub(super) fn new(rng: Rng) -> Malice {
-        Malice { act: None, rng, counts: [0; 3], old: Vec::new(), forged: VecMap::new() }
+        Malice { act: None, rng, counts: [0; 3], old: Vec::new(), forged: BTreeMap::new() }
     }
 
     /// Changes the behaviour of the node; `None` if it has no such behaviour.
@@ -54,7 +54,7 @@ impl Malice {
         };
         let names = ["equivocated", "replayed", "withheld"];
         let counts = names.into_iter().zip(self.counts);
-        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).into_tree();
+        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect();
         *self = Malice { act, ..Malice::new(self.rng.clone()) };
         Some(Response::ok(Value::Map(counts)))
     }

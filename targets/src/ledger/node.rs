@@ -22,7 +22,6 @@ use super::message::{Certified, Message, Phase, Record, Spend, Vote};
 use super::settings::{Bug, Settings};
 use crate::kit::http::Method;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// How long a client waits for its answer, in ns.
 const PATIENCE: u64 = 1_500_000_000;
@@ -43,7 +42,7 @@ pub(crate) struct LedgerNode {
     /// Requests of clients that are not in a block yet.
     pending: Vec<Spend>,
     /// The clients that wait for a coin to be spent, and until when.
-    clients: VecMap<Ticket, (i64, u64)>,
+    clients: BTreeMap<Ticket, (i64, u64)>,
     /// Messages about the block after the next one.
     early: Vec<Message>,
     /// When to propose the next block, unless another node does.
@@ -238,7 +237,7 @@ impl Node for LedgerNode {
             chain,
             agreement,
             pending: Vec::new(),
-            clients: VecMap::new(),
+            clients: BTreeMap::new(),
             early: Vec::new(),
             next_at: 0,
             repeat_at: 0,

@@ -10,20 +10,21 @@
 //! An election is a lock whose token is a term: a candidate leads a term of its own until its lease
 //! expires or it resigns, so a term has one leader.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::Value;
 use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
 use crate::kit::json;
 use crate::raft::{Machine, Moment};
-use danso_vocab::lean::VecMap;
 
 /// The state machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Locks {
-    locks: VecMap<String, Lease>,
-    resources: VecMap<String, Guarded>,
-    elections: VecMap<String, Reign>,
+    locks: BTreeMap<String, Lease>,
+    resources: BTreeMap<String, Guarded>,
+    elections: BTreeMap<String, Reign>,
 }
 
 /// A lock that a client holds, or held.

@@ -1,11 +1,12 @@
 //! The primary's state, with the progress of each member of its view.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::NodeId;
 
 use super::log::Position;
 use super::settings::{Bug, Replication, Settings};
 use super::view::View;
-use danso_vocab::lean::VecMap;
 
 #[derive(Debug)]
 struct Peer {
@@ -28,7 +29,7 @@ pub(super) struct Primary {
     settings: Settings,
     /// The end of the log when it became primary of this view.
     began: Position,
-    peers: VecMap<NodeId, Peer>,
+    peers: BTreeMap<NodeId, Peer>,
     /// Messages to members are numbered, so that an answer proves that its sender was in this
     /// view after a given moment.
     pub(super) round: u64,

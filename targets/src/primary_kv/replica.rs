@@ -1,5 +1,7 @@
 //! A replica: its log, its role in the view, and the waiting requests.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::{NodeId, Value};
 
 use super::backup::{self, Taken};
@@ -10,7 +12,6 @@ use super::settings::{Bug, Settings};
 use super::view::{SERVICE, View};
 use crate::kit::register::Action;
 use crate::kit::{Boot, Ready, Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of entries in one message.
 const BATCH: usize = 256;
@@ -40,8 +41,8 @@ pub(super) struct Replica {
     matched: u64,
     primary: Option<Primary>,
     /// Waiting changes by their index, with their deadlines.
-    changes: VecMap<u64, (Ticket, u64)>,
-    reads: VecMap<u64, Read>,
+    changes: BTreeMap<u64, (Ticket, u64)>,
+    reads: BTreeMap<u64, Read>,
     /// Reads to be confirmed: the round that confirms them, the node that asked (possibly this
     /// one), and its number for the read.
     confirm: Vec<(u64, NodeId, u64)>,
@@ -72,8 +73,8 @@ impl Replica {
             log,
             matched: 0,
             primary: None,
-            changes: VecMap::new(),
-            reads: VecMap::new(),
+            changes: BTreeMap::new(),
+            reads: BTreeMap::new(),
             confirm: Vec::new(),
             count: u64::from(boot.start) << 32,
             before: u64::from(boot.start) << 32,

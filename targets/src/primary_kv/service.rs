@@ -3,11 +3,12 @@
 //! It may be slow, disconnected or wrong about which replicas are alive: that costs time, but never
 //! loses a change. If the service is down the primary continues, but cannot be replaced.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::NodeId;
 
 use super::log::Position;
 use super::view::{SERVICE, View};
-use danso_vocab::lean::VecMap;
 
 /// The last ping of a replica.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +24,7 @@ struct Heard {
 #[derive(Debug)]
 pub(super) struct Service {
     view: View,
-    heard: VecMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, Heard>,
     /// How long after its last ping a replica is considered dead, in ns.
     dead: u64,
     pub(super) due: u64,

@@ -1,12 +1,12 @@
 //! Echoes between nodes: the round-trip time of a few bytes to a peer, over TCP and over UDP.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use danso_engine::task;
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_millis(300);
 const SIZE: usize = 64;
 
 /// The last echo of each peer: the round-trip time, or the reason why there was none.
-pub(super) type Echoes = Arc<Mutex<VecMap<String, Result<Duration, String>>>>;
+pub(super) type Echoes = Arc<Mutex<BTreeMap<String, Result<Duration, String>>>>;
 
 /// Answers all echo requests, and sends one to each of `peers` every `tick`, for ever.
 pub(super) async fn start(

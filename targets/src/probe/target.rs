@@ -108,7 +108,7 @@ impl Target for Probe {
 
 fn http(patience: Duration) -> reqwest::Client {
     // Building fails only for invalid TLS and resolver settings, and none are set here.
-    let builder = reqwest::Client::builder().no_proxy().tcp_nodelay(true).timeout(patience);
+    let builder = crate::kit::http_client::builder().tcp_nodelay(true).timeout(patience);
     builder.pool_max_idle_per_host(1).build().unwrap_or_default()
 }
 

@@ -1,14 +1,14 @@
 //! The state machine: all partitions of all topics.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::partition::{Message, Partition, Verdict};
 use super::settings::Rules;
 use crate::kit::json;
 use crate::raft::{Machine, Moment};
-use danso_vocab::lean::VecMap;
 
 /// A command for one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ pub(crate) enum Reply {
 /// The state machine: partitions by topic and name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Broker {
-    topics: VecMap<String, VecMap<String, Partition>>,
+    topics: BTreeMap<String, BTreeMap<String, Partition>>,
 }
 
 impl Machine for Broker {
@@ -136,8 +136,7 @@ impl Machine for Broker {
             }
             Query::Topic { topic } => {
                 let partitions = self.topics.get(topic).into_iter().flatten();
-                let described =
-                    partitions.map(|(name, p)| (name.clone(), p.describe())).into_tree();
+                let described = partitions.map(|(name, p)| (name.clone(), p.describe())).collect();
                 let topic = Value::from_entries([("partitions", Value::Map(described))]);
                 Reply::Described { topic }
             }

@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use reqwest::{Client, Method};
+use reqwest::Method;
 
 use super::broker::Broker;
 use crate::kit::args::NodeArgs;
@@ -18,7 +18,7 @@ async fn curl_can_use_a_node_alone() {
     let args = ["--id", "1", "--listen", &listen, "--peers", "", "--data", &data, "--seed", "1"];
     let args = NodeArgs::parse("queue", args.map(str::to_owned).into()).unwrap();
     tokio::spawn(serve::<Host<Broker>>(args));
-    let http = Client::builder().no_proxy().build().unwrap();
+    let http = crate::kit::http_client::builder().build().unwrap();
     let ask = async |method: Method, path: &str, body: &str| {
         let request = http.request(method, format!("http://{address}{path}"));
         let response = request.body(body.to_owned()).send().await?;

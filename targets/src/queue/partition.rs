@@ -5,15 +5,13 @@
 //! again before any new message, or dead. So first deliveries are in order, and no message is
 //! leased to two consumers at the same time.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Bug, Rules};
 use crate::kit::json;
-use danso_vocab::lean::VecMap;
 
 /// A message as it is delivered or listed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +36,7 @@ pub(crate) struct Partition {
     /// The offset of the first of `messages`.
     first: u64,
     messages: VecDeque<Held>,
-    groups: VecMap<String, Group>,
+    groups: BTreeMap<String, Group>,
 }
 
 /// The progress of a group.
@@ -47,9 +45,9 @@ struct Group {
     /// The first offset that was never delivered.
     next: u64,
     /// Messages to deliver again, with the number of attempts so far.
-    returned: VecMap<u64, u32>,
+    returned: BTreeMap<u64, u32>,
     /// Leased messages, by delivery.
-    leases: VecMap<u64, Lease>,
+    leases: BTreeMap<u64, Lease>,
     dead: Vec<Message>,
     /// The number of deliveries so far.
     deliveries: u64,
@@ -254,7 +252,7 @@ impl Partition {
                 ("deliveries", int(group.deliveries)),
             ])
         };
-        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).into_tree();
+        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect();
         Value::from_entries([
             ("first", int(self.first)),
             ("end", int(self.end())),

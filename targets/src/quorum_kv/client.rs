@@ -18,7 +18,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
 use tokio::time::Instant;
 
@@ -170,7 +169,7 @@ impl AtHome {
             (None, Some(last)) => std::slice::from_ref(last),
             (None, None) => return Err(reply),
         };
-        let elements = lists.iter().filter_map(Value::list).flatten().cloned().into_tree();
+        let elements = lists.iter().filter_map(Value::list).flatten().cloned().collect();
         Ok((elements, body.get("context").cloned().unwrap_or_default()))
     }
 

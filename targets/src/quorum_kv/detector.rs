@@ -4,10 +4,9 @@
 //! heartbeat is merely late, given the previous intervals (Hayashibara et al. 2004, *The φ Accrual
 //! Failure Detector*, §IV-B): φ = −log₁₀ P(later than now), with normally distributed intervals.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 
 /// The number of intervals remembered for each peer.
 const WINDOW: usize = 100;
@@ -38,7 +37,7 @@ struct Peer {
 #[derive(Clone, Debug)]
 pub(crate) struct Detector {
     method: Method,
-    peers: VecMap<NodeId, Peer>,
+    peers: BTreeMap<NodeId, Peer>,
 }
 
 impl Detector {

@@ -1,11 +1,12 @@
 //! The members of the ring: spread by gossip, and each node's entry is changed by that node alone
 //! (Dynamo, §4.8: membership changes are explicit, and spread by gossip).
 
+use std::collections::BTreeMap;
+
 use danso_vocab::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::ring::{Ring, position};
-use danso_vocab::lean::VecMap;
 
 /// The membership of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +19,7 @@ pub(crate) struct Membership {
 
 /// The known membership of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Members(VecMap<u16, Membership>);
+pub(crate) struct Members(BTreeMap<u16, Membership>);
 
 impl Members {
     /// The initial state: all nodes are members.

@@ -7,10 +7,11 @@
 //! copy of a command that is delayed in the network for longer than that would be applied as a new
 //! one. Eviction depends on the log alone, so all replicas drop the same sessions.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::machine::{Machine, Moment};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of sessions remembered.
 pub(crate) const MAX_SESSIONS: usize = 10_000;
@@ -52,13 +53,13 @@ struct Last<R> {
 #[serde(bound = "M: Machine")]
 pub(crate) struct Replica<M: Machine> {
     machine: M,
-    sessions: VecMap<String, Last<M::Reply>>,
+    sessions: BTreeMap<String, Last<M::Reply>>,
     time: u64,
 }
 
 impl<M: Machine> Default for Replica<M> {
     fn default() -> Self {
-        Replica { machine: M::default(), sessions: VecMap::new(), time: 0 }
+        Replica { machine: M::default(), sessions: BTreeMap::new(), time: 0 }
     }
 }
 

@@ -1,11 +1,12 @@
 //! Waiting requests: those whose entry is not applied yet, reads that are not confirmed yet, and
 //! requests forwarded to a leader that has not answered yet.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::NodeId;
 
 use super::answer::Error;
 use super::core::{Position, ReadId};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of requests waiting at a node.
 const MAX_WAITING: usize = 4_096;
@@ -49,9 +50,9 @@ pub(crate) type Failed = (Origin, Error, bool);
 /// All requests that wait at a node.
 #[derive(Debug)]
 pub(crate) struct Waiters<Q> {
-    proposals: VecMap<u64, Vec<Proposal>>,
-    reads: VecMap<ReadId, Read<Q>>,
-    forwarded: VecMap<u64, Forwarded>,
+    proposals: BTreeMap<u64, Vec<Proposal>>,
+    reads: BTreeMap<ReadId, Read<Q>>,
+    forwarded: BTreeMap<u64, Forwarded>,
     count: usize,
     next: u64,
 }
@@ -60,9 +61,9 @@ impl<Q> Waiters<Q> {
     /// No waiting requests; the numbers of forwarded requests start at `first`.
     pub(crate) fn new(first: u64) -> Waiters<Q> {
         Waiters {
-            proposals: VecMap::new(),
-            reads: VecMap::new(),
-            forwarded: VecMap::new(),
+            proposals: BTreeMap::new(),
+            reads: BTreeMap::new(),
+            forwarded: BTreeMap::new(),
             count: 0,
             next: first,
         }

@@ -129,7 +129,8 @@ impl Cluster {
     /// The response that curl would get: status and body.
     async fn http(&self, id: NodeId, method: Method, path: &str, body: &str) -> (u16, String) {
         let address = self.members[id.index()].reached_from(Party::Control, 0);
-        let request = reqwest::Client::new().request(method, format!("http://{address}{path}"));
+        let client = crate::kit::http_client::builder().build().unwrap();
+        let request = client.request(method, format!("http://{address}{path}"));
         let response = request.body(body.to_owned()).send().await.unwrap();
         (response.status().as_u16(), response.text().await.unwrap())
     }

@@ -14,7 +14,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +98,7 @@ impl Kv {
     pub(crate) fn list(&self, prefix: &str) -> Reply {
         let keys = self.values.range(prefix.to_owned()..);
         let keys = keys.take_while(|(key, _)| key.starts_with(prefix));
-        let values = keys.map(|(key, held)| (key.clone(), held.0.clone())).into_tree();
+        let values = keys.map(|(key, held)| (key.clone(), held.0.clone())).collect();
         Reply::Value { value: Value::Map(values) }
     }
 

@@ -18,20 +18,19 @@ use super::words::{
     Action, Command, Line, Message, Order, Outcome, Record, Standing, Step, Work, ended,
 };
 use crate::kit::{Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// The decider of the orchestrated flavour.
 pub(super) struct Coordinator {
     settings: Settings,
     pub(super) log: Vec<Record>,
-    flows: VecMap<String, Flow>,
+    flows: BTreeMap<String, Flow>,
     ended: BTreeMap<String, bool>,
     /// When each saga needs to act.
     timers: BTreeSet<(u64, String)>,
     breakers: [Breaker; 3],
     rng: Rng,
     /// The bug: timers of steps in sagas that have committed since.
-    stale: VecMap<u64, Vec<Order>>,
+    stale: BTreeMap<u64, Vec<Order>>,
 }
 
 impl Coordinator {
@@ -41,12 +40,12 @@ impl Coordinator {
         let mut coordinator = Coordinator {
             settings,
             log: Vec::new(),
-            flows: VecMap::new(),
+            flows: BTreeMap::new(),
             ended: BTreeMap::new(),
             timers: BTreeSet::new(),
             breakers: [breaker; 3],
             rng,
-            stale: VecMap::new(),
+            stale: BTreeMap::new(),
         };
         for record in log {
             coordinator.take(record, now);
@@ -180,8 +179,8 @@ impl Coordinator {
                 self.act(&saga, now, work);
             }
         }
-        while let Some((_, orders)) = self.stale.pop_first_if(|at, _| *at <= now) {
-            for order in orders {
+        while let Some(due) = self.stale.first_entry().filter(|orders| *orders.key() <= now) {
+            for order in due.remove() {
                 self.ask(Step::Arrange, Action::Compensate, order, work);
             }
         }

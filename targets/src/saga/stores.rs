@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 
 use super::settings::Settings;
 use super::words::{Order, Step, int};
@@ -89,7 +88,7 @@ impl Store {
     /// The accounts as the API shows them, with the number of journal entries they include.
     pub(super) fn value(&self, step: Step, journal: usize) -> Value {
         let map = |m: &BTreeMap<String, i64>| {
-            Value::Map(m.iter().map(|(k, v)| (k.clone(), (*v).into())).into_tree())
+            Value::Map(m.iter().map(|(k, v)| (k.clone(), (*v).into())).collect())
         };
         let journal = int(journal as u64);
         let (initial, free, taken) = (map(&self.initial), map(&self.free), map(&self.taken));

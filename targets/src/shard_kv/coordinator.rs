@@ -14,7 +14,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use danso_vocab::lean::{IntoTree, VecSet};
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::group::{Command, Group, Query, Reply};
@@ -26,7 +25,6 @@ use crate::kit::txn::{self, Kind, MicroOp};
 use crate::kit::{Response, Ticket};
 use crate::raft::answer::Answer;
 use crate::raft::node::{Request, RequestOf};
-use danso_vocab::lean::VecMap;
 
 /// Pause before a request is repeated, in ns.
 const PAUSE: u64 = 3_000_000;
@@ -77,7 +75,7 @@ struct Transaction {
     at: u64,
     values: BTreeMap<String, Held>,
     /// The shards that prepare it.
-    shards: VecSet<usize>,
+    shards: BTreeSet<usize>,
     /// The number of requests of this step without a reply.
     waiting: usize,
 }
@@ -89,9 +87,9 @@ pub(super) struct Coordinator {
     next: TxnId,
     /// The group that has the keys from each key on, as far as this node knows.
     routes: BTreeMap<String, usize>,
-    transactions: VecMap<TxnId, Transaction>,
+    transactions: BTreeMap<TxnId, Transaction>,
     /// The requests without a reply.
-    open: VecMap<u64, (TxnId, Call)>,
+    open: BTreeMap<u64, (TxnId, Call)>,
     /// Requests to be sent at a later time.
     later: Vec<(u64, TxnId, Call)>,
     numbers: u64,
@@ -105,12 +103,12 @@ impl Coordinator {
     pub(super) fn new(settings: Settings, rng: Rng, id: NodeId, start: u32) -> Coordinator {
         let ranges = settings.rules().into_iter().filter_map(|r| Some((r.range?.start, r.group)));
         Coordinator {
-            routes: ranges.into_tree(),
+            routes: ranges.collect(),
             settings,
             rng,
             next: first_id(id, start),
-            transactions: VecMap::new(),
-            open: VecMap::new(),
+            transactions: BTreeMap::new(),
+            open: BTreeMap::new(),
             later: Vec::new(),
             numbers: 0,
             calls: Vec::new(),
@@ -135,7 +133,7 @@ impl Coordinator {
             step: Step::Begin,
             at: 0,
             values: BTreeMap::new(),
-            shards: VecSet::new(),
+            shards: BTreeSet::new(),
             waiting: 1,
         };
         self.begin(now, transaction);
@@ -204,7 +202,7 @@ impl Coordinator {
                 Step::Finish => return,
             };
             if transaction.step == Step::Prepare {
-                transaction.shards = calls.iter().map(|call| call.group).into_tree();
+                transaction.shards = calls.iter().map(|call| call.group).collect();
             }
         }
         transaction.waiting = calls.len();
@@ -214,7 +212,7 @@ impl Coordinator {
 
     /// The requests for the values that a transaction reads.
     fn reads(&self, transaction: &Transaction) -> Vec<Call> {
-        let mut groups = VecMap::<usize, BTreeSet<String>>::new();
+        let mut groups = BTreeMap::<usize, BTreeSet<String>>::new();
         for op in transaction.ops.iter().filter(|op| op.kind == Kind::Read) {
             let key = stored(&op.key());
             groups.entry(self.route(&key)).or_default().insert(key);
@@ -225,7 +223,7 @@ impl Coordinator {
 
     /// The requests to prepare a transaction; none if it only reads.
     fn parts(&self, id: TxnId, transaction: &Transaction) -> Vec<Call> {
-        let mut parts = VecMap::<usize, Part>::new();
+        let mut parts = BTreeMap::<usize, Part>::new();
         let (reads, writes): (Vec<_>, Vec<_>) =
             transaction.ops.iter().partition(|op| op.kind == Kind::Read);
         for op in &writes {
@@ -287,7 +285,7 @@ impl Coordinator {
         let again = Transaction {
             step: Step::Begin,
             values: BTreeMap::new(),
-            shards: VecSet::new(),
+            shards: BTreeSet::new(),
             waiting: 1,
             ..transaction
         };

@@ -1,6 +1,8 @@
 //! The work of the shards' leaders beside transactions: they continue splits, and complete
 //! transactions whose coordinator does not.
 
+use std::collections::BTreeMap;
+
 use super::coordinator::Call;
 use super::group::{Command, Group, Reply};
 use super::oracle::TxnId;
@@ -8,7 +10,6 @@ use super::settings::{Bug, ORACLE, Rules, Settings};
 use crate::raft::answer::Answer;
 use crate::raft::core::Role;
 use crate::raft::node::Node;
-use danso_vocab::lean::VecMap;
 
 /// How often the shards are checked, in ns.
 const PERIOD: u64 = 50_000_000;
@@ -31,9 +32,9 @@ pub(super) struct Keeper {
     lock_timeout: u64,
     due: u64,
     /// When each transaction was first seen to be prepared, by shard.
-    prepared: VecMap<(usize, TxnId), u64>,
+    prepared: BTreeMap<(usize, TxnId), u64>,
     numbers: u64,
-    open: VecMap<u64, Purpose>,
+    open: BTreeMap<u64, Purpose>,
     pub(super) calls: Vec<(u64, Call)>,
 }
 
@@ -44,9 +45,9 @@ impl Keeper {
             rules: settings.rules(),
             lock_timeout: settings.lock_timeout,
             due: 0,
-            prepared: VecMap::new(),
+            prepared: BTreeMap::new(),
             numbers: FIRST,
-            open: VecMap::new(),
+            open: BTreeMap::new(),
             calls: Vec::new(),
         }
     }

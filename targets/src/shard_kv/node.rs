@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
@@ -46,7 +45,7 @@ impl kit::Node for ShardKv {
     fn new(boot: Boot<Settings>, records: Vec<Self::Record>, now: Now) -> ShardKv {
         let Boot { id, all, settings, rng, start } = boot;
         let peers: Vec<NodeId> = all.into_iter().filter(|n| *n != id).collect();
-        let mut logs = VecMap::<usize, Vec<RecordOf<Group>>>::new();
+        let mut logs = BTreeMap::<usize, Vec<RecordOf<Group>>>::new();
         for (group, record) in records {
             logs.entry(group).or_default().push(record);
         }
@@ -135,7 +134,7 @@ impl kit::Node for ShardKv {
         Value::from_entries([
             ("id", self.id.to_string().into()),
             ("role", role.into()),
-            ("shards", Value::Map(shards.into_tree())),
+            ("shards", Value::Map(shards.collect())),
             ("transactions", Value::Int(self.coordinator.len() as i64)),
         ])
     }

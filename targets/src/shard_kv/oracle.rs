@@ -1,8 +1,9 @@
 //! The timestamp oracle: it assigns the timestamps of commits, and so orders all transactions. A
 //! transaction is committed when the oracle has decided it, and not before.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 use serde::{Deserialize, Serialize};
 
 /// Identifies an attempt at a transaction: 16 bits for its node, 16 for the start of that node, and
@@ -21,9 +22,9 @@ pub(crate) struct Oracle {
     time: u64,
     /// The timestamp of each committed transaction, or `None` if it was aborted. Those that all
     /// shards have completed are dropped.
-    outcomes: VecMap<TxnId, Option<u64>>,
+    outcomes: BTreeMap<TxnId, Option<u64>>,
     /// By node and start: the oldest transaction in progress.
-    oldest: VecMap<u64, TxnId>,
+    oldest: BTreeMap<u64, TxnId>,
 }
 
 impl Oracle {

@@ -13,7 +13,6 @@ use super::oracle::TxnId;
 use super::settings::{Bug, Level, Rules};
 use crate::kit::json::Held;
 use crate::kit::txn::MicroOp;
-use danso_vocab::lean::VecMap;
 
 /// The number of versions kept of a value.
 const KEPT: usize = 10;
@@ -41,7 +40,7 @@ pub(crate) struct Part {
     pub(super) at: u64,
     /// Keys that must not change until it is committed.
     pub(super) reads: BTreeSet<String>,
-    pub(super) writes: VecMap<String, Vec<MicroOp>>,
+    pub(super) writes: BTreeMap<String, Vec<MicroOp>>,
 }
 
 /// A part that can be committed at any time.
@@ -58,7 +57,7 @@ pub(crate) struct Shard {
     /// Its keys, if they are not those of the beginning.
     pub(super) range: Option<Range>,
     pub(super) values: BTreeMap<String, Versions>,
-    prepared: VecMap<TxnId, Prepared>,
+    prepared: BTreeMap<TxnId, Prepared>,
     /// The number of transactions that were prepared here.
     pub(super) load: u64,
     /// The keys from this one on will move when no transaction is prepared on them.

@@ -1,16 +1,14 @@
 //! The coordinator: it asks for votes, decides, and repeats the decision until all participants
 //! confirm it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::accounts;
 use super::message::{Message, Part, Record, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
 use crate::kit::{Ready, Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 /// The maximum pause before a transaction that conflicted with another is retried, in ns.
 const BACK_OFF: u64 = 15_000_000;
@@ -38,7 +36,7 @@ struct Transaction {
 #[derive(Debug)]
 struct Attempt {
     transaction: Transaction,
-    parts: VecMap<NodeId, Part>,
+    parts: BTreeMap<NodeId, Part>,
     voted: BTreeSet<NodeId>,
     balances: Vec<(u64, i64)>,
     deadline: u64,
@@ -60,8 +58,8 @@ pub(super) struct Coordinator {
     rng: Rng,
     /// The id of the next attempt.
     next: TxId,
-    attempts: VecMap<TxId, Attempt>,
-    decided: VecMap<TxId, Decision>,
+    attempts: BTreeMap<TxId, Attempt>,
+    decided: BTreeMap<TxId, Decision>,
     /// Transactions to be retried, and when.
     later: Vec<(u64, Transaction)>,
     pub(super) ready: Ready<Message, Record>,
@@ -79,11 +77,11 @@ impl Coordinator {
         records: Vec<Record>,
         now: u64,
     ) -> Coordinator {
-        let mut decided = VecMap::new();
+        let mut decided = BTreeMap::new();
         for record in records {
             match record {
                 Record::Commit { id, participants } => {
-                    let participants = participants.into_iter().map(NodeId).into_tree();
+                    let participants = participants.into_iter().map(NodeId).collect();
                     decided.insert(id, Decision { participants, repeat_at: now });
                 }
                 Record::End { id } => drop(decided.remove(&id)),
@@ -95,7 +93,7 @@ impl Coordinator {
             participants,
             rng,
             next: TxId(start, 1),
-            attempts: VecMap::new(),
+            attempts: BTreeMap::new(),
             decided,
             later: Vec::new(),
             ready: Ready::default(),
@@ -119,7 +117,7 @@ impl Coordinator {
         let parts = match transaction.wish {
             Wish::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
             Wish::Transfer { from, to, amount } => {
-                let mut moves: VecMap<NodeId, Vec<(u64, i64)>> = VecMap::new();
+                let mut moves: BTreeMap<NodeId, Vec<(u64, i64)>> = BTreeMap::new();
                 for (account, amount) in [(from, -amount), (to, amount)] {
                     let node = accounts::home(account, &self.participants);
                     moves.entry(node).or_default().push((account, amount));
@@ -191,7 +189,7 @@ impl Coordinator {
     /// the decision, and only then sends it.
     fn commit(&mut self, now: u64, id: TxId) {
         let Some(attempt) = self.attempts.remove(&id) else { return };
-        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().into_tree();
+        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect();
         let answer = match attempt.transaction.wish {
             Wish::Read => {
                 let balances = attempt.balances.iter().map(|(a, b)| (a.to_string(), (*b).into()));
@@ -199,10 +197,10 @@ impl Coordinator {
                 // and abort are equivalent, and the decision need not be remembered (Mohan et al.
                 // §3.1).
                 self.tell(&participants, id, true);
-                Response::ok(Value::Map(balances.into_tree()))
+                Response::ok(Value::Map(balances.collect()))
             }
             Wish::Transfer { .. } => {
-                let numbers = participants.iter().map(|n| n.0).into_tree();
+                let numbers = participants.iter().map(|n| n.0).collect();
                 self.record(Record::Commit { id, participants: numbers });
                 self.ready.notices.push(format!("committed {}.{}", id.0, id.1));
                 self.tell(&participants, id, true);
@@ -218,7 +216,7 @@ impl Coordinator {
     /// confirm it.
     fn abort(&mut self, id: TxId) -> Option<Transaction> {
         let attempt = self.attempts.remove(&id)?;
-        let participants = attempt.parts.keys().copied().into_tree();
+        let participants = attempt.parts.keys().copied().collect();
         self.tell(&participants, id, false);
         Some(attempt.transaction)
     }
@@ -294,7 +292,7 @@ impl Coordinator {
         }
         let commit = |(id, decision): (&TxId, &Decision)| Record::Commit {
             id: *id,
-            participants: decision.participants.iter().map(|n| n.0).into_tree(),
+            participants: decision.participants.iter().map(|n| n.0).collect(),
         };
         self.decided.iter().map(commit).collect()
     }

@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 
 use super::accounts::COORDINATOR;
 use super::message::{Message, Part, Record, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
 use crate::kit::Ready;
-use danso_vocab::lean::VecMap;
 
 /// A transaction with a yes vote whose decision has not arrived.
 #[derive(Debug)]
@@ -24,9 +22,9 @@ struct Prepared {
 pub(super) struct Participant {
     settings: Settings,
     balances: BTreeMap<u64, i64>,
-    prepared: VecMap<TxId, Prepared>,
+    prepared: BTreeMap<TxId, Prepared>,
     /// Transactions that wait for younger ones to finish, by age.
-    waiting: VecMap<TxId, Part>,
+    waiting: BTreeMap<TxId, Part>,
     /// Attempts before this one have ended.
     low: TxId,
     /// Attempts from `low` on that have ended, too: a delayed message must not start them again.
@@ -45,8 +43,8 @@ impl Participant {
         let mut participant = Participant {
             settings,
             balances: opening,
-            prepared: VecMap::new(),
-            waiting: VecMap::new(),
+            prepared: BTreeMap::new(),
+            waiting: BTreeMap::new(),
             low: TxId::default(),
             finished: BTreeSet::new(),
             ready: Ready::default(),
@@ -60,7 +58,7 @@ impl Participant {
     fn remember(&mut self, record: Record, now: u64) {
         match record {
             Record::State { balances, low, finished } => {
-                self.balances = balances.into_tree();
+                self.balances = balances.into_iter().collect();
                 (self.low, self.finished) = (low, finished);
                 self.prepared.clear();
             }
@@ -209,7 +207,7 @@ impl Participant {
         Value::from_entries([
             ("id", id.to_string().into()),
             ("role", "participant".into()),
-            ("balances", Value::Map(balances.into_tree())),
+            ("balances", Value::Map(balances.collect())),
             ("in-doubt", (self.prepared.len() as i64).into()),
             ("waiting", (self.waiting.len() as i64).into()),
         ])

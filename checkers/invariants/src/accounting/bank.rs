@@ -16,11 +16,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, when};
 use danso_vocab::event::note;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -44,7 +43,7 @@ impl Bank {
     pub fn starting(balances: &Value) -> Bank {
         let Some(map) = balances.map() else { return Bank::new() };
         let total = map.values().map(|balance| balance.int().map(i128::from)).sum();
-        Bank { total, accounts: Some(map.keys().cloned().into_tree()), overdrawn: false }
+        Bank { total, accounts: Some(map.keys().cloned().collect()), overdrawn: false }
     }
 
     /// The same bank, in which accounts may be overdrawn.
@@ -116,8 +115,9 @@ impl Checker for Bank {
 
 impl Bank {
     fn account(&self, history: &History, limits: &Limits) -> Finding {
-        let judge =
-            &mut |object: &Object<'_>, ledger: &mut Ledger| self.judge(object, limits, ledger);
+        let judge = &mut |object: &Object<'_>, ledger: &mut FindingBuilder| {
+            self.judge(object, limits, ledger)
+        };
         let ledger =
             judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
         ledger.finding(self.name(), |ledger| {
@@ -163,7 +163,7 @@ impl Bank {
         &self,
         object: &Object<'_>,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<(), String> {
         let of = object.of();
         let transfers = object.ops().filter(|op| op.f() == "transfer");
@@ -226,7 +226,7 @@ impl Bank {
         let most = sightings.iter().filter(|(_, count)| **count > snapshots / 2);
         let accounts = match &self.accounts {
             Some(accounts) => accounts.clone(),
-            None => most.map(|(account, _)| account.clone()).into_tree(),
+            None => most.map(|(account, _)| account.clone()).collect(),
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };
@@ -266,7 +266,7 @@ impl Right {
         object: &Object<'_>,
         read: Op<'_>,
         balances: &Balances<'_>,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let who = || object.who(read);
         let mut report = |name, because: &dyn Fn() -> String| {

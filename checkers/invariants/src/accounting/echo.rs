@@ -1,7 +1,7 @@
 //! [`Echo`]: every result equals its argument.
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
 use danso_vocab::{Checker, Finding, History, Limits, Op};
 
 /// `echo value -> value`. Anomaly: `wrong-echo`, a result that differs from its argument.
@@ -32,7 +32,7 @@ impl Checker for Echo {
 
 impl Echo {
     fn judge(self, history: &History, limits: &Limits) -> Result<Finding, String> {
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         for (nth, op) in history.ops().enumerate() {
             in_time(nth, limits)?;
             if op.f() != "echo" || !op.is_ok() {

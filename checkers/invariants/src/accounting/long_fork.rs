@@ -17,7 +17,7 @@ mod tests;
 use std::borrow::Cow;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, anomaly, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::who;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, Value};
@@ -72,7 +72,7 @@ fn is_txn(value: &Value) -> bool {
 impl LongFork {
     fn judge(self, history: &History, limits: &Limits) -> Finding {
         let name = self.name();
-        let mut ledger = Ledger::default();
+        let mut ledger = FindingBuilder::default();
         match Forks::collect(history, limits, &mut ledger) {
             Ok(forks) => forks.judge(&mut ledger),
             Err(reason) => ledger.doubt(|| reason),
@@ -138,7 +138,7 @@ impl<'h> Forks<'h> {
     fn collect(
         history: &'h History,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<Forks<'h>, String> {
         let mut numbers = Numbering::new(history.len());
         let mut keys = Vec::<Written<'h>>::new();
@@ -190,7 +190,7 @@ impl<'h> Forks<'h> {
         numbers: &mut Numbering<'h>,
         keys: &mut Vec<Written<'h>>,
         places: &mut FxHashMap<Vec<u32>, u32>,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<(), String> {
         let mut seen: Vec<(u32, &Step<'h>)> =
             steps.iter().map(|step| (numbers.value(step.key), step)).collect();
@@ -237,7 +237,7 @@ impl<'h> Forks<'h> {
         step: &Step<'h>,
         key: u32,
         written: Written<'h>,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let who = format!("{} sees {} in {}", who(read), step.value, step.key);
         let (name, write, why) = match (self.failed.get(&(key, step.value)), written) {
@@ -258,7 +258,7 @@ impl<'h> Forks<'h> {
     }
 
     /// Compares the reads of each group.
-    fn judge(self, ledger: &mut Ledger) {
+    fn judge(self, ledger: &mut FindingBuilder) {
         if ledger.figure("reads") == 0 {
             ledger.doubt(|| "no read succeeded".to_owned());
         } else if ledger.figure("seen") == 0 {

@@ -24,7 +24,7 @@ mod finals;
 pub(super) mod tests;
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{Object, judge_each, listed, misread, unanswered};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
@@ -90,7 +90,7 @@ type More<'m, 'h> = &'m mut dyn FnMut(
     &mut Elements<'h>,
     &Finals<'h>,
     &Bits,
-    &mut Ledger,
+    &mut FindingBuilder,
 ) -> Result<(), String>;
 
 /// Judges every object by its final reads, and then calls `more`. Ignores the operations `others`.
@@ -126,7 +126,7 @@ pub(super) fn check<'h>(
 fn look<'h>(
     object: &Object<'h>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(Elements<'h>, Finals<'h>), String> {
     let mut elements = Elements::new(object);
     let reads = || object.ops().filter(|op| op.f() == "read");
@@ -152,7 +152,13 @@ fn look<'h>(
 }
 
 /// Reports an element that a read should not show.
-fn report(object: &Object<'_>, read: Op<'_>, value: &Value, strange: Strange, ledger: &mut Ledger) {
+fn report(
+    object: &Object<'_>,
+    read: Op<'_>,
+    value: &Value,
+    strange: Strange,
+    ledger: &mut FindingBuilder,
+) {
     let (history, shows) = (object.history, format!("{} shows {value}", object.who(read)));
     let (name, add, because) = match strange {
         Strange::Unexpected => {

@@ -19,10 +19,9 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::numbering::NONE;
 use danso_checkers_common::objects::{Object, when, who};
-use danso_vocab::lean::SortOn;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time};
 
@@ -137,7 +136,7 @@ enum Fate {
 struct Book<'b, 'h> {
     history: &'h History,
     object: &'b Object<'h>,
-    ledger: &'b mut Ledger,
+    ledger: &'b mut FindingBuilder,
 }
 
 impl<'h> Book<'_, 'h> {
@@ -148,7 +147,7 @@ impl<'h> Book<'_, 'h> {
     fn lives(&mut self, elements: &mut Elements<'h>, limits: &Limits) -> Result<Vec<Life>, String> {
         let reads = self.object.ops().filter(|op| op.f() == "read");
         let mut reads: Vec<_> = reads.filter_map(|op| Some((op, shown(op)?))).collect();
-        reads.sort_on(|(read, _)| read.inv_rank());
+        reads.sort_by_key(|(read, _)| read.inv_rank());
         let mut lives = vec![Life::BLANK; elements.iter().count()];
         for op in self.object.ops().filter(|op| op.f() != "read" && op.is_ok()) {
             let life = &mut lives[elements.added(op) as usize];

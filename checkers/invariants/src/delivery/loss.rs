@@ -1,6 +1,6 @@
 //! Messages that were acknowledged and never delivered.
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_vocab::{Limits, Op, Status};
 
 use super::accounts::{Accounts, How, Partition, paired};
@@ -27,7 +27,7 @@ pub(super) fn check(
     promise: &Delivery,
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     if promise.may_lose() {
         return Ok(());
@@ -51,7 +51,7 @@ fn look(
     partition: &Partition,
     accounts: &Accounts<'_>,
     missing: &mut Missing,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) {
     let (sends, takes) = accounts.account(message);
     let sends = sends.iter().map(|send| accounts.op(*send));
@@ -98,7 +98,12 @@ fn look(
 }
 
 /// Decides whether the missing messages of a partition are lost.
-fn judge(partition: &Partition, missing: &Missing, accounts: &Accounts<'_>, ledger: &mut Ledger) {
+fn judge(
+    partition: &Partition,
+    missing: &Missing,
+    accounts: &Accounts<'_>,
+    ledger: &mut FindingBuilder,
+) {
     let name = |row: u32| match accounts.op(row).key() {
         Some(key) => format!(" of {key}"),
         None => String::new(),

@@ -6,7 +6,7 @@
 //! pair: of all messages whose enqueue had ended by then, only the one whose delivery began last
 //! matters.
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_vocab::{Limits, Status};
 
 use super::accounts::{Accounts, How, Take};
@@ -35,7 +35,7 @@ pub(super) fn check(
     order: Order,
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     if order == Order::Any {
         return Ok(());
@@ -81,7 +81,7 @@ fn across(
     passages: &mut [Passage],
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     let mut ended: Vec<Passage> = passages.to_vec();
     ended.sort_unstable_by_key(|p| (p.lane, p.sent[1]));
@@ -113,7 +113,7 @@ fn within(
     passages: &mut Vec<Passage>,
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     passages.retain(|p| p.take.how == How::Drained);
     passages.sort_unstable_by_key(|p| (p.lane, p.take.row, p.take.place));
@@ -134,7 +134,12 @@ fn within(
     Ok(())
 }
 
-fn overtaken(earlier: &Passage, later: &Passage, accounts: &Accounts<'_>, ledger: &mut Ledger) {
+fn overtaken(
+    earlier: &Passage,
+    later: &Passage,
+    accounts: &Accounts<'_>,
+    ledger: &mut FindingBuilder,
+) {
     enter("reordered", accounts, ledger, || {
         let value = |p: &Passage| accounts.value(p.message as usize);
         let time = |row: u32| at(accounts.op(row));

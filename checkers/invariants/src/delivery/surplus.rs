@@ -1,9 +1,8 @@
 //! Messages that should not have been delivered: never sent, delivered too often, or already
 //! acknowledged.
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{misread, twin};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Limits, Status, Value};
 
 use super::accounts::{Accounts, How, NONE, Take, paired};
@@ -15,7 +14,7 @@ pub(super) fn check(
     promise: &Delivery,
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     for name in ["delivered", "duplicated", "recovered", "dead"] {
         ledger.count(name, 0);
@@ -82,7 +81,7 @@ impl Message<'_, '_> {
         at(self.accounts.op(row))
     }
 
-    fn count(&self, ledger: &mut Ledger) {
+    fn count(&self, ledger: &mut FindingBuilder) {
         let delivered = self.deliveries().count();
         let sent = self.sent().count();
         let sure = |row: &u32| fate(self.accounts.op(*row)) == Status::Ok;
@@ -115,7 +114,7 @@ impl Message<'_, '_> {
     }
 
     /// Reports a message that was seen before any operation that may have sent it.
-    fn unsent(&self, ledger: &mut Ledger) -> bool {
+    fn unsent(&self, ledger: &mut FindingBuilder) -> bool {
         let first = self.takes.iter().min_by_key(|take| self.end(take.row));
         let Some(seen) = first.map(|take| take.row) else { return false };
         let early = |row: &u32| self.begin(*row) < self.end(seen);
@@ -159,7 +158,7 @@ impl Message<'_, '_> {
     }
 
     /// Reports a message that was delivered after its acknowledgement.
-    fn after_ack(&self, ledger: &mut Ledger) -> bool {
+    fn after_ack(&self, ledger: &mut FindingBuilder) -> bool {
         for take in self.takes {
             let Some(done) = self.done(take) else { continue };
             // Without offsets, two copies of a message are indistinguishable.
@@ -185,7 +184,7 @@ impl Message<'_, '_> {
     }
 
     /// Reports a message that was consumed, or is stored in the queue, more often than it was sent.
-    fn repeated(&self, promise: &Delivery, ledger: &mut Ledger) {
+    fn repeated(&self, promise: &Delivery, ledger: &mut FindingBuilder) {
         let consumed = |take: &&Take| match (promise.guarantee, self.accounts.removal) {
             (Guarantee::ExactlyOnce, Removal::OnAck) => self.done(take).is_some(),
             _ => true,
@@ -206,7 +205,7 @@ impl Message<'_, '_> {
             && placed().nth(self.sent().count()).is_some()
         {
             let mut copies: Vec<&Take> = placed().collect();
-            copies.sort_on(|take| take.offset);
+            copies.sort_by_key(|take| take.offset);
             copies.dedup_by_key(|take| take.offset);
             if copies.len() > self.sent().count() {
                 let offsets: Vec<String> = copies.iter().map(|t| t.offset.to_string()).collect();
@@ -216,10 +215,15 @@ impl Message<'_, '_> {
         }
     }
 
-    fn duplicate<'t>(&self, takes: impl Iterator<Item = &'t Take>, why: &str, ledger: &mut Ledger) {
+    fn duplicate<'t>(
+        &self,
+        takes: impl Iterator<Item = &'t Take>,
+        why: &str,
+        ledger: &mut FindingBuilder,
+    ) {
         enter("duplicate-delivery", self.accounts, ledger, || {
             let mut rows: Vec<u32> = takes.map(|take| take.row).collect();
-            rows.sort_on(|row| std::cmp::Reverse(self.end(*row)));
+            rows.sort_by_key(|row| std::cmp::Reverse(self.end(*row)));
             let sent: Vec<u32> = self.sent().collect();
             let got: Vec<String> = rows.iter().rev().map(|row| self.at(*row)).collect();
             let because = format!(

@@ -4,7 +4,6 @@ use danso_checkers_common::brief::{brief, strange};
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::ledger::in_time;
 use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Limits, Op, OpId, Status, Value};
 
 use super::elements::Elements;
@@ -122,8 +121,8 @@ impl<'h> Key<'h> {
                 Word::Other => {}
             }
         }
-        key.updates.sort_on(|op| op.inv_rank());
-        key.reads.sort_on(|read| read.op.inv_rank());
+        key.updates.sort_by_key(|op| op.inv_rank());
+        key.reads.sort_by_key(|read| read.op.inv_rank());
         key.quiet = key.quiet.after(&key.updates);
         Ok(key)
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use danso_checkers_common::ledger::{Ledger, anomaly};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
 use danso_checkers_common::objects::unanswered;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
@@ -13,7 +13,7 @@ use super::replicas::Replicas;
 /// Findings of all keys.
 #[derive(Default)]
 pub(super) struct Report {
-    ledger: Ledger,
+    ledger: FindingBuilder,
     /// Keys of which all replicas had a final read.
     pub(super) keys: u64,
     /// Acknowledged updates.

@@ -1,7 +1,6 @@
 //! Committed offsets.
 
-use danso_checkers_common::ledger::Ledger;
-use danso_vocab::lean::SortOn;
+use danso_checkers_common::ledger::FindingBuilder;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;
 
@@ -15,12 +14,16 @@ use super::{blame, offsets, strange};
 ///
 /// # Errors
 /// If an operation has another form.
-pub(super) fn judge(history: &History, logs: &Logs<'_>, ledger: &mut Ledger) -> Result<(), String> {
+pub(super) fn judge(
+    history: &History,
+    logs: &Logs<'_>,
+    ledger: &mut FindingBuilder,
+) -> Result<(), String> {
     // The attempted commits of each key: their rank, and the greatest offset up to then.
     let mut tried = FxHashMap::<String, Vec<(u32, i64)>>::default();
     let commits = history.ops().filter(|op| op.f() == "commit-offsets");
     let mut commits: Vec<_> = commits.filter(|op| op.status() != Status::Fail).collect();
-    commits.sort_on(|op| op.inv_rank());
+    commits.sort_by_key(|op| op.inv_rank());
     for op in commits {
         let arg = op.arg();
         for (key, offset) in offsets(&arg).ok_or_else(|| strange(op))? {

@@ -27,7 +27,7 @@ mod tests;
 mod visibility;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::Ledger;
+use danso_checkers_common::ledger::FindingBuilder;
 use danso_vocab::{History, Limits, Op, Time};
 
 use consumers::Consumers;
@@ -73,7 +73,7 @@ pub(super) fn judge(
     history: &History,
     end: Time,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     let transactions = Transactions::parse(history, limits)?;
     let messages = Messages::collect(&transactions, limits, ledger)?;
@@ -88,7 +88,7 @@ pub(super) fn judge(
 }
 
 /// What a valid verdict does not cover, as the end of a sentence.
-pub(super) fn unchecked(ledger: &Ledger) -> String {
+pub(super) fn unchecked(ledger: &FindingBuilder) -> String {
     let mut parts = Vec::new();
     match ledger.figure("unpolled") {
         0 => {}

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{Ledger, in_time};
-use danso_vocab::lean::IntoTree;
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -72,7 +71,7 @@ impl<'h> Logs<'h> {
     pub(super) fn new(
         history: &'h History,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<Logs<'h>, String> {
         let mut logs = Logs { all: BTreeMap::new(), sent: 0 };
         // Sends first: a poll may show a message before its send has ended.
@@ -92,7 +91,7 @@ impl<'h> Logs<'h> {
         Ok(logs)
     }
 
-    fn send(&mut self, op: Op<'h>, ledger: &mut Ledger) -> Result<(), String> {
+    fn send(&mut self, op: Op<'h>, ledger: &mut FindingBuilder) -> Result<(), String> {
         let key = match named(op) {
             Some(key) => key,
             None if op.status() == Status::Fail => return Ok(()),
@@ -130,7 +129,7 @@ impl<'h> Logs<'h> {
     }
 
     /// Reports processes whose later message got a smaller offset.
-    pub(super) fn orders(history: &History, ledger: &mut Ledger) {
+    pub(super) fn orders(history: &History, ledger: &mut FindingBuilder) {
         let mut last = FxHashMap::<(Process, String), Op<'_>>::default();
         for op in history.ops().filter(|op| op.f() == "send" && op.is_ok()) {
             let Some(key) = named(op) else { continue };
@@ -153,7 +152,14 @@ impl<'h> Logs<'h> {
 
 impl<'h> Log<'h> {
     /// Records that `op` shows this message at this offset.
-    fn record(&mut self, key: &str, offset: i64, message: &Value, op: Op<'h>, ledger: &mut Ledger) {
+    fn record(
+        &mut self,
+        key: &str,
+        offset: i64,
+        message: &Value,
+        op: Op<'h>,
+        ledger: &mut FindingBuilder,
+    ) {
         let polled = op.f() == "poll";
         match self.known.get_mut(&offset) {
             None => {
@@ -203,5 +209,5 @@ impl<'h> Log<'h> {
 pub(super) fn asked(op: Op<'_>) -> Result<BTreeMap<String, i64>, String> {
     let arg = op.arg();
     let asked = offsets(&arg).ok_or_else(|| strange(op))?;
-    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).into_tree())
+    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).collect())
 }

@@ -1,8 +1,7 @@
 //! The messages that polls show, and those they skip.
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{misread, twin};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -18,7 +17,7 @@ pub(super) fn judge(
     logs: &mut Logs<'_>,
     end: Time,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     Logs::orders(history, ledger);
     // For each key, the empty final poll with the smallest offset.
@@ -63,7 +62,7 @@ fn explained(
     log: &Log<'_>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     for (offset, message) in messages {
         let send = log.sends.get(*message).copied();
@@ -93,7 +92,7 @@ fn in_order(
     from: Option<i64>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) {
     if let (Some(from), Some((first, _))) = (from, messages.first())
         && *first < from
@@ -116,7 +115,7 @@ fn whole(
     from: Option<i64>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) {
     let mut there: Vec<i64> = messages.iter().map(|(offset, _)| *offset).collect();
     there.sort_unstable();
@@ -141,7 +140,7 @@ fn whole(
 }
 
 /// Reports acknowledged messages that no poll showed.
-fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut Ledger) {
+fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut FindingBuilder) {
     let mut unseen: Vec<(i64, Op<'_>)> = log
         .sends
         .iter()
@@ -149,7 +148,7 @@ fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
         .filter(|(offset, _)| log.known.get(offset).is_none_or(|entry| !entry.lost))
         .collect();
-    unseen.sort_on(|(offset, send)| (*offset, send.row()));
+    unseen.sort_by_key(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
     for (offset, send) in unseen {
         match nothing {

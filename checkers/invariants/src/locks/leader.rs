@@ -7,7 +7,7 @@
 //! also holds for consecutive observations of different clients.
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, who};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Process, Value};
@@ -114,7 +114,7 @@ impl Leader {
         self,
         object: &Object<'_>,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<(), String> {
         let seen: Vec<Observation<'_>> = object.ops().filter_map(Observation::parse).collect();
         let of = object.of();

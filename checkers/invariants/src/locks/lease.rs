@@ -18,9 +18,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{Object, judge_each, who};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -154,7 +153,7 @@ fn fenced(value: &Value) -> Option<i64> {
 
 impl<'h> Book<'_, 'h> {
     /// Judges one lock.
-    fn judge(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
+    fn judge(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
         let mut holds = self.holds(limits)?;
         ledger.count("acquired", holds.len() as u64);
         let without = holds.iter().filter(|hold| hold.token.is_none()).count();
@@ -166,7 +165,7 @@ impl<'h> Book<'_, 'h> {
             ledger.doubt(|| format!("no acquire{of} ever succeeded"));
         }
         self.tokens(&holds, ledger);
-        holds.sort_on(|hold| hold.acquire.res_rank());
+        holds.sort_by_key(|hold| hold.acquire.res_rank());
         self.overlaps(&holds, ledger);
         self.resource(limits, ledger)
     }
@@ -214,7 +213,7 @@ impl<'h> Book<'_, 'h> {
     }
 
     /// Checks the tokens of acquisitions, which must be sorted by invocation.
-    fn tokens(&self, holds: &[Hold<'h>], ledger: &mut Ledger) {
+    fn tokens(&self, holds: &[Hold<'h>], ledger: &mut FindingBuilder) {
         let mut given = FxHashMap::<i64, Op<'h>>::default();
         let tokens = holds.iter().filter_map(|hold| Some((hold.acquire, hold.token?)));
         let mut greatest = Greatest::new(tokens.clone().collect());
@@ -248,7 +247,7 @@ impl<'h> Book<'_, 'h> {
 
     /// Reports two clients that hold the lock at the same time; the acquisitions must be sorted by
     /// completion.
-    fn overlaps(&self, holds: &[Hold<'h>], ledger: &mut Ledger) {
+    fn overlaps(&self, holds: &[Hold<'h>], ledger: &mut FindingBuilder) {
         let mut holders: Vec<Hold<'h>> = Vec::new();
         for hold in holds {
             let (since, rank) =
@@ -282,7 +281,7 @@ impl<'h> Book<'_, 'h> {
     }
 
     /// Judges the writes that the guarded resource accepted, and its reads.
-    fn resource(&self, limits: &Limits, ledger: &mut Ledger) -> Result<(), String> {
+    fn resource(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
         // Accepted writes and reads that show a token.
         let mut ended: Vec<(Op<'h>, i64)> = Vec::new();
         // For each written value, the latest end of a write of it that may have happened.
@@ -307,7 +306,7 @@ impl<'h> Book<'_, 'h> {
             ended.extend(seen.map(|token| (op, token)));
         }
         let mut greatest = Greatest::new(ended.clone());
-        ended.sort_on(|(op, _)| op.inv_rank());
+        ended.sort_by_key(|(op, _)| op.inv_rank());
         for (op, token) in ended {
             let Some((before, most)) = greatest.before(op).filter(|(_, most)| *most > token) else {
                 continue;

@@ -1,6 +1,5 @@
 //! Reassembles a journal from the pages that clients read.
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Value};
 
 /// One successful read of a journal: entries from position `from`.
@@ -31,7 +30,7 @@ impl<'h> Pages<'h> {
     /// Joins pages. O(n + p log p) for n entries in p pages.
     pub(super) fn join(history: &History, mut pages: Vec<Page<'h>>) -> Pages<'h> {
         let ended = |row: u32| history.row(row as usize).res_rank();
-        pages.sort_on(|page| (page.from, ended(page.row)));
+        pages.sort_by_key(|page| (page.from, ended(page.row)));
         let mut all = Pages::default();
         for page in &pages {
             if page.from > all.entries.len() {
@@ -62,8 +61,8 @@ impl<'h> Pages<'h> {
         let ended = |row: u32| history.row(row as usize).res_rank();
         let mut ends: Vec<Page<'h>> =
             pages.iter().filter(|p| p.whole || p.entries.is_empty()).copied().collect();
-        ends.sort_on(|page| begun(page.row));
-        pages.sort_on(|page| ended(page.row));
+        ends.sort_by_key(|page| begun(page.row));
+        pages.sort_by_key(|page| ended(page.row));
         let mut earlier = pages.iter().peekable();
         // The longest journal seen so far, and the read that showed it.
         let mut longest = (0, 0);

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 
 use super::{ANOMALIES, IMPLIED, Requirement, has, includes, level_prohibits, number, prohibiting};
 
@@ -37,7 +36,7 @@ impl Requirement {
     pub(crate) fn params(&self) -> BTreeMap<String, Value> {
         let levels: Vec<&str> = self.levels().collect();
         let levels = if levels.is_empty() { "none".to_owned() } else { levels.join(",") };
-        let mut params: BTreeMap<_, _> = [("consistency".to_owned(), levels.into())].into_tree();
+        let mut params: BTreeMap<_, _> = [("consistency".to_owned(), levels.into())].into();
         if !self.anomalies.is_empty() {
             params.insert("anomalies".to_owned(), self.anomalies.join(",").into());
         }

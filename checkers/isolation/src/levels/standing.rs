@@ -1,6 +1,5 @@
 //! [`Standing`]: which levels allow a history, and why others are undecided.
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 
 use super::lattice::{IMPLIED, IMPLIED_WITH_SEARCHES, Implied, LEVELS, Level, has, number};
@@ -42,7 +41,7 @@ impl Standing {
         let levels = vec![LevelStatus::Undecided; LEVELS.len()];
         let mut standing = Standing { levels, given_up: Vec::new(), implied: &IMPLIED };
         let mut anomalies: Vec<&str> = anomalies.into_iter().collect();
-        anomalies.sort_on(|name| severity(name));
+        anomalies.sort_by_key(|name| severity(name));
         anomalies.into_iter().for_each(|anomaly| standing.rule_out(anomaly));
         standing
     }

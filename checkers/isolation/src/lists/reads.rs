@@ -17,7 +17,6 @@
 //! that contradict a longer one.
 
 use danso_vocab::Status;
-use danso_vocab::lean::SortOn;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::explain::{anomaly, few, name_also};
@@ -91,7 +90,7 @@ pub(crate) fn judge(lists: &Lists<'_, '_>, report: &mut Report<'_>) -> Result<()
         }
     }
     // Of several that append after the same version, all but one do not see the others.
-    last.sort_on(|update| (update.key, update.txn));
+    last.sort_by_key(|update| (update.key, update.txn));
     for pair in last.windows(2) {
         if pair[0].key == pair[1].key && pair[0].txn != pair[1].txn {
             report.fault(txns, &pair[1].lost(pair[0].txn, pair[0].value))?;

@@ -10,7 +10,6 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::objects::{misread, twin};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Limits, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -250,7 +249,7 @@ impl<'r, 'h> Reads<'r, 'h> {
                     let rank = writer.map_or(0, |w| self.rows.txns[w as usize].op.inv_rank() + 1);
                     if rank <= end { rank } else { 0 }
                 };
-                places.sort_on(|place| std::cmp::Reverse(begun(place)));
+                places.sort_by_key(|place| std::cmp::Reverse(begun(place)));
                 self.choices.push(Choice { read: read(places[0]), repeats: Vec::new(), places });
             }
         }

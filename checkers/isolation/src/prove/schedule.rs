@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use danso_vocab::lean::SortOn;
-
 use super::super::classes::Order;
 use super::super::graph::{Graph, Kinds};
 
@@ -39,7 +37,7 @@ pub(super) fn schedule(
         (ready.map(start).collect(), Vec::new());
     // Those that have not committed, the first to complete at the end.
     let mut left = txns.to_vec();
-    left.sort_on(|txn| Reverse(graph.res(*txn)));
+    left.sort_by_key(|txn| Reverse(graph.res(*txn)));
     let mut committed = vec![false; graph.len()];
     let mut events = Vec::with_capacity(2 * txns.len());
     loop {

@@ -8,7 +8,6 @@
 //! choices; on others it continues where there is none. The order is verified later.
 
 use danso_checkers_common::rows::Rows;
-use danso_vocab::lean::SortOn;
 use rustc_hash::FxHashSet;
 
 use super::accesses::Accesses;
@@ -88,7 +87,7 @@ impl<'r> Schedule<'r> {
         let rank = rank.map(|(time, txn): (u64, u32)| time << 31 | u64::from(txn));
         let mut queue: Vec<u32> =
             (0..count as u32).filter(|txn| registers.committed[*txn as usize]).collect();
-        queue.sort_on(|txn| spans[*txn as usize].0);
+        queue.sort_by_key(|txn| spans[*txn as usize].0);
         Schedule {
             accesses,
             precedence,
@@ -130,7 +129,7 @@ impl<'r> Schedule<'r> {
         let mut place = vec![NONE; self.waits.len()];
         (0..).zip(&self.ran).for_each(|(at, (txn, _))| place[*txn as usize] = at);
         self.queue.retain(|txn| place[*txn as usize] == NONE);
-        self.queue.sort_on(|txn| self.precedence.spans[*txn as usize].1);
+        self.queue.sort_by_key(|txn| self.precedence.spans[*txn as usize].1);
         let rest = (self.ran.len() as u32..).zip(&self.queue);
         rest.for_each(|(at, txn)| place[*txn as usize] = at);
         place

@@ -1,7 +1,6 @@
 //! [`Judge`]: decides one object at a time.
 
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Limits, Op, OpId, Value};
 
 use super::object::Object;
@@ -205,7 +204,7 @@ impl Judge<'_> {
         let few = [2, 8, 32].iter().map(some).find(|kept| refuted(kept));
         let kept = few.unwrap_or_else(|| vec![true; rules.len()]);
         let mut rows = rules.rows(&minimize(&rules, kept, &how.stop, refuted));
-        rows.sort_on(|row| *row != hint[0]);
+        rows.sort_by_key(|row| *row != hint[0]);
         rows
     }
 

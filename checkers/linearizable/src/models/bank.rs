@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::spec::Spec;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{DataFlow, Model, ParamError, ParamSpec, Params, Ret, Unit, Value};
 
 use super::multi_register::name as account;
@@ -190,7 +189,7 @@ impl Model for Bank {
 
     fn describe(&self, state: &Balances) -> String {
         let entries = state.iter().map(|(name, balance)| (name.clone(), Value::Int(*balance)));
-        Value::Map(entries.into_tree()).to_string()
+        Value::Map(entries.collect()).to_string()
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, Call, Event, History, HistoryBuilder, Op, OpId, Outcome, Status, Time};
 
 /// Some operations of a history.
@@ -73,7 +72,7 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
         };
         events.push((place, time, Event::Complete { process: op.process(), outcome }));
     }
-    events.sort_on(|(at, _, _)| *at);
+    events.sort_by_key(|(at, _, _)| *at);
     let mut builder = HistoryBuilder::new();
     if !timed {
         builder.untimed();

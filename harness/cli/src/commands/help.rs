@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 
 use clap::CommandFactory;
 use console::Term;
-use danso_vocab::lean::SortOn;
 use danso_vocab::suggest::similar;
 
 use crate::cli::Cli;
@@ -66,7 +65,7 @@ fn unknown(words: &[String]) -> anyhow::Error {
     let word = words.join(" ");
     let commands = command.get_subcommands().map(clap::Command::get_name);
     let mut known: Vec<&str> = commands.chain(pages().iter().map(|page| page.topic)).collect();
-    known.sort_dyn();
+    known.sort();
     known.dedup();
     let sections = match similar(&word, &known) {
         Some(_) => Vec::new(),
@@ -90,7 +89,7 @@ fn about(word: &str) -> Vec<String> {
     let found = |headings| {
         let counted = pages().into_iter().map(|page| (count(&page, headings), page.topic));
         let mut found: Vec<_> = counted.filter(|(count, _)| *count > 0).collect();
-        found.sort_dyn_by_key(|(count, topic)| (std::cmp::Reverse(*count), *topic));
+        found.sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), *topic));
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));

@@ -1,11 +1,10 @@
 //! `danso replay`: runs a plan again, to measure how often its anomaly recurs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_engine::progress::Interrupt;
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Plan, Results, Timestamp, codec};
 use serde_json::json;
 
@@ -171,9 +170,9 @@ fn line(attempt: &Attempt, times: u32) -> String {
 }
 
 /// How often each anomaly was found; those of the original are included even if never found.
-fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> VecMap<String, Rate> {
+fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Rate> {
     let of = decided(attempts).count() as u32;
-    let mut rates: VecMap<_, _> =
+    let mut rates: BTreeMap<_, _> =
         wanted.iter().map(|name| (name.clone(), Rate { found: 0, of })).collect();
     for name in decided(attempts).flat_map(Attempt::anomalies) {
         rates.entry(name).or_insert(Rate { found: 0, of }).found += 1;
@@ -191,7 +190,7 @@ fn any(attempts: &[Attempt]) -> Rate {
     Rate { found, of: decided(attempts).count() as u32 }
 }
 
-fn summary(rates: &VecMap<String, Rate>, attempts: &[Attempt]) -> Vec<String> {
+fn summary(rates: &BTreeMap<String, Rate>, attempts: &[Attempt]) -> Vec<String> {
     let mut lines: Vec<String> =
         rates.iter().map(|(name, rate)| format!("{name} in {rate}")).collect();
     if rates.len() != 1 {
@@ -204,7 +203,7 @@ fn summary(rates: &VecMap<String, Rate>, attempts: &[Attempt]) -> Vec<String> {
     lines
 }
 
-fn as_json(attempts: &[Attempt], rates: &VecMap<String, Rate>, out: &Path) -> serde_json::Value {
+fn as_json(attempts: &[Attempt], rates: &BTreeMap<String, Rate>, out: &Path) -> serde_json::Value {
     let rate = |rate: Rate| {
         let (low, high) = rate.interval();
         json!({ "runs": rate.found, "of": rate.of, "share": rate.share(), "low": low, "high": high })
@@ -223,7 +222,7 @@ fn as_json(attempts: &[Attempt], rates: &VecMap<String, Rate>, out: &Path) -> se
             "said": if word.is_none() { Some(&ended.said) } else { None },
         })
     };
-    let rates: VecMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).collect();
+    let rates: BTreeMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).collect();
     json!({
         "format": 1,
         "plan": out.join("plan.json"),

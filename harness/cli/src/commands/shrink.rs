@@ -6,7 +6,6 @@ use clap::Args;
 use danso_checkers::find;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Finding, Value, Verdict};
 use serde_json::json;
 
@@ -221,7 +220,7 @@ fn as_json(small: &Small, out: &Path) -> serde_json::Value {
         "of": small.shrunk.of,
         "parts-checked": small.shrunk.tried,
         "minimal": !small.shrunk.each.is_empty(),
-        "without": each.into_tree::<serde_json::Map<_, _>>(),
+        "without": each.collect::<serde_json::Map<_, _>>(),
         "numbers-shifted-by": small.shift,
         "file": out,
     })

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use danso_engine::nemesis::Request;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::plan::LoadPlan;
 use danso_vocab::{NodeId, Rng};
 
@@ -42,6 +41,6 @@ pub(super) fn absence(
         ("at", starts.into()),
         ("for", format!("{lasts}ms").into()),
     ];
-    let args = args.map(|(name, value)| (name.to_owned(), value)).into_tree();
+    let args = args.map(|(name, value)| (name.to_owned(), value)).into();
     Some(Request { kind: kind.to_owned(), args })
 }

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
-use danso_vocab::lean::{IntoTree, VecMap, VecSet};
 use danso_vocab::{History, Note, Status, Time};
 
 use super::faults::{Combination, Window, recovery, windows};
@@ -33,7 +32,7 @@ pub(super) struct Observed {
     /// load began, if that is known.
     pub(super) behaviours: BTreeMap<String, Option<Duration>>,
     /// The faults that took effect.
-    pub(super) combinations: VecSet<Combination>,
+    pub(super) combinations: BTreeSet<Combination>,
     /// Texts in lines that nodes printed.
     pub(super) texts: Vec<String>,
     /// How long the cluster took to serve again after faults.
@@ -54,7 +53,7 @@ impl Observed {
         let texts = events.of_logs(logs);
         let behaviours = events.seen;
         let recovery = recovery(history, &windows);
-        let combinations = windows.into_iter().map(|window| (window.kind, window.role)).into_tree();
+        let combinations = windows.into_iter().map(|window| (window.kind, window.role)).collect();
         Observed { behaviours, combinations, texts, recovery }
     }
 }
@@ -121,7 +120,7 @@ impl Events<'_> {
 
     /// Errors and unusual latencies.
     fn of_clients(&mut self, history: &History) {
-        let mut latencies = VecMap::<&str, Vec<Duration>>::new();
+        let mut latencies = BTreeMap::<&str, Vec<Duration>>::new();
         for op in history.ops().filter(|op| op.is_ok()) {
             latencies.entry(op.f()).or_default().extend(op.latency());
         }
@@ -131,7 +130,7 @@ impl Events<'_> {
             (*median * TIMES_AS_LONG).max(SLOW)
         };
         let some = latencies.into_iter().filter(|(_, all)| !all.is_empty());
-        let slow: VecMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect();
+        let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect();
         for op in history.ops() {
             let Some(time) = op.res_time() else { continue };
             match (op.status(), op.reason()) {
@@ -183,7 +182,7 @@ impl Events<'_> {
             }
         }
         let lines = counts.keys().filter(|line| rare(line));
-        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).into_tree();
+        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).collect();
         texts.into_iter().take(TEXTS).map(str::to_owned).collect()
     }
 }
@@ -231,7 +230,7 @@ mod tests {
         assert!(!seen.behaviours.contains_key("start of a node during kill"));
         // The load began at 2 ns, and the second leader led from 9 ns on.
         assert_eq!(seen.behaviours["another leader"], Some(Duration::from_nanos(7)));
-        assert_eq!(seen.combinations, [("kill".to_owned(), Role::Leader)].into_tree());
+        assert_eq!(seen.combinations, [("kill".to_owned(), Role::Leader)].into());
         assert_eq!(seen.texts, ["became follower term=", "became leader term="]);
     }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Plan, Rng};
 
 use super::behaviour::Observed;
@@ -22,7 +21,7 @@ pub(super) struct Corpus {
     /// The number of lifetimes in which each behaviour was seen.
     pub(super) behaviours: BTreeMap<String, u32>,
     /// The number of lifetimes in which each kind of fault affected each role.
-    pub(super) combinations: VecMap<Combination, u32>,
+    pub(super) combinations: BTreeMap<Combination, u32>,
     /// The schedules.
     pub(super) kept: Vec<Kept>,
     /// The number of all lifetimes.

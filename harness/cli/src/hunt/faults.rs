@@ -1,10 +1,10 @@
 //! The faults of a lifetime as they happened: when each was in force, and which part of the cluster
 //! it affected.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
-use danso_vocab::lean::{SortOn, VecMap, VecSet};
 use danso_vocab::{FaultId, History, NodeId, Time, Value};
 
 /// A shorter one can have other causes.
@@ -68,8 +68,8 @@ pub(super) struct Window {
 /// The faults that took effect, in order of their start.
 pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
     let mut leaders: &[NodeId] = &[];
-    let mut begun = VecMap::<FaultId, Window>::new();
-    let mut effective = VecSet::new();
+    let mut begun = BTreeMap::<FaultId, Window>::new();
+    let mut effective = BTreeSet::new();
     for (_, time, noted) in history.notes() {
         if noted.f == note::LEADER {
             leaders = &noted.nodes;
@@ -88,7 +88,7 @@ pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
     }
     begun.retain(|id, _| effective.contains(id));
     let mut windows: Vec<_> = begun.into_values().collect();
-    windows.sort_on(|window| window.start);
+    windows.sort_by_key(|window| window.start);
     windows
 }
 

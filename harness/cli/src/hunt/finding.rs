@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;
@@ -27,7 +26,7 @@ const LAST_RUN: Duration = Duration::from_secs(300);
 /// values are; a node can crash for different reasons.
 pub(super) fn identities(results: &Results) -> BTreeSet<String> {
     let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    all.map(identity).into_tree()
+    all.map(identity).collect()
 }
 
 fn identity(anomaly: &Anomaly) -> String {

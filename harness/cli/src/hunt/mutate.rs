@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use danso_engine::nemesis;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{FaultId, Injection, NodeId, Nodes, Rng, Start, Time};
 
 /// The maximum number of faults of a schedule.
@@ -64,7 +63,7 @@ pub(super) fn mutate(material: &Material<'_>, rng: &mut Rng) -> Vec<Injection> {
             nemesis::aim(&mut injection.fault, &Nodes::Primaries, node(material, rng));
         }
     }
-    schedule.sort_dyn_by_key(|injection| injection.start.earliest());
+    schedule.sort_by_key(|injection| injection.start.earliest());
     schedule.truncate(MOST);
     schedule
 }

@@ -1,12 +1,13 @@
 //! The verdict of a hunt. A hunt that tested nothing is `unknown`.
 
+use std::collections::BTreeMap;
+
 use danso_reports::hunt::Hunt;
 use danso_vocab::Verdict;
-use danso_vocab::lean::VecMap;
 
 /// The lifetimes of each mode, by the name of their plans.
 #[derive(Debug, Default)]
-pub(super) struct Modes(VecMap<String, Tally>);
+pub(super) struct Modes(BTreeMap<String, Tally>);
 
 #[derive(Debug, Default)]
 struct Tally {

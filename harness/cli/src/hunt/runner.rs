@@ -10,7 +10,6 @@ use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
 use danso_vocab::Verdict;
-use danso_vocab::lean::VecSet;
 
 use super::faults::Role;
 use super::finding::{self, Smallest, free_file};
@@ -259,7 +258,7 @@ impl Round<'_> {
 
     /// Counts known anomalies; returns the others.
     fn recognise(&mut self, identities: BTreeSet<String>) -> Vec<String> {
-        let known: VecSet<usize> =
+        let known: BTreeSet<usize> =
             identities.iter().filter_map(|name| self.known.get(name)).copied().collect();
         known.into_iter().for_each(|i| self.hunt.found[i].times += 1);
         identities.into_iter().filter(|name| !self.known.contains_key(name)).collect()
@@ -374,7 +373,7 @@ impl Round<'_> {
             self.hunt.verdict = Verdict::Invalid;
         }
         let tried = &self.search.corpus.combinations;
-        let kinds: VecSet<&String> =
+        let kinds: BTreeSet<&String> =
             self.search.subject.kinds.iter().chain(tried.keys().map(|(kind, _)| kind)).collect();
         let row = |kind: &&String| FaultCoverage {
             kind: (*kind).clone(),

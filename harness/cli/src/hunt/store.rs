@@ -9,7 +9,6 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_vocab::codec;
 use danso_vocab::codec::FORMAT;
-use danso_vocab::lean::IntoTree;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Kept};
@@ -114,7 +113,7 @@ impl Store {
         let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.lifetimes)));
         Ok(Corpus {
             behaviours: stored.behaviours,
-            combinations: combinations.try_into_tree()?,
+            combinations: combinations.collect::<Result<_, _>>()?,
             kept,
             lifetimes: stored.lifetimes,
         })

@@ -6,7 +6,6 @@ use std::time::Duration;
 use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
 use danso_engine::network::{self, Choice, NetworkError};
-use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Verdict};
 
 use super::absence::absence;
@@ -252,7 +251,7 @@ impl Subject {
         let mut style = Style::parse(&spec.schedule, &known).map_err(usage)?;
         style.at_once = style.at_once.or(Some(AT_ONCE));
         // Each change needs the nodes that were there before.
-        style.exclusive.push(["membership".to_owned()].into_tree());
+        style.exclusive.push(["membership".to_owned()].into());
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities, load: plan.load.time };
         let (schedule, left_out) = nemesis::arrange(faults, &style, &context);
@@ -274,7 +273,7 @@ fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
     if few.is_empty() || more > 1 {
         few.extend(rng.pick(&mode.kinds));
     }
-    few.sort_dyn();
+    few.sort();
     few.dedup();
     few.into_iter().cloned().collect()
 }

@@ -1,9 +1,10 @@
 //! Whether a run tested what it was meant to test. Any gap makes the verdict `unknown`, and is
 //! reported with the errors that clients received.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use danso_engine::nemesis;
 use danso_vocab::event::note;
-use danso_vocab::lean::{VecMap, VecSet};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
 
@@ -103,7 +104,7 @@ fn too_few(history: &History, plan: &Plan) -> Option<String> {
 /// Nodes of unknown state, because the connection to their host was lost.
 fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
     let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::remote::NODE_LOST);
-    let nodes: VecSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| n.nodes.clone()).collect();
+    let nodes: BTreeSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| n.nodes.clone()).collect();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
 }
 
@@ -147,7 +148,7 @@ fn answered(history: &History, plan: &Plan, from: Time) -> bool {
         return false;
     }
     let workers = plan.load.workers().max(1);
-    let mut last = VecMap::new();
+    let mut last = BTreeMap::new();
     for op in history.ops().filter(|op| op.inv_time() >= from) {
         // A worker's next process has its number plus that of all workers.
         let question = (op.process().0 % workers, op.f_id(), op.key_id(), op.arg_id());

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Op;
-use danso_vocab::lean::SortOn;
 
 /// The number of different errors that are quoted.
 const QUOTED: usize = 3;
@@ -20,7 +19,7 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
         counts.entry(class).or_insert((reason, 0)).1 += 1;
     }
     let mut errors: Vec<_> = counts.into_values().collect();
-    errors.sort_dyn_by_key(|(_, count)| std::cmp::Reverse(*count));
+    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();
     }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers::linearizable::{ANOMALIES, OTHER_ANOMALIES};
 use danso_checkers::{CHECKERS, isolation};
-use danso_vocab::lean::IntoTree;
 use danso_vocab::plan::Expect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Checker, Params, Plan, Results, Verdict, Workload};
@@ -70,7 +69,7 @@ pub(crate) fn expectation(plan: &Plan, results: &Results) -> Result<(), String> 
         return Err(format!("expected {}, got {verdict}", wanted(plan)));
     }
     let anomalies = results.findings.iter().flat_map(|f| &f.anomalies);
-    let found: BTreeSet<&str> = anomalies.map(|a| &*a.name).into_tree();
+    let found: BTreeSet<&str> = anomalies.map(|a| &*a.name).collect();
     let named = verdict == Verdict::Invalid && !expect.anomalies.is_empty();
     if named && !expect.anomalies.iter().any(|name| found.contains(name.as_str())) {
         let found: Vec<_> = found.into_iter().collect();

@@ -1,11 +1,11 @@
 //! The faults of a run: when each was in force, whether it had an effect, and which nodes
 //! terminated without any fault that explains it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Start, Time, Value,
@@ -19,7 +19,7 @@ const AFTERMATH: Duration = Duration::from_secs(2);
 
 /// The result of each planned injection, according to the history.
 pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
-    let mut notes = VecMap::<FaultId, Vec<(Time, &Note)>>::new();
+    let mut notes = BTreeMap::<FaultId, Vec<(Time, &Note)>>::new();
     for (_, time, note) in history.notes() {
         if let Some(id) = note.fault {
             notes.entry(id).or_default().push((time, note));
@@ -78,9 +78,9 @@ fn gone(history: &History, node: NodeId, time: Time) -> Option<String> {
 
 /// When the injection of each fault began, where that is recorded. An injection is recorded once it
 /// is complete, and the first node it affects may have terminated by then.
-fn begun(history: &History) -> VecMap<FaultId, Time> {
+fn begun(history: &History) -> BTreeMap<FaultId, Time> {
     let injections = history.notes().filter(|(_, _, n)| n.f != note::HEAL);
-    injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?))).into_tree()
+    injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?))).collect()
 }
 
 /// The time of a note minus the duration of the injection it records.

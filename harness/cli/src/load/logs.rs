@@ -9,7 +9,6 @@ use std::time::Duration;
 use danso_engine::site::Site;
 use danso_reports::{NodeLog, Stamped};
 use danso_vocab::event::note;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
 use nix::fcntl::OFlag;
 
@@ -77,7 +76,7 @@ fn moments(history: &History, results: &Results) -> Vec<(Time, Time)> {
         .chain(single)
         .map(|(from, to)| (Time::from(from.since_start().saturating_sub(AROUND)), to + AROUND))
         .collect();
-    all.sort_dyn();
+    all.sort();
     let mut apart: Vec<(Time, Time)> = Vec::new();
     for (from, to) in all {
         match apart.last_mut() {

@@ -5,7 +5,6 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use danso_vocab::codec::history::{self, MergeError, ReadOptions, read_merged};
-use danso_vocab::lean::SortOn;
 
 use super::place;
 use crate::exit::usage;
@@ -82,7 +81,7 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
             root.display()
         )
     });
-    files.sort_dyn();
+    files.sort();
     if files.is_empty() {
         let endings = HISTORIES.join(", .");
         return Err(usage(format!(

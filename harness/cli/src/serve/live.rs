@@ -10,7 +10,6 @@ use danso_reports::browse::{Live, Moment, Run};
 use danso_vocab::codec::json;
 use danso_vocab::event::note;
 use danso_vocab::history::{Counts, Status};
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Plan, Value};
 
 use super::root::Place;
@@ -58,7 +57,7 @@ pub(super) struct Follower {
     now: Duration,
     counts: BTreeMap<String, Counts>,
     seconds: Vec<Counts>,
-    active: VecMap<i64, String>,
+    active: BTreeMap<i64, String>,
     nodes: BTreeMap<String, String>,
     moments: VecDeque<Moment>,
 }

@@ -9,7 +9,6 @@ use danso_reports::browse::{
     Tail,
 };
 use danso_vocab::Results;
-use danso_vocab::lean::IntoTree;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
@@ -146,7 +145,7 @@ async fn list(app: Arc<App>, query: Option<&str>) -> Answer {
         choice.page = choice.page.clamp(1, pages);
         let names = |of: fn(&Run) -> &str| -> Vec<&str> {
             let names: std::collections::BTreeSet<&str> =
-                all.runs.iter().map(|run| of(run)).into_tree();
+                all.runs.iter().map(|run| of(run)).collect();
             names.into_iter().filter(|name| !name.is_empty()).collect()
         };
         let shown = found.chunks(PAGE).nth(choice.page - 1).unwrap_or_default();

@@ -8,7 +8,6 @@ use std::time::{Duration, SystemTime};
 
 use danso_reports::browse::{Listed, Run, State};
 use danso_vocab::codec::{self, json};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Plan, Results, Timestamp};
 
 use super::root::{Entry, Found, Place, Root, entries};
@@ -91,8 +90,8 @@ impl Runs {
             }
         }
         found.runs = places.iter().filter_map(|place| self.read(place).ok()).collect();
-        found.runs.sort_dyn_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
-        found.suites.sort_dyn_by(|a, b| b.path.cmp(&a.path));
+        found.runs.sort_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
+        found.suites.sort_by(|a, b| b.path.cmp(&a.path));
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let there: std::collections::HashSet<&Place> = places.iter().collect();
         known.retain(|place, _| there.contains(place));

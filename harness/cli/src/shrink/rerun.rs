@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use danso_engine::progress::Interrupt;
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Anomaly, History, Plan, Results, Timestamp, Value, Verdict};
 
 use super::schedule::{Answer, described, in_milliseconds, minimize};
@@ -188,7 +187,7 @@ impl Runner<'_> {
         let hit: Vec<&Attempt> = attempts.iter().filter(|attempt| found(attempt)).collect();
         let (what, runs) = (described(plan), attempts.len());
         let took = since.elapsed().as_secs_f64();
-        let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).into_tree();
+        let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect();
         let said: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_vocab::lean::{IntoTree, SortOn};
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
@@ -154,7 +153,7 @@ fn said(plan: &Plan) -> Said {
     }
     let given = |map: &BTreeMap<String, Value>| -> BTreeMap<String, Value> {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
-        some.map(|(name, value)| (name.clone(), value.clone())).into_tree()
+        some.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
     said.params = given(&plan.workload.params);
     let load = &plan.load;
@@ -215,7 +214,7 @@ fn resilience(client: &Resilience) -> Value {
         ("open".to_owned(), time(client.open)),
         ("bulkhead".to_owned(), Value::Int(i64::from(client.bulkhead))),
     ]
-    .into_tree();
+    .into();
     if let Some(attempt) = client.attempt {
         map.insert("attempt".to_owned(), time(attempt));
     }
@@ -224,7 +223,7 @@ fn resilience(client: &Resilience) -> Value {
 
 /// Arguments that may draw this injection, the simplest first.
 fn ways(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
-    let mut timing: BTreeMap<_, _> = [("for".to_owned(), time(injection.lasts))].into_tree();
+    let mut timing: BTreeMap<_, _> = [("for".to_owned(), time(injection.lasts))].into();
     let at = match &injection.start {
         Start::At(at) => at,
         Start::OnLog { from, text, delay } => {
@@ -281,7 +280,7 @@ fn same(one: &Injection, other: &Injection) -> bool {
         (Some(Value::List(cut)), Some(Value::List(same))) => {
             let sorted = |links: &[Value]| {
                 let mut links = links.to_vec();
-                links.sort_dyn();
+                links.sort();
                 links
             };
             sorted(cut) == sorted(same) && one.args.get("mode") == other.args.get("mode")

@@ -1,10 +1,10 @@
 //! The test file: its tables, and their conversion to a [`Spec`].
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_adapters::{Mistake, nearest};
 use danso_engine::nemesis::Request;
-use danso_vocab::lean::VecMap;
 use danso_vocab::plan::Resilience;
 use serde::{Deserialize, Deserializer};
 
@@ -103,7 +103,7 @@ impl Client {
 #[serde(untagged, expecting = "faults needs kinds, as in \"kill,pause\", or [faults.NAME] tables")]
 enum Chosen {
     Kinds(String),
-    Custom(VecMap<String, toml::Table>),
+    Custom(BTreeMap<String, toml::Table>),
 }
 
 #[derive(Deserialize)]

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use danso_adapters::Mistake;
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 
 /// All entries of a table.
 ///
@@ -18,7 +17,7 @@ pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Mis
         };
         Ok((name.clone(), value.map_err(|mistake| mistake.at(name))?))
     };
-    table.iter().map(value).try_into_tree()
+    table.iter().map(value).collect()
 }
 
 /// Environment variables, whose fractions and dates become text.

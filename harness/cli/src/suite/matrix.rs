@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::Plan;
-use danso_vocab::lean::{IntoTree, SortOn};
 
 use super::cases::{Case, drawn_seed};
 use super::file::{Entry, Faults, Read, Seeds, Settings};
@@ -140,7 +139,7 @@ impl Reader<'_> {
             let mut files = found
                 .collect::<Result<Vec<_>, _>>()
                 .map_err(|e| self.blame("files", &e.to_string()))?;
-            files.sort_dyn();
+            files.sort();
             let fixed = fixed(Path::new(&whole));
             let named = |file: &PathBuf| {
                 let below = file.strip_prefix(&fixed).unwrap_or(file).with_extension("");
@@ -276,7 +275,7 @@ impl Reader<'_> {
         let path = ["test", self.number, "hunt"];
         let hunt = hunt.map(|text| self.read.duration(&path, text)).transpose()?;
         let injections = plan.schedule.injections.iter();
-        let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).into_tree();
+        let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
         let faults = match &args.faults {
             Some(given) => given.replace(',', "+").replace(' ', ""),
             None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use danso_reports::suite::{Suite, Try};
-use danso_vocab::lean::VecMap;
+use std::collections::BTreeMap;
 
 use super::budget::{Arm, Policy};
 use super::cases::{Case, drawn_seed, stem};
@@ -54,7 +54,7 @@ impl Queue {
     pub(super) fn by_budget(cases: Vec<Case>, seed: u64, previous: Option<&Suite>) -> Queue {
         let mut arms = Vec::<Arm>::new();
         let mut seeds = Vec::<Seeds>::new();
-        let mut of_arm = VecMap::<usize, usize>::new();
+        let mut of_arm = BTreeMap::<usize, usize>::new();
         for (i, case) in cases.iter().enumerate().filter(|(_, case)| case.skipped.is_none()) {
             let at = *of_arm.entry(case.arm).or_insert_with(|| {
                 arms.push(arm(case, previous));

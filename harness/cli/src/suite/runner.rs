@@ -1,11 +1,11 @@
 //! Runs the tests of a suite: each in a separate process, several at once.
 
+use std::collections::BTreeMap;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
-use danso_vocab::lean::VecMap;
 
 use super::cases::Case;
 use super::queue::Queue;
@@ -50,7 +50,7 @@ pub(super) fn run(
     let screen = Screen::new(&suite, options);
     let since = Instant::now();
     let (say, said) = mpsc::channel();
-    let running = VecMap::new();
+    let running = BTreeMap::new();
     let keep_passed = options.keep_passed;
     let mut round = Round { store, suite, queue, screen, running, keep_passed };
     let mut broken = None;
@@ -119,7 +119,7 @@ struct Round<'a> {
     queue: Queue,
     screen: Screen,
     /// Running tests, and when they started.
-    running: VecMap<usize, Instant>,
+    running: BTreeMap<usize, Instant>,
     keep_passed: bool,
 }
 

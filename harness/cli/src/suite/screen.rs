@@ -1,12 +1,12 @@
 //! [`Screen`]: a line for each finished test, a moving one for running tests, and the failures at
 //! the end, where users look first.
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use danso_reports::suite::{Outcome, State, Suite, Test};
-use danso_vocab::lean::VecMap;
 
 use super::Options;
 use crate::status_line::StatusLine;
@@ -64,7 +64,7 @@ impl Screen {
     }
 
     /// Called regularly while no test starts or ends.
-    pub(super) fn tick(&mut self, suite: &Suite, running: &VecMap<usize, Instant>) {
+    pub(super) fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>) {
         if !self.status.is_due() {
             return;
         }

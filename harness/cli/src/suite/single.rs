@@ -1,7 +1,8 @@
 //! A run as a suite of one test: for its junit.xml, and for GitHub.
 
+use std::collections::BTreeSet;
+
 use danso_reports::suite::{State, Suite, Test, Try};
-use danso_vocab::lean::VecSet;
 use danso_vocab::{Plan, Results};
 
 use super::outcome::{anomalies, judged};
@@ -13,7 +14,7 @@ pub(crate) fn of_run(plan: &Plan, loaded: &Loaded, results: &Results) -> Suite {
     let (outcome, reason) = judged(plan, results, None);
     let took = std::time::Duration::from_nanos(loaded.history.end().0);
     let injections = plan.schedule.injections.iter();
-    let kinds: VecSet<_> = injections.map(|i| &*i.fault.kind).collect();
+    let kinds: BTreeSet<_> = injections.map(|i| &*i.fault.kind).collect();
     let test = Test {
         name: format!("{}/seed-{}", plan.name, plan.seed),
         target: plan.target.name.clone(),

@@ -8,7 +8,6 @@ use anyhow::Context;
 use danso_engine::site::Site;
 use danso_reports::suite::{self, Suite};
 use danso_vocab::Timestamp;
-use danso_vocab::lean::SortOn;
 
 use crate::load::write_whole;
 
@@ -80,7 +79,7 @@ impl Store {
 pub(super) fn previous(out: &Path, name: &str) -> Option<Suite> {
     let folders = std::fs::read_dir(out.join(safe(name))).ok()?;
     let mut files: Vec<_> = folders.flatten().map(|f| f.path().join("suite.json")).collect();
-    files.sort_dyn();
+    files.sort();
     files.iter().rev().find_map(|file| suite::read(&std::fs::read(file).ok()?).ok())
 }
 

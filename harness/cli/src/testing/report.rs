@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Results, Verdict};
 
 use crate::launch::Ended;
@@ -54,7 +53,7 @@ impl Report {
     pub fn anomalies(&self) -> Vec<&str> {
         let found = self.results.findings.iter().flat_map(|finding| &finding.anomalies);
         let mut names: Vec<&str> = found.map(|anomaly| &*anomaly.name).collect();
-        names.sort_dyn();
+        names.sort();
         names.dedup();
         names
     }

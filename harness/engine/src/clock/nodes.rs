@@ -1,10 +1,10 @@
 //! [`Clocks`]: the clocks of all nodes of a run, if it needs any.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::OnceLock;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::{IntoTree, VecMap};
 use nix::unistd::Pid;
 
 use super::inside::{self, Reading, Seen};
@@ -20,11 +20,11 @@ use crate::site::Site;
 /// processes.
 #[derive(Debug, Default)]
 pub struct Clocks {
-    clocks: VecMap<NodeId, Clock>,
+    clocks: BTreeMap<NodeId, Clock>,
     /// The library to preload, where processes may not be patched.
     library: Option<Library>,
     /// The clocks of nodes on other machines, once these are ready.
-    remote: OnceLock<VecMap<NodeId, RemoteClock>>,
+    remote: OnceLock<BTreeMap<NodeId, RemoteClock>>,
 }
 
 impl Clocks {
@@ -40,13 +40,13 @@ impl Clocks {
             let named = |e| io::Error::other(format!("{}: {e}", path.display()));
             clock.map(|c| (*node, c)).map_err(named)
         };
-        let clocks = nodes.iter().map(clock).try_into_tree()?;
+        let clocks = nodes.iter().map(clock).collect::<Result<_, _>>()?;
         let library = matches!(way, Way::Preloaded).then(|| Library::write(site.root()));
         Ok(Clocks { clocks, library: library.transpose()?, remote: OnceLock::new() })
     }
 
     /// Adds the clocks of nodes on other machines, if there are none so far.
-    pub(crate) fn add(&self, clocks: VecMap<NodeId, RemoteClock>) {
+    pub(crate) fn add(&self, clocks: BTreeMap<NodeId, RemoteClock>) {
         self.remote.get_or_init(|| clocks);
     }
 

@@ -1,18 +1,18 @@
 //! [`Disks`]: the disks of a cluster.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 
 use super::{Disk, Way};
 use crate::mount_namespace::MountNamespace;
 
 /// The disks of a cluster. Those on other machines are added when these are ready.
 #[derive(Clone, Debug, Default)]
-pub struct Disks(OnceLock<VecMap<NodeId, Arc<Disk>>>);
+pub struct Disks(OnceLock<BTreeMap<NodeId, Arc<Disk>>>);
 
 impl Disks {
     /// Opens a disk for each node, of the given kind. Each item is a node, its data directory
@@ -27,7 +27,7 @@ impl Disks {
         nodes: impl IntoIterator<Item = (NodeId, PathBuf, PathBuf)>,
         parent: impl Fn(NodeId) -> Option<&'a MountNamespace>,
     ) -> io::Result<Disks> {
-        let mut disks = VecMap::new();
+        let mut disks = BTreeMap::new();
         for (node, data, log) in nodes {
             std::fs::create_dir_all(&data)?;
             let disk = Disk::open_within(parent(node), exe, &data, &log, way)
@@ -38,7 +38,7 @@ impl Disks {
     }
 
     /// Adds the disks of a cluster that has none so far.
-    pub(crate) fn add(&self, disks: VecMap<NodeId, Arc<Disk>>) {
+    pub(crate) fn add(&self, disks: BTreeMap<NodeId, Arc<Disk>>) {
         self.0.get_or_init(|| disks);
     }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::lean::IntoTree;
 
 use super::pages::Keep;
 use super::rules::{Harm, Op, Rule, Tally};
@@ -181,7 +180,7 @@ fn rule_of(value: &Value) -> Result<Rule, Broken> {
 pub(super) fn tally_value(tally: &Tally) -> Value {
     let hits = tally.hits.iter().map(|(op, n)| (op.word().to_owned(), int(*n)));
     Value::from_entries([
-        ("hits", Value::Map(hits.into_tree())),
+        ("hits", Value::Map(hits.collect())),
         ("delayed", int(tally.delayed.as_nanos() as u64)),
         ("longest", int(tally.longest.as_nanos() as u64)),
         ("places", tally.places.clone().into()),

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
@@ -29,7 +28,7 @@ pub fn arrange(
     style: &Style,
     context: &DrawContext<'_>,
 ) -> (Schedule, Vec<String>) {
-    injections.sort_dyn_by_key(|i| i.start.earliest());
+    injections.sort_by_key(|i| i.start.earliest());
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
     for mut injection in injections {

@@ -15,7 +15,6 @@ mod times;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start, Time, Value};
 
 use self::sequence::Sequence;
@@ -172,7 +171,7 @@ impl Drawing<'_> {
 
     /// A fault that affects these nodes; if they lead, another one in case no node leads.
     fn fault(&self, nemesis: &Nemesis, nodes: Value, rng: &mut Rng) -> Result<Fault, String> {
-        self.fault_with(nemesis, &[("nodes".to_owned(), nodes)].into_tree(), rng)
+        self.fault_with(nemesis, &[("nodes".to_owned(), nodes)].into(), rng)
     }
 
     /// The same with other arguments.

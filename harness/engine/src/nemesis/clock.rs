@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 use futures_util::future::join_all;
 
@@ -135,7 +134,7 @@ async fn change(
     tokio::time::sleep(Duration::from_millis(1)).await;
     let first = look_at(&cluster, &nodes, skew).await;
     let seen = nodes.iter().zip(&first).map(|(n, look)| (n.to_string(), look.words().into()));
-    let detail = Value::from_entries([("seen", Value::Map(seen.into_tree()))]);
+    let detail = Value::from_entries([("seen", Value::Map(seen.collect()))]);
     Ok(Active::new(nodes.clone(), detail, async move {
         let last = look_at(&cluster, &nodes, skew).await;
         for (node, layer) in &layers {

@@ -1,9 +1,9 @@
 //! `bit-flip` and `truncate`: damage files of nodes while the nodes are down. Needs only the files.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -177,13 +177,13 @@ fn damage(
         }
         let done = outage.each(&cluster, each).await?;
         let words = done.iter().map(|(node, done)| (node.to_string(), done.words.clone().into()));
-        let detail = Value::from_entries([("damaged", Value::Map(words.into_tree()))]);
+        let detail = Value::from_entries([("damaged", Value::Map(words.collect()))]);
         Ok(Active::new(nodes.clone(), detail, async move {
             let observed = done.iter().all(|(_, done)| !done.words.is_empty());
             let mut words: Vec<_> = done.iter().map(summary).collect();
             words.extend(refused(&cluster, &nodes));
             if repair {
-                let mut done: VecMap<_, _> = done.into_iter().collect();
+                let mut done: BTreeMap<_, _> = done.into_iter().collect();
                 let back = |node, data: PathBuf| {
                     let Done { flips, .. } = done.remove(&node).unwrap_or_default();
                     move || offline::flip_back(&data, &flips)

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -66,7 +65,7 @@ impl Reach {
                 }
             }
         }
-        links.sort_dyn();
+        links.sort();
         links.dedup();
         links
     }

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::SortOn;
 
 use super::active::none_failed;
 use super::ends::{How, all_down, let_up, take_down};
@@ -36,7 +35,7 @@ impl Outage {
             for node in &nodes {
                 links.extend(Reach::everything().links(&[*node], &cluster.nodes()));
             }
-            links.sort_dyn();
+            links.sort();
             links.dedup();
             match cluster.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
                 Ok(made) => shape = Some(made),

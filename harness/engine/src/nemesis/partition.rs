@@ -1,6 +1,7 @@
 //! `partition`: cuts links between nodes; packets are dropped, connections stall.
 
-use danso_vocab::lean::{SortOn, VecSet};
+use std::collections::BTreeSet;
+
 use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
@@ -179,7 +180,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
         "random-halves" => {
             rng.shuffle(&mut order);
             order.truncate(half);
-            order.sort_dyn();
+            order.sort();
             around(Nodes::These(order))
         }
         "majority" => around(select(None, "minority", nodes, rng)?),
@@ -218,7 +219,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
                 return Err("links needs at least one link [\"n1\", \"n2\"]".to_owned());
             }
             let ends = links.iter().flat_map(|l| [l.from, l.to]);
-            let touched: VecSet<_> = ends.filter_map(node_of).collect();
+            let touched: BTreeSet<_> = ends.filter_map(node_of).collect();
             (Nodes::These(touched.into_iter().collect()), Cut::Links(links))
         }
         other => {
@@ -256,7 +257,7 @@ fn groups(list: Option<&Value>, nodes: &[NodeId]) -> Result<Vec<Vec<NodeId>>, St
             group.list().ok_or_else(|| format!("group {group} is not a list of nodes"))?;
         groups.push(members.iter().map(|m| node(m, nodes)).collect::<Result<Vec<_>, _>>()?);
     }
-    let mut seen = VecSet::new();
+    let mut seen = BTreeSet::new();
     match groups.concat().into_iter().find(|n| !seen.insert(*n)) {
         Some(twice) => Err(format!("{twice} is in two groups")),
         None if groups.len() < 2 => Err("groups needs at least 2 groups".to_owned()),

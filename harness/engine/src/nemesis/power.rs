@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::active::{Active, Effect, inject};
@@ -155,7 +154,7 @@ async fn fail(
     };
     let all = not_kept_down(&cluster, &nodes, 1).len();
     let mut words = words(&losses);
-    let mut detail: BTreeMap<_, _> = [("lost".to_owned(), words.as_str().into())].into_tree();
+    let mut detail: BTreeMap<_, _> = [("lost".to_owned(), words.as_str().into())].into();
     if let Some(reason) = &outage.not_cut_off {
         // Other machines notice at once that the connections are gone.
         detail.insert("not-cut-off".to_owned(), reason.as_str().into());

@@ -1,12 +1,13 @@
 //! Whether a majority of the nodes runs and is connected while certain faults are active.
 
-use danso_vocab::lean::{VecMap, VecSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::Impairs;
 
 /// Nodes, each with those from which it is cut off in any direction.
-type Cuts = VecMap<NodeId, VecSet<NodeId>>;
+type Cuts = BTreeMap<NodeId, BTreeSet<NodeId>>;
 
 /// The number of nodes to decide on by trying both. More are needed only for elaborate lists of
 /// links in large clusters; then the majority counts as lost.
@@ -18,8 +19,8 @@ pub(super) fn left<'a>(
     nodes: &[NodeId],
     faults: impl Iterator<Item = (&'a Fault, Impairs)>,
 ) -> bool {
-    let (mut up, mut unknown) = (nodes.iter().copied().collect::<VecSet<_>>(), 0);
-    let mut links = VecSet::new();
+    let (mut up, mut unknown) = (nodes.iter().copied().collect::<BTreeSet<_>>(), 0);
+    let mut links = BTreeSet::new();
     for (fault, impairs) in faults {
         match (impairs, &fault.nodes) {
             (Impairs::Nothing, _) => {}
@@ -61,13 +62,13 @@ fn connected_without(mut spare: usize, mut cuts: Cuts, trials: &mut u32) -> bool
             return true;
         };
         let (node, others) = (*node, others.clone());
-        let ends: usize = cuts.values().map(VecSet::len).sum();
+        let ends: usize = cuts.values().map(BTreeSet::len).sum();
         if ends > 2 * spare * others.len() {
             return false;
         }
         // Of a node with one cut and the other end of that cut, the other end may be left out.
         let single = cuts.values().find(|others| others.len() == 1);
-        let out = if let Some(other) = single.and_then(VecSet::first) {
+        let out = if let Some(other) = single.and_then(BTreeSet::first) {
             *other
         } else {
             // Either this node is left out, or all from which it is cut off. If no node has more

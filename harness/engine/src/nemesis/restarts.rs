@@ -1,10 +1,10 @@
 //! Other kinds of restarts: `restart-rolling`, one node after the other; `crash-loop`, repeatedly;
 //! `kill-on-start`, before a node has completed its start; `slow-start`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use danso_vocab::lean::VecMap;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
@@ -139,7 +139,7 @@ async fn crash(
     mut over: Over,
     period: Duration,
 ) -> Result<Effect, String> {
-    let mut kills: VecMap<NodeId, u32> = VecMap::new();
+    let mut kills: BTreeMap<NodeId, u32> = BTreeMap::new();
     loop {
         let begun = Instant::now();
         for node in &nodes {

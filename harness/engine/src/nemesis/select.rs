@@ -1,7 +1,6 @@
 //! Node selectors: `one`, `minority`, `majority`, `minority-third`, `all`, `random(k)`, a list, or
 //! roles that are resolved at injection: `primaries`, `follower`, `followers`, `last-leader`, `log-source`.
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::Arg;
@@ -53,7 +52,7 @@ pub(super) fn select(
     let mut drawn = nodes.to_vec();
     rng.shuffle(&mut drawn);
     drawn.truncate(count as usize);
-    drawn.sort_dyn();
+    drawn.sort();
     Ok(Nodes::These(drawn))
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use danso_vocab::lean::VecMap;
 use danso_vocab::{NodeId, Value};
 
 use super::Nemesis;
@@ -26,7 +25,7 @@ pub(super) static SNAPSHOT_RESTORE: Nemesis = damaging(
 );
 
 async fn copy(cluster: Arc<Cluster>, nodes: Vec<NodeId>) -> Result<Active, String> {
-    let (mut copies, mut sizes) = (VecMap::new(), BTreeMap::new());
+    let (mut copies, mut sizes) = (BTreeMap::new(), BTreeMap::new());
     for node in &nodes {
         let data = cluster.data(*node);
         let to = beside(&data);
@@ -93,7 +92,7 @@ fn beside(data: &Path) -> PathBuf {
         .unwrap_or_else(|| data.with_file_name(name))
 }
 
-async fn remove(copies: VecMap<NodeId, PathBuf>) {
+async fn remove(copies: BTreeMap<NodeId, PathBuf>) {
     for (node, copy) in copies {
         if let Err(error) = off(move || std::fs::remove_dir_all(copy)).await {
             tracing::warn!(%node, error, "a copy is left");

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Rng, Value};
 
 use super::args::{Args, duration};
@@ -125,7 +124,7 @@ impl Style {
 fn exclusive(args: Args<'_>, kinds: &[&str]) -> Result<Vec<BTreeSet<String>>, String> {
     match args.get("exclusive") {
         None | Some(Value::Bool(false)) => Ok(Vec::new()),
-        Some(Value::Bool(true)) => Ok(vec![kinds.iter().map(|k| (*k).to_owned()).into_tree()]),
+        Some(Value::Bool(true)) => Ok(vec![kinds.iter().map(|k| (*k).to_owned()).collect()]),
         Some(Value::List(sets)) => sets.iter().map(|set| words(set, kinds)).collect(),
         Some(other) => Err(format!("exclusive = {other}: write [[\"kill\", \"pause\"]] or true")),
     }
@@ -133,7 +132,7 @@ fn exclusive(args: Args<'_>, kinds: &[&str]) -> Result<Vec<BTreeSet<String>>, St
 
 fn words(set: &Value, kinds: &[&str]) -> Result<BTreeSet<String>, String> {
     let list = set.list().ok_or_else(|| format!("exclusive: {set} is not a list of kinds"))?;
-    list.iter().map(|kind| known(kind.str().unwrap_or("?"), kinds)).try_into_tree()
+    list.iter().map(|kind| known(kind.str().unwrap_or("?"), kinds)).collect()
 }
 
 fn known(kind: &str, kinds: &[&str]) -> Result<String, String> {
@@ -168,7 +167,7 @@ fn weights(args: Args<'_>, kinds: &[&str]) -> Result<BTreeMap<String, u64>, Stri
         let number = number.ok_or_else(|| format!("weights.{kind} = {weight}: from 0 to 1000"))?;
         Ok((known(kind, kinds)?, number))
     };
-    map.iter().map(weight).try_into_tree()
+    map.iter().map(weight).collect()
 }
 
 fn range(args: Args<'_>, name: &str) -> Result<Option<(Duration, Duration)>, String> {

@@ -1,7 +1,7 @@
 //! [`Roster`]: the parties of a network, numbered consecutively. Independent of how packets are
 //! forwarded.
 
-use danso_vocab::lean::VecMap;
+use std::collections::BTreeMap;
 
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
@@ -14,7 +14,7 @@ const CONTROL: u8 = 253;
 #[derive(Debug)]
 pub(super) struct Roster {
     parties: Vec<Party>,
-    index: VecMap<Party, usize>,
+    index: BTreeMap<Party, usize>,
 }
 
 impl Roster {
@@ -33,7 +33,7 @@ impl Roster {
             parties.push(Party::Node(*node));
         }
         parties.extend([Party::Clients, Party::Control]);
-        let index: VecMap<_, _> = parties.iter().copied().zip(0..).collect();
+        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).collect();
         if index.len() != parties.len() {
             return Err(NetworkError("a node is named twice; each has its own number".to_owned()));
         }

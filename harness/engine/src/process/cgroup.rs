@@ -7,6 +7,7 @@
 mod home;
 mod janitor;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,6 @@ use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 
 use self::home::{Home, Version};
 use self::janitor::Janitor;
@@ -93,7 +93,7 @@ fn attempt(controller: Controller) -> io::Result<()> {
 
 /// The groups of a run's nodes.
 pub struct Groups {
-    homes: VecMap<Controller, Home>,
+    homes: BTreeMap<Controller, Home>,
     /// The limits requested by active faults; the lowest applies.
     asked: Mutex<Asked>,
     /// Removes the groups when it is dropped, or when this process is killed.
@@ -103,7 +103,7 @@ pub struct Groups {
 #[derive(Debug, Default)]
 struct Asked {
     next: u64,
-    limits: VecMap<(NodeId, Controller), VecMap<u64, u64>>,
+    limits: BTreeMap<(NodeId, Controller), BTreeMap<u64, u64>>,
 }
 
 /// Identifies the limit requested by one fault: see [`Groups::limit`].
@@ -120,7 +120,7 @@ impl Groups {
     /// # Errors
     /// If they cannot be created.
     pub fn new(exe: &Path, nodes: &[NodeId], controllers: &[Controller]) -> io::Result<Groups> {
-        let mut homes = VecMap::new();
+        let mut homes = BTreeMap::new();
         for controller in controllers {
             homes.insert(*controller, home::find(*controller)?);
         }

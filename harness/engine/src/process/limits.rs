@@ -1,11 +1,11 @@
 //! [`LoweredLimits`]: soft resource limits, lowered while processes run and restored afterwards.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::sync::Mutex;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 use nix::unistd::Pid;
 
 use super::order::{Bounded, Limit};
@@ -25,16 +25,16 @@ pub struct LoweredLimits {
 #[derive(Debug, Default)]
 struct Held {
     next: u64,
-    limits: VecMap<(NodeId, Bounded), Lowered>,
+    limits: BTreeMap<(NodeId, Bounded), Lowered>,
 }
 
 /// A limit of a node that one or more faults have lowered.
 #[derive(Debug, Default)]
 struct Lowered {
     /// The values requested by the faults; the lowest applies.
-    asked: VecMap<u64, u64>,
+    asked: BTreeMap<u64, u64>,
     /// The limits of the processes before the first of these faults.
-    before: VecMap<Born, u64>,
+    before: BTreeMap<Born, u64>,
     /// The original limit of the node's main process.
     usual: Option<u64>,
 }
@@ -129,7 +129,7 @@ impl Lowered {
             Some(keeper) => get(keeper, of)?.map(|(soft, _)| soft),
             None => None,
         };
-        let mut seen: VecMap<Born, u64> = VecMap::new();
+        let mut seen: BTreeMap<Born, u64> = BTreeMap::new();
         loop {
             let fresh: Vec<Born> = nodes
                 .processes(node)

@@ -1,5 +1,6 @@
 //! [`Supervisor`]: starts all nodes of a run through their wardens and tracks their state.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus};
@@ -7,7 +8,6 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::VecMap;
 use nix::unistd::Pid;
 use tokio::sync::{broadcast, watch};
 
@@ -66,7 +66,7 @@ pub struct Supervisor {
     isolation: OnceLock<(Isolation, Option<Unavailable>)>,
     /// The machines of the nodes' own processes, if the local processes only represent them.
     remote: Option<Arc<dyn Remote>>,
-    running: Mutex<VecMap<NodeId, Running>>,
+    running: Mutex<BTreeMap<NodeId, Running>>,
     events: NodeEvents,
     lines: broadcast::Sender<LogLine>,
 }

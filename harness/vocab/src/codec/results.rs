@@ -8,7 +8,6 @@ use super::figure::{self, StoredFigure};
 use super::json::{AsJson, FromJson};
 use super::{FORMAT, ReadError, check_format};
 use crate::history::Counts;
-use crate::lean::IntoTree;
 use crate::results::FaultReport;
 use crate::{
     Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, Name, NodeId, OpId,
@@ -106,7 +105,7 @@ pub fn write(results: &Results) -> Vec<u8> {
             .counts
             .iter()
             .map(|(f, c)| (f.clone(), StoredCounts { ok: c.ok, fail: c.fail, info: c.info }))
-            .into_tree(),
+            .collect(),
         environment: results.environment.clone(),
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();
@@ -134,7 +133,7 @@ fn store_finding<'a>(
                 figure: a.figure.as_ref().map(figure::store),
             })
             .collect(),
-        stats: finding.stats.iter().map(|(k, v)| (k.to_string(), *v)).into_tree(),
+        stats: finding.stats.iter().map(|(k, v)| (k.to_string(), *v)).collect(),
         levels: levels.map(store_levels),
     }
 }
@@ -208,7 +207,7 @@ pub fn read(bytes: &[u8]) -> Result<Results, ReadError> {
             verdict: verdict(&finding.verdict)?,
             reason: finding.reason,
             anomalies: finding.anomalies.into_iter().map(load_anomaly).collect::<Result<_, _>>()?,
-            stats: finding.stats.into_iter().map(|(k, v)| (Name::Owned(k), v)).into_tree(),
+            stats: finding.stats.into_iter().map(|(k, v)| (Name::Owned(k), v)).collect(),
         });
     }
     let mut faults = Vec::new();
@@ -233,7 +232,7 @@ pub fn read(bytes: &[u8]) -> Result<Results, ReadError> {
         findings,
         levels,
         faults,
-        counts: stored.counts.into_iter().map(|(f, c)| (f, counts(c))).into_tree(),
+        counts: stored.counts.into_iter().map(|(f, c)| (f, counts(c))).collect(),
         environment: stored.environment,
         interrupted: stored.interrupted,
     })

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use danso_vocab::Time;
-use danso_vocab::lean::IntoTree;
 use serde_json::{Value, json};
 
 use super::{Comparison, QUANTILES, Side, rows, settings};
@@ -55,7 +54,7 @@ fn side(side: &Side<'_>) -> Value {
 }
 
 fn object(entries: impl Iterator<Item = (String, Value)>) -> Value {
-    Value::Object(entries.into_tree())
+    Value::Object(entries.collect())
 }
 
 fn ns(duration: Duration) -> Value {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::history::Counts;
-use danso_vocab::lean::IntoTree;
 
 use super::{Comparison, Measured, QUANTILES, Side};
 use crate::availability::{Access, Availability, Group, duration};
@@ -25,7 +24,7 @@ impl Row {
 
 /// The keys that one of two maps has, in order.
 fn both<V>(maps: [&BTreeMap<String, V>; 2]) -> BTreeSet<&String> {
-    maps.into_iter().flat_map(BTreeMap::keys).into_tree()
+    maps.into_iter().flat_map(BTreeMap::keys).collect()
 }
 
 /// The outcomes of operations, by name and together.
@@ -56,8 +55,7 @@ fn outcomes(counts: Counts) -> String {
 /// The latencies of operations that succeeded.
 pub(super) fn waits(about: &Comparison<'_>) -> Vec<Row> {
     let waits = measured(about, |measured| &measured.waits);
-    let names: BTreeSet<&String> =
-        waits.iter().flatten().flat_map(|waits| waits.keys()).into_tree();
+    let names: BTreeSet<&String> = waits.iter().flatten().flat_map(|waits| waits.keys()).collect();
     let rows = names.into_iter().flat_map(|f| {
         QUANTILES.iter().enumerate().map(move |(i, (quantile, _))| {
             let of = |waits: Option<&BTreeMap<String, [Duration; 4]>>| {
@@ -90,7 +88,7 @@ pub(super) fn availability(about: &Comparison<'_>) -> Vec<Row> {
     };
     let mut rows = group("no fault", &|measured| measured.undisturbed.clone());
     let kinds = measured.into_iter().flatten().flat_map(|measured| measured.kinds.keys());
-    for kind in kinds.into_tree::<BTreeSet<_>>() {
+    for kind in kinds.collect::<BTreeSet<_>>() {
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.affected.clone());
         rows.extend(group(&format!("{kind}, affected"), &of));
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.others.clone());

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Plan, Start};
 
 use super::Comparison;
@@ -21,7 +20,7 @@ pub(super) fn differences(about: &Comparison<'_>) -> Result<Vec<Row>, String> {
     let [one, other] = [one.plan.as_ref(), other.plan.as_ref()];
     let [one, other] =
         [settings(one.map_err(String::clone)?), settings(other.map_err(String::clone)?)];
-    let names: BTreeSet<&String> = one.keys().chain(other.keys()).into_tree();
+    let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let differ = names.into_iter().filter(|name| one.get(*name) != other.get(*name));
     let row = |name: &String| Row {
         name: name.clone(),

@@ -31,13 +31,13 @@ mod session;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
@@ -80,7 +80,7 @@ struct Table {
     patience: Option<String>,
     quiet: Option<String>,
     #[serde(default)]
-    arguments: VecMap<String, Argument>,
+    arguments: BTreeMap<String, Argument>,
 }
 
 /// The settings of a queue.
@@ -108,7 +108,7 @@ struct Shared {
     /// The next number for a client or a session.
     next: AtomicU64,
     /// Sessions that no call uses, by client.
-    idle: Mutex<VecMap<u64, Session>>,
+    idle: Mutex<BTreeMap<u64, Session>>,
 }
 
 impl Amqp {
@@ -133,7 +133,7 @@ impl Amqp {
                 vhost: table.vhost.unwrap_or_else(|| "/".to_owned()),
             },
             tls: table.tls.connector(&own(settings).0)?,
-            queues: Queues::new(arguments.into_tree())?,
+            queues: Queues::new(arguments.collect())?,
             taken: Taken::default(),
             patience: time(table.patience, "2s", "patience")?,
             quiet: time(table.quiet, "8s", "quiet")?,
@@ -245,7 +245,7 @@ impl Shared {
         self.next.fetch_add(1, Ordering::Relaxed)
     }
 
-    fn idle(&self) -> MutexGuard<'_, VecMap<u64, Session>> {
+    fn idle(&self) -> MutexGuard<'_, BTreeMap<u64, Session>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

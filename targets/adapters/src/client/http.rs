@@ -20,7 +20,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 
@@ -57,11 +56,11 @@ struct Table {
     tls: Tls,
     /// Read by [`steps::ops`].
     #[allow(dead_code, reason = "read by another name")]
-    ops: VecMap<String, serde::de::IgnoredAny>,
+    ops: BTreeMap<String, serde::de::IgnoredAny>,
 }
 
 struct Http {
-    ops: Arc<VecMap<String, Vec<Step>>>,
+    ops: Arc<BTreeMap<String, Vec<Step>>>,
     txn: Option<Arc<Txn>>,
     port: Option<u16>,
     most: u64,
@@ -108,7 +107,7 @@ impl ClientProtocol for Http {
 struct Connection {
     http: Transport,
     place: Place,
-    ops: Arc<VecMap<String, Vec<Step>>>,
+    ops: Arc<BTreeMap<String, Vec<Step>>>,
     txn: Option<Arc<Txn>>,
     most: u64,
     saved: Saved,

@@ -24,9 +24,9 @@
 //! statement that is not in [`UNDONE`]: a procedure commits each of its statements, and `CREATE`,
 //! `LOCK TABLES` and many others commit the transaction around them.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::Value;
-use danso_vocab::lean::SortOn;
-use danso_vocab::lean::VecMap;
 
 use self::connection::{Connection, Error};
 use self::warnings::Remains;
@@ -155,8 +155,7 @@ impl Session for Open {
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
         let mut settings = self.show(SETTINGS).await?;
-        settings
-            .sort_dyn_by_key(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
+        settings.sort_by_key(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
         Ok(settings)
     }
 
@@ -241,7 +240,7 @@ impl Open {
     async fn galera(&mut self) -> Result<Option<(String, u64)>, Trouble> {
         let sql = "SHOW GLOBAL STATUS WHERE Variable_name IN (\
             'wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed')";
-        let status: VecMap<_, _> = self.show(sql).await?.into_iter().collect();
+        let status: BTreeMap<_, _> = self.show(sql).await?.into_iter().collect();
         let get = |name: &str| status.get(name).map(String::as_str).unwrap_or_default();
         let number = get("wsrep_last_committed").parse().ok();
         let number = number.filter(|_| get("wsrep_ready") == "ON");

@@ -27,10 +27,10 @@ mod sentinel;
 mod tests;
 mod txn;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 
@@ -77,11 +77,11 @@ struct Table {
     sentinels: Option<SentinelsTable>,
     /// Read by [`steps::ops`].
     #[allow(dead_code, reason = "read by another name")]
-    ops: VecMap<String, serde::de::IgnoredAny>,
+    ops: BTreeMap<String, serde::de::IgnoredAny>,
 }
 
 struct Redis {
-    ops: Arc<VecMap<String, Vec<Command>>>,
+    ops: Arc<BTreeMap<String, Vec<Command>>>,
     txn: Option<Arc<Txn>>,
     greeting: Arc<Greeting>,
     port: Option<u16>,
@@ -143,7 +143,7 @@ impl ClientProtocol for Redis {
 }
 
 struct Connection {
-    ops: Arc<VecMap<String, Vec<Command>>>,
+    ops: Arc<BTreeMap<String, Vec<Command>>>,
     txn: Option<Arc<Txn>>,
     greeting: Arc<Greeting>,
     most: u64,

@@ -45,11 +45,11 @@ mod transaction;
 mod worker;
 mod writes;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use danso_engine::target::Client;
 use danso_vocab::Value;
-use danso_vocab::lean::VecMap;
 use serde::Deserialize;
 
 use self::entry::{Shared, To};
@@ -86,7 +86,7 @@ struct Table {
     max_response: Option<u64>,
     #[serde(default)]
     fail: Vec<String>,
-    ops: VecMap<String, OpTable>,
+    ops: BTreeMap<String, OpTable>,
 }
 
 /// The isolation level of all transactions.
@@ -133,7 +133,7 @@ pub(super) fn dialect<D: Database>(
 ) -> Result<Arc<dyn ClientProtocol>, Mistake> {
     let (table, micro) = txn::split(table);
     let table: Table = read(&table)?;
-    let mut ops = VecMap::new();
+    let mut ops = BTreeMap::new();
     for (f, op) in &table.ops {
         ops.insert(f.clone(), Op::new::<D>(op).map_err(|m| m.at(f).at("ops"))?);
     }

@@ -13,7 +13,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -45,8 +44,8 @@ struct Several<T> {
 pub(super) fn ops<T: StepTable, S>(
     settings: &Value,
     mut make: impl FnMut(&T, &BTreeSet<String>) -> Result<S, Mistake>,
-) -> Result<VecMap<String, Vec<S>>, Mistake> {
-    let mut tables = VecMap::new();
+) -> Result<BTreeMap<String, Vec<S>>, Mistake> {
+    let mut tables = BTreeMap::new();
     for (f, op) in settings.get("ops").and_then(Value::map).into_iter().flatten() {
         let several = op.get("steps").is_some();
         let steps: Result<Vec<T>, Mistake> = match several {
@@ -56,8 +55,8 @@ pub(super) fn ops<T: StepTable, S>(
         tables.insert(f, (several, steps.map_err(|m| m.at(f).at("ops"))?));
     }
     let steps = tables.values().flat_map(|(_, steps)| steps);
-    let saved = steps.flat_map(|step| step.saves().keys().cloned()).into_tree();
-    let mut ops = VecMap::new();
+    let saved = steps.flat_map(|step| step.saves().keys().cloned()).collect();
+    let mut ops = BTreeMap::new();
     for (f, (several, tables)) in tables {
         let mut steps = Vec::new();
         for (i, table) in tables.iter().enumerate() {

@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::lean::{SortOn, VecMap};
 use danso_vocab::{Call, Outcome, Value};
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -47,7 +46,7 @@ struct Table {
     max_response: Option<u64>,
     /// The end of a line that is sent.
     end: Option<String>,
-    ops: VecMap<String, OpTable>,
+    ops: BTreeMap<String, OpTable>,
 }
 
 /// One operation.
@@ -62,7 +61,7 @@ struct OpTable {
 
 #[derive(Clone)]
 struct Lines {
-    ops: Arc<VecMap<String, Op>>,
+    ops: Arc<BTreeMap<String, Op>>,
     port: Option<u16>,
     most: u64,
     end: String,
@@ -78,7 +77,7 @@ struct Op {
 impl Lines {
     fn new(table: &Value, _: &Settings) -> Result<Lines, Mistake> {
         let table: Table = read(table)?;
-        let mut ops = VecMap::new();
+        let mut ops = BTreeMap::new();
         for (f, op) in &table.ops {
             ops.insert(f.clone(), Op::new(op).map_err(|m| m.at(f).at("ops"))?);
         }
@@ -113,7 +112,7 @@ impl Op {
             }
             answers.push((beginning.clone(), None));
         }
-        answers.sort_dyn_by_key(|(beginning, _)| std::cmp::Reverse(beginning.len()));
+        answers.sort_by_key(|(beginning, _)| std::cmp::Reverse(beginning.len()));
         Ok(Op { send, answers })
     }
 

@@ -8,7 +8,6 @@ use danso_engine::capabilities::Unavailable;
 use danso_engine::nemesis::DISK_ERRORS;
 use danso_engine::network::{Block, Link, Party, Policy};
 use danso_engine::platform::PlatformFault;
-use danso_vocab::lean::{IntoTree, VecMap, VecSet};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{NodeId, Value};
 use nix::libc;
@@ -243,7 +242,7 @@ fn io(kind: &str, args: &Args, place: &Place) -> Result<Json, String> {
     // Files of a read-only disk can be opened, but an error would prevent that.
     let known = METHODS.iter().filter(|(op, _)| asked.contains(op));
     let known = known.filter(|(op, _)| kind != "read-only" || *op != "open");
-    let methods: BTreeSet<&&str> = known.flat_map(|(_, methods)| *methods).into_tree();
+    let methods: BTreeSet<&&str> = known.flat_map(|(_, methods)| *methods).collect();
     let files = match args.get("files") {
         Some(Value::List(files)) => files.first().and_then(Value::str),
         file => file.and_then(Value::str),
@@ -284,14 +283,14 @@ fn micros(time: Duration) -> String {
 
 /// One resource for all links between two groups of pods.
 fn network(links: &[Link], policy: &Policy, place: &Place) -> Result<Vec<Json>, String> {
-    let mut targets = VecMap::<NodeId, VecSet<NodeId>>::new();
+    let mut targets = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
     for link in links {
         let (Party::Node(from), Party::Node(to)) = (link.from, link.to) else {
             return Err("clients are not pods".to_owned());
         };
         targets.entry(from).or_default().insert(to);
     }
-    let mut groups = VecMap::<VecSet<NodeId>, VecSet<NodeId>>::new();
+    let mut groups = BTreeMap::<BTreeSet<NodeId>, BTreeSet<NodeId>>::new();
     for (from, to) in targets {
         groups.entry(to).or_default().insert(from);
     }

@@ -1,6 +1,6 @@
 //! [`Pods`]: the pods of a target as its platform: which faults are possible, and their injection.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +12,6 @@ use danso_engine::network::{Link, Policy};
 use danso_engine::platform::{InForce, NodeChange, NodeObserver, Platform, PlatformFault};
 use danso_engine::target::Fut;
 use danso_engine::task;
-use danso_vocab::lean::{VecMap, VecSet};
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use serde_json::Value as Json;
@@ -54,7 +53,7 @@ pub(super) struct Pods {
     forwards: Vec<Ports>,
     planned: OnceLock<Result<Planned, Unavailable>>,
     /// The results of trials, by fault or resource.
-    tried: Mutex<VecMap<&'static str, Result<(), Unavailable>>>,
+    tried: Mutex<BTreeMap<&'static str, Result<(), Unavailable>>>,
     /// The run's own token, in the labels and names of its resources.
     token: OnceLock<String>,
     created: AtomicU64,
@@ -228,7 +227,7 @@ impl Pods {
         let specs = chaos::specs(fault, &place)?;
         let first = self.created.fetch_add(specs.len() as u64, Ordering::Relaxed);
         let stops = fault.kind == "stop";
-        let nodes: VecSet<NodeId> = fault.nodes.iter().copied().collect();
+        let nodes: BTreeSet<NodeId> = fault.nodes.iter().copied().collect();
         let ended = |by: i32| {
             for node in nodes.iter().filter(|_| stops) {
                 observed.with(*node, |node| {
@@ -278,7 +277,7 @@ impl Pods {
 }
 
 /// The pods that these nodes are.
-fn uids(observed: &Observed, nodes: &VecSet<NodeId>) -> Vec<Option<String>> {
+fn uids(observed: &Observed, nodes: &BTreeSet<NodeId>) -> Vec<Option<String>> {
     nodes.iter().map(|node| observed.with(*node, |node| node.pod.uid.clone())).collect()
 }
 

@@ -1,7 +1,7 @@
 //! [`Pod`]: a pod as the API describes it; [`Nodes`]: which node each pod is, and its changes.
 
-use danso_vocab::lean::SortOn;
-use danso_vocab::lean::{IntoTree, VecMap};
+use std::collections::BTreeMap;
+
 use danso_vocab::{NodeId, Value};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
@@ -151,7 +151,7 @@ impl Selection {
         let list = access.ask(Verb::Get, &path, None).await?;
         let mut pods: Vec<Json> = items(&list, "/items").to_vec();
         pods.retain(|pod| self.has(pod));
-        pods.sort_dyn_by_key(|pod| order(text(pod, "/metadata/name")));
+        pods.sort_by_key(|pod| order(text(pod, "/metadata/name")));
         Ok((pods, text(&list, "/metadata/resourceVersion").to_owned()))
     }
 }
@@ -201,21 +201,21 @@ pub(super) struct Node {
 /// All nodes. A pod that replaces another one takes over its node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Nodes {
-    known: VecMap<String, Pod>,
+    known: BTreeMap<String, Pod>,
     pub(super) all: Vec<Node>,
 }
 
 impl Nodes {
     /// The nodes that these pods are, in this order.
     pub(super) fn new(pods: Vec<Pod>) -> Nodes {
-        let known = pods.iter().map(|pod| (pod.name.clone(), pod.clone())).into_tree();
+        let known = pods.iter().map(|pod| (pod.name.clone(), pod.clone())).collect();
         let node = |pod: Pod| Node { up: pod.runs, pod, ..Node::default() };
         Nodes { known, all: pods.into_iter().map(node).collect() }
     }
 
     /// Replaces all that is known of the pods.
     pub(super) fn list(&mut self, pods: Vec<Pod>) -> Vec<(NodeId, Turn)> {
-        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).into_tree();
+        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).collect();
         self.update()
     }
 

@@ -11,12 +11,12 @@
 //! again with number 1, so an acknowledgement for its previous process, which it may mistake for
 //! its own, only lets it send a little faster.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::task;
-use danso_vocab::lean::{IntoTree, VecMap};
 use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};
@@ -51,7 +51,7 @@ pub(super) enum Carrier {
 
 /// The links to all other nodes.
 pub(super) struct Links {
-    links: VecMap<String, Link>,
+    links: BTreeMap<String, Link>,
 }
 
 /// The link to one node.
@@ -76,7 +76,7 @@ impl Flow {
 impl Links {
     /// Starts the links to these nodes, from `socket` if messages are datagrams.
     pub(super) fn start(
-        peers: &VecMap<String, SocketAddr>,
+        peers: &BTreeMap<String, SocketAddr>,
         socket: Option<&Arc<UdpSocket>>,
     ) -> Links {
         // All nodes have the same kernel, so the others' sockets have the same capacity as this
@@ -98,7 +98,7 @@ impl Links {
             }
             (name.clone(), Link { messages, at: *at, flow })
         };
-        Links { links: peers.iter().map(link).into_tree() }
+        Links { links: peers.iter().map(link).collect() }
     }
 
     /// Whether there is a node of this name.

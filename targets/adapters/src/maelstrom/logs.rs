@@ -2,7 +2,6 @@
 //! are `"0"`, `"1"` …, as in Maelstrom, since programs expect numbers written as text.
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 
 /// The prefix of a log's name in histories.
 const PREFIX: &str = "log-";
@@ -16,7 +15,7 @@ pub(super) fn said(names: Value) -> Value {
     match names {
         Value::Str(one) => Value::Str(name(one)),
         Value::List(all) => Value::List(all.into_iter().map(said).collect()),
-        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).into_tree()),
+        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect()),
         other => other,
     }
 }
@@ -34,7 +33,7 @@ pub(super) fn heard(answer: Value) -> Result<Value, String> {
         false => Ok(name),
     };
     let named = all.into_iter().map(|(key, value)| Ok((name(key)?, value)));
-    named.try_into_tree().map(Value::Map)
+    named.collect::<Result<_, _>>().map(Value::Map)
 }
 
 /// Whether this is the canonical notation of a number.

@@ -1,6 +1,5 @@
 //! [`Shape`]: the neighbours of each node, which it receives once.
 
-use danso_vocab::lean::IntoTree;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 
@@ -42,7 +41,7 @@ impl Shape {
             (0..count).filter(near).map(|other| names[other].as_str()).collect()
         };
         let all: Map<String, Json> =
-            (0..count).map(|me| (names[me].clone(), of(me).into())).into_tree();
+            (0..count).map(|me| (names[me].clone(), of(me).into())).collect();
         Json::Object(all)
     }
 }

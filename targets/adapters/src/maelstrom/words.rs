@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Value};
 
 use super::{errors, logs};
@@ -84,7 +83,7 @@ impl Words {
         let key = || call.key.clone().unwrap_or_default();
         let say = |kind: &str, fields: &[(&str, Value)]| {
             let mut body: Body =
-                fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).into_tree();
+                fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
             body.insert("type".to_owned(), kind.into());
             Ok(body)
         };

@@ -1,5 +1,6 @@
 //! [`Named`]: the hosts of a test file, as used when planning.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
@@ -9,7 +10,6 @@ use std::time::{Duration, Instant};
 use danso_engine::capabilities::{Need, Packets, Unavailable};
 use danso_engine::network::{Ability, Network, NetworkError, Spec};
 use danso_engine::remote::{Hosts, RemoteHelper};
-use danso_vocab::lean::VecMap;
 use danso_vocab::{NodeId, Value};
 
 use super::login::Login;
@@ -197,8 +197,8 @@ impl Named {
     }
 
     /// The addresses of the nodes.
-    fn addresses(&self) -> Result<VecMap<NodeId, IpAddr>, NetworkError> {
-        let mut found: VecMap<NodeId, IpAddr> = VecMap::new();
+    fn addresses(&self) -> Result<BTreeMap<NodeId, IpAddr>, NetworkError> {
+        let mut found: BTreeMap<NodeId, IpAddr> = BTreeMap::new();
         for (at, login) in self.logins.iter().enumerate() {
             let host = self.addresses.get(at).map_or(login.host(), String::as_str);
             let wrong =

@@ -10,11 +10,11 @@
 //! numbers, so that 10% with a correlation of 50% affects 0.12% of the packets. Loss in bursts uses
 //! its Gilbert-Elliott model, and the other faults have no correlation here.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use danso_engine::network::{Chance, Delay, Distribution, Policy};
-use danso_vocab::lean::VecMap;
 
 /// The number of the root queue of all interfaces, by which danso recognizes it as its own.
 pub(super) const ROOT: &str = "da50:";
@@ -142,7 +142,7 @@ struct Class {
 /// The queues of one host.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
-    classes: VecMap<Queue, Class>,
+    classes: BTreeMap<Queue, Class>,
     last: u16,
     /// Whether there have been queues for packets from clients.
     inbound: bool,
@@ -154,7 +154,7 @@ impl Queues {
     /// do. `addresses` are those of the other nodes.
     pub(super) fn update(
         &mut self,
-        wanted: &VecMap<Queue, &Policy>,
+        wanted: &BTreeMap<Queue, &Policy>,
         addresses: &[String],
         now: Instant,
     ) -> String {

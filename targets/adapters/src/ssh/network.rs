@@ -1,6 +1,7 @@
 //! [`HostNetwork`]: the real network between the hosts, with faults injected by the hosts' own
 //! packet filters.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -11,7 +12,6 @@ use danso_engine::network::{
 };
 use danso_engine::remote::Remote;
 use danso_vocab::NodeId;
-use danso_vocab::lean::{VecMap, VecSet};
 use tokio::runtime::Handle;
 
 use super::machines::Machines;
@@ -21,7 +21,7 @@ use super::rules::{self, HostContext, Policies};
 /// A running network.
 pub(super) struct HostNetwork {
     machines: Arc<Machines>,
-    hosts: VecMap<NodeId, HostContext>,
+    hosts: BTreeMap<NodeId, HostContext>,
     state: Mutex<State>,
     clients: PartyRuntime,
     control: PartyRuntime,
@@ -32,7 +32,7 @@ pub(super) struct HostNetwork {
 struct State {
     policies: Policies,
     /// The hosts with rules or queues, or that may have some.
-    changed: VecMap<NodeId, Changed>,
+    changed: BTreeMap<NodeId, Changed>,
 }
 
 /// The changes of one host.
@@ -45,10 +45,10 @@ impl HostNetwork {
     /// Opens the network of these hosts, without any rules so far.
     pub(super) fn open(
         machines: Arc<Machines>,
-        addresses: VecMap<NodeId, IpAddr>,
+        addresses: BTreeMap<NodeId, IpAddr>,
         spec: &Spec,
     ) -> Result<HostNetwork, NetworkError> {
-        let mut hosts = VecMap::new();
+        let mut hosts = BTreeMap::new();
         for node in addresses.keys() {
             let machine = machines.of(*node).map_err(NetworkError)?;
             let host = HostContext {
@@ -195,7 +195,7 @@ impl Network for HostNetwork {
             Party::Node(node) => Some(node),
             _ => None,
         });
-        let nodes: VecSet<_> = nodes.collect();
+        let nodes: BTreeSet<_> = nodes.collect();
         // A host without rules has no counters.
         let state = lock(&self.state);
         let nodes = nodes.into_iter().filter(|node| state.changed.contains_key(node));

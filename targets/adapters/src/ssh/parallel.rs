@@ -4,8 +4,6 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use danso_vocab::lean::SortOn;
-
 /// The number of hosts at the same time.
 const AT_ONCE: usize = 16;
 
@@ -28,7 +26,7 @@ pub(super) fn each<T: Sync, R: Send>(
         }
     });
     let mut done = done.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
-    done.sort_dyn_by_key(|(at, _)| *at);
+    done.sort_by_key(|(at, _)| *at);
     let (mut results, mut failed) = (Vec::new(), Vec::new());
     for (_, result) in done {
         match result {

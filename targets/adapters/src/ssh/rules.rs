@@ -17,7 +17,6 @@ use std::net::IpAddr;
 
 use danso_engine::network::{Block, Link, LinkStats, Party, Policy};
 use danso_vocab::NodeId;
-use danso_vocab::lean::{IntoTree, VecMap};
 
 use super::netem::{self, Queue, Queues};
 
@@ -39,11 +38,11 @@ pub(super) struct HostContext {
     /// The ports of nodes.
     pub(super) ports: Vec<u16>,
     /// The addresses of the nodes, all of one family.
-    pub(super) addresses: VecMap<NodeId, IpAddr>,
+    pub(super) addresses: BTreeMap<NodeId, IpAddr>,
 }
 
 /// Links with a policy other than the default.
-pub(super) type Policies = VecMap<Link, Policy>;
+pub(super) type Policies = BTreeMap<Link, Policy>;
 
 impl HostContext {
     /// Whether this host has rules or queues for a link.
@@ -58,9 +57,9 @@ impl HostContext {
     }
 
     /// The queues that these policies need here.
-    pub(super) fn queues<'a>(&self, policies: &'a Policies) -> VecMap<Queue, &'a Policy> {
+    pub(super) fn queues<'a>(&self, policies: &'a Policies) -> BTreeMap<Queue, &'a Policy> {
         let queue = |(link, policy)| Some((self.queue(link, policy)?, policy));
-        policies.iter().filter_map(queue).into_tree()
+        policies.iter().filter_map(queue).collect()
     }
 
     /// The queue through which the packets of a link pass here.

@@ -17,9 +17,8 @@
 //! | `no-quorum` | 503 | yes | too few owners reported their state; no write was sent |
 //! | `timeout` | 504 | writes: no | too few owners have stored the state so far; others still may |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{NodeId, Value};
 
 use super::{MS, QuorumKv};
@@ -30,7 +29,6 @@ use crate::quorum_kv::ring::position;
 use crate::quorum_kv::settings::{Bug, Mode};
 use crate::quorum_kv::siblings::{Context, Siblings};
 use crate::quorum_kv::state::{State, newest};
-use danso_vocab::lean::VecMap;
 
 /// The maximum number of requests in progress.
 const MOST: usize = 4_096;
@@ -66,7 +64,7 @@ pub(super) struct Op {
 
 enum Phase {
     /// Asks replicas for their states.
-    Query { found: VecMap<NodeId, Option<State>> },
+    Query { found: BTreeMap<NodeId, Option<State>> },
     /// Stores this state: a write, or the result of a read. `done` are the owners that have stored
     /// it, or for which another node keeps it.
     Store { state: State, quorum: usize, done: BTreeSet<NodeId> },
@@ -123,7 +121,7 @@ impl QuorumKv {
             wants,
             read_quorum,
             write_quorum,
-            phase: Phase::Query { found: VecMap::new() },
+            phase: Phase::Query { found: BTreeMap::new() },
             repeat_at: now.mono + REPEAT,
             pause: REPEAT,
             deadline: now.mono + self.settings.request_timeout,
@@ -248,7 +246,7 @@ impl QuorumKv {
             }
             (Wants::Get, Some(state)) => {
                 let same = found.iter().filter(|(_, s)| s.as_ref() == Some(&state));
-                let done = same.map(|(node, _)| *node).into_tree();
+                let done = same.map(|(node, _)| *node).collect();
                 if self.settings.bug == Some(Bug::NoReadRepair) {
                     self.answer(op, state.shown());
                     op.deadline = 0;

@@ -27,7 +27,6 @@ use super::state::{Origin, Stamp, State};
 use super::store::Store;
 use crate::kit::http::Method;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
-use danso_vocab::lean::VecMap;
 
 const MS: u64 = 1_000_000;
 
@@ -53,12 +52,12 @@ pub(crate) struct QuorumKv {
     made: u64,
     /// The highest time seen in any stamp: the counter of the hybrid clock.
     clock: u64,
-    ops: VecMap<u64, Op>,
+    ops: BTreeMap<u64, Op>,
     /// For keys to be handed over: the digest of the state that each owner has confirmed.
-    handed: VecMap<(NodeId, String), u64>,
+    handed: BTreeMap<(NodeId, String), u64>,
     leaving: Option<Leaving>,
     /// The other nodes' views of the members.
-    views: VecMap<NodeId, Members>,
+    views: BTreeMap<NodeId, Members>,
     /// Messages from this node to itself.
     inbox: VecDeque<Message>,
     ready: Ready<Message, Record>,
@@ -116,10 +115,10 @@ impl Node for QuorumKv {
             life,
             made: 0,
             clock,
-            ops: VecMap::new(),
-            handed: VecMap::new(),
+            ops: BTreeMap::new(),
+            handed: BTreeMap::new(),
             leaving: None,
-            views: VecMap::new(),
+            views: BTreeMap::new(),
             inbox: VecDeque::new(),
             ready: Ready::default(),
             unwritten: Vec::new(),

@@ -1,7 +1,6 @@
 //! Terms, votes and pre-votes (paper 5.2 and 5.4.1; thesis 9.6).
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
 
 use super::message::{Ballot, Message, PreVoted, Voted};
 use super::{Data, Event, Raft, Role};
@@ -11,7 +10,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     pub(super) fn campaign(&mut self, now: u64) {
         self.reset_election_timer(now);
         self.leader = None;
-        self.votes = [self.config.id].into_tree();
+        self.votes = [self.config.id].into();
         if self.config.pre_vote {
             self.role = Role::PreCandidate;
             self.ask(now);
@@ -35,7 +34,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.term += 1;
         self.vote = Some(self.config.id);
         self.role = Role::Candidate;
-        self.votes = [self.config.id].into_tree();
+        self.votes = [self.config.id].into();
         self.reset_election_timer(now);
         self.events.push(Event::Became(Role::Candidate, self.term));
         self.ask(now);

@@ -15,8 +15,6 @@
 
 use std::collections::VecDeque;
 
-use danso_vocab::lean::IntoTree;
-
 use super::replication::Leading;
 use super::{Bug, Data, Raft, Role};
 use crate::kit::Now;
@@ -63,7 +61,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if self.role != Role::Leader {
             return false;
         }
-        let alone = self.is_settled() && self.is_majority(&[self.config.id].into_tree());
+        let alone = self.is_settled() && self.is_majority(&[self.config.id].into());
         if self.config.bug == Some(Bug::StaleRead) || alone {
             self.reads.confirmed.push((id, self.commit));
         } else {

@@ -4,23 +4,21 @@
 //! answer it still sends empty ones as heartbeats and for reads. An answer to a later message than
 //! the one with entries shows that the latter, or its answer, was lost.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
 
 use super::members::Members;
 use super::message::{Append, Appended, Fit, Install, Message};
 use super::{Bug, Content, Data, Event, Position, Raft, Role};
 use crate::kit::Now;
-use danso_vocab::lean::VecMap;
 
 /// State that only a leader has.
 #[derive(Debug)]
 pub(super) struct Leading {
     /// The last `seq` sent.
     pub(super) seq: u64,
-    pub(super) peers: VecMap<NodeId, Progress>,
+    pub(super) peers: BTreeMap<NodeId, Progress>,
     /// Whether the commit index has advanced in this term.
     committed: bool,
     /// The send time of each `seq` that a majority has not answered yet, if leases are used.
@@ -50,7 +48,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.role = Role::Leader;
         self.leader = Some(self.config.id);
         let sent = VecDeque::new();
-        let peers = VecMap::new();
+        let peers = BTreeMap::new();
         self.leading = Some(Leading { seq: 0, peers, committed: false, sent, led_at: None });
         self.follow_members(now);
         self.events.push(Event::Became(Role::Leader, self.term));
@@ -196,7 +194,7 @@ impl<C: Data, S: Data> Raft<C, S> {
                 _ => continue,
             }
             if let Content::Members(nodes) = &entry.content {
-                let nodes = nodes.iter().map(|n| NodeId(*n)).into_tree();
+                let nodes = nodes.iter().map(|n| NodeId(*n)).collect();
                 self.members = Members { nodes, at: entry.index };
             }
             self.log.push(entry.clone());

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::IntoTree;
 
 use super::message::{Install, Installed, Message, Snapshot};
 use super::{Data, Event, Position, Raft, Role};
@@ -13,7 +12,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// `keep`: a peer that is only slightly behind should receive entries and not the whole state.
     pub(crate) fn compact(&mut self, last: Position, state: S, keep: u64) {
         let index = last.index;
-        let members = self.members_at(index).nodes.iter().map(|n| n.0).into_tree();
+        let members = self.members_at(index).nodes.iter().map(|n| n.0).collect();
         self.snapshot = Some(Arc::new(Snapshot { last, members, state }));
         self.new_snapshot = true;
         self.log.compact(index.saturating_sub(keep).max(self.log.base().index));

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{Object, when};
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
 use super::super::elements::{Bits, Element, Elements, shown};
@@ -88,7 +87,7 @@ impl<'h> Finals<'h> {
         };
         let mut finals: Vec<Op<'h>> =
             answered.filter(|read| read.is_final() || is_last(read)).collect();
-        finals.sort_on(|read| read.row());
+        finals.sort_by_key(|read| read.row());
         // Each marked read is a group of its own.
         let mut groups = BTreeMap::<(Option<NodeId>, Option<usize>), Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {
@@ -134,7 +133,7 @@ impl<'h> Finals<'h> {
         object: &Object<'_>,
         elements: &Elements<'_>,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<Bits, String> {
         let mut reported = Bits::default();
         let of = object.of();
@@ -219,7 +218,12 @@ impl<'h> Finals<'h> {
     }
 
     /// Adds a doubt if elements were acknowledged after the last read had begun.
-    pub(super) fn unread(&self, object: &Object<'_>, elements: &Elements<'_>, ledger: &mut Ledger) {
+    pub(super) fn unread(
+        &self,
+        object: &Object<'_>,
+        elements: &Elements<'_>,
+        ledger: &mut FindingBuilder,
+    ) {
         let Some(last) = self.all.last().filter(|_| !self.quiet) else { return };
         let later = |rank: u32| rank != History::NEVER && rank > last.read.inv_rank();
         let unread: Vec<u32> = elements
@@ -246,7 +250,7 @@ impl<'h> Finals<'h> {
         elements: &Elements<'_>,
         places: &[usize],
         lost: &[u32],
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let adds = || lost.iter().filter_map(|n| elements.shown(elements.get(*n)));
         let Some(first) = adds().next() else { return };
@@ -298,7 +302,7 @@ impl<'h> Finals<'h> {
         elements: &Elements<'_>,
         places: &[usize],
         lacks: &[u32],
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let has = |last: &&Final<'_>| last.shows.has(lacks[0]);
         let Some(other) = self.all.iter().find(has) else { return };

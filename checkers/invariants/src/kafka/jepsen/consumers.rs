@@ -8,7 +8,7 @@
 //! - after a transaction that failed: the consumer may poll the same messages again, or go on.
 
 use danso_checkers_common::brief::strange;
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_vocab::{History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -97,7 +97,7 @@ impl<'h> Consumers<'h> {
         messages: &Messages<'h>,
         end: Time,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<Consumers<'h>, String> {
         let keys = &transactions.keys;
         let mut all = Consumers {
@@ -151,7 +151,7 @@ impl<'h> Consumers<'h> {
         consumer: &mut Consumer<'h>,
         transaction: &Transaction<'h>,
         messages: &Messages<'h>,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let op = transaction.op;
         // The positions before a transaction that fails.
@@ -200,7 +200,7 @@ impl<'h> Consumers<'h> {
         op: Op<'h>,
         (key, log): (usize, &Log<'h>),
         list: &[(i64, &Value)],
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         for (to, _) in list.iter().copied() {
             let now =
@@ -229,7 +229,7 @@ impl<'h> Consumers<'h> {
 
     /// Reports the jumps. A consumer that went to the beginning of a log may find its first messages
     /// deleted, as retention does.
-    pub(super) fn report(&self, keys: &Keys, ledger: &mut Ledger) {
+    pub(super) fn report(&self, keys: &Keys, ledger: &mut FindingBuilder) {
         for Jump { key, from, to, ops: [before, op], skipped } in self.jumps.iter().copied() {
             let Some(from) = from else { continue };
             let key = keys.name(key);

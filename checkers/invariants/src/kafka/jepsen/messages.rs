@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{History, Limits, Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -40,7 +40,7 @@ impl<'h> Messages<'h> {
     pub(super) fn collect(
         transactions: &Transactions<'h>,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<Messages<'h>, String> {
         let acknowledged = |op: Op<'_>| if op.is_ok() { op.res_rank() } else { History::NEVER };
         let mut messages = Messages {
@@ -102,7 +102,7 @@ impl<'h> Messages<'h> {
         &mut self,
         transactions: &Transactions<'h>,
         limits: &Limits,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) -> Result<(), String> {
         for (nth, transaction) in transactions.all.iter().enumerate() {
             in_time(nth, limits)?;
@@ -147,7 +147,7 @@ impl<'h> Messages<'h> {
     }
 
     /// Reports processes whose later message got a smaller offset, in one transaction or in two.
-    fn judge_producers(&self, transactions: &Transactions<'h>, ledger: &mut Ledger) {
+    fn judge_producers(&self, transactions: &Transactions<'h>, ledger: &mut FindingBuilder) {
         let mut last = FxHashMap::default();
         let all = transactions.all.iter().enumerate();
         for (_, transaction) in all.filter(|(nth, _)| self.has_committed(*nth)) {
@@ -182,7 +182,7 @@ impl<'h> Log<'h> {
         offset: i64,
         message: &'h Value,
         op: Op<'h>,
-        ledger: &mut Ledger,
+        ledger: &mut FindingBuilder,
     ) {
         let (other, by) = *self.known.entry(offset).or_insert((message, op));
         if other != message {

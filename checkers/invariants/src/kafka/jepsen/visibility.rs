@@ -5,7 +5,7 @@
 //! before all of them have begun (`precommitted-read`).
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::{Ledger, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, in_time};
 use danso_vocab::{Limits, Op, Status, Value};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -27,7 +27,7 @@ pub(super) fn judge<'h>(
     transactions: &Transactions<'h>,
     messages: &Messages<'h>,
     limits: &Limits,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) -> Result<(), String> {
     if transactions.all.iter().all(|it| it.sends.is_empty() || it.polls.is_empty()) {
         return Ok(());
@@ -93,7 +93,7 @@ fn report_cycle(
     graph: &Sources<'_>,
     component: &[NodeIndex],
     transactions: &Transactions<'_>,
-    ledger: &mut Ledger,
+    ledger: &mut FindingBuilder,
 ) {
     let members: FxHashSet<NodeIndex> = component.iter().copied().collect();
     let (mut path, mut visited) = (Vec::new(), FxHashMap::default());

@@ -7,7 +7,6 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::numbering::Values;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{History, Parts, Ret, Status};
 use rustc_hash::FxHashMap;
 
@@ -65,7 +64,7 @@ pub(crate) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
         }
     }
     // Stable, so that each part keeps its order.
-    timed.sort_on(|(instant, part, _)| (*instant, *part));
+    timed.sort_by_key(|(instant, part, _)| (*instant, *part));
     timed.into_iter().map(|(_, _, row)| row).collect()
 }
 

@@ -3,7 +3,6 @@
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::OpId;
 use danso_vocab::figure::{Figure, Order, OrderStep};
-use danso_vocab::lean::SortOn;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::{Item, Object};
@@ -65,7 +64,7 @@ impl Orders {
         walk.go(0, Machine::INIT, &mut Vec::new());
         let mut found = walk.found;
         found.retain(|stuck| only.is_none_or(|row| stuck.row == row));
-        found.sort_on(|stuck| std::cmp::Reverse(stuck.steps.len()));
+        found.sort_by_key(|stuck| std::cmp::Reverse(stuck.steps.len()));
         let op = |item| object.op(item);
         let ops = items.iter().map(|i| (op(i).id(), brief(op(i)))).collect();
         let steps = found.iter().take(SHOWN).flat_map(|stuck| &stuck.steps);

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -138,7 +137,7 @@ fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     }
     let reads = case.others().filter(ended).filter(|item| word(item) == Some(SetWord::Read));
     let mut reads: Vec<&Item> = reads.collect();
-    reads.sort_on(|read| std::cmp::Reverse(read.res));
+    reads.sort_by_key(|read| std::cmp::Reverse(read.res));
     reads.into_iter().take(READS).find_map(|read| {
         let element = elements(case, read)?.into_iter().filter(|element| lacks(element)).min()?;
         let because = format!(

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use danso_engine::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
 use danso_vocab::Value;
-use danso_vocab::lean::SortOn;
 
 use crate::exit::{Exit, usage};
 
@@ -70,7 +69,7 @@ fn logs(out: &Path) -> Vec<PathBuf> {
     };
     let runs = folders(out).into_iter().flat_map(|name| folders(&name));
     let mut logs: Vec<_> = runs.map(|run| run.join("undo.log")).filter(|l| l.exists()).collect();
-    logs.sort_dyn();
+    logs.sort();
     logs
 }
 

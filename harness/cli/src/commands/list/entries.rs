@@ -1,9 +1,10 @@
 //! The lists of `danso list`, from the registries.
 
+use std::collections::BTreeMap;
+
 use danso_checkers::CHECKERS;
 use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
 use danso_targets::{TARGETS, TargetSpec};
-use danso_vocab::lean::VecMap;
 use danso_vocab::{ParamSpec, Params, Workload};
 use danso_workloads::WORKLOADS;
 
@@ -174,7 +175,7 @@ fn models() -> Vec<Group> {
 
 fn checkers() -> Vec<Group> {
     // A name can belong to several variants of a checker: the first one is the usual one.
-    let mut seen = VecMap::new();
+    let mut seen = BTreeMap::new();
     for workload in WORKLOADS {
         let params = Params::complete(workload.params, &Default::default()).unwrap_or_default();
         for checker in (workload.checkers)(&params) {

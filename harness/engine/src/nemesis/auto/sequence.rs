@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Fault, Injection, NodeId, Rng, Value};
 
 use super::super::args::Args;
@@ -146,7 +145,7 @@ impl Drawing<'_> {
 
     fn slow_links(&self, delay: &Nemesis, rng: &mut Rng) -> Result<Fault, String> {
         let by = format!("{}ms", rng.between(20, 60)).into();
-        let args = [("nodes".to_owned(), "all".into()), ("by".to_owned(), by)].into_tree();
+        let args = [("nodes".to_owned(), "all".into()), ("by".to_owned(), by)].into();
         delay.draw(&args, self.context, rng)
     }
 
@@ -247,9 +246,9 @@ impl Drawing<'_> {
             false => list(&self.shuffled(rng)[..1]),
         };
         let of = |name: &str, value: Value| (name.to_owned(), value);
-        let divide = [of("shape", "bridge".into()), of("nodes", bridge.clone())].into_tree();
+        let divide = [of("shape", "bridge".into()), of("nodes", bridge.clone())].into();
         let period = format!("{}ms", between(rng, self.times.up).as_millis()).into();
-        let restart = [of("nodes", bridge), of("period", period)].into_tree();
+        let restart = [of("nodes", bridge), of("period", period)].into();
         let lasts = between(rng, self.times.long) + between(rng, self.times.long);
         // Both faults affect the same leader.
         let soon = Duration::from_millis(50).min(lasts / 4);
@@ -272,7 +271,7 @@ impl Drawing<'_> {
         };
         let nodes = if rng.chance(3, 4) { "followers" } else { "one" };
         let args =
-            [("nodes".to_owned(), nodes.into()), ("change".to_owned(), "leave".into())].into_tree();
+            [("nodes".to_owned(), nodes.into()), ("change".to_owned(), "leave".into())].into();
         let leave = self.fault_with(membership, &args, rng)?;
         // A change takes time, and is requested before the others replace the leader.
         let lasts = (lasts * 2).min(self.context.load / 4);

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use danso_vocab::Rng;
-use danso_vocab::lean::IntoTree;
 
 use super::ending::{self, Parted};
 use super::meta::{Exit, Marks, PacketMeta};
@@ -336,7 +335,7 @@ impl Lane {
 
     fn late_due(&mut self, at: u64) {
         let late = std::mem::take(&mut self.late);
-        self.late = late.into_iter().map(|((due, n), w)| ((due.min(at), n), w)).into_tree();
+        self.late = late.into_iter().map(|((due, n), w)| ((due.min(at), n), w)).collect();
     }
 
     /// Drops all packets in transit.

@@ -4,8 +4,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use danso_vocab::lean::SortOn;
-
 use super::Controller;
 
 /// The version of the kernel's interface.
@@ -79,7 +77,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<Home> {
             }
         }
     }
-    homes.sort_dyn_by_key(|h| h.version == Version::V2);
+    homes.sort_by_key(|h| h.version == Version::V2);
     homes
 }
 

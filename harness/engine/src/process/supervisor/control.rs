@@ -6,7 +6,6 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
-use danso_vocab::lean::SortOn;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
@@ -151,7 +150,7 @@ impl Supervisor {
                 let again = self.processes(node);
                 if again.iter().all(|p| !runs(*p)) {
                     let mut still: Vec<_> = again.into_iter().filter(|p| tree::lives(*p)).collect();
-                    still.sort_dyn_by_key(|p| (*p != main, p.as_raw()));
+                    still.sort_by_key(|p| (*p != main, p.as_raw()));
                     if still.is_empty() {
                         return Ok(None);
                     }

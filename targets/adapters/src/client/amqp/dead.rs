@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use danso_vocab::Value;
-use danso_vocab::lean::IntoTree;
 
 use super::session::Declared;
 use crate::Mistake;
@@ -71,7 +70,7 @@ impl Queues {
             add("x-overflow", "reject-publish");
         }
         let kind = self.arguments.get_key_value("x-queue-type");
-        let arguments = kind.map(|(name, kind)| (name.clone(), kind.clone())).into_tree();
+        let arguments = kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect();
         (queue, Some(Declared { name: dead, arguments }))
     }
 

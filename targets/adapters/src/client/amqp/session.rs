@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Name, Value};
 
 use super::super::wire::{Wire, nonsense};
@@ -125,7 +124,7 @@ impl Session {
         self.wire.send(b"AMQP\x00\x00\x09\x01").await?;
         self.until(&[START]).await?;
         let secret = format!("\0{}\0{}", login.user.reveal(), login.password.reveal());
-        let me = [("product".to_owned(), Value::from("danso"))].into_tree();
+        let me = [("product".to_owned(), Value::from("danso"))].into();
         let start = Writer::default().method(0, START_OK).table(&me);
         let start = start.name("PLAIN").text(&secret).name("en_US").end();
         start.send(&mut self.wire).await?;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::{IntoTree, VecMap};
 use danso_vocab::{Call, Outcome, Process, Value};
 use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request};
@@ -49,7 +48,7 @@ pub(super) struct Step {
     path: Template,
     body: Option<Template>,
     headers: Vec<(HeaderName, Template)>,
-    ok: VecMap<u16, Reading>,
+    ok: BTreeMap<u16, Reading>,
     fail: Vec<u16>,
     save: Save,
     pub(super) effect: bool,
@@ -128,7 +127,7 @@ impl Step {
             Some(ok) => statuses(ok, saved).map_err(|m| m.at("ok"))?,
             // Only the saved values of the response are used.
             None if !table.save.is_empty() => {
-                statuses(&[("200".into(), "nil".into())].into_tree(), saved)?
+                statuses(&[("200".into(), "nil".into())].into(), saved)?
             }
             None => return Err(Mistake::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };
@@ -194,8 +193,8 @@ impl Step {
 fn statuses(
     table: &BTreeMap<String, String>,
     saved: &BTreeSet<String>,
-) -> Result<VecMap<u16, Reading>, Mistake> {
-    let mut ok = VecMap::new();
+) -> Result<BTreeMap<u16, Reading>, Mistake> {
+    let mut ok = BTreeMap::new();
     for (status, steps) in table {
         let wrong = |why: String| Mistake::new(why).at(status);
         let reading = op::reading(steps, &|name| saved.contains(name)).map_err(wrong)?;

@@ -24,7 +24,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::IntoTree;
 use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 
@@ -85,11 +84,11 @@ impl Txn {
     pub(super) fn new(table: &Value, common: &Headers) -> Result<Txn, Mistake> {
         let table: TxnTable = read(table)?;
         let step = |step: &StepTable, names: &[&str], at: &str| {
-            let names = names.iter().map(|name| (*name).to_owned()).into_tree();
+            let names = names.iter().map(|name| (*name).to_owned()).collect();
             Step::new(step, common.clone(), &names).map_err(|mistake| mistake.at(at))
         };
         let none = BTreeSet::new();
-        let saved: BTreeSet<String> = table.each.save.keys().cloned().into_tree();
+        let saved: BTreeSet<String> = table.each.save.keys().cloned().collect();
         let each = |text: &str, names: &BTreeSet<String>, at: &str| {
             let template = op::template(text, &|name| names.contains(name));
             template.map_err(|why| Mistake::new(why).at(at).at("each"))
@@ -116,7 +115,7 @@ impl Txn {
     ) -> Result<Value, Outcome> {
         let fail = |why: String| Outcome::Fail(why.into());
         let mops = txn::calls(txn).map_err(fail)?;
-        let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).into_tree();
+        let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).collect();
         let copy = |key: &Value| Copy {
             call: Call::new(txn::TXN, ()).on(key.clone()),
             saved: Saved::default(),

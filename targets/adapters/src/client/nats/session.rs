@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::lean::IntoTree;
 use tokio::time::timeout;
 
 use super::super::wire::{Wire, nonsense};
@@ -46,7 +45,7 @@ fn hello(login: &Login, secure: bool, info: &Value) -> String {
             hello.extend([("nkey", text(key.public())), ("sig", Value::Str(key.sign(nonce)))]);
         }
     }
-    let hello = hello.into_iter().map(|(name, value)| (name.to_owned(), value)).into_tree();
+    let hello = hello.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
     format!("CONNECT {}\r\nPING\r\n", json::to_string(&Value::Map(hello)))
 }
 

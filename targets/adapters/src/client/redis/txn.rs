@@ -18,9 +18,8 @@
 //! | a reply within that of `EXEC` is an error or invalid | `info`: the other commands took effect |
 //! | a connection that breaks at `EXEC`, any other error | `info` |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Call, Outcome, Process, Value};
 use serde::Deserialize;
 
@@ -53,7 +52,7 @@ struct MopTable {
 
 /// The command for each kind of micro-operation.
 pub(super) struct Txn {
-    commands: VecMap<&'static str, Command>,
+    commands: BTreeMap<&'static str, Command>,
     exec: Command,
     watch: Option<Template>,
 }
@@ -74,7 +73,7 @@ impl Txn {
             let ok = ok.unwrap_or_else(|| "nil".to_owned());
             Command::new(&CommandTable::new(send, ok), fail, &BTreeSet::new())
         };
-        let mut commands = VecMap::new();
+        let mut commands = BTreeMap::new();
         for (entry, mop) in [("read", table.read), ("append", table.append), ("write", table.write)]
         {
             let Some(mop) = mop else { continue };

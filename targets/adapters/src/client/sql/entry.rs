@@ -3,10 +3,10 @@
 //! that `init` created. The settings of the first session with each node are in the run's log,
 //! `danso.log`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use danso_vocab::lean::{VecMap, VecSet};
 use serde::Deserialize;
 
 use super::Isolation;
@@ -35,7 +35,7 @@ pub(super) enum To {
 /// The data that all clients share.
 pub(super) struct Shared<D> {
     pub(super) database: D,
-    pub(super) ops: VecMap<String, Op>,
+    pub(super) ops: BTreeMap<String, Op>,
     /// Transactions of micro-operations.
     pub(super) txn: Option<Txn>,
     pub(super) port: Option<u16>,
@@ -47,7 +47,7 @@ pub(super) struct Shared<D> {
     pub(super) init: Vec<String>,
     pub(super) begun: tokio::sync::Mutex<Begun>,
     /// Nodes whose settings are in the log.
-    pub(super) logged: Mutex<VecSet<usize>>,
+    pub(super) logged: Mutex<BTreeSet<usize>>,
 }
 
 /// The progress of `init`.
@@ -58,7 +58,7 @@ pub(super) struct Begun {
     /// The position in the log of its node after it, for the other nodes.
     position: Option<String>,
     /// Nodes that have reached it.
-    reached: VecSet<usize>,
+    reached: BTreeSet<usize>,
 }
 
 impl<D: Database> Shared<D> {

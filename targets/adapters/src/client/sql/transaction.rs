@@ -8,9 +8,8 @@
 //! ```
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::lean::VecMap;
 use danso_vocab::{Call, Value};
 use serde::Deserialize;
 
@@ -45,7 +44,7 @@ struct MopTable {
 /// The statement for each kind of micro-operation.
 #[derive(Debug)]
 pub(super) struct Txn {
-    steps: VecMap<&'static str, Step>,
+    steps: BTreeMap<&'static str, Step>,
     partial: bool,
     /// Where transactions go that only read, if not to the node of the others.
     pub(super) read_only_to: Option<To>,
@@ -75,7 +74,7 @@ enum Returns<'a> {
 impl Txn {
     pub(super) fn new<D: Database>(table: &Value) -> Result<Txn, Mistake> {
         let table: TxnTable = read(table)?;
-        let mut steps = VecMap::new();
+        let mut steps = BTreeMap::new();
         for (entry, mop, usual) in [
             ("read", table.read, Some("value")),
             ("read-where", table.read_where, Some("map")),

@@ -1,8 +1,8 @@
 //! [`Flags`]: the stand-in's command line.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use danso_vocab::lean::VecMap;
 use serde_json::Value as Json;
 
 use super::super::link::Carrier;
@@ -17,7 +17,7 @@ pub(super) struct Flags {
     /// The address it listens on.
     pub(super) listen: SocketAddr,
     /// The addresses of the other nodes.
-    pub(super) peers: VecMap<String, SocketAddr>,
+    pub(super) peers: BTreeMap<String, SocketAddr>,
     /// The transport of messages.
     pub(super) carry: Carrier,
     /// The neighbours of each node, if the program is to receive them.
@@ -32,7 +32,7 @@ impl Flags {
     /// # Errors
     /// If one is missing or invalid.
     pub(super) fn parse(args: Vec<String>) -> Result<Flags, String> {
-        let mut given = VecMap::new();
+        let mut given = BTreeMap::new();
         let mut args = args.into_iter();
         let mut command = Vec::new();
         while let Some(flag) = args.next() {
@@ -55,7 +55,7 @@ impl Flags {
             text.parse().map_err(|_| format!("`{text}` is not an address: write IP:PORT"))
         };
         let (name, nodes, listen) = (want("--name")?, want("--nodes")?, want("--listen")?);
-        let mut peers = VecMap::new();
+        let mut peers = BTreeMap::new();
         for peer in want("--peers")?.split(',').filter(|peer| !peer.is_empty()) {
             let pair = peer.split_once('=');
             let (name, at) =

@@ -1,7 +1,5 @@
 //! Which elements removals of unknown result may have taken.
 
-use danso_vocab::lean::SortOn;
-
 use super::{Container, NONE};
 
 impl Container {
@@ -18,7 +16,7 @@ impl Container {
             return;
         }
         let mut left = self.left();
-        left.sort_on(|v| self.b[*v]);
+        left.sort_by_key(|v| self.b[*v]);
         self.give(&left);
     }
 
@@ -29,9 +27,9 @@ impl Container {
     /// there are enough removals.
     pub(in super::super) fn give_if_needed(&mut self, comes: &[u32], under: &[u32]) -> bool {
         let mut left = self.left();
-        left.sort_on(|v| comes[*v]);
+        left.sort_by_key(|v| comes[*v]);
         let mut taken: Vec<usize> = (0..self.len()).filter(|v| self.taken[*v] != NONE).collect();
-        taken.sort_on(|v| under[*v]);
+        taken.sort_by_key(|v| under[*v]);
         let mut ends = EarliestEnds::new(self.events);
         let mut empty_ends = EarliestEnds::new(self.events);
         self.empties.iter().for_each(|empty| empty_ends.add(empty.inv, empty.res));

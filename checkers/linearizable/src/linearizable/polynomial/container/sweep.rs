@@ -1,8 +1,6 @@
 //! One pass over the events: where no element is certainly inside, and which elements leave too
 //! early.
 
-use danso_vocab::lean::SortOn;
-
 use super::{Container, How, NONE, NoOrder, Seen};
 
 const PUT: u32 = 0;
@@ -108,7 +106,7 @@ pub(in super::super) fn chain(
     let mut around: Vec<usize> = (0..container.len())
         .filter(|v| container.is_inside(*v) && b[*v] < res && c[*v] > inv && of(*v))
         .collect();
-    around.sort_on(|v| b[*v]);
+    around.sort_by_key(|v| b[*v]);
     let (mut covered, mut elements, mut next) = (inv, Vec::new(), 0);
     while covered < res {
         let mut best: Option<usize> = None;

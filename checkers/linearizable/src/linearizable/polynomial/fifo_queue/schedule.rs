@@ -1,7 +1,5 @@
 //! A linearization of a queue.
 
-use danso_vocab::lean::SortOn;
-
 use super::super::container::{Container, Seen};
 
 /// The rows in an order in which they can have taken effect, given an order of the elements and,
@@ -12,16 +10,16 @@ use super::super::container::{Container, Seen};
 /// its own invocation and those of the elements before it allow.
 pub(super) fn schedule(queue: &Container, mut order: Vec<u32>, instants: &[u32]) -> Vec<u32> {
     let mut empties: Vec<usize> = (0..instants.len()).collect();
-    empties.sort_on(|e| instants[*e]);
+    empties.sort_by_key(|e| instants[*e]);
     let mut cuts = instants.to_vec();
     cuts.sort_unstable();
     cuts.dedup();
     let segment = |v: &u32| cuts.partition_point(|cut| *cut < queue.b[*v as usize]);
     if !cuts.is_empty() {
-        order.sort_on(segment);
+        order.sort_by_key(segment);
     }
     let mut peeks = queue.peeks.clone();
-    peeks.sort_on(|peek| peek.element);
+    peeks.sort_by_key(|peek| peek.element);
     let mut rows = Vec::with_capacity(2 * order.len() + peeks.len() + empties.len());
     let (mut elements, mut empties) = (order.as_slice(), empties.into_iter().peekable());
     for at in 0..=cuts.len() {

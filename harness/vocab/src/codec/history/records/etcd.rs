@@ -19,7 +19,6 @@ use super::row::{Deed, NONE};
 use super::store::Store;
 use crate::codec::ReadError;
 use crate::history::token::Datum;
-use crate::lean::IntoTree;
 use crate::{Status, Value};
 
 const KINDS: [&str; 6] = ["range", "txn", "leaseGrant", "leaseRevoke", "defragment", "compact"];
@@ -239,7 +238,7 @@ impl Etcd {
             let found = Found::Revision(condition.expected_revision);
             let touch = Touch { found, new: Some(new.clone()) };
             let at = deeds.len();
-            self.deeds(store, [((*key).clone(), touch)].into_tree(), deeds);
+            self.deeds(store, [((*key).clone(), touch)].into(), deeds);
             deeds[at..].iter_mut().for_each(|deed| (deed.status, deed.ret) = (Status::Info, NONE));
             return;
         }

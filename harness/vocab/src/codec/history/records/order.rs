@@ -6,7 +6,6 @@ use super::cell::brief;
 use super::row::{Fault, NONE, OPEN, Row};
 use super::store::{Store, lent};
 use crate::history::{Begin, End};
-use crate::lean::SortOn;
 use crate::{History, HistoryBuilder, IllFormed, Process, Status, Stop, Time};
 
 const SECOND: u64 = 1_000_000_000;
@@ -32,7 +31,7 @@ pub(super) fn arrange(
     stop: &Stop,
 ) -> Result<History, Fault> {
     let mut notes = std::mem::take(&mut store.notes);
-    notes.sort_on(|(time, _)| *time);
+    notes.sort_by_key(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
     let store = &*store;
     let rows = &store.rows;

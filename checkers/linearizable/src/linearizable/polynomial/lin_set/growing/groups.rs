@@ -1,7 +1,6 @@
 //! The groups in which elements were added, derived from reads of all elements.
 
 use danso_checkers_common::numbering::stored;
-use danso_vocab::lean::SortOn;
 use danso_vocab::{Stop, Value};
 
 use super::super::super::container::Seen;
@@ -32,7 +31,7 @@ pub(super) fn groups(part: &Part<'_>, parsed: &Parsed, stop: &Stop) -> Result<Gr
     let mut results: Vec<(usize, u32, u32)> = Vec::new();
     let ids: Vec<u32> = parsed.reads.iter().map(|read| read.element).collect();
     let mut order: Vec<u32> = (0..ids.len() as u32).collect();
-    order.sort_on(|i| (ids[*i as usize], parsed.reads[*i as usize].res));
+    order.sort_by_key(|i| (ids[*i as usize], parsed.reads[*i as usize].res));
     for i in order {
         let id = ids[i as usize];
         if results.last().is_none_or(|(_, last, _)| *last != id) {

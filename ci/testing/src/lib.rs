@@ -1,0 +1,22 @@
+//! Support for the tests of all crates: what a test requires, how tests exclude each other, and
+//! where the reference histories are.
+
+pub mod histories;
+pub mod lock;
+mod skip;
+
+use std::path::{Path, PathBuf};
+
+pub use skip::{Requirement, skip};
+
+/// The root of the repository.
+pub fn root() -> PathBuf {
+    let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
+    manifest.ancestors().nth(2).expect("this crate is two folders below the root").to_owned()
+}
+
+/// Whether tests run at full length, as in `ci/nightly`. A test that only runs there is
+/// `#[ignore = "nightly"]`; this is for tests that then try more cases.
+pub fn is_nightly() -> bool {
+    std::env::var_os("DANSO_NIGHTLY").is_some()
+}

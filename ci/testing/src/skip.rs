@@ -1,0 +1,90 @@
+//! Tests that cannot run on this machine.
+//!
+//! Rust's test harness has no way to skip a running test, so a skip is printed, appended to the file
+//! that `DANSO_SKIP_LOG` names, and counted by `ci/test`. With `DANSO_NO_SKIPS=1` it fails the test,
+//! unless `ci/allowed-skips` lists the requirement.
+
+use std::fs::OpenOptions;
+use std::io::Write;
+
+const ALLOWED: &str = include_str!("../../allowed-skips");
+
+/// States what a test requires: a `bool` that must be true, or an `Option`, whose value is returned.
+/// Otherwise the test is skipped. The text names what is missing, then how to provide it.
+///
+/// ```
+/// fn test() {
+///     let home = danso_testing::require!(std::env::var_os("HOME"), "a home folder: set HOME");
+///     assert!(!home.is_empty());
+/// }
+/// ```
+#[macro_export]
+macro_rules! require {
+    ($requirement:expr, $($missing:tt)+) => {
+        match $crate::Requirement::into_option($requirement) {
+            Some(value) => value,
+            None => {
+                $crate::skip(&format!($($missing)+));
+                return Default::default();
+            }
+        }
+    };
+}
+
+/// What [`require!`] accepts.
+pub trait Requirement {
+    /// What the test gets if the requirement is met.
+    type Value;
+
+    /// `None` if it is not met.
+    fn into_option(self) -> Option<Self::Value>;
+}
+
+impl Requirement for bool {
+    type Value = ();
+
+    fn into_option(self) -> Option<()> {
+        self.then_some(())
+    }
+}
+
+impl<T> Requirement for Option<T> {
+    type Value = T;
+
+    fn into_option(self) -> Option<T> {
+        self
+    }
+}
+
+/// Records that the current test, or a part of it, cannot run without what `missing` names.
+///
+/// # Panics
+/// If this skip is not allowed, or cannot be recorded.
+#[track_caller]
+pub fn skip(missing: &str) {
+    let missing = missing.split_whitespace().collect::<Vec<_>>().join(" ");
+    let is_strict = std::env::var_os("DANSO_NO_SKIPS").is_some_and(|value| value == "1");
+    assert!(
+        !is_strict || is_listed(ALLOWED, &missing),
+        "this test requires {missing}\nDANSO_NO_SKIPS=1 allows only the skips in ci/allowed-skips"
+    );
+    let thread = std::thread::current();
+    let test = match thread.name() {
+        Some(name) if name != "main" => name.to_owned(),
+        _ => std::panic::Location::caller().to_string(),
+    };
+    // Unlike `eprintln!`, this is not captured, so it is shown although the test passes.
+    let line = format!("skipped {test}: requires {missing}\n");
+    std::io::stderr().write_all(line.as_bytes()).expect("standard error is open");
+    if let Some(log) = std::env::var_os("DANSO_SKIP_LOG") {
+        let file = OpenOptions::new().create(true).append(true).open(log);
+        let line = format!("{test}\t{missing}\n");
+        file.and_then(|mut file| file.write_all(line.as_bytes())).expect("the skip is recorded");
+    }
+}
+
+/// Whether a line of `list` that is not a comment is the beginning of `missing`.
+fn is_listed(list: &str, missing: &str) -> bool {
+    let mut entries = list.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    entries.any(|entry| missing.starts_with(entry))
+}
