@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """A small replicated key-value store, written without any knowledge of danso.
 
-kv.py ADDRESS PEER,PEER: the lowest address is the primary. The others pass everything on to it;
-with READS=local in the environment they answer reads from their own copy. Some answers are 500,
-some take for ever, and everything is in memory only.
+kv.py ADDRESS PEER,PEER: the lowest address is the primary. The others forward requests to it;
+with READS=local in the environment they answer reads from their own copy. Some requests fail with
+500, some time out, and data is kept only in memory.
 """
 import http.client
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Messages go to all neighbours, again and again until they say that they have them.
-`--once` does not try again: a message that is lost on its way is lost for good."""
+"""Resends each message to all neighbours until they acknowledge it.
+With `--once` there are no retries, so a dropped message is lost permanently."""
 import sys
 from maelstrom import Node
 

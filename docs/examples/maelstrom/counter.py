@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A counter in the service seq-kv: each node keeps its own sum there, under its own name.
-With `--shared` all nodes keep one sum together, and overwrite what others added."""
+With `--shared` all nodes share one sum, and overwrite each other's additions."""
 import sys
 from maelstrom import Node
 
@@ -13,7 +13,7 @@ def mine():
 
 
 def work():
-    """One addition after the other: reads the sum, writes it with what is added."""
+    """Applies additions one at a time: reads the sum, then writes the new sum."""
     message = waiting[0]
 
     def have(answer):
@@ -44,7 +44,7 @@ def read(message):
 
 
 def refresh():
-    """What others added. A write shows a node the newest state, so it writes something."""
+    """Reads the other nodes' sums. It writes first, because a write makes seq-kv show the latest state."""
     node.ask("seq-kv", {"type": "write", "key": "look-" + str(node.id), "value": node.last},
              lambda _: [look(key) for key in (["all"] if shared else node.ids)])
 

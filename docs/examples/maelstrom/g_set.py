@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A set that grows: each node periodically sends all of it to all others."""
+"""A grow-only set: each node periodically sends its whole set to all others."""
 from maelstrom import Node
 
 node, elements = Node(), set()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Logs that the first node keeps; the others ask it. With `--lossy` it forgets every 20th message
-after it has given out its offset."""
+"""Logs on the first node; the others forward requests to it. With `--lossy` it drops every 20th
+message after acknowledging its offset."""
 import sys
 from maelstrom import Node
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A store that the first node keeps; the others ask it. With `--cache` they answer reads from
-what they have seen themselves."""
+"""A store on the first node; the others forward requests to it. With `--cache` they answer reads
+from a local cache."""
 import sys
 from maelstrom import Node
 

@@ -1,4 +1,4 @@
-"""What every node here needs: messages in, messages out."""
+"""The message loop that all example nodes share."""
 import json
 import sys
 import threading
@@ -10,7 +10,7 @@ class Node:
         self.lock, self.last = threading.RLock(), 0
 
     def on(self, kind):
-        """Says which function handles messages of this type."""
+        """Registers the handler for messages of this type."""
         return lambda handler: self.handlers.setdefault(kind, handler)
 
     def send(self, dest, body):
@@ -21,21 +21,21 @@ class Node:
         self.send(message["src"], {**body, "in_reply_to": message["body"]["msg_id"]})
 
     def ask(self, dest, body, then):
-        """Sends a request; `then` is called with the body of the answer, if one comes."""
+        """Sends a request; `then` is called with the body of the response, if one arrives."""
         with self.lock:
             self.last += 1
             self.waiting[self.last] = then
             self.send(dest, {**body, "msg_id": self.last})
 
     def forward(self, message, dest, then=lambda body: None):
-        """Lets another node answer."""
+        """Forwards a request to another node."""
         def have(body):
             then(body)
             self.reply(message, {k: v for k, v in body.items() if k != "in_reply_to"})
         self.ask(dest, {k: v for k, v in message["body"].items() if k != "msg_id"}, have)
 
     def every(self, seconds, work):
-        """Does something again and again."""
+        """Calls a function periodically."""
         def loop():
             while True:
                 with self.lock:

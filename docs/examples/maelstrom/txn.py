@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Lists and registers that the first node keeps; the others ask it. With `--dirty` a transaction now and then
-aborts in its middle, and what it has appended stays."""
+"""Lists and registers on the first node; the others forward requests to it. With `--dirty` some
+transactions abort halfway without rolling back their appends."""
 import copy
 import random
 import sys

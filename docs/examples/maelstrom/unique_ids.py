@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Ids from a node's name and a number of its own; `--forget` leaves the name out."""
+"""Ids from a node's name and a local counter; `--forget` leaves the name out."""
 import os
 import sys
 from maelstrom import Node

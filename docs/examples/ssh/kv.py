@@ -1,4 +1,4 @@
-"""A key-value store of three nodes: the first keeps everything in files, the others ask it."""
+"""A key-value store of three nodes: the first stores the data in files, and the others forward to it."""
 import http.server, os, sys, threading, urllib.error, urllib.request
 
 me, first = sys.argv[1:3]
