@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{Anomaly, Finding, History, Limits, Name, Op, Value};
 
+use crate::limits::{check_memory, poll_stop};
+
 /// Anomalies of each name that are shown; the finding has the total number.
 const SHOWN: u64 = 10;
 
@@ -19,11 +21,7 @@ pub fn anomaly<'h>(
 
 /// Why a history is too large, if a check needs this many bytes for each operation.
 pub fn too_large(history: &History, bytes: u64, limits: &Limits) -> Option<String> {
-    let (count, needed) = (history.len(), history.len() as u64 * bytes);
-    (needed > limits.memory).then(|| {
-        let needed = needed >> 20;
-        format!("{count} operations may need {needed} MiB, more than the limit; raise --memory")
-    })
+    check_memory(history, bytes, limits).err().map(String::from)
 }
 
 /// For every step of a loop; reads the stop flag only once in a while.
@@ -32,10 +30,7 @@ pub fn too_large(history: &History, bytes: u64, limits: &Limits) -> Option<Strin
 /// If the time limit was reached.
 #[inline]
 pub fn in_time(step: usize, limits: &Limits) -> Result<(), String> {
-    match step.is_multiple_of(1024) && limits.stop.is_tripped() {
-        true => Err("stopped because the time was up; raise --timeout".to_owned()),
-        false => Ok(()),
-    }
+    Ok(poll_stop(step, limits)?)
 }
 
 /// Collects anomalies, doubts and statistics for a [`Finding`]. Stores only a few anomalies of each

@@ -2,8 +2,10 @@
 
 pub mod brief;
 pub mod figure;
+pub mod index;
 pub mod known;
 pub mod ledger;
+pub mod limits;
 pub mod minimize;
 pub mod numbering;
 pub mod objects;

@@ -1,42 +1,51 @@
-//! [`Rows`]: items in rows of different lengths, one row after the other in memory.
+//! [`Rows`]: lists of different lengths in one allocation, in the compressed sparse row (CSR) layout.
 
+use std::marker::PhantomData;
 use std::ops::Range;
 
-/// See the [module](self).
+/// Rows of items `T`, indexed by `R`: an index type, or `u32`. Needs 4 bytes for each row in addition
+/// to the items.
 #[derive(Clone, Debug)]
-pub struct Rows<T = u32> {
+pub struct Rows<T = u32, R = u32> {
     /// Where each row begins, and where the last one ends.
     starts: Vec<u32>,
     items: Vec<T>,
+    index: PhantomData<R>,
 }
 
-impl<T> Default for Rows<T> {
+/// The position of a row. The conversion cannot fail for 32-bit indices, and compiles to nothing.
+fn position(row: impl TryInto<usize>) -> usize {
+    row.try_into().unwrap_or(usize::MAX)
+}
+
+impl<T, R> Default for Rows<T, R> {
     /// No rows.
     fn default() -> Self {
-        Rows { starts: vec![0], items: Vec::new() }
+        Rows { starts: vec![0], items: Vec::new(), index: PhantomData }
     }
 }
 
-impl<T: Copy + Default> Rows<T> {
-    /// Puts each item into the row with its number, in their order.
-    pub fn new(count: usize, items: impl Iterator<Item = (u32, T)> + Clone) -> Rows<T> {
+impl<T: Copy + Default, R: Copy + TryInto<usize>> Rows<T, R> {
+    /// Distributes items over `count` rows by counting sort, which keeps their order within a row.
+    /// O(rows + items).
+    pub fn new(count: usize, items: impl Iterator<Item = (R, T)> + Clone) -> Self {
         let mut starts = vec![0; count + 1];
-        items.clone().for_each(|(row, _)| starts[row as usize + 1] += 1);
+        items.clone().for_each(|(row, _)| starts[position(row) + 1] += 1);
         for at in 0..count {
             starts[at + 1] += starts[at];
         }
         let (mut next, mut sorted) = (starts.clone(), vec![T::default(); starts[count] as usize]);
         for (row, item) in items {
-            let place = &mut next[row as usize];
-            sorted[*place as usize] = item;
-            *place += 1;
+            let slot = &mut next[position(row)];
+            sorted[*slot as usize] = item;
+            *slot += 1;
         }
-        Rows { starts, items: sorted }
+        Rows { starts, items: sorted, index: PhantomData }
     }
 }
 
-#[expect(clippy::len_without_is_empty, reason = "nothing asks for it")]
-impl<T> Rows<T> {
+#[expect(clippy::len_without_is_empty, reason = "no caller needs it")]
+impl<T, R: Copy + TryInto<usize>> Rows<T, R> {
     /// Adds an item to the row that is not yet complete.
     pub fn push(&mut self, item: T) {
         self.items.push(item);
@@ -67,18 +76,18 @@ impl<T> Rows<T> {
         self.items
     }
 
-    /// Where the items of a row are among all.
-    pub fn range(&self, row: u32) -> Range<usize> {
-        self.starts[row as usize] as usize..self.starts[row as usize + 1] as usize
+    /// The positions of a row's items in [`Rows::items`].
+    pub fn range(&self, row: R) -> Range<usize> {
+        self.starts[position(row)] as usize..self.starts[position(row) + 1] as usize
     }
 
     /// The items of a row.
-    pub fn of(&self, row: u32) -> &[T] {
+    pub fn of(&self, row: R) -> &[T] {
         &self.items[self.range(row)]
     }
 
     /// The items of a row.
-    pub fn of_mut(&mut self, row: u32) -> &mut [T] {
+    pub fn of_mut(&mut self, row: R) -> &mut [T] {
         let range = self.range(row);
         &mut self.items[range]
     }
