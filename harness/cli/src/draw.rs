@@ -403,9 +403,10 @@ fn faults(
     }
     let context = DrawContext { nodes, capabilities: &capabilities, load: spec.time };
     let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
-    let style =
-        Style::parse(&spec.schedule, &known).map_err(|e| spec.blame(Some(About::Schedule), &e))?;
-    let fits = |n: &Nemesis| nemesis::available(n, &Default::default(), &context);
+    let style = Style::parse(&spec.schedule, &known)
+        .map_err(|e| spec.blame(Some(About::Schedule), &e.to_string()))?;
+    let fits =
+        |n: &Nemesis| nemesis::available(n, &Default::default(), &context).map_err(String::from);
     let mut rng = rng.split("faults");
     match &spec.faults {
         Faults::Auto => {
@@ -423,7 +424,7 @@ fn faults(
                 }
             }
             let drawn = nemesis::auto(&kinds, &style, &context, &mut rng);
-            let drawn = drawn.map_err(|e| spec.blame(None, &e))?;
+            let drawn = drawn.map_err(|e| spec.blame(None, &e.to_string()))?;
             Ok((mark_drawn(drawn, &spec.more_faults), left_out))
         }
         Faults::Kinds(names) => {
@@ -445,7 +446,9 @@ fn faults(
                     return Err(blame(no_such("fault", &request.kind, &known)));
                 }
                 let mut rng = rng.split(&i.to_string());
-                injections.extend(nemesis::draw(request, &context, &mut rng).map_err(blame)?);
+                injections.extend(
+                    nemesis::draw(request, &context, &mut rng).map_err(|e| blame(e.into()))?,
+                );
             }
             Ok(nemesis::arrange(injections, &style, &context))
         }

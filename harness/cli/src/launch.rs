@@ -171,7 +171,6 @@ impl Launch<'_> {
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.watch.as_ref().map(Watch::stop_load).unwrap_or_default(),
-            source: std::sync::Mutex::default(),
             monitor: monitor.clone(),
         };
         let _live = self.shown.then(|| display::Live::new(monitor));

@@ -263,7 +263,8 @@ impl Cluster {
     /// # Errors
     /// Why one is not, followed by the last lines of its output.
     pub(crate) async fn started(&self, nodes: &[NodeId]) -> Result<(), String> {
-        let ready = nodes.iter().map(|node| self.ready(*node, self.target.patience_of(*node)));
+        let ready =
+            nodes.iter().map(|node| self.ready(*node, self.target.node_ready_timeout(*node)));
         let failed = nodes.iter().zip(join_all(ready).await);
         let failed = failed.filter_map(|(node, ready)| Some((*node, ready.err()?)));
         // A node that has ended may be the reason why the others are not ready.

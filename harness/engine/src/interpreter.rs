@@ -146,7 +146,7 @@ impl Worker {
             return true;
         };
         // If it is not ready in time, the next call records that.
-        let ready = timeout(self.context.cluster.target.patience(), startup.finished);
+        let ready = timeout(self.context.cluster.target.ready_timeout(), startup.finished);
         tokio::select! {
             biased;
             _ = over.wait_for(|over| *over) => false,
@@ -156,7 +156,7 @@ impl Worker {
 
     async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
         let (process, node) = (self.process, self.node);
-        let ready_timeout = self.context.cluster.target.patience();
+        let ready_timeout = self.context.cluster.target.ready_timeout();
         let expired = expiry(self.start_client(), ready_timeout, self.context.timeout);
         let invoke = Event::Invoke { process, node: Some(node), call: call.clone() };
         let start = self.context.recorder.record(&invoke);

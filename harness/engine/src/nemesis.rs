@@ -6,6 +6,7 @@
 
 mod active;
 mod aim;
+mod arg;
 mod args;
 mod arrange;
 mod auto;
@@ -15,6 +16,7 @@ mod clock;
 mod custom;
 mod damage;
 mod ends;
+mod error;
 mod flap;
 mod idle;
 mod kill;
@@ -50,9 +52,11 @@ use crate::platform::{InForce, Platform, PlatformFault};
 
 pub use self::active::{Active, Effect};
 pub use self::aim::aim;
+pub use self::arg::{Arg, ArgDefault, ArgKind};
 pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
 pub use self::custom::fill_commands;
+pub use self::error::DrawError;
 pub use self::required::RequiredEffect;
 pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};
@@ -64,9 +68,6 @@ use self::choices::Choices;
 
 /// How many times a fault is drawn if the platform that injects it does not support the result.
 const REDRAWS: u32 = 50;
-
-/// An argument of a fault: its name and meaning.
-pub type Arg = (&'static str, &'static str);
 
 /// A kind of fault.
 pub struct Nemesis {
@@ -121,6 +122,27 @@ impl Nemesis {
         self.args
     }
 
+    /// Its argument with this name or alias, or that of timing.
+    pub fn arg(&self, name: &str) -> Option<&'static Arg> {
+        self.args.iter().chain(timing::ARGS).find(|arg| arg.names().any(|known| known == name))
+    }
+
+    /// These arguments with aliases replaced by names: as users should see them, and as `needs`,
+    /// `impairs` and `read` get them.
+    pub fn current_names(&self, args: &BTreeMap<String, Value>) -> BTreeMap<String, Value> {
+        arg::rename(self.args, args, |arg| arg.name)
+    }
+
+    /// These arguments as plans and histories store them, and as platforms get them.
+    fn stored_names(&self, args: &BTreeMap<String, Value>) -> BTreeMap<String, Value> {
+        arg::rename(self.args, args, Arg::stored_name)
+    }
+
+    /// The arguments of a planned fault, by their current names.
+    fn planned_args(&self, fault: &Fault) -> BTreeMap<String, Value> {
+        fault.args.map().map(|args| self.current_names(args)).unwrap_or_default()
+    }
+
     /// Whether a correct system is expected to tolerate the fault, and almost any traffic is
     /// affected by it: only such faults are chosen automatically.
     pub fn chosen_by_auto(&self) -> bool {
@@ -135,12 +157,12 @@ impl Nemesis {
     /// What it needs from machine, network and target with these arguments, either requested or
     /// drawn.
     pub fn needs(&self, args: &BTreeMap<String, Value>) -> Vec<Need> {
-        (self.needs)(Args(args))
+        (self.needs)(Args(&self.current_names(args)))
     }
 
     /// What it removes from the quorum while it is active.
     pub fn impairs(&self, fault: &Fault) -> Impairs {
-        (self.impairs)(Args(fault.args.map().unwrap_or(&BTreeMap::new())))
+        (self.impairs)(Args(&self.planned_args(fault)))
     }
 
     /// Makes all random choices.
@@ -176,12 +198,14 @@ impl Nemesis {
         context: &DrawContext<'_>,
         rng: &mut Rng,
     ) -> Result<Fault, String> {
-        let mut choices = Choices::planning(args, context, rng);
+        let args = self.current_names(args);
+        let mut choices = Choices::planning(&args, context, rng);
         if let Some(default) = self.nodes {
             choices.select(default)?;
         }
         drop((self.read)(&mut choices)?);
-        Ok(choices.fault(self.kind))
+        let (nodes, args) = choices.finish();
+        Ok(Fault { kind: self.kind.into(), nodes, args: Value::Map(self.stored_names(&args)) })
     }
 
     /// Injects the fault into `nodes`, to which the fault's own `nodes` was resolved.
@@ -195,7 +219,7 @@ impl Nemesis {
         nodes: Vec<NodeId>,
     ) -> Result<Active, String> {
         let inject = {
-            let (args, members) = (fault.args.map().cloned().unwrap_or_default(), cluster.nodes());
+            let (args, members) = (self.planned_args(fault), cluster.nodes());
             // Nothing is drawn: the plan has all arguments.
             let mut rng = Rng::new(0);
             (self.read)(&mut Choices::planned(&args, &members, &nodes, &mut rng))?
@@ -215,9 +239,9 @@ impl Nemesis {
         members: &[NodeId],
         lasts: Duration,
     ) -> Result<Active, String> {
-        let args = fault.args.map().cloned().unwrap_or_default();
+        let args = self.planned_args(fault);
         let (links, policy) = self.links(&args, &nodes, members)?;
-        let kind = self.kind.to_owned();
+        let (kind, args) = (self.kind.to_owned(), self.stored_names(&args));
         let fault = PlatformFault { kind, args, nodes: nodes.clone(), links, policy, lasts };
         let InForce { detail, heal } = platform.inject(fault).await?;
         Ok(Active::new(nodes, detail, async move {
@@ -328,20 +352,20 @@ pub fn available(
     nemesis: &Nemesis,
     args: &BTreeMap<String, Value>,
     context: &DrawContext<'_>,
-) -> Result<(), String> {
+) -> Result<(), DrawError> {
     let kind = nemesis.kind();
+    let given_once = arg::check_given_once(nemesis.args, args);
+    given_once.map_err(|message| DrawError::InvalidArg { kind, message })?;
     let needs = nemesis.needs(args);
     if needs.iter().any(|need| matches!(need, Need::Link(_))) && context.nodes.len() < 2 {
-        return Err(format!("{kind} needs at least 2 nodes"));
+        return Err(DrawError::TooFewNodes { kind });
     }
-    let platform = context.capabilities.platform.as_ref();
-    if let Some(platform) = platform.filter(|_| !needs.is_empty()) {
-        return platform.can(kind, args).map_err(|unavailable| format!("{kind}: {unavailable}"));
-    }
-    for need in needs {
-        context.capabilities.have(need).map_err(|unavailable| format!("{kind}: {unavailable}"))?;
-    }
-    Ok(())
+    let capabilities = context.capabilities;
+    let supported = match capabilities.platform.as_ref().filter(|_| !needs.is_empty()) {
+        Some(platform) => platform.can(kind, &nemesis.stored_names(args)),
+        None => needs.into_iter().try_for_each(|need| capabilities.have(need)),
+    };
+    supported.map_err(|cause| DrawError::Unavailable { kind, cause })
 }
 
 /// One `[[fault]]` of a test: a kind with arguments.
@@ -361,32 +385,24 @@ pub fn draw(
     request: &Request,
     context: &DrawContext<'_>,
     rng: &mut Rng,
-) -> Result<Vec<Injection>, String> {
-    let nemesis = find(&request.kind).ok_or_else(|| unknown_kind(&request.kind))?;
-    let known = nemesis.args().iter().chain(timing::ARGS).map(|(name, _)| *name);
-    if let Some(arg) = request.args.keys().find(|a| known.clone().all(|k| k != *a)) {
-        let known: Vec<_> = known.collect();
-        return Err(format!(
-            "{} has no argument `{arg}`; it has: {}",
-            request.kind,
-            known.join(", ")
-        ));
+) -> Result<Vec<Injection>, DrawError> {
+    let nemesis = find(&request.kind).ok_or_else(|| unknown_kind_error(&request.kind))?;
+    let kind = nemesis.kind;
+    if let Some(name) = request.args.keys().find(|name| nemesis.arg(name).is_none()) {
+        let known = nemesis.args.iter().chain(timing::ARGS).map(|arg| arg.name).collect();
+        return Err(DrawError::UnknownArg { kind, name: name.clone(), known });
     }
     available(nemesis, &request.args, context)?;
-    let windows = timing::windows(&request.args, context.load, rng)
-        .map_err(|e| format!("{}: {e}", request.kind))?;
-    let rate = Args(&request.args).share(timing::OK_RATE);
-    let rate = rate.map_err(|e| format!("{}: {e}", request.kind))?;
-    let required = RequiredEffect::from_args(&request.args);
-    let required = required.map_err(|e| format!("{}: {e}", request.kind))?;
+    let invalid = |message| DrawError::InvalidArg { kind, message };
+    let windows = timing::windows(&request.args, context.load, rng).map_err(invalid)?;
+    let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
+    let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
     let instead = instead.map(|node| select::node(node, context.nodes)).transpose();
-    let instead = instead.map_err(|e| format!("{}: {e}", request.kind))?;
+    let instead = instead.map_err(invalid)?;
     let mut injections = Vec::with_capacity(windows.len());
     for (start, lasts) in windows {
-        let mut fault = nemesis
-            .draw(&request.args, context, rng)
-            .map_err(|e| format!("{}: {e}", request.kind))?;
+        let mut fault = nemesis.draw(&request.args, context, rng).map_err(invalid)?;
         if let Some(rate) = rate {
             require(&mut fault, rate);
         }
@@ -416,8 +432,12 @@ pub fn ok_rate(fault: &Fault) -> Option<f64> {
 
 /// The error message for an unknown kind, with the list of known kinds.
 pub fn unknown_kind(kind: &str) -> String {
-    let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
-    danso_vocab::suggest::no_such("fault", kind, &known)
+    unknown_kind_error(kind).to_string()
+}
+
+fn unknown_kind_error(kind: &str) -> DrawError {
+    let known = NEMESES.iter().map(|nemesis| nemesis.kind).collect();
+    DrawError::UnknownKind { kind: kind.to_owned(), known }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
@@ -17,11 +17,11 @@ use crate::collect::collect;
 use crate::interpreter::{Pace, Worker, WorkerContext};
 use crate::network::{Network, Party};
 use crate::observe;
-use crate::progress::{Interrupt, Monitor, lock};
+use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
 use crate::redact;
 use crate::resilience::RetryPolicy;
-use crate::schedule::{self, Context, Source};
+use crate::schedule::{self, Context};
 use crate::site::Site;
 use crate::target::{Connect, Fut, Member, Printed, Startup, Target};
 use crate::task;
@@ -63,8 +63,6 @@ pub struct Setup {
     pub observer: Option<Observer>,
     /// How to end the load early, as if its time were up: the later phases run as usual.
     pub stop_load: Interrupt,
-    /// Decides which faults to inject; `None` uses the plan's schedule.
-    pub source: Mutex<Option<Box<dyn Source>>>,
     /// Receives the progress of the run, for display.
     pub monitor: Arc<Monitor>,
 }
@@ -387,7 +385,7 @@ impl Controller {
             if !startups.is_empty() {
                 let first = select_all(startups.into_iter().map(|startup| startup.finished));
                 tokio::select! {
-                    _ = tokio::time::timeout(self.setup.target.patience(), first) => {}
+                    _ = tokio::time::timeout(self.setup.target.ready_timeout(), first) => {}
                     () = self.setup.interrupt.wait() => {}
                 }
             }
@@ -429,9 +427,7 @@ impl Controller {
             start: tokio::time::Instant::now(),
             over,
         };
-        let source = lock(&self.setup.source).take();
-        let source = source.unwrap_or_else(|| Box::new(self.plan.schedule.clone()));
-        task::spawn(async move { schedule::carry_out(source, &context).await })
+        task::spawn(schedule::execute(self.plan.schedule.clone(), context))
     }
 
     /// Runs all workers on the clients' runtime, each with its own generator and random stream.
@@ -490,7 +486,7 @@ impl Controller {
     /// the time between retransmissions, up to two minutes.
     fn recovery(&self, node: NodeId) -> Duration {
         let lasted = self.plan.schedule.injections.iter().map(|i| i.lasts).max();
-        self.setup.target.patience_of(node) + lasted.unwrap_or_default().min(LONGEST_SILENCE)
+        self.setup.target.node_ready_timeout(node) + lasted.unwrap_or_default().min(LONGEST_SILENCE)
     }
 
     async fn closing(&self, workers: Vec<Worker>) -> Result<(), RunError> {

@@ -5,21 +5,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_vocab::event::note;
-use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Note, Schedule, Start, Value};
-use tokio::sync::{mpsc, watch};
+use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Schedule, Start, Value};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use crate::cluster::Cluster;
-use crate::nemesis::{self, Active, Effect};
+use crate::nemesis::{self, Active};
 use crate::platform::Platform;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
-use crate::task;
 use crate::undo::UndoLog;
 
 /// How often the leader is queried while none is found.
-const ASK_EVERY: Duration = Duration::from_millis(50);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The context of all injections.
 #[derive(Clone)]
@@ -34,89 +33,35 @@ pub(crate) struct Context {
     pub(crate) over: watch::Receiver<bool>,
 }
 
-/// Decides which faults to inject next. Usually a plan's schedule, in which everything is decided
-/// before the run; another source may react to observations, and must itself ensure that it is
-/// reproducible.
-pub trait Source: Send {
-    /// The injections to carry out now, each at its own start, after these observations. Called
-    /// first without observations, then after each one, until the load ends.
-    fn next(&mut self, seen: &[Seen]) -> Vec<Injection>;
-}
-
-/// The observations that a [`Source`] may use.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Seen {
-    /// A fault was active and is healed.
-    Healed(FaultId, Effect),
-    /// A fault could not be injected, or not be healed.
-    Failed(FaultId, String),
-    /// A node printed this line.
-    Line(NodeId, String),
-}
-
-/// A schedule is a source that ignores all observations.
-impl Source for Schedule {
-    fn next(&mut self, _: &[Seen]) -> Vec<Injection> {
-        std::mem::take(&mut self.injections)
-    }
-}
-
-/// Carries out the source's injections; returns when the load is over and everything is healed.
-pub(crate) async fn carry_out(mut source: Box<dyn Source>, context: &Context) {
-    let (notify, mut notifications) = mpsc::unbounded_channel();
-    let mut lines = context.cluster.processes.lines();
-    let mut over = context.over.clone();
+/// Carries out all injections; returns when each is healed, or cannot begin any more.
+pub(crate) async fn execute(schedule: Schedule, context: Context) {
     let mut injections = JoinSet::new();
-    let mut fresh = source.next(&[]);
-    loop {
-        for injection in fresh.drain(..) {
-            let (context, notify) = (context.clone(), notify.clone());
-            injections.spawn(task::boxed(async move {
-                if let Some(seen) = carry_out_one(injection, context).await {
-                    // The result is not read any more once the load is over.
-                    let _ = notify.send(seen);
-                }
-            }));
-        }
-        tokio::select! {
-            biased;
-            _ = over.wait_for(|over| *over) => break,
-            Some(seen) = notifications.recv() => fresh = source.next(&[seen]),
-            line = lines.recv() => {
-                // The sender exists as long as the cluster; lines lost in a flood of output are
-                // ignored.
-                if let Ok(line) = line {
-                    fresh = source.next(&[Seen::Line(line.node, line.text)]);
-                }
-            }
-            Some(ended) = injections.join_next() => complain(ended),
-        }
+    for injection in schedule.injections {
+        injections.spawn(execute_one(injection, context.clone()));
     }
     while let Some(ended) = injections.join_next().await {
-        complain(ended);
+        if let Err(error) = ended {
+            tracing::error!(%error, "an injection panicked");
+        }
     }
 }
 
-fn complain(ended: Result<(), tokio::task::JoinError>) {
-    if let Err(error) = ended {
-        tracing::error!(%error, "an injection panicked");
-    }
-}
-
-/// Returns the result, if the injection ever began.
-async fn carry_out_one(injection: Injection, mut context: Context) -> Option<Seen> {
+/// Waits for the start of an injection, injects it, and heals it at the end of its window.
+async fn execute_one(injection: Injection, mut context: Context) {
     let over = context.over.clone();
-    let speaker = until(over.clone(), begin(&injection.start, &context)).await?;
-    let begun = Instant::now();
-    let end = begun + injection.lasts;
-    let settling = settle(&injection.fault, speaker, &context.cluster, end);
-    let nodes = match until(over, settling).await? {
-        Ok(nodes) => nodes,
-        Err(reason) => return Some(context.failed(&injection, reason)),
+    let Some(log_source) = until(over.clone(), begin(&injection.start, &context)).await else {
+        return;
     };
-    let active = match context.inject(&injection, nodes).await {
+    let end = Instant::now() + injection.lasts;
+    let resolving = resolve_nodes(&injection.fault, log_source, &context.cluster, end);
+    let injected = match until(over, resolving).await {
+        Some(Ok(nodes)) => context.inject(&injection, nodes).await,
+        Some(Err(reason)) => Err(reason),
+        None => return,
+    };
+    let active = match injected {
         Ok(active) => active,
-        Err(failed) => return Some(failed),
+        Err(reason) => return context.record_failure(&injection, &reason),
     };
     let end = match context.platform(&injection.fault) {
         // It may need seconds to inject a fault, which then lasts as long as planned.
@@ -127,7 +72,7 @@ async fn carry_out_one(injection: Injection, mut context: Context) -> Option<See
         () = sleep_until(end) => {}
         _ = context.over.wait_for(|over| *over) => {}
     }
-    Some(context.heal(&injection, active).await)
+    context.heal(&injection, active).await;
 }
 
 /// The result of `work`, unless the load ends first.
@@ -167,9 +112,9 @@ async fn begin(start: &Start, context: &Context) -> Option<NodeId> {
 }
 
 /// Resolves the nodes that a fault affects, at the time it begins.
-async fn settle(
+async fn resolve_nodes(
     fault: &Fault,
-    speaker: Option<NodeId>,
+    log_source: Option<NodeId>,
     cluster: &Cluster,
     end: Instant,
 ) -> Result<Vec<NodeId>, String> {
@@ -180,18 +125,21 @@ async fn settle(
             nodes.iter().try_for_each(|n| cluster.member(*n).map(drop))?;
             Ok(nodes.clone())
         }
-        Nodes::Speaker => speaker.map(|s| vec![s]).ok_or_else(|| {
+        Nodes::Speaker => log_source.map(|s| vec![s]).ok_or_else(|| {
             "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\""
                 .to_owned()
         }),
         Nodes::Primaries | Nodes::Follower | Nodes::Followers | Nodes::Winner => {
             let instead = nemesis::without_leader(fault);
             // Most of the window is left for the fault itself.
-            let patience = Instant::now() + end.saturating_duration_since(Instant::now()) / 4;
+            let leader_deadline =
+                Instant::now() + end.saturating_duration_since(Instant::now()) / 4;
             loop {
                 let primaries = match instead {
                     // A node that is paused or cut off may take long to answer.
-                    Some(_) => timeout_at(patience, cluster.primaries()).await.unwrap_or_default(),
+                    Some(_) => {
+                        timeout_at(leader_deadline, cluster.primaries()).await.unwrap_or_default()
+                    }
                     None => cluster.primaries().await,
                 };
                 if *nodes == Nodes::Winner
@@ -211,7 +159,7 @@ async fn settle(
                     });
                 }
                 if let Some(node) = instead
-                    && (cluster.winner().is_none() || Instant::now() >= patience)
+                    && (cluster.winner().is_none() || Instant::now() >= leader_deadline)
                 {
                     let last = cluster.winner().filter(|_| *nodes == Nodes::Primaries);
                     return cluster.member(last.unwrap_or(node)).map(|member| vec![member.id]);
@@ -219,7 +167,7 @@ async fn settle(
                 if Instant::now() >= end {
                     return Err("no leader was found during the fault window".to_owned());
                 }
-                sleep(ASK_EVERY).await;
+                sleep(LEADER_POLL_INTERVAL).await;
             }
         }
     }
@@ -234,7 +182,7 @@ impl Context {
         self.cluster.target.platform().filter(|_| nemesis::find(&fault.kind).is_some_and(needs))
     }
 
-    async fn inject(&self, injection: &Injection, nodes: Vec<NodeId>) -> Result<Active, Seen> {
+    async fn inject(&self, injection: &Injection, nodes: Vec<NodeId>) -> Result<Active, String> {
         let (id, mut fault) = (injection.id, injection.fault.clone());
         // Before the undo log is written: `heal` may have to run without this cluster.
         if let Ok(member) = self.cluster.member(nodes.first().copied().unwrap_or(NodeId(1))) {
@@ -244,14 +192,13 @@ impl Context {
         }
         let fault = &fault;
         let Some(nemesis) = nemesis::find(&fault.kind) else {
-            return Err(self.failed(injection, nemesis::unknown_kind(&fault.kind)));
+            return Err(nemesis::unknown_kind(&fault.kind));
         };
         let named: Vec<Value> = nodes.iter().map(|n| n.to_string().into()).collect();
         let intent =
             Value::from_entries([("nodes", Value::List(named)), ("args", fault.args.clone())]);
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
-            let reason = format!("the undo log cannot be written: {error}");
-            return Err(self.failed(injection, reason));
+            return Err(format!("the undo log cannot be written: {error}"));
         }
         let begun = Instant::now();
         let injected = match self.platform(fault) {
@@ -281,15 +228,15 @@ impl Context {
             }
             Err(reason) => {
                 self.undone(injection);
-                Err(self.failed(injection, reason))
+                Err(reason)
             }
         }
     }
 
-    async fn heal(&self, injection: &Injection, active: Active) -> Seen {
+    async fn heal(&self, injection: &Injection, active: Active) {
         let nodes = active.nodes.clone();
         let begun = Instant::now();
-        let seen = match active.heal().await {
+        match active.heal().await {
             Ok(effect) => {
                 tracing::info!("{} healed: {}", injection.id, effect.words);
                 let words = effect.words.as_str().into();
@@ -305,12 +252,10 @@ impl Context {
                 let note = Note::new(note::HEAL, value).nodes(nodes).fault(injection.id);
                 self.recorder.record(&Event::Note(note));
                 self.undone(injection);
-                Seen::Healed(injection.id, effect)
             }
-            Err(reason) => self.failed(injection, format!("healing failed: {reason}")),
-        };
+            Err(reason) => self.record_failure(injection, &format!("healing failed: {reason}")),
+        }
         self.monitor.fault(injection.id, None);
-        seen
     }
 
     fn undone(&self, injection: &Injection) {
@@ -319,10 +264,9 @@ impl Context {
         }
     }
 
-    fn failed(&self, injection: &Injection, reason: String) -> Seen {
+    fn record_failure(&self, injection: &Injection, reason: &str) {
         tracing::warn!(fault = %injection.id, kind = %injection.fault.kind, reason);
-        let note = Note::new(note::FAULT_FAILED, reason.as_str()).fault(injection.id);
+        let note = Note::new(note::FAULT_FAILED, reason).fault(injection.id);
         self.recorder.record(&Event::Note(note));
-        Seen::Failed(injection.id, reason)
     }
 }

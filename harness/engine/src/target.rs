@@ -96,14 +96,24 @@ pub trait Target: Send + Sync {
     }
 
     /// How long a node may take to become ready.
+    fn ready_timeout(&self) -> Duration {
+        self.patience()
+    }
+
+    /// How long this node may take to become ready, if that differs between nodes.
+    fn node_ready_timeout(&self, node: NodeId) -> Duration {
+        self.patience_of(node)
+    }
+
+    /// The former name of [`Target::ready_timeout`]. Implement either; call that one.
     fn patience(&self) -> Duration {
         Duration::from_secs(15)
     }
 
-    /// The same for one node, if it differs between nodes.
+    /// The former name of [`Target::node_ready_timeout`]. Implement either; call that one.
     fn patience_of(&self, node: NodeId) -> Duration {
         let _ = node;
-        self.patience()
+        self.ready_timeout()
     }
 
     /// After how long without messages other nodes replace a node or continue without it, if that
@@ -117,7 +127,7 @@ pub trait Target: Send + Sync {
         StopPolicy::default()
     }
 
-    /// The same for one node, if it differs between nodes.
+    /// How to stop this node, if that differs between nodes.
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
         let _ = node;
         self.farewell()
@@ -148,16 +158,16 @@ pub trait Target: Send + Sync {
     }
 
     /// Prepares clients for a system that runs already and may have data of earlier runs. Called
-    /// after [`Target::setup`] if [`Target::starts`] is false. `question` reads the object of the
+    /// after [`Target::setup`] if [`Target::starts`] is false. `probe` reads the object of the
     /// workload, if the workload has a single object without a key. The result is recorded.
     ///
     /// # Errors
-    /// If `question` gets no answer.
+    /// If `probe` gets no answer.
     fn opening<'a>(
         &'a self,
-        question: Option<&'a Call>,
+        probe: Option<&'a Call>,
     ) -> Fut<'a, Result<BTreeMap<String, Value>, String>> {
-        let _ = question;
+        let _ = probe;
         Box::pin(async { Ok(BTreeMap::new()) })
     }
 

@@ -11,15 +11,11 @@ use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
 use danso_engine::recorder::Observer;
-use danso_engine::schedule::{Seen, Source};
 use danso_engine::site::Site;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_engine::{Facts, RunError, Setup, run};
 use danso_vocab::event::note;
-use danso_vocab::{
-    Call, Event, Fault, FaultId, History, Injection, NodeId, Nodes, Outcome, Process, Start, Time,
-    Value,
-};
+use danso_vocab::{Call, Event, FaultId, History, NodeId, Outcome, Process, Value};
 use nix::time::{ClockId, clock_gettime};
 
 /// Nodes that print their start and then a tick every 10 ms, in ns of the real clock.
@@ -78,7 +74,6 @@ struct Case {
     timeout: Duration,
     /// Interrupts the run when a fault of this kind is in force.
     interrupt_at: Option<&'static str>,
-    source: Option<Box<dyn Source>>,
 }
 
 impl Default for Case {
@@ -90,7 +85,6 @@ impl Default for Case {
             load: ("ping", u32::MAX),
             timeout: Duration::from_millis(200),
             interrupt_at: None,
-            source: None,
         }
     }
 }
@@ -110,10 +104,9 @@ impl Case {
     }
 }
 
-fn go(mut case: Case) -> (Result<Facts, RunError>, History, Site, tempfile::TempDir) {
+fn go(case: Case) -> (Result<Facts, RunError>, History, Site, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let site = common::site(dir.path(), "ticker");
-    let source = case.source.take();
     let asked = case.asked();
     let interrupt = Interrupt::default();
     let raise = interrupt.clone();
@@ -126,12 +119,7 @@ fn go(mut case: Case) -> (Result<Facts, RunError>, History, Site, tempfile::Temp
             _ => ControlFlow::Continue(()),
         })
     });
-    let setup = Setup {
-        interrupt,
-        observer,
-        source: std::sync::Mutex::new(source),
-        ..asked.setup(&site, Ticker { script: case.script })
-    };
+    let setup = Setup { interrupt, observer, ..asked.setup(&site, Ticker { script: case.script }) };
     let facts = run(&asked.plan(), setup);
     let history = common::recorded(&site);
     (facts, history, site, dir)
@@ -371,39 +359,13 @@ fn a_cluster_that_does_not_come_up_is_an_error_with_its_last_words() {
     assert!(Path::new("/bin/sh").exists());
 }
 
-/// Kills n1, and n3 once n1 has been healed.
-struct OneAfterTheOther(u32);
-
-impl Source for OneAfterTheOther {
-    fn next(&mut self, seen: &[Seen]) -> Vec<Injection> {
-        let kill = |id, node| Injection {
-            id: FaultId(id),
-            fault: Fault {
-                kind: "kill".into(),
-                nodes: Nodes::These(vec![NodeId(node)]),
-                args: Value::from_entries([]),
-            },
-            start: Start::At(Time(0)),
-            lasts: Duration::from_millis(200),
-        };
-        match (seen, self.0) {
-            ([], 0) => {
-                self.0 = 1;
-                vec![kill(0, 1)]
-            }
-            ([Seen::Healed(FaultId(0), effect)], 1) if effect.observed => {
-                self.0 = 2;
-                vec![kill(1, 3)]
-            }
-            _ => Vec::new(),
-        }
-    }
-}
-
 #[test]
-fn a_source_decides_by_what_it_has_seen() {
-    let source: Option<Box<dyn Source>> = Some(Box::new(OneAfterTheOther(0)));
-    let (facts, history, site, _dir) = go(Case { source, ..Case::default() });
+fn each_injection_affects_its_own_nodes() {
+    let kill = |node: &str, at: &str| {
+        ("kill", vec![("nodes", node.into()), ("at", at.into()), ("for", "200ms".into())])
+    };
+    let faults = vec![kill("n1", "0s"), kill("n3", "400ms")];
+    let (facts, history, site, _dir) = go(Case { faults, ..Case::default() });
     facts.unwrap();
     assert_eq!(bits(&history), [true, true]);
     assert_eq!(notes(&history, "kill")[1].nodes, [NodeId(3)]);

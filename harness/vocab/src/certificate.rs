@@ -9,6 +9,9 @@
 mod txns;
 
 use std::fmt::{self, Write};
+use std::hash::Hasher;
+
+use fnv::FnvHasher;
 
 use crate::{History, Limits, OpId, Value, Verdict};
 pub use txns::{Dependency, DependencyKind, TxnCertificate, TxnCertifier, TxnProof};
@@ -148,7 +151,7 @@ pub struct Fingerprint {
 impl Fingerprint {
     /// The fingerprint of a history.
     pub fn new(history: &History) -> Fingerprint {
-        let mut hash = Fnv(0xcbf2_9ce4_8422_2325);
+        let mut hash = FingerprintHasher::default();
         for op in history.ops() {
             let (key, ret) = (op.key(), op.ret());
             hash.number(op.id().0);
@@ -161,7 +164,7 @@ impl Fingerprint {
             hash.number(u32::from(key.is_some()) << 1 | u32::from(ret.is_some()));
             key.iter().chain(&ret).for_each(|value| hash.text(value));
         }
-        Fingerprint { ops: history.len() as u64, hash: hash.0 }
+        Fingerprint { ops: history.len() as u64, hash: hash.0.finish() }
     }
 
     /// The same.
@@ -177,28 +180,26 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-struct Fnv(u64);
+/// Hashes numbers and texts in an encoding that is the same on all machines.
+#[derive(Default)]
+struct FingerprintHasher(FnvHasher);
 
-impl Fnv {
-    fn byte(&mut self, byte: u8) {
-        self.0 = (self.0 ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
-    }
-
+impl FingerprintHasher {
     fn number(&mut self, number: u32) {
-        number.to_le_bytes().into_iter().for_each(|byte| self.byte(byte));
+        self.0.write(&number.to_le_bytes());
     }
 
     /// Text with a terminator.
     fn text(&mut self, text: &dyn fmt::Display) {
         // Hashing cannot fail.
         let _ = write!(self, "{text}");
-        self.byte(0);
+        self.0.write(&[0]);
     }
 }
 
-impl fmt::Write for Fnv {
+impl fmt::Write for FingerprintHasher {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        text.bytes().for_each(|byte| self.byte(byte));
+        self.0.write(text.as_bytes());
         Ok(())
     }
 }

@@ -4,6 +4,9 @@
 //! (xoshiro256++ seeded by SplitMix64) and the sampling on top of it is danso's own; tests pin the
 //! first outputs of both.
 
+use std::hash::Hasher;
+
+use fnv::FnvHasher;
 use rand_core::{Rng as _, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 
@@ -31,11 +34,9 @@ impl Rng {
     pub fn split(&self, label: &str) -> Rng {
         // FNV-1a over the label, then two SplitMix64 finalisers so that neighbouring seeds and
         // labels give unrelated streams.
-        let mut hash = 0xcbf2_9ce4_8422_2325_u64;
-        for byte in label.bytes() {
-            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
-        }
-        Rng::new(mix(mix(self.seed).wrapping_add(hash)))
+        let mut hasher = FnvHasher::default();
+        hasher.write(label.as_bytes());
+        Rng::new(mix(mix(self.seed).wrapping_add(hasher.finish())))
     }
 
     /// The next 64 random bits.

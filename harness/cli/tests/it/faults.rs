@@ -413,8 +413,8 @@ fn gap(seen: &Seen<'_>) -> Result<(), String> {
 #[test]
 fn the_manual_lists_every_fault() {
     let row = |nemesis: &&Nemesis| {
-        let own = nemesis.args().iter().filter(|(name, _)| *name != "nodes");
-        let own: Vec<_> = own.map(|(name, _)| format!("`{name}`")).collect();
+        let own = nemesis.args().iter().filter(|arg| arg.name != "nodes");
+        let own: Vec<_> = own.map(|arg| format!("`{}`", arg.name)).collect();
         format!("| `{}` | {} | {} |", nemesis.kind(), nemesis.about(), own.join(", "))
     };
     let expected: Vec<String> = NEMESES.iter().map(row).collect();

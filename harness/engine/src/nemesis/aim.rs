@@ -11,13 +11,14 @@ use crate::need::Need;
 /// and how many members may lose their disk is decided when they are drawn. These stay as they are.
 pub fn aim(fault: &mut Fault, role: &Nodes, otherwise: NodeId) -> bool {
     let Value::Map(args) = &mut fault.args else { return false };
-    let leaves = args.get("change").and_then(Value::str) == Some("leave");
+    let Some(nemesis) = find(&fault.kind) else { return false };
+    let leaves = nemesis.current_names(args).get("mode").and_then(Value::str) == Some("leave");
     let fixed = |need: &Need| match need {
         Need::Link(_) => true,
         Need::Hook(_) => !leaves,
         _ => false,
     };
-    if find(&fault.kind).is_none_or(|nemesis| nemesis.needs(args).iter().any(fixed)) {
+    if nemesis.needs(args).iter().any(fixed) {
         return false;
     }
     args.remove(WITHOUT_LEADER);

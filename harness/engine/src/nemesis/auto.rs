@@ -21,7 +21,7 @@ use self::sequence::Sequence;
 use self::times::{Range, Times, between};
 use super::arrange::{LONG_BREATH, WITHOUT_LEADER, Way, in_storm, in_the_way};
 use super::style::Style;
-use super::{DrawContext, Impairs, Nemesis, quorum};
+use super::{DrawContext, DrawError, Impairs, Nemesis, quorum};
 use crate::need::Need;
 
 /// A shorter load has no time for faults.
@@ -41,6 +41,15 @@ const PRINCIPAL: [&str; 4] = ["partition", "kill", "pause", "power-failure"];
 /// # Errors
 /// If a kind cannot be drawn for this cluster.
 pub fn auto(
+    kinds: &[&'static Nemesis],
+    style: &Style,
+    context: &DrawContext<'_>,
+    rng: &mut Rng,
+) -> Result<Schedule, DrawError> {
+    draw_schedule(kinds, style, context, rng).map_err(DrawError::Schedule)
+}
+
+fn draw_schedule(
     kinds: &[&'static Nemesis],
     style: &Style,
     context: &DrawContext<'_>,

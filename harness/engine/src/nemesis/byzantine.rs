@@ -9,18 +9,18 @@ use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::choices::Choices;
-use super::{Nemesis, select::NODES};
+use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 
-const ACTS: [&str; 3] = ["equivocate", "replay", "withhold"];
+const MODES: [&str; 3] = ["equivocate", "replay", "withhold"];
 
 /// See the [module](self).
 pub(super) static BYZANTINE: Nemesis = Nemesis {
     needs: |args| {
-        let asked = |act: &&str| args.get("act").is_none_or(|given| given.str() == Some(*act));
-        let acts = ACTS.into_iter().filter(asked).map(Need::Hook);
-        acts.chain([Need::Hook("behave"), Need::Processes]).collect()
+        let asked = |mode: &&str| args.get("mode").is_none_or(|given| given.str() == Some(*mode));
+        let modes = MODES.into_iter().filter(asked).map(Need::Hook);
+        modes.chain([Need::Hook("behave"), Need::Processes]).collect()
     },
     // Few systems are expected to tolerate it.
     chosen_by_auto: false,
@@ -28,7 +28,13 @@ pub(super) static BYZANTINE: Nemesis = Nemesis {
     ..Nemesis::new(
         "byzantine",
         "makes nodes malicious: they contradict themselves, repeat old messages or withhold some",
-        &[NODES, ("act", "equivocate, replay or withhold (default: drawn)")],
+        &[
+            NODES.computed("the last nodes: fewer than a third, at least one"),
+            Arg::new("mode", ArgKind::Word(&MODES), "what the nodes do")
+                .aliases(&["act"])
+                .computed("random")
+                .example(r#""equivocate""#),
+        ],
         read,
     )
 };
@@ -42,13 +48,13 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
         let tolerated = (args.members.len().saturating_sub(1) / 3).max(1);
         args.nodes = Nodes::These(args.members.iter().rev().take(tolerated).copied().collect());
     }
-    let act = args.word("act", &ACTS, |rng| ACTS[rng.below(3) as usize])?;
-    inject(move |cluster, nodes| begin(cluster, nodes, act))
+    let mode = args.word("mode", &MODES, |rng| MODES[rng.below(3) as usize])?;
+    inject(move |cluster, nodes| begin(cluster, nodes, mode))
 }
 
-async fn begin(cluster: Arc<Cluster>, nodes: Vec<NodeId>, act: &str) -> Result<Active, String> {
+async fn begin(cluster: Arc<Cluster>, nodes: Vec<NodeId>, mode: &str) -> Result<Active, String> {
     for node in &nodes {
-        if let Err(error) = cluster.hook(act, *node).await {
+        if let Err(error) = cluster.hook(mode, *node).await {
             tracing::warn!(%error, "it stays honest");
         }
     }

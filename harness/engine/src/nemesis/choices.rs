@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use danso_vocab::{Fault, NodeId, Nodes, Rng, Value};
+use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::DrawContext;
 use super::args::{Args, percent, time};
@@ -67,9 +67,9 @@ impl<'a> Choices<'a> {
         }
     }
 
-    /// The fault that was read.
-    pub(super) fn fault(self, kind: &'static str) -> Fault {
-        Fault { kind: kind.into(), nodes: self.nodes, args: Value::Map(self.kept) }
+    /// The nodes and the complete arguments that were read.
+    pub(super) fn finish(self) -> (Nodes, BTreeMap<String, Value>) {
+        (self.nodes, self.kept)
     }
 
     /// Selects the nodes that the argument `nodes` describes.

@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use super::active::{Active, Effect, inject};
 use super::args::{duration, time};
 use super::choices::Choices;
-use super::{Impairs, Nemesis, select::NODES};
+use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::clock::{Layer, Skew, inside::Seen};
 use crate::cluster::Cluster;
 use crate::need::Need;
@@ -30,15 +30,32 @@ pub(super) static CLOCK: Nemesis = Nemesis {
         "changes the clocks of nodes, not the host's",
         &[
             NODES,
-            (
-                "mode",
-                "bump, jump-back, strobe, drift, freeze, slew (gradually) or reset (default: random)",
-            ),
-            ("by", "how far, as in \"-90s\" or \"2d\" (default: random, 11ms to 5min either way)"),
-            ("rate", "drift: how fast the clock runs, as in \"1.1\" (default: random, 0.5 to 2)"),
-            ("period", "strobe: from one jump to the next (default: random, 1ms to 1s)"),
-            ("over", "slew: how long it takes (default: twice by)"),
-            ("monotonic", "drift, freeze: the monotonic clocks too (default: false)"),
+            Arg::new("mode", ArgKind::Word(&MODES), "how the clock changes (slew: gradually)")
+                .computed("random")
+                .example(r#""bump""#),
+            Arg::new("by", ArgKind::SignedDuration, "the offset")
+                .computed("random, 11ms to 5min either way")
+                .example(r#""-90s""#),
+            Arg::new("rate", ArgKind::Factor, "with mode drift: the speed of the clock")
+                .computed("random, 0.5 to 2")
+                .example(r#""1.1""#),
+            Arg::new(
+                "period",
+                ArgKind::Duration,
+                "with mode strobe: the time from one jump to the next",
+            )
+            .computed("random, 1ms to 1s")
+            .example(r#""100ms""#),
+            Arg::new("over", ArgKind::Duration, "with mode slew: how long the change takes")
+                .computed("twice the offset")
+                .example(r#""15m""#),
+            Arg::new(
+                "monotonic",
+                ArgKind::Boolean,
+                "with mode drift or freeze: change the monotonic clocks too",
+            )
+            .default("false")
+            .example("true"),
         ],
         |args| {
             let skew = read(args)?;

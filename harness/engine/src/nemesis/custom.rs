@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
-use super::Nemesis;
 use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
+use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::Cluster;
 use crate::{names, shell};
 
 /// How long a command may take by default.
-const PATIENCE: Duration = Duration::from_secs(10);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The arguments that are shell commands.
 const COMMANDS: [&str; 3] = ["inject", "heal", "check"];
@@ -29,16 +29,28 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
         "custom",
         "runs the user's own commands to inject and to heal",
         &[
-            (
-                "nodes",
-                "a node selector (default: one); the commands find them in $DANSO_NODES; \
-                 \"none\" if they hit something else",
-            ),
-            ("inject", "the shell command that does it"),
-            ("heal", "the shell command that undoes it; must do no harm if run twice"),
-            ("check", "a shell command that succeeds while it is in force (default: none)"),
-            ("name", "its name in reports (default: the NAME of [faults.NAME], or custom)"),
-            ("patience", "how long each may take (default: 10s)"),
+            Arg::new("nodes", ArgKind::Selector, "the nodes in $DANSO_NODES, or \"none\"")
+                .default(r#""one""#)
+                .example(r#""minority""#),
+            Arg::new("inject", ArgKind::Text, "the shell command that injects the fault")
+                .required()
+                .example(r#""touch /tmp/fault""#),
+            Arg::new("heal", ArgKind::Text, "the shell command that heals it; must be idempotent")
+                .required()
+                .example(r#""rm -f /tmp/fault""#),
+            Arg::new(
+                "check",
+                ArgKind::Text,
+                "a shell command that succeeds while the fault is active",
+            )
+            .example(r#""test -e /tmp/fault""#),
+            Arg::new("name", ArgKind::Text, "its name in reports")
+                .computed("the NAME of [faults.NAME], or custom")
+                .example(r#""failover""#),
+            Arg::new("timeout", ArgKind::Duration, "how long each command may take")
+                .aliases(&["patience"])
+                .default(r#""10s""#)
+                .example(r#""30s""#),
         ],
         read,
     )
@@ -54,12 +66,12 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let start = command(args, "inject")?.ok_or_else(|| missing("inject"))?;
     let heal = command(args, "heal")?.ok_or_else(|| missing("heal"))?;
     let check = command(args, "check")?;
-    let patience = args.time("patience", |_| PATIENCE)?;
+    let timeout = args.time("timeout", |_| DEFAULT_TIMEOUT)?;
     if let Some(name) = args.args.get("name") {
         name.str().ok_or_else(|| format!("name = {name} is not a text"))?;
         args.keep("name", name.clone());
     }
-    inject(move |cluster, nodes| run(Shell { cluster, nodes, patience }, [start, heal], check))
+    inject(move |cluster, nodes| run(Shell { cluster, nodes, timeout }, [start, heal], check))
 }
 
 /// Fills in those names in the commands of a custom fault that have a `value`.
@@ -87,14 +99,14 @@ fn command(args: &mut Choices<'_>, name: &str) -> Result<Option<String>, String>
 struct Shell {
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl Shell {
     async fn run(&self, name: &str, command: &str) -> Result<String, String> {
         let names: Vec<_> = self.nodes.iter().map(NodeId::to_string).collect();
         let env = [("DANSO_NODES".to_owned(), names.join(" "))];
-        let work = Box::pin(shell::run(command, &env, None, self.patience));
+        let work = Box::pin(shell::run(command, &env, None, self.timeout));
         let done = self.cluster.for_nodes(&self.nodes, work).await;
         done.map_err(|error| format!("{name}: {error}"))
     }

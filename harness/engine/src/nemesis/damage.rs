@@ -11,18 +11,18 @@ use super::choices::Choices;
 use super::ends::{all_down, revive};
 use super::outage::Outage;
 use super::storage::FILES;
-use super::{Arg, Nemesis};
+use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
 use crate::disk::offline::{self, Flip};
 use crate::need::Need;
 
 /// The argument for the nodes whose files are damaged.
 pub(super) const NODES: Arg =
-    ("nodes", "a node selector (default: one); at most a minority, unless guard says otherwise");
-const GUARD: Arg = (
-    "guard",
-    "minority (default): no more nodes than that; chunks: any nodes, but never the same 64 KiB of the same file on a majority; none",
-);
+    Arg::new("nodes", ArgKind::Selector, "the nodes to affect, as many as guard allows")
+        .default(r#""one""#)
+        .example(r#""minority""#);
+const GUARDS: &[&str] = &["minority", "chunks", "none"];
+const GUARD: Arg = Arg::new("guard", ArgKind::Word(GUARDS), "the limit of the damage (chunks: any nodes, but never the same 64 KiB of a file on a majority)").default(r#""minority""#).example(r#""chunks""#);
 
 /// Flipped bits.
 pub(super) static FLIP: Nemesis = damaging(
@@ -32,11 +32,20 @@ pub(super) static FLIP: Nemesis = damaging(
         NODES,
         FILES,
         GUARD,
-        ("count", "bits for each node (default: 1)"),
-        (
+        Arg::new(
+            "count",
+            ArgKind::Integer { min: 1, max: 1_000_000 },
+            "the number of bits on each node",
+        )
+        .default("1")
+        .example("8"),
+        Arg::new(
             "repair",
-            "true: healing flips back what has not been overwritten, which stops the node once more (default: false, it stays)",
-        ),
+            ArgKind::Boolean,
+            "when the fault heals, stop the node again and revert what was not overwritten",
+        )
+        .default("false")
+        .example("true"),
     ],
     |args| {
         let area = Area::read(args)?;
@@ -62,8 +71,20 @@ pub(super) static TRUNCATE: Nemesis = damaging(
         NODES,
         FILES,
         GUARD,
-        ("bytes", "how many, counted from the last that is not zero (default: random, 1 to 4096)"),
-        ("align", "1 (default), 512 or 4096: cut to a multiple of it"),
+        Arg::new(
+            "bytes",
+            ArgKind::Integer { min: 1, max: 1 << 40 },
+            "the bytes to remove, counted from the last that is not zero",
+        )
+        .computed("random, 1 to 4096")
+        .example("100"),
+        Arg::new(
+            "align",
+            ArgKind::Integer { min: 1, max: 4096 },
+            "truncate to a multiple of this: 1, 512 or 4096",
+        )
+        .default("1")
+        .example("512"),
     ],
     |args| {
         let area = Area::read(args)?;
@@ -135,7 +156,7 @@ struct Area {
 
 impl Area {
     fn read(args: &mut Choices<'_>) -> Result<Area, String> {
-        let guard = guard(args, &["minority", "chunks", "none"])?;
+        let guard = guard(args, GUARDS)?;
         let spread = (guard == "chunks").then_some(args.members.len() as u64);
         Ok(Area { files: args.files()?, spread })
     }

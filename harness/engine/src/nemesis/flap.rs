@@ -7,7 +7,7 @@ use danso_vocab::{NodeId, Value};
 use super::active::inject;
 use super::ends::working;
 use super::links::{DIRECTION, Reach, Shaped, WITH, one_way, pairs_of};
-use super::{Nemesis, packets::NODES};
+use super::{Arg, ArgKind, Nemesis, packets::NODES};
 use crate::need::Need;
 use crate::network::{Ability, Policy};
 
@@ -24,8 +24,12 @@ pub(super) static FLAP: Nemesis = Nemesis {
             NODES,
             WITH,
             DIRECTION,
-            ("down", "how long links stay cut (default: 20ms to 500ms)"),
-            ("up", "how long they stay up (default: as down)"),
+            Arg::new("down", ArgKind::Duration, "how long links stay cut")
+                .computed("random, 20ms to 500ms")
+                .example(r#""100ms""#),
+            Arg::new("up", ArgKind::Duration, "how long they stay up")
+                .computed("as long as down")
+                .example(r#""1s""#),
         ],
         |args| {
             let drawn = Duration::from_millis(args.rng.between(20, 500));

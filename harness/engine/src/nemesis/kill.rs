@@ -11,15 +11,23 @@ use super::active::{Active, Effect, Inject, inject};
 use super::args::Args;
 use super::choices::Choices;
 use super::ends::{How, all_down, let_up, not_kept_down, take_down};
-use super::{Arg, Nemesis, select::NODES};
+use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 
 /// How long a node may take to stop on request, by default.
 pub(super) const GRACE: Duration = Duration::from_secs(5);
 
-const RESTART: Arg = ("restart", "false: they stay down until the load is over (default: true)");
-const WIPE: Arg = ("wipe", "true: their disks are emptied while they are down (default: false)");
+const RESTART: Arg = Arg::new(
+    "restart",
+    ArgKind::Boolean,
+    "start them again when the fault heals, not after the load",
+)
+.default("true")
+.example("false");
+const WIPE: Arg = Arg::new("wipe", ArgKind::Boolean, "empty their disks while they are down")
+    .default("false")
+    .example("true");
 
 /// Nodes that end at once.
 pub(super) static KILL: Nemesis = Nemesis {
@@ -42,7 +50,9 @@ pub(super) static STOP: Nemesis = Nemesis {
             NODES,
             RESTART,
             WIPE,
-            ("grace", "how long they may take before they are killed (default: 5s)"),
+            Arg::new("grace", ArgKind::Duration, "how long they may take before they are killed")
+                .default(r#""5s""#)
+                .example(r#""1s""#),
         ],
         |args| read(args, |args| Ok(How::Stop(args.time("grace", |_| GRACE)?))),
     )

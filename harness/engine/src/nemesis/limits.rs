@@ -6,9 +6,10 @@ use std::sync::Arc;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
+use super::arg::MAX_INTEGER;
 use super::choices::Choices;
 use super::ends::revive;
-use super::{Nemesis, select::NODES};
+use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 use crate::process::{Bounded, LoweredLimit, open_files};
@@ -23,7 +24,17 @@ pub(super) static FILES: Nemesis = Nemesis {
     ..Nemesis::new(
         "limit-files",
         "limits how many files and connections nodes can open (EMFILE)",
-        &[NODES, ("most", "descriptors open at once (default: as many as the main process has)")],
+        &[
+            NODES,
+            Arg::new(
+                "max",
+                ArgKind::Integer { min: 0, max: MAX_INTEGER },
+                "the limit of open file descriptors",
+            )
+            .aliases(&["most"])
+            .computed("as many as the main process has open")
+            .example("32"),
+        ],
         |args| read(args, Bounded::Files, None),
     )
 };
@@ -35,32 +46,38 @@ pub(super) static FILE_SIZE: Nemesis = Nemesis {
     ..Nemesis::new(
         "limit-file-size",
         "limits how large files of nodes can grow (EFBIG, SIGXFSZ)",
-        &[NODES, ("most", "bytes in one file (default: 1048576)")],
+        &[
+            NODES,
+            Arg::new("max", ArgKind::Integer { min: 0, max: MAX_INTEGER }, "the limit in bytes")
+                .aliases(&["most"])
+                .default("1048576")
+                .example("4096"),
+        ],
         |args| read(args, Bounded::FileSize, Some(LARGEST)),
     )
 };
 
 fn read(args: &mut Choices<'_>, of: Bounded, default: Option<u64>) -> Result<Inject, String> {
-    let most = args.optional("most", 0..=i64::MAX as u64, default)?;
-    inject(move |cluster, nodes| lower(cluster, nodes, of, most))
+    let max = args.optional("max", 0..=MAX_INTEGER, default)?;
+    inject(move |cluster, nodes| lower(cluster, nodes, of, max))
 }
 
 async fn lower(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
     of: Bounded,
-    most: Option<u64>,
+    max: Option<u64>,
 ) -> Result<Active, String> {
     let (mut limits, mut seen) = (Vec::new(), Vec::new());
     for node in &nodes {
         let main = cluster.processes.pid(*node);
-        let most = most.or_else(|| main.and_then(open_files)).unwrap_or(LARGEST);
-        match cluster.tight.lower(&cluster.processes, *node, of, most) {
+        let max = max.or_else(|| main.and_then(open_files)).unwrap_or(LARGEST);
+        match cluster.tight.lower(&cluster.processes, *node, of, max) {
             Ok((limit, soft)) => {
                 limits.push(limit);
                 // If all processes had lower limits already, nothing was lowered.
-                if soft.iter().map(|(_, soft)| *soft).max() == Some(most) {
-                    seen.push(format!("{node}: at most {most} in {} processes", soft.len()));
+                if soft.iter().map(|(_, soft)| *soft).max() == Some(max) {
+                    seen.push(format!("{node}: at most {max} in {} processes", soft.len()));
                 }
             }
             Err(error) => {

@@ -9,16 +9,26 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, Inject, inject};
 use super::args::Args;
 use super::choices::Choices;
-use super::{Arg, idle};
+use super::{Arg, ArgKind, idle};
 use crate::cluster::{Cluster, Shape};
 use crate::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
 
+const PARTIES: &[&str] = &["peers", "clients", "all"];
+const DIRECTIONS: &[&str] = &["both", "in", "out"];
+
 /// The argument for the other ends.
 pub(super) const WITH: Arg =
-    ("with", "the other ends of the links it hits: peers (default), clients or all");
+    Arg::new("with", ArgKind::Word(PARTIES), "the other ends of the links")
+        .default(r#""peers""#)
+        .example(r#""clients""#);
 /// The argument for the direction.
-pub(super) const DIRECTION: Arg =
-    ("direction", "both (default), in (to the nodes) or out (from them)");
+pub(super) const DIRECTION: Arg = Arg::new(
+    "direction",
+    ArgKind::Word(DIRECTIONS),
+    "the direction of the traffic, as seen by the nodes",
+)
+.default(r#""both""#)
+.example(r#""in""#);
 
 /// A choice of links around nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,8 +41,8 @@ impl Reach {
     /// Reads the arguments.
     pub(super) fn parse(args: Args<'_>) -> Result<Reach, String> {
         Ok(Reach {
-            with: args.word("with", &["peers", "clients", "all"])?.unwrap_or("peers"),
-            direction: args.word("direction", &["both", "in", "out"])?.unwrap_or("both"),
+            with: args.word("with", PARTIES)?.unwrap_or("peers"),
+            direction: args.word("direction", DIRECTIONS)?.unwrap_or("both"),
         })
     }
 

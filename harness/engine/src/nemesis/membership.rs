@@ -6,17 +6,17 @@ use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
 use super::ends::{How, all_down, let_up, take_down};
-use super::{Nemesis, select::NODES};
+use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 
-const CHANGES: [&str; 2] = ["leave", "replace"];
+const MODES: [&str; 2] = ["leave", "replace"];
 
 /// See the [module](self).
 pub(super) static MEMBERSHIP: Nemesis = Nemesis {
     needs: |args| {
         let mut needs = vec![Need::Processes, Need::Hook("leave"), Need::Hook("join")];
-        if args.get("change").and_then(Value::str) != Some("leave") {
+        if args.get("mode").and_then(Value::str) != Some("leave") {
             // It empties the node's folder.
             needs.push(Need::Here);
         }
@@ -25,13 +25,10 @@ pub(super) static MEMBERSHIP: Nemesis = Nemesis {
     ..Nemesis::new(
         "membership",
         "removes nodes from the cluster and adds them again, or replaces them with empty ones",
-        &[
-            NODES,
-            ("change", "leave (joins again at the end) or replace (joins with an emptied disk)"),
-        ],
+        &[NODES, Arg::new("mode", ArgKind::Word(&MODES), "leave: the node joins again when the fault heals; replace: it joins with an empty disk").aliases(&["change"]).computed("random").example(r#""leave""#)],
         |args| {
-            let drawn = CHANGES[args.rng.below(2) as usize];
-            let replace = args.word("change", &CHANGES, |_| drawn)? == "replace";
+            let drawn = MODES[args.rng.below(2) as usize];
+            let replace = args.word("mode", &MODES, |_| drawn)? == "replace";
             inject(move |cluster, nodes| leave(cluster, nodes, replace))
         },
     )

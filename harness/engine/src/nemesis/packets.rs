@@ -4,20 +4,34 @@
 
 use std::time::Duration;
 
-use danso_vocab::Value;
+use danso_vocab::{Rng, Value};
 
 use super::args::{Args, percent};
 use super::choices::Choices;
 use super::links::{DIRECTION, WITH, apply, one_way};
-use super::{Arg, Impairs, Nemesis};
+use super::{Arg, ArgKind, Impairs, Nemesis};
 use crate::need::{Need, Packets};
 use crate::network::{Ability, Block, Chance, Delay, Distribution, Http, HttpFault, Policy};
 
 /// The argument for the nodes whose links are affected.
-pub(super) const NODES: Arg = ("nodes", "whose links: a node selector (default: one)");
-const SHARE: Arg = ("share", "of how many packets, as in \"20%\"");
+pub(super) const NODES: Arg =
+    Arg::new("nodes", ArgKind::Selector, "the nodes whose links are affected")
+        .default(r#""one""#)
+        .example(r#""minority""#);
 const CORRELATION: Arg =
-    ("correlation", "how much each packet fares like the one before, as in \"25%\" (default: 0%)");
+    Arg::new("correlation", ArgKind::Percent, "how much each packet depends on the one before it")
+        .default(r#""0%""#)
+        .example(r#""25%""#);
+
+const DISTRIBUTIONS: &[&str] = &["uniform", "normal", "pareto"];
+const HTTP_MODES: &[&str] = &["status", "delay", "truncate"];
+
+/// The argument `share`, with a description of its default.
+const fn share(default: &'static str) -> Arg {
+    Arg::new("share", ArgKind::Percent, "the share of the packets to affect")
+        .computed(default)
+        .example(r#""20%""#)
+}
 
 /// Delay.
 pub(super) static DELAY: Nemesis = Nemesis {
@@ -30,9 +44,19 @@ pub(super) static DELAY: Nemesis = Nemesis {
             NODES,
             WITH,
             DIRECTION,
-            ("by", "the mean (default: random, 5ms to 300ms)"),
-            ("jitter", "the jitter (default: a fifth of the mean)"),
-            ("distribution", "uniform, normal or pareto (default: normal)"),
+            Arg::new("by", ArgKind::Duration, "the mean delay")
+                .computed("random, 5ms to 300ms")
+                .example(r#""50ms""#),
+            Arg::new("jitter", ArgKind::Duration, "the variation of the delay")
+                .computed("a fifth of the mean")
+                .example(r#""10ms""#),
+            Arg::new(
+                "distribution",
+                ArgKind::Word(DISTRIBUTIONS),
+                "the distribution of the jitter",
+            )
+            .default(r#""normal""#)
+            .example(r#""pareto""#),
         ],
         |args| {
             // Small delays are as likely as large ones: 5 ms times 1 to 60, on a logarithmic
@@ -40,8 +64,7 @@ pub(super) static DELAY: Nemesis = Nemesis {
             let mean =
                 args.time("by", |rng| Duration::from_millis((5 << rng.below(6)) + rng.below(140)))?;
             let jitter = args.time("jitter", |_| mean / 5)?;
-            let shapes = ["uniform", "normal", "pareto"];
-            let distribution = match args.word("distribution", &shapes, |_| "normal")? {
+            let distribution = match args.word("distribution", DISTRIBUTIONS, |_| "normal")? {
                 "uniform" => Distribution::Uniform,
                 "pareto" => Distribution::Pareto,
                 _ => Distribution::Normal,
@@ -62,7 +85,7 @@ pub(super) static LOSS: Nemesis = Nemesis {
     ..Nemesis::new(
         "loss",
         "loses a share of the packets",
-        &[NODES, WITH, DIRECTION, SHARE, CORRELATION],
+        &[NODES, WITH, DIRECTION, share("random, 5% to 40%"), CORRELATION],
         |args| {
             let loss = chance(args, 500, 4_000)?;
             apply(args, Policy { loss, ..Policy::default() })
@@ -77,7 +100,7 @@ pub(super) static DUPLICATE: Nemesis = Nemesis {
     ..Nemesis::new(
         "duplicate",
         "delivers a share of the packets twice",
-        &[NODES, WITH, DIRECTION, SHARE, CORRELATION],
+        &[NODES, WITH, DIRECTION, share("random, 10% to 60%"), CORRELATION],
         |args| {
             let duplicate = chance(args, 1_000, 6_000)?;
             apply(args, Policy { duplicate, ..Policy::default() })
@@ -96,9 +119,11 @@ pub(super) static REORDER: Nemesis = Nemesis {
             NODES,
             WITH,
             DIRECTION,
-            SHARE,
+            share("random, 10% to 50%"),
             CORRELATION,
-            ("by", "the delay of the others (default: 10ms)"),
+            Arg::new("by", ArgKind::Duration, "the delay of the other packets")
+                .default(r#""10ms""#)
+                .example(r#""30ms""#),
         ],
         |args| {
             let reorder = chance(args, 1_000, 5_000)?;
@@ -113,25 +138,32 @@ pub(super) static REORDER: Nemesis = Nemesis {
 pub(super) static CORRUPT: Nemesis = Nemesis {
     needs: |args| {
         // Invalid arguments are rejected when the fault is drawn.
-        let believable = matches!(args.flag("believably"), Ok(true));
-        let more = believable.then_some(Need::There(Packets::Believable));
+        let fix_checksum = matches!(args.flag("fix-checksum"), Ok(true));
+        let more = fix_checksum.then_some(Need::There(Packets::Believable));
         changing(args, Ability::Corrupt).into_iter().chain(more).collect()
     },
     impairs: |_| Impairs::Nothing,
     ..Nemesis::new(
         "corrupt",
-        "flips a bit in a share of the packets; checksums reveal it, unless believably = true",
+        "flips a bit in a share of the packets; checksums reveal it, unless fix-checksum = true",
         &[
             NODES,
             WITH,
             DIRECTION,
-            SHARE,
+            share("random, 5% to 30%"),
             CORRELATION,
-            ("believably", "true: with checksums that fit, which no TCP survives (default: false)"),
+            Arg::new(
+                "fix-checksum",
+                ArgKind::Boolean,
+                "recompute checksums, so that applications receive the corrupt data",
+            )
+            .aliases(&["believably"])
+            .default("false")
+            .example("true"),
         ],
         |args| {
             let corrupt = chance(args, 500, 3_000)?;
-            let fix_checksum = args.flag("believably")?;
+            let fix_checksum = args.flag("fix-checksum")?;
             apply(args, Policy { corrupt, fix_checksum, ..Policy::default() })
         },
     )
@@ -144,7 +176,14 @@ pub(super) static BANDWIDTH: Nemesis = Nemesis {
     ..Nemesis::new(
         "bandwidth",
         "limits the bandwidth",
-        &[NODES, WITH, DIRECTION, ("rate", "as in \"1mbit\" (default: 64kbit to 2mbit)")],
+        &[
+            NODES,
+            WITH,
+            DIRECTION,
+            Arg::new("rate", ArgKind::Bandwidth, "the limit per second")
+                .computed("random, 64kbit to 2mbit")
+                .example(r#""1mbit""#),
+        ],
         |args| {
             let (bits, text) = match args.args.bits("rate")? {
                 Some(bits) => (bits, format!("{bits}bit")),
@@ -169,11 +208,18 @@ pub(super) static BLACKHOLE: Nemesis = Nemesis {
             NODES,
             WITH,
             DIRECTION,
-            ("longest", "bytes of IP packet that still pass (default: 100 to 400)"),
+            Arg::new(
+                "mtu",
+                ArgKind::Integer { min: 68, max: 65_535 },
+                "the longest IP packet that passes, in bytes",
+            )
+            .aliases(&["longest"])
+            .computed("random, 100 to 400")
+            .example("576"),
         ],
         |args| {
-            let longest = args.number("longest", 68..=65_535, |rng| rng.between(100, 400))?;
-            apply(args, Policy { longest: Some(longest as u32), ..Policy::default() })
+            let mtu = args.number("mtu", 68..=65_535, |rng| rng.between(100, 400))?;
+            apply(args, Policy { longest: Some(mtu as u32), ..Policy::default() })
         },
     )
 };
@@ -184,7 +230,7 @@ pub(super) static RESET: Nemesis = Nemesis {
     ..Nemesis::new(
         "reset",
         "answers a share of the TCP segments with a reset to both ends",
-        &[NODES, WITH, DIRECTION, SHARE],
+        &[NODES, WITH, DIRECTION, share("random, 1% to 30%")],
         |args| {
             let reset = chance(args, 100, 3_000)?;
             apply(args, Policy { reset, ..Policy::default() })
@@ -215,7 +261,12 @@ pub(super) static SLOW_CLOSE: Nemesis = Nemesis {
     ..Nemesis::new(
         "slow-close",
         "delivers the ends of connections late: peers of a dead node keep half-open connections",
-        &[NODES, WITH, DIRECTION, ("by", "how late (default: 2s)")],
+        &[
+            NODES,
+            WITH,
+            DIRECTION,
+            Arg::new("by", ArgKind::Duration, "the delay").default(r#""2s""#).example(r#""5s""#),
+        ],
         |args| {
             let linger = args.time("by", |_| Duration::from_secs(2))?;
             apply(args, Policy { linger, ..Policy::default() })
@@ -236,17 +287,34 @@ pub(super) static HTTP: Nemesis = Nemesis {
             NODES,
             WITH,
             DIRECTION,
-            ("share", "of how many responses, as in \"20%\" (default: random)"),
-            ("mishap", "status, delay or truncate (default: a random one)"),
-            ("status", "with status: which (default: 503)"),
-            ("by", "with delay: how late (default: 300ms)"),
-            ("bytes", "with truncate: what is left of the body (default: 1)"),
+            Arg { about: "the share of the responses to affect", ..share("random, 10% to 50%") },
+            Arg::new("mode", ArgKind::Word(HTTP_MODES), "how responses are changed")
+                .aliases(&["mishap"])
+                .computed("random")
+                .example(r#""status""#),
+            Arg::new(
+                "status",
+                ArgKind::Integer { min: 200, max: 599 },
+                "with mode status: the status code",
+            )
+            .default("503")
+            .example("500"),
+            Arg::new("by", ArgKind::Duration, "with mode delay: the delay")
+                .default(r#""300ms""#)
+                .example(r#""1s""#),
+            Arg::new(
+                "bytes",
+                ArgKind::Integer { min: 0, max: 1 << 30 },
+                "with mode truncate: the bytes of the body that are left",
+            )
+            .default("1")
+            .example("10"),
         ],
         |args| {
             let drawn = percent(args.rng.between(1_000, 5_000));
             let share = args.exact_share("share", drawn)?;
-            let kinds = ["status", "delay", "truncate"];
-            let fault = match args.word("mishap", &kinds, |rng| kinds[rng.below(3) as usize])? {
+            let any = |rng: &mut Rng| HTTP_MODES[rng.below(3) as usize];
+            let fault = match args.word("mode", HTTP_MODES, any)? {
                 "status" => HttpFault::Status(args.number("status", 200..=599, |_| 503)? as u16),
                 "truncate" => HttpFault::Truncate(args.number("bytes", 0..=1 << 30, |_| 1)? as u32),
                 _ => HttpFault::Delay(args.time("by", |_| Duration::from_millis(300))?),

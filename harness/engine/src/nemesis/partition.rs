@@ -6,9 +6,9 @@ use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
 use super::choices::Choices;
-use super::links::{Reach, Shaped, one_way, pairs_of};
+use super::links::{DIRECTION, Reach, Shaped, WITH, one_way, pairs_of};
 use super::select::{node, select};
-use super::{DrawContext, Impairs, Nemesis};
+use super::{Arg, ArgDefault, ArgKind, DrawContext, Impairs, Nemesis};
 use crate::need::Need;
 use crate::network::{Ability, Block, Link, Party, Policy};
 
@@ -31,26 +31,38 @@ pub(super) static PARTITION: Nemesis = Nemesis {
         "partition",
         "cuts links between nodes, both directions or one",
         &[
-            (
-                "shape",
-                "one, halves, random-halves, majority, majorities-ring, minority-third, bridge, primaries, one-way, groups, links (default: a random one)",
-            ),
-            (
+            Arg::new("shape", ArgKind::Word(SHAPES), "which links are cut")
+                .computed("random")
+                .example(r#""halves""#),
+            Arg::new(
                 "nodes",
-                "who is cut off, or is the bridge: a node selector, for one, one-way and bridge",
-            ),
-            ("direction", "both, in (they receive nothing) or out (they reach no node)"),
-            (
-                "with",
-                "peers (default), clients or all: from whom the nodes are cut off, for one, one-way and primaries",
-            ),
-            ("mode", "drop (default: silently), reject (senders get an error) or hold"),
-            ("groups", "who can still talk, as in [[\"n1\", \"n2\"], [\"n3\"]]"),
-            ("links", "directed links to cut, as in [[\"n1\", \"n2\"]]"),
+                ArgKind::Selector,
+                "with shape one, one-way or bridge: the isolated nodes, or the bridge",
+            )
+            .computed("one")
+            .example(r#""minority""#),
+            Arg { default: ArgDefault::Computed("both; for one-way, in or out"), ..DIRECTION },
+            Arg {
+                about: "with shape one, one-way or primaries: what the nodes are cut off from",
+                ..WITH
+            },
+            Arg::new(
+                "mode",
+                ArgKind::Word(MODES),
+                "what happens to packets (reject: the sender gets an error)",
+            )
+            .default(r#""drop""#)
+            .example(r#""reject""#),
+            Arg::new("groups", ArgKind::NodeLists, "the groups whose nodes still reach each other")
+                .example(r#"[["n1", "n2"], ["n3"]]"#),
+            Arg::new("links", ArgKind::NodeLists, "the directed links to cut")
+                .example(r#"[["n1", "n2"]]"#),
         ],
         read,
     )
 };
+
+const MODES: &[&str] = &["drop", "reject", "hold"];
 
 const SHAPES: &[&str] = &[
     "one",
@@ -101,7 +113,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
         Cut::Around(reach) => reach.keep(args),
         Cut::Bridged => {}
     }
-    let block = match args.word("mode", &["drop", "reject", "hold"], |_| "drop")? {
+    let block = match args.word("mode", MODES, |_| "drop")? {
         "reject" => Block::Reject,
         "hold" => Block::Hold,
         _ => Block::Drop,

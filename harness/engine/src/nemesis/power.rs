@@ -11,20 +11,26 @@ use super::args::Args;
 use super::choices::Choices;
 use super::ends::{all_down, not_kept_down};
 use super::outage::{Outage, loss_words, off, tally_words};
-use super::storage::{lift, put};
-use super::{Arg, Nemesis, select::NODES};
+use super::storage::{FILES, SHARE, lift, put};
+use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::disk::{Harm, Keep, Loss, Op, Rule, Way};
 use crate::need::Need;
 
-const KEEP: Arg = (
+const KEEP: Arg = Arg::new(
     "keep",
-    "the chance of each unsynced page to have reached the disk anyway (default: 0%, all is lost)",
-);
-const TORN: Arg = (
+    ArgKind::Percent,
+    "the chance that an unsynced page has reached the disk anyway",
+)
+.default(r#""0%""#)
+.example(r#""50%""#);
+const TORN: Arg = Arg::new(
     "torn",
-    "true: each sector of 512 bytes has that chance independently, so pages may be torn (default: false)",
-);
+    ArgKind::Boolean,
+    "apply keep to each sector of 512 bytes, so that pages may be torn",
+)
+.default("false")
+.example("true");
 
 /// See the [module](self).
 pub(super) static POWER_FAILURE: Nemesis = Nemesis {
@@ -45,11 +51,13 @@ pub(super) static POWER_FAILURE: Nemesis = Nemesis {
             NODES,
             KEEP,
             TORN,
-            (
+            Arg::new(
                 "disk",
-                "what nodes' disks are: \"fuse\", \"loop\" (ext4 on a loop device: root only, \
-                 keeps nothing by chance) or \"auto\" (default: fuse where available)",
-            ),
+                ArgKind::Word(&["auto", "fuse", "loop"]),
+                "the kind of disk (auto prefers FUSE; loop is ext4, needs root and excludes keep)",
+            )
+            .default(r#""auto""#)
+            .example(r#""fuse""#),
         ],
         |args| {
             let (keep, rng) = survival(args)?;
@@ -75,13 +83,7 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
     ..Nemesis::new(
         "fsync-lie",
         "makes disks acknowledge syncs they have not done; then the power fails",
-        &[
-            NODES,
-            ("share", "of how many syncs, as in \"50%\" (default: 100%)"),
-            ("files", "patterns of names or paths: whose syncs (default: all)"),
-            KEEP,
-            TORN,
-        ],
+        &[NODES, Arg { about: "the share of the syncs to skip", ..SHARE }, FILES, KEEP, TORN],
         |args| {
             let (keep, rng) = survival(args)?;
             let chance = (args.share("share", 1.0)? * 1e6).round() as u64;

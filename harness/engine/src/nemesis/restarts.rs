@@ -12,11 +12,13 @@ use super::args::{duration, time};
 use super::choices::Choices;
 use super::ends::{How, Over, end, let_up, start, start_unless, take_down, task};
 use super::kill::GRACE;
-use super::{Nemesis, select::NODES};
+use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 
 /// How long a restarted node may take to become ready before the next is restarted anyway.
 const SERVES: Duration = Duration::from_secs(15);
+
+const MODES: &[&str] = &["stop", "kill"];
 
 /// Restarts nodes one after the other.
 pub(super) static ROLLING: Nemesis = Nemesis {
@@ -25,17 +27,23 @@ pub(super) static ROLLING: Nemesis = Nemesis {
         "restart-rolling",
         "restarts nodes one after the other, each when the last one serves",
         &[
-            ("nodes", "a node selector (default: all)"),
-            ("how", "stop (SIGTERM, the default) or kill"),
-            ("rest", "between one that serves again and the next (default: 100ms)"),
+            Arg { default: ArgDefault::Value(r#""all""#), ..NODES },
+            Arg::new("mode", ArgKind::Word(MODES), "how nodes are ended (SIGTERM or SIGKILL)")
+                .aliases(&["how"])
+                .default(r#""stop""#)
+                .example(r#""kill""#),
+            Arg::new("interval", ArgKind::Duration, "the pause after a node is ready again")
+                .aliases(&["rest"])
+                .default(r#""100ms""#)
+                .example(r#""1s""#),
         ],
         |args| {
-            let how = match args.word("how", &["stop", "kill"], |_| "stop")? {
+            let how = match args.word("mode", MODES, |_| "stop")? {
                 "kill" => How::Kill,
                 _ => How::Stop(GRACE),
             };
-            let rest = args.time("rest", |_| Duration::from_millis(100))?;
-            task(move |cluster, nodes, over| roll(cluster, nodes, over, how, rest))
+            let interval = args.time("interval", |_| Duration::from_millis(100))?;
+            task(move |cluster, nodes, over| roll(cluster, nodes, over, how, interval))
         },
     )
 };
@@ -44,7 +52,12 @@ pub(super) static ROLLING: Nemesis = Nemesis {
 pub(super) static CRASH_LOOP: Nemesis = Nemesis::new(
     "crash-loop",
     "kills nodes repeatedly and restarts them at once",
-    &[NODES, ("period", "from kill to kill (default: 500ms to 2s)")],
+    &[
+        NODES,
+        Arg::new("period", ArgKind::Duration, "the time from one kill to the next")
+            .computed("random, 500ms to 2s")
+            .example(r#""1s""#),
+    ],
     |args| {
         let drawn = Duration::from_millis(args.rng.between(500, 2_000));
         let period = args.time("period", |_| drawn)?;
@@ -61,8 +74,17 @@ pub(super) static ON_START: Nemesis = Nemesis::new(
     "kills nodes, and again a moment after each start",
     &[
         NODES,
-        ("times", "how often they are started and killed (default: 1 to 4)"),
-        ("within", "each time after a random moment of at most this (default: 500ms)"),
+        Arg::new(
+            "count",
+            ArgKind::Integer { min: 1, max: 100 },
+            "how often they are started and killed",
+        )
+        .aliases(&["times"])
+        .computed("random, 1 to 4")
+        .example("3"),
+        Arg::new("within", ArgKind::Duration, "the longest time from a start to its kill")
+            .default(r#""500ms""#)
+            .example(r#""100ms""#),
     ],
     |args| {
         let after = moments(args)?;
@@ -74,11 +96,17 @@ pub(super) static ON_START: Nemesis = Nemesis::new(
 pub(super) static SLOW: Nemesis = Nemesis::new(
     "slow-start",
     "kills nodes and delays their restart",
-    &[NODES, ("takes", "how long until the program is started (default: 1s to 5s)")],
+    &[
+        NODES,
+        Arg::new("restart-delay", ArgKind::Duration, "the time until the program is started")
+            .aliases(&["takes"])
+            .computed("random, 1s to 5s")
+            .example(r#""3s""#),
+    ],
     |args| {
         let drawn = Duration::from_millis(args.rng.between(1_000, 5_000));
-        let takes = args.time("takes", |_| drawn)?;
-        inject(move |cluster, nodes| start_late(cluster, nodes, takes))
+        let delay = args.time("restart-delay", |_| drawn)?;
+        inject(move |cluster, nodes| start_late(cluster, nodes, delay))
     },
 );
 
@@ -89,7 +117,7 @@ fn moments(args: &mut Choices<'_>) -> Result<Vec<Duration>, String> {
         planned.iter().map(|v| duration("after", v)).collect::<Result<Vec<_>, _>>()?
     } else {
         let drawn = args.rng.between(1, 4);
-        let times = args.args.number("times", 1, 100)?.unwrap_or(drawn);
+        let times = args.args.number("count", 1, 100)?.unwrap_or(drawn);
         let within = args.args.duration("within")?.unwrap_or(Duration::from_millis(500));
         let most = u64::try_from(within.as_micros()).unwrap_or(u64::MAX);
         (0..times).map(|_| Duration::from_micros(args.rng.between(0, most))).collect()
@@ -104,7 +132,7 @@ async fn roll(
     nodes: Vec<NodeId>,
     mut over: Over,
     how: How,
-    rest: Duration,
+    interval: Duration,
 ) -> Result<Effect, String> {
     let (mut ended, mut reached) = (Vec::new(), 0);
     for node in &nodes {
@@ -115,14 +143,14 @@ async fn roll(
         ended.extend(take_down(&cluster, &[*node], how).await);
         let_up(&cluster, &[*node]).await?;
         tokio::select! {
-            served = cluster.ready(*node, SERVES.max(cluster.target.patience_of(*node))) => {
+            served = cluster.ready(*node, SERVES.max(cluster.target.node_ready_timeout(*node))) => {
                 if let Err(reason) = served {
                     tracing::info!(%node, reason, "goes on to the next all the same");
                 }
             }
             () = over.come() => {}
         }
-        over.wait(rest).await;
+        over.wait(interval).await;
     }
     let mut effect = Effect::on(&nodes[..reached], &ended);
     if reached < nodes.len() {
@@ -192,18 +220,18 @@ async fn kill_on_start(
     Ok(Effect { observed: first.len() == nodes.len() && again > 0, words })
 }
 
-/// Kills nodes, and starts each after `takes`.
+/// Kills nodes, and starts each after `delay`.
 async fn start_late(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    takes: Duration,
+    delay: Duration,
 ) -> Result<Active, String> {
     let ended = take_down(&cluster, &nodes, How::Kill).await;
     let mut failed = Vec::new();
     // No node stays held down because another cannot be started.
     for node in &nodes {
         if cluster.release(*node, Hold::Down)
-            && let Err(error) = start(&cluster, *node, takes).await
+            && let Err(error) = start(&cluster, *node, delay).await
         {
             failed.push(error);
         }

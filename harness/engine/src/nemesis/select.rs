@@ -3,10 +3,12 @@
 
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
-use super::Arg;
+use super::{Arg, ArgKind};
 
 /// The argument of most faults.
-pub(super) const NODES: Arg = ("nodes", "a node selector (default: one)");
+pub(super) const NODES: Arg = Arg::new("nodes", ArgKind::Selector, "the nodes to affect")
+    .default(r#""one""#)
+    .example(r#""minority""#);
 
 /// Reads a selector and makes its random choices.
 ///

@@ -6,20 +6,27 @@ use std::sync::Arc;
 
 use danso_vocab::{NodeId, Value};
 
-use super::Nemesis;
 use super::active::{Active, Effect, inject};
 use super::damage::{NODES, damaging, guard};
 use super::outage::{Outage, off};
+use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
 use crate::disk::offline;
+
+const GUARDS: &[&str] = &["minority", "none"];
 
 /// See the [module](self).
 pub(super) static SNAPSHOT_RESTORE: Nemesis = damaging(
     "snapshot-restore",
     "copies nodes' data while they are paused and restores the copy at the end",
-    &[NODES, ("guard", "minority (default): no more nodes than that; none")],
+    &[
+        NODES,
+        Arg::new("guard", ArgKind::Word(GUARDS), "the limit of the damage")
+            .default(r#""minority""#)
+            .example(r#""none""#),
+    ],
     |args| {
-        guard(args, &["minority", "none"])?;
+        guard(args, GUARDS)?;
         inject(copy)
     },
 );

@@ -6,7 +6,7 @@ use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
 use super::ends::revive;
-use super::{Impairs, Nemesis, select::NODES};
+use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 use crate::process::cgroup::{Controller, Groups, Held, Seen};
@@ -22,7 +22,16 @@ pub(super) static CPU: Nemesis = Nemesis {
     ..Nemesis::new(
         "cpu",
         "limits the CPU time of nodes",
-        &[NODES, ("percent", "of one processor (default: 1 to 5)")],
+        &[
+            NODES,
+            Arg::new(
+                "percent",
+                ArgKind::Integer { min: 1, max: 10_000 },
+                "the limit, in percent of one processor",
+            )
+            .computed("random, 1 to 5")
+            .example("10"),
+        ],
         |args| {
             let drawn = args.rng.between(1, 5);
             let percent = args.number("percent", 1..=10_000, |_| drawn)?;
@@ -40,10 +49,16 @@ pub(super) static MEMORY: Nemesis = Nemesis {
     ..Nemesis::new(
         "memory",
         "limits nodes to less memory than they use; the kernel may kill them",
-        &[NODES, ("most", "MiB (default: half of what the node uses)")],
+        &[
+            NODES,
+            Arg::new("max", ArgKind::Integer { min: 1, max: 1 << 40 }, "the limit in MiB")
+                .aliases(&["most"])
+                .computed("half of what the node uses")
+                .example("64"),
+        ],
         |args| {
-            let most = args.optional("most", 1..=1 << 40, None)?.map(|most| most * MIB);
-            inject(move |cluster, nodes| starve(cluster, nodes, Controller::Memory, most))
+            let max = args.optional("max", 1..=1 << 40, None)?.map(|max| max * MIB);
+            inject(move |cluster, nodes| starve(cluster, nodes, Controller::Memory, max))
         },
     )
 };
@@ -57,21 +72,21 @@ struct Limited {
     before: Seen,
 }
 
-/// Limits nodes to `most` percent or bytes, or to half of the memory they use.
+/// Limits nodes to `max` percent or bytes, or to half of the memory they use.
 async fn starve(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
     of: Controller,
-    most: Option<u64>,
+    max: Option<u64>,
 ) -> Result<Active, String> {
     let groups = groups(&cluster)?;
     let mut limits = Vec::new();
     for node in nodes.iter().copied() {
         let limit = || -> std::io::Result<Limited> {
             let half = || groups.memory(node).map(|used| (used / 2).max(MIB));
-            let most = most.map_or_else(half, Ok)?;
+            let max = max.map_or_else(half, Ok)?;
             let before = groups.seen(node, of)?;
-            let (held, limit) = groups.limit(node, of, most)?;
+            let (held, limit) = groups.limit(node, of, max)?;
             Ok(Limited { node, held, limit, before })
         };
         match limit() {

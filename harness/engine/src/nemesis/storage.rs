@@ -7,19 +7,31 @@ use std::time::Duration;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
+use super::arg::MAX_INTEGER;
 use super::choices::Choices;
 use super::ends::revive;
 use super::outage::{off, tally_words};
-use super::{Arg, Impairs, Nemesis, select::NODES};
+use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::disk::{Harm, LONGEST, Op, Rule, RuleId, Tally};
 use crate::need::Need;
 
 /// The argument for the affected files.
 pub(super) const FILES: Arg =
-    ("files", "patterns of names, as in \"*.wal\", or of paths, as in \"wal/*\" (default: all)");
-const SHARE: Arg = ("share", "of how many operations, as in \"20%\" (default: 100%)");
-const COUNT: Arg = ("count", "at most this many (default: no limit)");
+    Arg::new("files", ArgKind::Patterns, "the names or paths of the files to affect")
+        .computed("all")
+        .example(r#"["*.wal", "snap/*"]"#);
+/// The argument for the share of the operations.
+pub(super) const SHARE: Arg =
+    Arg::new("share", ArgKind::Percent, "the share of the operations to affect")
+        .default(r#""100%""#)
+        .example(r#""20%""#);
+const COUNT: Arg = Arg::new(
+    "count",
+    ArgKind::Integer { min: 1, max: MAX_INTEGER },
+    "the greatest number of operations to affect",
+)
+.example("3");
 
 /// The errors of disks by name.
 pub const ERRORS: [(&str, i32); 10] = [
@@ -35,6 +47,20 @@ pub const ERRORS: [(&str, i32); 10] = [
     ("ETIMEDOUT", libc::ETIMEDOUT),
 ];
 
+const ERROR_NAMES: [&str; ERRORS.len()] = {
+    let (mut names, mut i) = ([""; ERRORS.len()], 0);
+    while i < names.len() {
+        names[i] = ERRORS[i].0;
+        i += 1;
+    }
+    names
+};
+
+const OPS: &[&str] =
+    &["open", "create", "read", "write", "fsync", "truncate", "remove", "rename", "change"];
+const OP: Arg =
+    Arg::new("op", ArgKind::Words(OPS), "the operations to affect").example(r#""write""#);
+
 const CHANGING: [Op; 7] =
     [Op::Open, Op::Create, Op::Write, Op::Truncate, Op::Remove, Op::Rename, Op::Change];
 
@@ -44,14 +70,10 @@ pub(super) static ERROR: Nemesis = failing(
     "makes file operations fail",
     &[
         NODES,
-        (
-            "op",
-            "one or a list of open, create, read, write, fsync, truncate, remove, rename, change (default: one of read, write and fsync)",
-        ),
-        (
-            "errno",
-            "EIO (default), ENOSPC, EDQUOT, EROFS, EACCES, ENOMEM, EAGAIN, EINTR, EUCLEAN or ETIMEDOUT",
-        ),
+        OP.computed("random, one of read, write and fsync"),
+        Arg::new("errno", ArgKind::Word(&ERROR_NAMES), "the error")
+            .default(r#""EIO""#)
+            .example(r#""ENOSPC""#),
         SHARE,
         COUNT,
         FILES,
@@ -59,7 +81,7 @@ pub(super) static ERROR: Nemesis = failing(
     |args| {
         let usual = |rng: &mut Rng| vec![[Op::Read, Op::Write, Op::Sync][rng.below(3) as usize]];
         let rule = rule(args, &Op::ALL, usual, None)?;
-        let name = args.word("errno", &ERRORS.map(|(name, _)| name), |_| "EIO")?;
+        let name = args.word("errno", &ERROR_NAMES, |_| "EIO")?;
         let errno = ERRORS.iter().find(|(known, _)| *known == name).map_or(libc::EIO, |e| e.1);
         apply(Rule { harm: Harm::Fail(errno), ..rule }, "failed")
     },
@@ -87,12 +109,13 @@ pub(super) static SLOW: Nemesis = Nemesis {
         "delays operations on files",
         &[
             NODES,
-            (
-                "op",
-                "one or a list of open, create, read, write, fsync, truncate, remove, rename, change (default: write and fsync)",
-            ),
-            ("by", "how long, at most 2s (default: random, 5ms to 200ms)"),
-            ("jitter", "the jitter (default: half of it)"),
+            OP.default(r#"["write", "fsync"]"#),
+            Arg::new("by", ArgKind::Duration, "the mean delay, with jitter at most 2s")
+                .computed("random, 5ms to 200ms")
+                .example(r#""100ms""#),
+            Arg::new("jitter", ArgKind::Duration, "the variation of the delay")
+                .computed("half of the mean")
+                .example(r#""20ms""#),
             SHARE,
             FILES,
         ],
@@ -128,9 +151,9 @@ pub(super) static CORRUPTION: Nemesis = failing(
     "flips a bit in what nodes read or write",
     &[
         NODES,
-        ("op", "read, write or both (default: one of them)"),
+        Arg { kind: ArgKind::Words(&["read", "write"]), ..OP }.computed("random, one of them"),
         SHARE,
-        ("count", "at most this many (default: 1)"),
+        COUNT.default("1"),
         FILES,
     ],
     |args| {
@@ -178,7 +201,7 @@ fn rule(
     };
     args.keep("op", ops.iter().map(|op| op.word()).collect::<Vec<_>>());
     let chance = (args.share("share", 1.0)? * 1e6).round() as u64;
-    let times = args.optional("count", 1..=i64::MAX as u64, count)?;
+    let times = args.optional("count", 1..=MAX_INTEGER, count)?;
     Ok(Rule { ops, files: args.files()?, harm: Harm::Flip, chance, times, seed: args.seed() })
 }
 

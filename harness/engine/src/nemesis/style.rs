@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use danso_vocab::{Rng, Value};
 
+use super::arg::{Arg, ArgKind};
 use super::args::{Args, duration};
+use super::error::DrawError;
 
 /// How faults are combined into a schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,22 +50,67 @@ pub struct Phases {
     pub recover: Duration,
 }
 
-/// The settings, name and meaning.
-pub const SETTINGS: &[(&str, &str)] = &[
-    ("at-once", "how many faults may be in force at once"),
-    (
+/// The settings of `[schedule]`.
+pub const SETTINGS: &[Arg] = &[
+    Arg::new(
+        "at-once",
+        ArgKind::Integer { min: 1, max: 1_000 },
+        "how many faults may be active at once",
+    )
+    .computed("2 if danso chooses the times, else any number")
+    .example("1"),
+    Arg::new(
         "exclusive",
-        "kinds never in force together, as in [[\"kill\", \"pause\"]]; true: no two kinds",
-    ),
-    ("keep-quorum", "true: a majority is always up and connected"),
-    ("calm", "time without faults at the beginning of each phase"),
-    ("storm", "time with faults in each phase"),
-    ("recover", "time without faults at the end of each phase"),
-    ("weights", "how often each kind is chosen, as in { kill = 3, pause = 0 }"),
-    ("lasts", "how long faults last, as in [\"1s\", \"3s\"]"),
-    ("gap", "from the end of one to the beginning of the next, as in [\"1s\", \"2s\"]"),
-    ("failover", "how long the system takes to replace a lost node: drawn faults last longer"),
-    ("swarm", "true: each seed leaves out half of the kinds and draws the rest of this"),
+        ArgKind::KindSets,
+        "kinds that are never active together (true: no two kinds)",
+    )
+    .default("false")
+    .example(r#"[["kill", "pause"]]"#),
+    Arg::new("keep-quorum", ArgKind::Boolean, "keep a majority running and connected at all times")
+        .default("false")
+        .example("true"),
+    Arg::new(
+        "calm",
+        ArgKind::Duration,
+        "with storm: the time without faults at the beginning of each phase",
+    )
+    .default(r#""0s""#)
+    .example(r#""2s""#),
+    Arg::new("storm", ArgKind::Duration, "the time with faults in each phase").example(r#""10s""#),
+    Arg::new(
+        "recover",
+        ArgKind::Duration,
+        "with storm: the time without faults at the end of each phase",
+    )
+    .default(r#""0s""#)
+    .example(r#""3s""#),
+    Arg::new("weights", ArgKind::Weights, "how often each kind is chosen")
+        .computed("all kinds in turn")
+        .example("{ kill = 3, pause = 0 }"),
+    Arg::new("lasts", ArgKind::DurationRange, "how long faults last")
+        .computed("depends on target and load")
+        .example(r#"["1s", "3s"]"#),
+    Arg::new(
+        "gap",
+        ArgKind::DurationRange,
+        "the time from the end of one fault to the start of the next",
+    )
+    .computed("depends on target and load")
+    .example(r#"["1s", "2s"]"#),
+    Arg::new(
+        "failover",
+        ArgKind::Duration,
+        "how long the system takes to replace a lost node; drawn faults last longer",
+    )
+    .computed("as the target reports, or 500ms")
+    .example(r#""5s""#),
+    Arg::new(
+        "swarm",
+        ArgKind::Boolean,
+        "each seed leaves out half of the kinds and draws the other settings",
+    )
+    .default("false")
+    .example("true"),
 ];
 
 impl Style {
@@ -71,9 +118,14 @@ impl Style {
     ///
     /// # Errors
     /// One line: an unknown setting, or an invalid value.
-    pub fn parse(settings: &BTreeMap<String, Value>, kinds: &[&str]) -> Result<Style, String> {
-        if let Some(name) = settings.keys().find(|k| SETTINGS.iter().all(|(known, _)| known != k)) {
-            let known: Vec<_> = SETTINGS.iter().map(|(name, _)| *name).collect();
+    pub fn parse(settings: &BTreeMap<String, Value>, kinds: &[&str]) -> Result<Style, DrawError> {
+        Style::from_settings(settings, kinds).map_err(DrawError::Schedule)
+    }
+
+    fn from_settings(settings: &BTreeMap<String, Value>, kinds: &[&str]) -> Result<Style, String> {
+        if let Some(name) = settings.keys().find(|k| SETTINGS.iter().all(|known| known.name != *k))
+        {
+            let known: Vec<_> = SETTINGS.iter().map(|setting| setting.name).collect();
             return Err(format!(
                 "schedule has no setting `{name}`; there are: {}",
                 known.join(", ")

@@ -2,6 +2,7 @@ use super::*;
 use crate::network::Backend;
 use danso_vocab::{Nodes, Start};
 
+mod declarations;
 mod platform;
 
 fn args(entries: &[(&str, Value)]) -> BTreeMap<String, Value> {
@@ -53,7 +54,8 @@ fn kinds_are_unique_kebab_case_words() {
 #[test]
 fn no_argument_is_also_one_of_the_timing() {
     for nemesis in NEMESES {
-        let timing = |arg: &&(&str, &str)| timing::ARGS.iter().any(|(name, _)| *name == arg.0);
+        let timing =
+            |arg: &&Arg| timing::ARGS.iter().any(|t| arg.names().any(|name| name == t.name));
         assert_eq!(nemesis.args().iter().find(timing), None, "{}", nemesis.kind());
     }
 }
@@ -66,7 +68,7 @@ fn planned_arguments_read_back() {
         let given = if nemesis.kind == "custom" { &command[..] } else { &[] };
         for seed in 0..50 {
             let fault = plan(nemesis.kind, given, 5, seed).unwrap();
-            let (args, members) = (fault.args.map().unwrap(), NodeId::all(5));
+            let (args, members) = (&nemesis.planned_args(&fault), NodeId::all(5));
             let hit = match &fault.nodes {
                 Nodes::These(nodes) => nodes.clone(),
                 _ => vec![NodeId(1)],
@@ -75,9 +77,9 @@ fn planned_arguments_read_back() {
             let mut choices = Choices::planned(args, &members, &hit, &mut none);
             drop((nemesis.read)(&mut choices).unwrap());
             // The same rate has several spellings.
-            let spelled = |fault: &Fault| fault.args.to_string().replace("kbit", "000bit");
-            let again = choices.fault(nemesis.kind);
-            assert_eq!(spelled(&again), spelled(&fault), "{}", nemesis.kind);
+            let spelled = |args| Value::Map(args).to_string().replace("kbit", "000bit");
+            let (_, again) = choices.finish();
+            assert_eq!(spelled(again), spelled(args.clone()), "{}", nemesis.kind);
         }
     }
 }
@@ -162,7 +164,7 @@ fn what_cannot_be_drawn_is_refused_with_the_fix() {
 fn draw_all(kind: &str, entries: &[(&str, Value)], load: u64) -> Result<Vec<Injection>, String> {
     let request = Request { kind: kind.to_owned(), args: args(entries) };
     let (nodes, capabilities) = (NodeId::all(3), capabilities());
-    draw(&request, &context(&nodes, &capabilities, load), &mut Rng::new(5))
+    draw(&request, &context(&nodes, &capabilities, load), &mut Rng::new(5)).map_err(String::from)
 }
 
 #[test]
@@ -456,6 +458,6 @@ fn an_invalid_style_is_refused() {
         ("weights", Value::from_entries([("kill", Value::from(-1))]), "0 to 1000"),
     ] {
         let error = Style::parse(&args(&[(name, value)]), &["kill", "pause"]).unwrap_err();
-        assert!(error.contains(say), "{error}");
+        assert!(error.to_string().contains(say), "{error}");
     }
 }

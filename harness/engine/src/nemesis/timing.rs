@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_vocab::{Rng, Start, Time, Value};
 
+use super::arg::{Arg, ArgKind};
 use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
 use super::required::EFFECT;
@@ -12,30 +13,8 @@ use super::required::EFFECT;
 /// The argument for the share of operations that must succeed during a fault.
 pub(super) const OK_RATE: &str = "ok-rate";
 
-/// The arguments of every fault, name and meaning: when it happens, and what must still work then.
-pub const ARGS: &[(&str, &str)] = &[
-    ("for", "how long each lasts, as in \"5s\" (default: half of every, or 2s)"),
-    ("every", "one each so often (default: 10s, unless at or on is given)"),
-    ("at", "a list of starts instead, as in [\"2s\", \"9s\"]"),
-    ("offset", "added to each start"),
-    ("delay", "with on: how long to wait after the line was printed"),
-    ("stagger", "a random delay of at most this is added to each start"),
-    ("on", "begin when a node prints a line with this text, listening from each start on"),
-    (
-        OK_RATE,
-        "the least share of the operations begun while it is in force that must succeed then, as \
-         in \"50%\" (default: none)",
-    ),
-    (
-        EFFECT,
-        "which injections must have an observed effect: each (default); optional, if half of all \
-         such faults do; or some, which also needs one of this kind",
-    ),
-    (
-        WITHOUT_LEADER,
-        "with a role as nodes, as in nodes = \"primaries\": the node to affect if no node leads",
-    ),
-];
+/// The arguments of every fault: when it happens, and what must still work then.
+pub const ARGS: &[Arg] = &[Arg::new("for", ArgKind::Duration, "how long each injection lasts").computed("half of every, or 2s").example(r#""5s""#), Arg::new("every", ArgKind::Duration, "the time from one start to the next").computed("10s, unless at or on is given").example(r#""4s""#), Arg::new("at", ArgKind::Durations, "the starts, in place of every").example(r#"["2s", "9s"]"#), Arg::new("offset", ArgKind::Duration, "a delay that is added to each start").default(r#""0s""#).example(r#""500ms""#), Arg::new("delay", ArgKind::Duration, "with on: the wait after the line was printed").default(r#""0s""#).example(r#""50ms""#), Arg::new("stagger", ArgKind::Duration, "the longest random delay that is added to each start").default(r#""0s""#).example(r#""1s""#), Arg::new("on", ArgKind::Text, "from each start on, wait until a node prints a line with this text").example(r#""became leader""#), Arg::new(OK_RATE, ArgKind::Percent, "the least share of the operations begun during the fault that must succeed during it").example(r#""50%""#), Arg::new(EFFECT, ArgKind::Word(&["each", "some", "optional"]), "which injections must have an observed effect (optional: half of all such faults; some: also one of this kind)").default(r#""each""#).example(r#""some""#), Arg::new(WITHOUT_LEADER, ArgKind::Node, "with a role as nodes, such as primaries: the node to affect if no node leads").example(r#""n1""#)];
 
 /// The windows that these arguments describe, within the load.
 ///

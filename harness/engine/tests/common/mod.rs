@@ -102,7 +102,6 @@ impl Run<'_> {
             interrupt: Interrupt::default(),
             observer: None,
             stop_load: Interrupt::default(),
-            source: std::sync::Mutex::new(None),
             monitor: Arc::new(Monitor::default()),
         }
     }

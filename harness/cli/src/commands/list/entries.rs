@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::CHECKERS;
-use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
+use danso_engine::nemesis::{Arg, NEMESES, SETTINGS, TIMING};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{ParamSpec, Params, Workload};
 use danso_workloads::WORKLOADS;
@@ -146,19 +146,24 @@ fn workload(workload: &Workload) -> Vec<String> {
     lines
 }
 
+fn arguments(title: &'static str, args: &[Arg]) -> Group {
+    let entries = args.iter().map(|arg| entry(arg.name, arg.help(), Vec::new()));
+    Group { title, entries: entries.collect() }
+}
+
 fn faults() -> Vec<Group> {
     let faults = NEMESES.iter().map(|nemesis| {
         let needs = nemesis.needs(&Default::default());
         let needs: Vec<_> = needs.iter().map(ToString::to_string).collect();
         let needs = if needs.is_empty() { "nothing".to_owned() } else { needs.join(", ") };
-        let args = nemesis.args().iter().map(|(name, about)| format!("{name:<14} {about}"));
+        let args = nemesis.args().iter().map(|arg| format!("{:<14} {}", arg.name, arg.help()));
         let details = [format!("needs {needs}")].into_iter().chain(args);
         entry(nemesis.kind(), nemesis.about(), details.collect())
     });
     vec![
         Group { title: "", entries: faults.collect() },
-        pairs("every fault also takes", TIMING),
-        pairs("and [schedule], or --set schedule.NAME=VALUE, puts them together", SETTINGS),
+        arguments("every fault also takes", TIMING),
+        arguments("and [schedule], or --set schedule.NAME=VALUE, puts them together", SETTINGS),
     ]
 }
 

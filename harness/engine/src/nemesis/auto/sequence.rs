@@ -270,8 +270,7 @@ impl Drawing<'_> {
             )]);
         };
         let nodes = if rng.chance(3, 4) { "followers" } else { "one" };
-        let args =
-            [("nodes".to_owned(), nodes.into()), ("change".to_owned(), "leave".into())].into();
+        let args = [("nodes".to_owned(), nodes.into()), ("mode".to_owned(), "leave".into())].into();
         let leave = self.fault_with(membership, &args, rng)?;
         // A change takes time, and is requested before the others replace the leader.
         let lasts = (lasts * 2).min(self.context.load / 4);

@@ -56,7 +56,7 @@ fn a_platform_decides_what_is_available() {
     let context = context(&nodes, &capabilities, 10);
     let can = |kind: &str| available(find(kind).unwrap(), &BTreeMap::new(), &context);
     assert_eq!((can("clock"), can("partition"), can("custom")), (Ok(()), Ok(()), Ok(())));
-    assert_eq!(can("kill").unwrap_err(), "kill: no such device; buy one");
+    assert_eq!(can("kill").unwrap_err().to_string(), "kill: no such device; buy one");
     let clock = find("clock").unwrap();
     for seed in 0..50 {
         let fault = clock.draw(&BTreeMap::new(), &context, &mut Rng::new(seed)).unwrap();
