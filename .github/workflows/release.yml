@@ -1,5 +1,6 @@
-# Publishes a release for every tag that names a version: packages with checksums on GitHub, and
-# the wheel on PyPI, which trusts this workflow (`pypi` is the environment named there).
+# Publishes a release for every tag that names a version, if the tests pass: packages with
+# checksums on GitHub, and the wheel on PyPI, which trusts this workflow
+# (`pypi` is the environment named there).
 name: release
 
 on:
@@ -10,7 +11,17 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup update stable && rustup default stable
+      # Many faults need root.
+      - run: sudo -E env "PATH=$PATH" ci/test
+
   package:
+    needs: test
     strategy:
       matrix:
         # The oldest images there are: packages run on this glibc and newer ones.

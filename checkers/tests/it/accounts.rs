@@ -1,22 +1,12 @@
 //! Recorded histories of sets and counters must have the verdicts that their index lists.
 
-use std::process::Command;
-
 use danso_checkers::{find, models};
-use danso_vocab::codec::history::{Options, read};
+use danso_testing::histories;
 use danso_vocab::{Finding, History, Limits, Value, Verdict};
 
-use super::folder;
-
-/// A history of the folder `real`; `None` if the tool to decompress it is missing.
-fn recorded(folder: &std::path::Path, name: &str) -> Option<History> {
-    let path = folder.join(format!("{name}.jsonl.zst"));
-    let Ok(unpacked) = Command::new("zstd").arg("-dc").arg(&path).output() else {
-        println!("skipped: there is no zstd to unpack {}", path.display());
-        return None;
-    };
-    assert!(unpacked.status.success(), "{}", path.display());
-    Some(read(&unpacked.stdout[..], &Options::default()).unwrap().history)
+/// A history of the folder `real`.
+fn recorded(name: &str) -> History {
+    super::load(&histories::own("real").join(format!("{name}.jsonl.zst")))
 }
 
 fn check(what: &str, history: &History) -> Finding {
@@ -26,7 +16,6 @@ fn check(what: &str, history: &History) -> Finding {
 
 #[test]
 fn sets_lost_what_their_index_says() {
-    let Some(folder) = folder("real") else { return };
     for (name, acknowledged, lost) in [
         ("redis_sentinel_set_0", 9_244, 2_971),
         ("redis_sentinel_wait1_set_0", 5_793, 0),
@@ -36,7 +25,7 @@ fn sets_lost_what_their_index_says() {
         ("etcd_lock_healthy", 40, 0),
         ("etcd_lock_pauseclient", 86, 4),
     ] {
-        let Some(history) = recorded(&folder, name) else { return };
+        let history = recorded(name);
         for what in ["set", "set-full"] {
             let finding = check(what, &history);
             println!("{name}: {what}: {}: {}", finding.verdict, finding.reason);
@@ -48,19 +37,18 @@ fn sets_lost_what_their_index_says() {
         }
     }
     // The only final read is of one replica, and the reason must say so.
-    let Some(history) = recorded(&folder, "pg_async_failover_partition_0") else { return };
+    let history = recorded("pg_async_failover_partition_0");
     let finding = check("set", &history);
     assert!(finding.reason.contains("the final read of n2"), "{}", finding.reason);
 }
 
 #[test]
 fn counters_lost_what_their_index_says() {
-    let Some(folder) = folder("real") else { return };
     let counter = models::counter(0);
     for (name, verdict) in
         [("redis_counter_rmw", Verdict::Invalid), ("redis_counter_watch", Verdict::Valid)]
     {
-        let Some(history) = recorded(&folder, name) else { return };
+        let history = recorded(name);
         let finding = counter.check(&history, &Limits::default());
         println!("{name}: {}: {}", finding.verdict, finding.reason);
         assert_eq!(finding.verdict, verdict, "{name}");

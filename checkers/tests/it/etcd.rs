@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 
 use danso_checkers::linearizable;
 use danso_checkers::models::CasRegister;
+use danso_testing::histories;
 use danso_vocab::{Call, Event, History, HistoryBuilder, Limits, Outcome, Process, Time, Value};
 
-use super::{certified, folder, live, value};
+use super::{certified, live, value};
 
 #[test]
 fn verdicts_are_the_known_ones() {
-    let Some(folder) = folder("etcd-cas") else { return };
+    let Some(folder) = histories::external("etcd-cas") else { return };
     let expected = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let mut wrong = Vec::new();
     let mut spent = Duration::ZERO;

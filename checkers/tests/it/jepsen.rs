@@ -1,7 +1,6 @@
 //! Compares verdicts with those of Jepsen's own checkers, where histories with these are available.
 
-use std::path::Path;
-
+use danso_testing::histories;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{History, Limits, Value, Verdict};
 
@@ -33,12 +32,8 @@ const EXCEPTIONS: &[(&str, &str, Proof)] = &[
 
 #[test]
 fn verdicts_are_those_of_jepsen() {
-    let folder =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories/elle/own-tests");
-    let Ok(table) = std::fs::read_to_string(folder.join("EXPECTED.tsv")) else {
-        println!("skipped: there are no labelled histories at {}", folder.display());
-        return;
-    };
+    let Some(folder) = histories::external("elle/own-tests") else { return };
+    let table = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let (mut equal, mut excepted) = (0, 0);
     for row in table.lines() {
         let columns: Vec<&str> = row.split('\t').collect();

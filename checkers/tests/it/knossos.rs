@@ -2,13 +2,14 @@
 
 use danso_checkers::linearizable;
 use danso_checkers::models::CasRegister;
+use danso_testing::histories;
 use danso_vocab::{Call, Event, History, HistoryBuilder, Limits, Outcome, Process, Time, Value};
 
-use super::{certified, folder, value};
+use super::{certified, value};
 
 #[test]
 fn good_ones_are_valid_and_bad_ones_are_not() {
-    let Some(folder) = folder("knossos/cas-register") else { return };
+    let Some(folder) = histories::external("knossos/cas-register") else { return };
     let mut wrong = Vec::new();
     for (kind, want) in [("good", "valid"), ("bad", "invalid")] {
         let mut files: Vec<_> =

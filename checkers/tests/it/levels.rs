@@ -1,14 +1,13 @@
 //! Consistency levels of recorded histories of real systems.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use danso_checkers::find;
-use danso_vocab::codec::history::{Options, read};
+use danso_testing::histories;
 use danso_vocab::{History, LevelStatus, Limits, Stop, Value, Verdict};
 
-use super::folder;
+use super::load;
 
 /// How long each history may take.
 const TIME: Duration = Duration::from_secs(1);
@@ -24,16 +23,11 @@ fn model(words: &str) -> Option<&'static str> {
     })
 }
 
-fn load(path: &Path) -> History {
-    let file = std::fs::File::open(path).unwrap();
-    read(file, &Options::default()).unwrap_or_else(|e| panic!("{}: {e}", path.display())).history
-}
-
 /// The histories of single objects, with their names and models.
 fn recorded() -> Vec<(String, &'static str, History)> {
     let mut all = Vec::new();
     for name in ["etcd-cas", "knossos/cas-register/good", "knossos/cas-register/bad"] {
-        let Some(folder) = folder(name) else { continue };
+        let Some(folder) = histories::external(name) else { continue };
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             if path.extension().is_some_and(|end| end == "log" || end == "edn") {
@@ -42,13 +36,12 @@ fn recorded() -> Vec<(String, &'static str, History)> {
             }
         }
     }
-    if let Some(folder) = folder("real") {
-        let index = std::fs::read_to_string(folder.join("INDEX.tsv")).unwrap();
-        for line in index.lines().skip(1) {
-            let cells: Vec<&str> = line.split('\t').collect();
-            if let Some(model) = model(cells[2]) {
-                all.push((cells[0].to_owned(), model, load(&folder.join(cells[0]))));
-            }
+    let folder = histories::own("real");
+    let index = std::fs::read_to_string(folder.join("INDEX.tsv")).unwrap();
+    for line in index.lines().skip(1) {
+        let cells: Vec<&str> = line.split('\t').collect();
+        if let Some(model) = model(cells[2]) {
+            all.push((cells[0].to_owned(), model, load(&folder.join(cells[0]))));
         }
     }
     all.sort_by(|a, b| a.0.cmp(&b.0));

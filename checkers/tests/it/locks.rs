@@ -1,15 +1,12 @@
 //! Recorded histories of locks: Knossos' etcd lock, and one of etcd whose clients were paused.
 
-use std::process::Command;
-
 use danso_checkers::linearizable::polynomial::{Decision, How, Lock, Part, Polynomial, Refuted};
 use danso_checkers::models::Mutex;
 use danso_checkers::{find, linearizable};
+use danso_testing::histories;
 use danso_vocab::{
     Call, Event, History, HistoryBuilder, Limits, Outcome, Process, Time, Value, Verdict,
 };
-
-use super::folder;
 
 /// Parses flat lines, in EDN or JSON, as far as a lock requires: process, operation and outcome.
 fn parse(text: &str) -> History {
@@ -53,7 +50,7 @@ fn double_grant(history: &History) {
 
 #[test]
 fn the_lock_of_etcd_is_none() {
-    let Some(folder) = folder("knossos/mutex") else { return };
+    let Some(folder) = histories::external("knossos/mutex") else { return };
     let history = parse(&std::fs::read_to_string(folder.join("bad/etcd.edn")).unwrap());
     assert!(matches!(decide(&history), Err(Refuted(_))));
     double_grant(&history);
@@ -64,15 +61,10 @@ fn the_lock_of_etcd_is_none() {
 
 #[test]
 fn a_paused_client_loses_its_lock() {
-    let Some(folder) = folder("real") else { return };
+    let folder = histories::own("real");
     for (name, healthy) in [("etcd_lock_healthy", true), ("etcd_lock_pauseclient", false)] {
         let path = folder.join(name).with_extension("jsonl.zst");
-        let Ok(unpacked) = Command::new("zstd").arg("-dc").arg(&path).output() else {
-            println!("skipped: there is no zstd to unpack {}", path.display());
-            return;
-        };
-        assert!(unpacked.status.success(), "{}", path.display());
-        let history = parse(&String::from_utf8(unpacked.stdout).unwrap());
+        let history = super::load(&path);
         match decide(&history) {
             Ok(_) if healthy => {}
             Err(Refuted(_)) if !healthy => double_grant(&history),

@@ -16,19 +16,17 @@ mod shrunk;
 mod stores;
 mod users_model;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use danso_checkers::linearizable;
 use danso_vocab::certificate::Proof;
+use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{History, Limits, Model, Value, Verdict};
 
-fn folder(name: &str) -> Option<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories").join(name);
-    if !folder.is_dir() {
-        println!("skipped: there are no recorded histories at {}", folder.display());
-        return None;
-    }
-    Some(folder)
+/// Reads a history, which may be compressed.
+fn load(path: &Path) -> History {
+    let file = std::fs::File::open(path).unwrap();
+    read(file, &Options::default()).unwrap_or_else(|e| panic!("{}: {e}", path.display())).history
 }
 
 /// Reads `nil`, `3` or `[1 2]`.

@@ -1,18 +1,13 @@
 //! Histories of RabbitMQ during network partitions, with publishers that use confirms and a drain
 //! at the end: mirrored classic queues lose messages, quorum queues do not.
 
-use std::io::Read;
-use std::process::Command;
-
 use danso_checkers::find;
-use danso_vocab::codec::history::{Options, read};
+use danso_testing::histories;
 use danso_vocab::{Limits, Value, Verdict};
-
-use super::folder;
 
 #[test]
 fn mirrored_queues_lose_messages_and_quorum_queues_do_not() {
-    let Some(folder) = folder("real") else { return };
+    let folder = histories::own("real");
     let index = std::fs::read_to_string(folder.join("INDEX.tsv")).unwrap();
     let mut seen = 0;
     for line in index.lines().filter(|line| line.starts_with("rabbitmq")) {
@@ -21,14 +16,7 @@ fn mirrored_queues_lose_messages_and_quorum_queues_do_not() {
             let (_, rest) = rest.split_once(&format!("\"{name}\": ")).unwrap();
             rest.split([',', '}']).next().unwrap().parse::<u64>().unwrap()
         };
-        let path = folder.join(name);
-        let Ok(unpacked) = Command::new("zstd").arg("-dc").arg(&path).output() else {
-            println!("skipped: there is no zstd to unpack {}", path.display());
-            return;
-        };
-        assert!(unpacked.status.success(), "{}", path.display());
-        let mut bytes = &unpacked.stdout[..];
-        let history = read(bytes.by_ref(), &Options::default()).unwrap().history;
+        let history = super::load(&folder.join(name));
         let total_queue = find("total-queue").unwrap().starting(Value::Nil).unwrap();
         let finding = total_queue.check(&history, &Limits::default());
         println!("{name}: {}: {} {:?}", finding.verdict, finding.reason, finding.stats);

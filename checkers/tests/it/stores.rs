@@ -3,11 +3,10 @@
 
 use danso_checkers::linearizable;
 use danso_checkers::models::{Kv, KvMap, MultiRegister};
+use danso_testing::histories;
 use danso_vocab::{
     Call, Event, History, HistoryBuilder, Limits, Model, Outcome, Process, Time, Value, Verdict,
 };
-
-use super::folder;
 
 /// Parses a text in EDN: words, numbers, text and vectors; maps are returned as vectors.
 fn edn(text: &str) -> Vec<Value> {
@@ -83,7 +82,7 @@ fn verdict<M: Model + 'static>(model: M, history: &History) -> Verdict {
 
 #[test]
 fn stores_are_as_porcupine_says() {
-    let Some(folder) = folder("kv") else { return };
+    let Some(folder) = histories::external("kv") else { return };
     for (name, want) in [
         ("c01-ok", Verdict::Valid),
         ("c01-bad", Verdict::Invalid),
@@ -107,7 +106,7 @@ fn stores_are_as_porcupine_says() {
 
 #[test]
 fn registers_are_as_knossos_says() {
-    let Some(folder) = folder("knossos/multi-register") else { return };
+    let Some(folder) = histories::external("knossos/multi-register") else { return };
     let text = std::fs::read_to_string(folder.join("good/multi-register.edn")).unwrap();
     let maps = edn(&text);
     let history = history(maps[0].list().unwrap(), |f, _, value| Call::new(f, value));

@@ -64,13 +64,9 @@ const FLAGS: [&str; 12] = [
 
 impl Browser {
     /// Starts a browser. `None`, with a notice, on a machine without Chromium.
-    ///
-    /// # Panics
-    /// If the environment has `CI` and Chromium is missing: the tests must run there.
     pub fn start() -> Option<Browser> {
         let Some(program) = program() else {
-            assert!(std::env::var_os("CI").is_none(), "CI has no chromium: install it");
-            println!("skipped: no chromium");
+            danso_testing::skip("Chromium: install the package chromium");
             return None;
         };
         let profile = tempfile::tempdir().unwrap();

@@ -88,3 +88,41 @@ fn is_listed(list: &str, missing: &str) -> bool {
     let mut entries = list.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     entries.any(|entry| missing.starts_with(entry))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::process::{Command, Output};
+
+    /// Runs [`example`] in a process of its own, in which it lacks `missing`. Returns the log too.
+    fn run_example(missing: &str, no_skips: &str) -> (Output, String) {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let output = Command::new(std::env::current_exe().unwrap())
+            .args(["--exact", "skip::tests::example"])
+            .envs([("EXAMPLE_LACKS", missing), ("DANSO_NO_SKIPS", no_skips)])
+            .env("DANSO_SKIP_LOG", log.path())
+            .output()
+            .unwrap();
+        (output, std::fs::read_to_string(log.path()).unwrap())
+    }
+
+    #[test]
+    fn example() {
+        let missing = std::env::var("EXAMPLE_LACKS").unwrap_or_default();
+        assert_eq!(require!(missing.is_empty().then_some(7), "{missing}"), 7);
+    }
+
+    #[test]
+    fn a_skip_is_shown_and_recorded() {
+        let (output, log) = run_example("etcd: install it", "0");
+        assert!(output.status.success());
+        assert_eq!(log, "skip::tests::example\tetcd: install it\n");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("requires etcd: install it"));
+    }
+
+    #[test]
+    fn without_skips_only_the_listed_ones_pass() {
+        assert!(!run_example("etcd: install it", "1").0.status.success());
+        let (output, log) = run_example("a kernel without netem", "1");
+        assert!(output.status.success() && log.contains("netem"));
+    }
+}

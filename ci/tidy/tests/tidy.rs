@@ -157,7 +157,8 @@ const BANNED: &[(&str, &str)] = &[
     ("rand::random", "every random choice comes from the run's seed"),
     ("todo!(", "a stub must not be called done"),
     ("unimplemented!(", "a stub must not be called done"),
-    ("#[ignore", "a test that does not run proves nothing"),
+    ("#[ignore]", "a slow test is `#[ignore = \"nightly\"]`; all others run"),
+    ("println!(\"skipped", "a skip must be recorded: use `danso_testing::require!`"),
 ];
 
 #[test]

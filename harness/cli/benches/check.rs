@@ -11,7 +11,6 @@ mod lists;
 mod registers;
 mod shapes;
 
-use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -96,11 +95,8 @@ fn check_with(threads: usize, model: &str, initial: Value, history: &History) ->
 /// All recorded etcd histories.
 fn recorded(table: &Table) {
     let name = "recorded etcd histories, compare-and-set registers";
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories/etcd-cas");
-    let Ok(entries) = std::fs::read_dir(&folder) else {
-        println!("{name}: skipped, there are none beside this checkout");
-        return;
-    };
+    let Some(folder) = danso_testing::histories::external("etcd-cas") else { return };
+    let entries = std::fs::read_dir(&folder).expect("the folder can be read");
     if !table.wants(name) {
         return;
     }

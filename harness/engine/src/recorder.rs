@@ -227,10 +227,7 @@ mod tests {
     #[test]
     fn a_full_disk_interrupts_and_keeps_what_was_written() {
         let path = Path::new("/dev/full");
-        if !path.exists() {
-            println!("skipped: no /dev/full here");
-            return;
-        }
+        danso_testing::require!(path.exists(), "/dev/full");
         let interrupt = Interrupt::default();
         assert!(Recorder::create(path, interrupt.clone()).is_err(), "the first line is flushed");
         let dir = tempfile::tempdir().unwrap();

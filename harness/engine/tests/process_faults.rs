@@ -14,6 +14,7 @@ use danso_engine::network::{self, Backend, Choice, Spec};
 use danso_engine::process::NodeEventKind;
 use danso_engine::site::Site;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Printed, Target};
+use danso_testing::skip;
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Process, Rng, Schedule, Start, Value};
 
 /// The timeout for events that must happen, however loaded the machine is.
@@ -152,7 +153,7 @@ async fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
 fn possible(need: Need) -> bool {
     let have = Capabilities::new(Backend::None, true, Vec::new()).have(need);
     if let Err(unavailable) = &have {
-        println!("skipped: {unavailable}");
+        skip(&format!("process faults: {unavailable}"));
     }
     have.is_ok()
 }
@@ -315,7 +316,7 @@ fn python() -> bool {
         .iter()
         .any(|d| Path::new(d).join("python3").exists());
     if !there {
-        println!("skipped: no python3");
+        skip("python3: install it");
     }
     there
 }

@@ -13,6 +13,7 @@ use danso_engine::process::{
     Bounded, Isolation, Limit, NodeEvent, NodeEventKind, Order, Supervisor, clean, probe,
 };
 use danso_engine::target::NodeCommand;
+use danso_testing::{require, skip};
 use danso_vocab::NodeId;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
@@ -28,7 +29,7 @@ fn isolations() -> Vec<Isolation> {
     let (best, unavailable) = probe(Path::new(EXE)).unwrap();
     let mut all = vec![Isolation::Tree];
     match unavailable {
-        Some(unavailable) => println!("skipped: PID namespaces: {unavailable}"),
+        Some(unavailable) => skip(&format!("PID namespaces: {unavailable}")),
         None => all.push(best),
     }
     // Root does not need them, but may use them.
@@ -408,7 +409,7 @@ fn setups() -> Vec<(Isolation, bool)> {
     if geteuid().is_root() {
         setups.extend([(Isolation::Tree, true), (Isolation::UserNamespace, true)]);
     } else {
-        println!("skipped: only root can become somebody else");
+        skip("root: run the tests with sudo");
     }
     setups
 }
@@ -456,10 +457,7 @@ fn nothing_outlives_a_killed_warden() {
 
 #[test]
 fn an_ordinary_user_sees_what_there_is() {
-    if !geteuid().is_root() {
-        println!("skipped: only root can become somebody else");
-        return;
-    }
+    require!(geteuid().is_root(), "root: run the tests with sudo");
     let (best, _) = probe(Path::new(EXE)).unwrap();
     assert_ne!(best, Isolation::UserNamespace, "root has no need of it");
     // If namespaces cannot be created, the message says why and what to do.
@@ -473,7 +471,7 @@ fn an_ordinary_user_sees_what_there_is() {
             let words = String::from_utf8_lossy(&said.stderr).into_owned();
             assert!(words.contains("make a PID namespace: no space left"), "{words}");
         }
-        Err(error) => println!("skipped: unshare: {error}"),
+        Err(error) => skip(&format!("unshare: install util-linux ({error})")),
     }
 }
 
@@ -498,7 +496,7 @@ fn groups_named(part: &str) -> Vec<PathBuf> {
 #[test]
 fn no_control_group_outlives_a_killed_controller() {
     if let Err(unavailable) = probe_cpu().and_then(|()| probe_memory()) {
-        println!("skipped: {unavailable}");
+        skip(&format!("control groups: {unavailable}"));
         return;
     }
     for isolation in isolations() {
@@ -573,10 +571,7 @@ fn cleaning_finds_what_a_dead_controller_and_its_warden_left() {
 
 #[tokio::test]
 async fn a_node_can_run_as_another_user() {
-    if !geteuid().is_root() {
-        println!("skipped: only root can become somebody else");
-        return;
-    }
+    require!(geteuid().is_root(), "root: run the tests with sudo");
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
         let nodes = Supervisor::with(EXE.into(), isolation).unwrap();

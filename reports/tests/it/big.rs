@@ -1,12 +1,10 @@
 //! The page of a long run is small enough to send.
 
-use crate::{markup, nightly, sample};
+use crate::{markup, sample};
 
 #[test]
+#[ignore = "nightly"]
 fn two_hundred_thousand_operations() {
-    if !nightly() {
-        return;
-    }
     let sample = sample::big(200_000);
     let html = sample.html();
     println!("{} ops: {} bytes", sample.history.len(), html.len());

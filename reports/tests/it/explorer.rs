@@ -11,7 +11,6 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::hostile::poisoned;
-use crate::nightly;
 use crate::sample::{self, Sample};
 
 /// A page in a browser, with the folder that contains it.
@@ -115,10 +114,8 @@ fn from_an_anomaly_into_the_timeline_and_on_by_keys() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn filters_count_and_hide() {
-    if !nightly() {
-        return;
-    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let count = |wanted: &dyn Fn(Op<'_>) -> bool| {
@@ -176,10 +173,8 @@ fn is_part(part: &History, whole: &History, wanted: &[Op<'_>]) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn parts_of_the_history_are_histories() {
-    if !nightly() {
-        return;
-    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let history = &sample.history;
@@ -239,10 +234,8 @@ fn sharp() -> Sample {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn whatever_a_value_is_it_is_handed_out_as_it_was() {
-    if !nightly() {
-        return;
-    }
     let sample = sharp();
     let Some(mut it) = open(&sample) else { return };
     let read = jsonl::read(it.hand_out("slice-view").as_bytes(), Tail::Strict).unwrap();
@@ -251,10 +244,8 @@ fn whatever_a_value_is_it_is_handed_out_as_it_was() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_is_cut_is_not_handed_out() {
-    if !nightly() {
-        return;
-    }
     let mut sample = sharp();
     let mut builder = HistoryBuilder::new();
     let huge = Value::from("x".repeat(3 << 20));
@@ -271,10 +262,8 @@ fn what_is_cut_is_not_handed_out() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn of_a_long_run_it_says_what_is_missing_and_hands_out_only_what_is_whole() {
-    if !nightly() {
-        return;
-    }
     let sample = sample::big(200_000);
     let Some(mut it) = open(&sample) else { return };
     let state = it.state();
@@ -298,10 +287,8 @@ fn of_a_long_run_it_says_what_is_missing_and_hands_out_only_what_is_whole() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn dragging_and_the_wheel_move_it() {
-    if !nightly() {
-        return;
-    }
     let Some(mut it) = open(&sample::invalid()) else { return };
     it.page.eval("document.getElementById('timeline').scrollIntoView()");
     let mut place = |selector: &str| {
@@ -353,10 +340,8 @@ fn dragging_and_the_wheel_move_it() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn an_address_leads_to_an_operation() {
-    if !nightly() {
-        return;
-    }
     let sample = sample::invalid();
     let Some(mut it) = open(&sample) else { return };
     let id = sample.history.row(77).id().0;
@@ -371,10 +356,8 @@ fn an_address_leads_to_an_operation() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn nothing_a_target_said_acts() {
-    if !nightly() {
-        return;
-    }
     let sharp = "<img src=x onerror=\"document.title='owned'\"><script>document.title='owned'\
                  </script>\u{0}\u{7f}\u{85}\u{ad}\u{202e}\u{2066}\u{feff}\u{1fffe}\u{e0041}";
     let Some(mut it) = open(&poisoned(sharp)) else { return };
@@ -413,10 +396,8 @@ fn nothing_a_target_said_acts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_history_without_times_goes_by_the_order_of_its_events() {
-    if !nightly() {
-        return;
-    }
     let mut builder = HistoryBuilder::new();
     builder.untimed();
     for i in 0..50u32 {
@@ -433,10 +414,8 @@ fn a_history_without_times_goes_by_the_order_of_its_events() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn of_very_many_rows_only_those_in_sight_are_drawn() {
-    if !nightly() {
-        return;
-    }
     const OPS: u32 = 30_000;
     let mut builder = HistoryBuilder::new();
     for i in 0..OPS {

@@ -11,7 +11,6 @@ use danso_vocab::{
 };
 
 use crate::markup;
-use crate::nightly;
 use crate::sample::{self, Sample};
 
 /// Short enough to fit completely into the narrowest label, where each could terminate a context.
@@ -149,10 +148,8 @@ fn text_cannot_forge_a_line() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_page_does_not_grow_with_a_value() {
-    if !nightly() {
-        return;
-    }
     let huge = "<&\"x".repeat(1 << 20);
     let sample = poisoned(&huge);
     let (html, text) = (sample.html(), sample.text());

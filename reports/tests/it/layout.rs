@@ -6,7 +6,6 @@ use danso_browser::{Browser, Page};
 
 use crate::figures;
 use crate::hostile::poisoned;
-use crate::nightly;
 use crate::sample::{self, Sample};
 
 fn pages() -> [(&'static str, Sample); 6] {
@@ -22,10 +21,8 @@ fn pages() -> [(&'static str, Sample); 6] {
 
 /// One test for all properties: opening a page takes longer than inspecting it.
 #[test]
+#[ignore = "nightly"]
 fn every_page_fits_the_window_and_is_accessible() {
-    if !nightly() {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let Some(browser) = Browser::start() else { return };
     for (name, sample) in pages() {
@@ -93,10 +90,8 @@ fn the_keyboard_can_be_followed(name: &str, page: &mut Page) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_reproducing_command_can_be_copied() {
-    if !nightly() {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let Some(browser) = Browser::start() else { return };
     let (file, sample) = (folder.path().join("report.html"), sample::invalid());

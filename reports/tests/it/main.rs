@@ -15,12 +15,3 @@ mod palette;
 mod sample;
 mod sections;
 mod text;
-
-/// Whether to include what is slow: most tests in a browser, where each page takes seconds.
-fn nightly() -> bool {
-    let nightly = std::env::var_os("DANSO_NIGHTLY").is_some();
-    if !nightly {
-        println!("skipped or shortened: DANSO_NIGHTLY=1 runs all of it");
-    }
-    nightly
-}

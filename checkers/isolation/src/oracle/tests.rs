@@ -1,8 +1,7 @@
 //! The oracles agree with each other, with the simulated stores, and with recorded truth.
 
-use std::path::Path;
-
 use danso_checkers_common::testing::{Shape, cases, show};
+use danso_testing::histories;
 use danso_vocab::codec::{history, json};
 use danso_vocab::{History, Rng, Value};
 use ruzstd::decoding::StreamingDecoder;
@@ -54,11 +53,7 @@ fn stores_keep_their_level() {
 
 /// Histories recorded with the truth about one or several levels.
 pub(crate) fn recorded(name: &str) -> Vec<(History, Value)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories/elle");
-    let Ok(file) = std::fs::File::open(folder.join(name)) else {
-        println!("skipped: there are no recorded histories at {}", folder.display());
-        return Vec::new();
-    };
+    let file = std::fs::File::open(histories::own("elle").join(name)).unwrap();
     let text = match name.ends_with(".zst") {
         true => std::io::read_to_string(StreamingDecoder::new(file).unwrap()),
         false => std::io::read_to_string(file),
@@ -75,7 +70,7 @@ pub(crate) fn recorded(name: &str) -> Vec<(History, Value)> {
 #[test]
 fn replay_agrees_with_recorded_truth() {
     for name in ["random-list-append.jsonl.zst", "random-rw-register.jsonl.zst"] {
-        let step = if std::env::var_os("DANSO_NIGHTLY").is_some() { 1 } else { 10 };
+        let step = if danso_testing::is_nightly() { 1 } else { 10 };
         for (history, row) in recorded(name).into_iter().step_by(step) {
             let small = Small::new(&history);
             let truth = |level: &str| row.get("truth").and_then(|t| t.get(level)?.bool());

@@ -4,11 +4,11 @@ mod locking;
 mod views;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use danso_checkers_common::testing::{
     Shape, cases, events, events_of, history, mutate, seed, show,
 };
+use danso_testing::histories;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Checker, Event, History, LevelStatus, Limits, Op, Outcome, Process, Rng, Status, Time,
@@ -302,12 +302,8 @@ fn repeated_searches_do_not_multiply_the_explanations() {
 
 #[test]
 fn verdicts_are_those_of_elle() {
-    let folder =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories/elle/own-tests");
-    let Ok(table) = std::fs::read_to_string(folder.join("EXPECTED.tsv")) else {
-        println!("skipped: there are no labelled histories at {}", folder.display());
-        return;
-    };
+    let Some(folder) = histories::external("elle/own-tests") else { return };
+    let table = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let mut checked = 0;
     for row in table.lines() {
         let [file, "closed-predicate", "{}", expected, names, ..] =

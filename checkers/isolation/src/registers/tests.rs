@@ -1,8 +1,7 @@
 //! Every level of random histories, compared with brute force.
 
-use std::path::Path;
-
 use danso_checkers_common::testing::{cases, show};
+use danso_testing::histories;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Event, History, Limits, Outcome, Process, Rng, Stop, Time, Value, Verdict,
@@ -132,12 +131,8 @@ const NOT_LINEARIZABLE: &str = "rw-006.edn";
 /// versions that follow from several transactions.
 #[test]
 fn verdicts_are_those_of_elle_or_of_brute_force() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folder = folder.join("../../../shared/histories/elle/own-tests");
-    let Ok(table) = std::fs::read_to_string(folder.join("EXPECTED.tsv")) else {
-        println!("skipped: there are no labelled histories at {}", folder.display());
-        return;
-    };
+    let Some(folder) = histories::external("elle/own-tests") else { return };
+    let table = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let (mut equal, mut proved, mut different) = (0, 0, Vec::new());
     for row in table.lines().skip(1) {
         let columns: Vec<&str> = row.split('\t').collect();

@@ -63,7 +63,7 @@ fn every_expected_anomaly_is_one_that_a_checker_can_find() {
 }
 
 /// Short canaries, at least one for each family of checkers. `ci/nightly` runs all of them.
-const TEN: &[&str] = &[
+const SHORT_CANARIES: &[&str] = &[
     "raft-kv/stale-read",
     "raft-kv/no-fsync-log",
     "quorum-kv/clock-wins",
@@ -74,6 +74,8 @@ const TEN: &[&str] = &[
     "queue/redeliver-never",
     "saga/forward-order",
     "two-phase/forget-prepared",
+    "shard-kv/write-skew",
+    "quorum-kv/ignore-own-writes",
 ];
 
 #[test]
@@ -81,7 +83,7 @@ fn canaries() {
     let _turn = alone();
     let mut command = Command::new(project().join("ci/canary/run"));
     command.args(["--quick", "--jobs", "4", "--no-twins"]);
-    command.args(if quick() { &TEN[..1] } else { TEN });
+    command.args(if quick() { &SHORT_CANARIES[..1] } else { SHORT_CANARIES });
     let said = Ran::new(&command.env("DANSO", DANSO).output().unwrap());
     println!("{}\n{}", said.out, said.err);
     said.exits(0);

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use danso_testing::skip;
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::harness::{DANSO, Ran, danso, nightly, project, shell, turn};
+use crate::harness::{DANSO, Ran, danso, project, shell, turn};
 use crate::privileges::{confined, unprivileged};
 
 fn template(name: &str) -> String {
@@ -105,10 +106,8 @@ fn the_release_workflow_checks_and_collects_packages() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_gitlab_pipeline_works_as_it_is() {
-    if !nightly() {
-        return;
-    }
     let pipeline = yaml("gitlab-ci.yml");
     let usual = &pipeline[".danso"];
     let lines = |list: &Yaml| -> String {
@@ -202,7 +201,7 @@ fn the_table_of_privileges_is_what_doctor_says() {
     let whole = doctor(&danso(dir.path(), &["doctor"]).out);
     let missing: Vec<_> = whole.iter().filter(|(f, can)| !**can && *f != "http").collect();
     if !nix::unistd::geteuid().is_root() || !missing.is_empty() {
-        println!("skipped: this machine is none to compare with: {missing:?}");
+        skip(&format!("root on a machine that supports every fault: {missing:?} are missing"));
         return;
     }
     let answers = [

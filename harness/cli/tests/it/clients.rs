@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use danso_testing::skip;
+
 use crate::harness::{DANSO, Ran, danso, free_port, latest, project, turn};
 
 /// The variable with the password of all servers here. danso knows only its name.
@@ -16,18 +18,9 @@ fn installed(program: &str) -> bool {
     places.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
     let found = places.iter().any(|place| place.join(program).is_file());
     if !found {
-        println!("skipped: no {program}; see ci/external/install");
+        skip(&format!("{program}: see ci/external/install"));
     }
     found
-}
-
-/// Whether slow tests of real servers are enabled, and this one is installed.
-fn nightly(program: &str) -> bool {
-    if std::env::var_os("DANSO_NIGHTLY").is_none() {
-        println!("skipped: runs nightly (DANSO_NIGHTLY)");
-        return false;
-    }
-    installed(program)
 }
 
 /// `cert.pem` and `key.pem` of a server called db.example.
@@ -256,8 +249,9 @@ fn redis_streams_are_drained_to_the_end() {
 
 /// A queue that dead-letters messages after two deliveries, with frames half as long as danso's.
 #[test]
-fn nightly_rabbitmq_gives_messages_up() {
-    if !nightly("rabbitmq-server") {
+#[ignore = "nightly"]
+fn rabbitmq_gives_messages_up() {
+    if !installed("rabbitmq-server") {
         return;
     }
     let _turn = turn();

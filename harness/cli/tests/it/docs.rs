@@ -107,7 +107,7 @@ fn works(document: &Path) {
         let command = if nightly() { command } else { shortened(&command) };
         let long = ["danso run", "danso-runs", "danso suite", "danso hunt"];
         if no_runs && long.iter().any(|long| command.contains(long)) {
-            println!("skipped: {command}");
+            println!("left for ci/nightly: {command}");
             continue;
         }
         let began = std::time::Instant::now();

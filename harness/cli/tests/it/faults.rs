@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use danso_engine::nemesis::{NEMESES, Nemesis};
+use danso_testing::skip;
 use serde_json::Value;
 
 use crate::harness::{Ran, alone, danso, latest, nightly, results};
@@ -165,7 +166,7 @@ fn meet_available(target: &str, rows: &[Row], doctor: &Ran) {
     let available = |row: &&Row| match unavailable(doctor, row) {
         None => true,
         Some(reason) => {
-            println!("skipped: {} of {target}: {reason}", row.kind);
+            skip(&format!("the fault {} on {target}: {reason}", row.kind));
             false
         }
     };

@@ -1,10 +1,11 @@
 //! Running danso from tests.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+pub(crate) use danso_testing::is_nightly as nightly;
+pub(crate) use danso_testing::lock::{Turn, alone, turn};
 
 /// The binary under test.
 pub(crate) const DANSO: &str = env!("CARGO_BIN_EXE_danso");
@@ -21,77 +22,13 @@ pub(crate) fn install(from: &Path, to: &Path) {
     assert!(copied.unwrap().success());
 }
 
-/// How many tests may run clusters at the same time: most of them wait most of the time.
-const TURNS: usize = 3;
-
-/// The tests that run clusters, and those that wait for exclusive use of the machine.
-struct Turns {
-    taken: usize,
-    waiting: usize,
-}
-
-static TURNS_TAKEN: Mutex<Turns> = Mutex::new(Turns { taken: 0, waiting: 0 });
-static CHANGED: Condvar = Condvar::new();
-
-/// The right to start clusters; released when dropped.
-pub(crate) struct Turn(usize);
-
-fn turns() -> MutexGuard<'static, Turns> {
-    TURNS_TAKEN.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Waits until `free`.
-fn wait<'a>(turns: MutexGuard<'a, Turns>, free: fn(&Turns) -> bool) -> MutexGuard<'a, Turns> {
-    let since = Instant::now();
-    let turns = CHANGED.wait_while(turns, |t| !free(t)).unwrap_or_else(PoisonError::into_inner);
-    // `ci/test` subtracts this time from that of the test, whose name the thread has.
-    if let Some(file) = std::env::var_os("DANSO_TEST_WAITS")
-        && let Some(test) = std::thread::current().name()
-    {
-        let mut file = std::fs::File::options().append(true).create(true).open(file).unwrap();
-        writeln!(file, "-{:.3} {test}", since.elapsed().as_secs_f64()).unwrap();
-    }
-    turns
-}
-
-/// Every test that starts clusters holds this.
-pub(crate) fn turn() -> Turn {
-    // Tests that need exclusive use go first, or they would have to wait until the end.
-    let mut turns = wait(turns(), |t| t.waiting == 0 && t.taken < TURNS);
-    turns.taken += 1;
-    Turn(1)
-}
-
-/// Every test that measures time or memory, or inspects the whole machine, while clusters run,
-/// holds this: no other test runs clusters then.
-pub(crate) fn alone() -> Turn {
-    let mut waiting = turns();
-    waiting.waiting += 1;
-    let mut turns = wait(waiting, |t| t.taken == 0);
-    turns.waiting -= 1;
-    turns.taken = TURNS;
-    Turn(TURNS)
-}
-
-impl Drop for Turn {
-    fn drop(&mut self) {
-        turns().taken -= self.0;
-        CHANGED.notify_all();
-    }
-}
-
-/// Whether to skip almost all tests that start clusters.
+/// Whether to skip this test, which starts clusters, or a part of it.
 pub(crate) fn quick() -> bool {
-    std::env::var_os("DANSO_QUICK").is_some()
-}
-
-/// Whether to include tests that take minutes or need systems that are not installed everywhere.
-pub(crate) fn nightly() -> bool {
-    let nightly = std::env::var_os("DANSO_NIGHTLY").is_some();
-    if !nightly {
-        println!("skipped or shortened: ci/nightly runs all of it");
+    let quick = std::env::var_os("DANSO_QUICK").is_some();
+    if quick {
+        danso_testing::skip("the full suite: run ci/test without --quick");
     }
-    nightly
+    quick
 }
 
 /// The result of running danso.

@@ -8,6 +8,8 @@ mod text;
 
 use std::net::TcpListener;
 
+use danso_testing::{require, skip};
+
 use crate::harness::{alone, danso, shell, turn};
 
 #[test]
@@ -17,7 +19,7 @@ fn a_taken_port_is_named() {
     // The wildcard address occupies the port on every loopback address.
     let port = 7400;
     let Ok(_taken) = TcpListener::bind(("0.0.0.0", port)) else {
-        println!("skipped: port {port} is in use by somebody else");
+        skip(&format!("port {port}: stop the program that uses it"));
         return;
     };
     let args = ["run", "raft-kv", "--network", "none", "--faults", "none", "--time", "2s"];
@@ -41,10 +43,7 @@ fn a_full_disk_ends_the_run_and_keeps_the_history() {
             \"$DANSO\" check small/noop/*; echo \"check $?\"
         '";
     let said = shell(dir.path(), script);
-    if said.code != Some(0) {
-        println!("skipped: no mount namespace here: {}", said.err);
-        return;
-    }
+    require!(said.code == Some(0), "mount namespaces: {}", said.err);
     said.says("run 255").says("No space left on device").says("check 2");
     said.says("operations, checked in");
 }

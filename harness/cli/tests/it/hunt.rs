@@ -7,7 +7,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, nightly, start, turn};
+use crate::harness::{Ran, danso, start, turn};
 use crate::killed::processes;
 use crate::suite::nothing_runs;
 
@@ -62,10 +62,8 @@ fn no_run_starts_after_the_budget_to_shrink_an_anomaly() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_corpus_is_continued() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let hunt = |seed| {
@@ -149,10 +147,8 @@ fn mistakes_are_refused_before_anything_starts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_suite_can_contain_hunts() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let suite = "[defaults]\ntime = \"20s\"\n\

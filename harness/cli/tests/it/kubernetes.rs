@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use danso_testing::{require, skip};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use crate::docs::{commands, expected};
-use crate::harness::{DANSO, Ran, latest, nightly, project, results, turn};
+use crate::harness::{DANSO, Ran, latest, project, results, turn};
 
 /// Programs that the stand-in requires.
 const WANTED: &[&str] = &["kubectl", "python3", "openssl", "ip", "nft", "unshare", "nsenter"];
@@ -25,14 +26,11 @@ struct Cluster {
 impl Cluster {
     /// `None`, with a notice, where it is not possible. `config` replaces settings of the stand-in.
     fn new(config: &Value) -> Option<Cluster> {
-        if !nix::unistd::geteuid().is_root() {
-            println!("skipped: only root can make pods");
-            return None;
-        }
+        require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
         let paths = std::env::var_os("PATH").unwrap_or_default();
         let here = |name: &str| std::env::split_paths(&paths).any(|dir| dir.join(name).exists());
         if let Some(missing) = WANTED.iter().find(|name| !here(name)) {
-            println!("skipped: {missing} is not installed (ci/external/install kubernetes)");
+            skip(&format!("{missing}: ci/external/install kubernetes"));
             return None;
         }
         let dir = tempfile::tempdir().unwrap();
@@ -170,10 +168,8 @@ fn effects(cluster: &Cluster, count: usize) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_command_shown_works_on_pods() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let Some(cluster) = Cluster::new(&json!({})) else { return };
     let text = std::fs::read_to_string(project().join("docs/kubernetes.md")).unwrap();
@@ -197,10 +193,8 @@ fn every_command_shown_works_on_pods() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_a_killed_danso_leaves_in_a_cluster_is_removed() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let Some(cluster) = Cluster::new(&json!({"inject": 1})) else { return };
     let node = || cluster.states("raft-kv --id 2 ").join("");
@@ -228,10 +222,8 @@ fn what_a_killed_danso_leaves_in_a_cluster_is_removed() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_a_cluster_cannot_do_is_said_when_planning() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let config = json!({
         "share": false,
@@ -266,10 +258,8 @@ fn what_a_cluster_cannot_do_is_said_when_planning() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_happens_to_pods_without_a_fault_is_recorded() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let Some(cluster) = Cluster::new(&json!({"deployment": true})) else { return };
     let text = std::fs::read_to_string(cluster.file("cluster.toml")).unwrap();
@@ -299,10 +289,8 @@ fn what_happens_to_pods_without_a_fault_is_recorded() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_fault_of_chaos_mesh_is_accepted() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let Some(cluster) = Cluster::new(&json!({})) else { return };
     let faults = [

@@ -6,8 +6,9 @@ use std::fs::write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use danso_testing::{lock::Lock, require, skip};
 
 use crate::harness::{DANSO, Ran, Turn, project, turn};
 
@@ -44,13 +45,10 @@ pub(crate) struct Lab {
 impl Lab {
     /// `None`, with a notice, where the lab is not possible.
     pub(crate) fn new(count: u16) -> Option<Lab> {
-        if !nix::unistd::geteuid().is_root() {
-            println!("skipped: only root can make hosts");
-            return None;
-        }
+        require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
         let there = |program: &&&str| run(&format!("command -v {program}")).code == Some(0);
         if let Some(missing) = WANTED.iter().find(|program| !there(program)) {
-            println!("skipped: {missing} is not installed (openssh-server, iproute2, nftables)");
+            skip(&format!("{missing}: ci/external/install ssh"));
             return None;
         }
         let dir = tempfile::Builder::new().prefix("danso-hosts").tempdir_in("/tmp").unwrap();
@@ -61,10 +59,7 @@ impl Lab {
              ip -n {0} addr add 10.0.0.254/24 dev br0 && ip -n {0} link set br0 up",
             lab.middle()
         ));
-        if made.code != Some(0) {
-            println!("skipped: no network namespaces here: {}", made.err);
-            return None;
-        }
+        require!(made.code == Some(0), "network namespaces: {}", made.err);
         let path = lab.dir.path().display().to_string();
         for key in ["host", "key"] {
             run(&format!("ssh-keygen -q -t ed25519 -N '' -f {path}/{key}")).exits(0);
@@ -225,10 +220,9 @@ impl Drop for Lab {
 }
 
 /// One lab at a time: each inspects the folders of all.
-pub(crate) fn hosts_turn() -> (MutexGuard<'static, ()>, Turn) {
-    static LAB: Mutex<()> = Mutex::new(());
+pub(crate) fn hosts_turn() -> (Lock, Turn) {
     // First the lab: a test that waits for it does not occupy another test's turn.
-    (LAB.lock().unwrap_or_else(PoisonError::into_inner), turn())
+    (Lock::acquire("lab"), turn())
 }
 
 /// Folders and sockets of runs on hosts: the hosts share this machine's file system.

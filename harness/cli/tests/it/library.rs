@@ -159,7 +159,8 @@ fn a_target_of_ones_own_is_judged_like_any_other() {
 
 #[test]
 fn an_ordinary_user_has_the_proxy_in_a_test() {
-    let _turn = turn();
+    // The copy that this test starts below runs within its turn.
+    let _turn = std::env::var_os("DANSO_BIN").is_none().then(turn);
     if !nix::unistd::geteuid().is_root() {
         let dir = tempfile::tempdir().unwrap();
         let test = Test::new("raft-kv", "register").rate(100).time(Duration::from_secs(5));
@@ -186,8 +187,6 @@ fn an_ordinary_user_has_the_proxy_in_a_test() {
     let name = "library::an_ordinary_user_has_the_proxy_in_a_test";
     let mut command = Command::new("setpriv");
     command.args(ids).arg(this).args([name, "--exact", "--nocapture"]);
-    // That user may not write to this file.
-    command.env_remove("DANSO_TEST_WAITS");
     let output = command.env("DANSO_BIN", danso).current_dir("/tmp").output().unwrap();
     Ran::new(&output).exits(0).says("1 passed");
 }

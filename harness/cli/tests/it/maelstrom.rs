@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::harness::{Ran, danso, install, latest, nightly, project, quick, results, turn};
+use crate::harness::{Ran, danso, install, latest, project, quick, results, turn};
 
 /// Runs the test file of an example; `command` instead of its own, if one is given.
 fn example(name: &str, command: Option<&str>, more: &[&str]) -> (Ran, serde_json::Value) {
@@ -41,18 +41,14 @@ fn echo() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn ids_without_the_name_of_their_node_are_not_unique() {
-    if !nightly() {
-        return;
-    }
     holds_but_not("unique_ids", Some(r#"["./unique_ids.py","--forget"]"#), &["duplicate-id"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_broadcast_that_does_not_try_again_is_lost() {
-    if !nightly() {
-        return;
-    }
     let command = r#"["./broadcast.py","--once"]"#;
     holds_but_not("broadcast", Some(command), &["lost-element", "divergence"]);
 }
@@ -63,10 +59,8 @@ fn a_set_that_tells_everybody_converges() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_counter_that_overwrites_what_others_added_is_wrong() {
-    if !nightly() {
-        return;
-    }
     holds_but_not(
         "counter",
         Some(r#"["./counter.py","--shared"]"#),
@@ -75,26 +69,20 @@ fn a_counter_that_overwrites_what_others_added_is_wrong() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_store_that_answers_from_a_cache_is_stale() {
-    if !nightly() {
-        return;
-    }
     holds_but_not("lin_kv", Some(r#"["./lin_kv.py","--cache"]"#), &["stale-read", "lost-write"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_log_that_forgets_messages_loses_writes() {
-    if !nightly() {
-        return;
-    }
     holds_but_not("kafka", Some(r#"["./kafka.py","--lossy"]"#), &["lost-write"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn transactions_are_isolated_and_dirty_ones_are_found() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     example("txn", None, &[]).0.exits(0);
     let (said, results) = example("txn", Some(r#"["./txn.py","--dirty"]"#), &[]);
@@ -177,13 +165,10 @@ fn odd_answers_have_the_outcome_they_should() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn no_message_is_lost_where_no_fault_is_at_work() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     if quick() {
-        println!("skipped (quick)");
         return;
     }
     let dir = tempfile::tempdir().unwrap();
@@ -251,10 +236,8 @@ fn flags(program: &str, flags: &str) -> (Ran, serde_json::Value) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn with_a_node_count_the_first_node_is_n0() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     flags("ids-of-a-leader.py", "-w unique-ids --node-count 3 --time-limit 2 --rate 50").0.exits(0);
     if !quick() {
@@ -263,10 +246,8 @@ fn with_a_node_count_the_first_node_is_n0() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn nodes_that_never_contact_each_other_stand_partitions() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let usual = "-w unique-ids --time-limit 3 --rate 200 --nemesis partition --availability total";
     for (kind, network) in [("uuid", "auto"), ("fraction", "proxy"), ("list", "auto")] {

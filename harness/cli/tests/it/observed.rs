@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use danso_testing::skip;
 use serde_json::{Value, json};
 
 use crate::harness::{danso, latest, results, turn};
@@ -46,7 +47,7 @@ fn a_history_tells_what_became_of_the_nodes() {
     std::fs::write(dir.path().join("t.toml"), test).unwrap();
     let said = danso(dir.path(), &["run", "t.toml", "--seed", "1"]);
     if said.code == Some(254) && said.err.contains("clock") {
-        return println!("skipped: {}", said.err);
+        return skip(&format!("clock faults: {}", said.err));
     }
     let run = latest(dir.path());
     let before = results(&run);

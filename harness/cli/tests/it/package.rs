@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use crate::harness::{DANSO, nightly, project, shell, turn};
+use danso_testing::require;
+
+use crate::harness::{DANSO, project, shell, turn};
 
 /// Copies the shared libraries that `$ROOT$1` needs into the root and runs the command there, with
 /// the machine's devices and a PID namespace of its own.
@@ -31,14 +33,9 @@ fn installs(packages: &Path, install: &str, danso: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_package_installs_into_an_empty_root_and_runs() {
-    if !nightly() {
-        return;
-    }
-    if !nix::unistd::geteuid().is_root() {
-        println!("skipped: only root can change its root");
-        return;
-    }
+    require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let package = project().join("ci/package");

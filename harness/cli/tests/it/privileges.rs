@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
+use danso_testing::{require, skip};
+
 use crate::harness::{Ran, shell, turn};
 
 #[test]
 fn an_ordinary_user_gets_the_switch_where_user_namespaces_are_allowed() {
     let _turn = turn();
-    if !nix::unistd::geteuid().is_root() {
-        println!("skipped: only root can become somebody else");
-        return;
-    }
+    require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let dir = tempfile::Builder::new().prefix("danso-nobody").tempdir_in("/tmp").unwrap();
     let run = "run raft-kv --time 9s --rate 100 --seed 4 \
         --faults partition,delay,loss,kill,stop,pause,clock \
@@ -25,10 +24,10 @@ fn an_ordinary_user_gets_the_switch_where_user_namespaces_are_allowed() {
 /// Runs danso in `dir` as an ordinary user who can create user namespaces.
 pub(crate) fn unprivileged(dir: &Path, args: &str) -> Option<Ran> {
     let unprivileged = "setpriv --reuid 65534 --regid 65534 --clear-groups --no-new-privs";
-    if shell(dir, &format!("{unprivileged} unshare --user --net true")).code != Some(0) {
-        println!("skipped: ordinary users cannot make user namespaces here");
-        return None;
-    }
+    require!(
+        shell(dir, &format!("{unprivileged} unshare --user --net true")).code == Some(0),
+        "user namespaces for ordinary users"
+    );
     // The binary may be in a folder that an ordinary user cannot access.
     let script =
         format!("cp \"$DANSO\" danso; chmod 755 danso; chmod 777 .\n{unprivileged} ./danso {args}");
@@ -48,7 +47,7 @@ pub(crate) fn confined(args: &str) -> Option<Ran> {
         )
     };
     if confined("true").code != Some(0) || confined("unshare --user true").code == Some(0) {
-        println!("skipped: such a confinement cannot be made here");
+        skip("a limit on the number of user namespaces");
         return None;
     }
     Some(confined(&format!("\"$DANSO\" {args}")))

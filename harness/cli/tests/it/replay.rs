@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::harness::{danso, latest, nightly, project, results, shell, turn};
+use crate::harness::{danso, latest, project, results, shell, turn};
 
 /// A plan of a healthy cluster that takes a moment.
 fn plan(dir: &Path) {
@@ -63,12 +63,10 @@ fn corpus() -> Vec<PathBuf> {
 const ATTEMPTS: u32 = 10;
 
 #[test]
+#[ignore = "nightly"]
 fn every_regression_answers_what_its_file_says() {
     let tests = corpus();
     assert!(tests.len() >= 4, "{tests:?}");
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     for test in tests {
         let dir = tempfile::tempdir().unwrap();

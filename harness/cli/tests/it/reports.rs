@@ -8,7 +8,7 @@ use danso_browser::{Browser, Page};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::harness::{danso, latest, nightly, project, recorded, start, turn};
+use crate::harness::{danso, latest, project, recorded, start, turn};
 
 /// The report of a run with these arguments, which must end with this exit code.
 fn run(dir: &Path, args: &[&str], code: i32) -> PathBuf {
@@ -48,10 +48,8 @@ fn picture(page: &mut Page, name: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn reports_of_real_runs_open_and_lead_into_the_timeline() {
-    if !nightly() {
-        return;
-    }
     let Some(browser) = Browser::start() else { return };
     let _turn = turn();
     let made = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use crate::harness::{danso, latest, nightly, project, results, turn};
+use crate::harness::{danso, latest, project, results, turn};
 
 fn example(name: &str) -> String {
     project().join("ci/examples").join(name).to_string_lossy().into_owned()
@@ -100,10 +100,8 @@ fn invalid(dir: &Path, test: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_planted_bug_becomes_a_small_test() {
-    if !nightly() {
-        return;
-    }
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let canary = project().join("ci/canary/raft-kv/stale-read.toml");

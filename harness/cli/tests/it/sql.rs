@@ -9,29 +9,28 @@ mod slow;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::harness::{Ran, alone, danso, latest, nightly, project, quick, shell, turn};
+use danso_testing::{require, skip};
+
+use crate::harness::{Ran, alone, danso, latest, project, quick, shell, turn};
 
 /// Whether a PostgreSQL server can run here, under its own user.
 pub(crate) fn postgres() -> bool {
     let found = glob::glob("/usr/lib/postgresql/*/bin/postgres").unwrap().next().is_some();
     let root = nix::unistd::geteuid().is_root();
     if !found || !root {
-        println!("skipped: postgres not installed, or not root; ci/external/install postgres");
+        skip("root and PostgreSQL: ci/external/install postgres");
     }
     found && root
 }
 
-/// Whether MariaDB and Galera can run here, in a nightly test.
-fn nightly_mariadb() -> bool {
-    if !nightly() {
-        return false;
-    }
+/// Whether MariaDB and Galera can run here.
+fn galera() -> bool {
     let found = ["/usr/sbin/mariadbd", "/usr/lib/galera/libgalera_smm.so", "/usr/bin/rsync"]
         .iter()
         .all(|file| Path::new(file).exists());
     let root = nix::unistd::geteuid().is_root();
     if !found || !root {
-        println!("skipped: mariadb not installed, or not root; ci/external/install mariadb");
+        skip("root and MariaDB: ci/external/install mariadb");
     }
     found && root
 }
@@ -55,10 +54,8 @@ fn valid(name: &str, seed: u64) -> String {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_procedure_that_fails_after_a_commit_is_not_a_failure() {
-    if !nightly() {
-        return;
-    }
     if postgres() {
         let history = valid("postgres-call", 1);
         let refused = history.lines().filter(|line| line.contains("23505")).count();
@@ -69,10 +66,8 @@ fn a_procedure_that_fails_after_a_commit_is_not_a_failure() {
 /// The start scripts leave no unsynced files, so that a power failure loses only what PostgreSQL
 /// may lose.
 #[test]
+#[ignore = "nightly"]
 fn a_new_database_survives_power_failures() {
-    if !nightly() {
-        return;
-    }
     if !postgres() || quick() {
         return;
     }
@@ -82,10 +77,7 @@ fn a_new_database_survives_power_failures() {
     let pauses = "schedule.gap=[\"3s\", \"4s\"]";
     let faults = ["--faults", "power-failure", "--time", "12s", "--seed", "1", "--set", pauses];
     let planned = danso(dir.path(), &[&["plan", "postgres"][..], &faults].concat());
-    if planned.code != Some(0) {
-        println!("skipped: no power failures here: {}", planned.err);
-        return;
-    }
+    require!(planned.code == Some(0), "power failures: {}", planned.err);
     danso(dir.path(), &[&["run", "postgres"][..], &faults].concat()).exits(0);
 }
 
@@ -139,8 +131,9 @@ fn secured_ends(dir: &Path, target: &str, client: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn postgres_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
-    if !nightly() || !postgres() {
+    if !postgres() {
         return;
     }
     let _turn = turn();
@@ -176,8 +169,9 @@ fn postgres_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
 }
 
 #[test]
-fn nightly_mariadb_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
-    if !nightly_mariadb() {
+#[ignore = "nightly"]
+fn mariadb_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
+    if !galera() {
         return;
     }
     let _turn = turn();
@@ -203,15 +197,17 @@ fn nightly_mariadb_is_reached_by_tls_and_with_a_password_that_is_not_stored() {
 }
 
 #[test]
-fn nightly_a_servers_settings_do_not_change_what_success_means() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn a_servers_settings_do_not_change_what_success_means() {
+    if galera() {
         valid("mariadb-autocommit", 1);
     }
 }
 
 #[test]
-fn nightly_an_upsert_that_updates_is_not_a_failure() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn an_upsert_that_updates_is_not_a_failure() {
+    if galera() {
         let _turn = turn();
         let dir = tempfile::tempdir().unwrap();
         run(dir.path(), "mariadb-upsert", 1).exits_with_any(&[0, 2]);
@@ -225,15 +221,17 @@ fn nightly_an_upsert_that_updates_is_not_a_failure() {
 }
 
 #[test]
-fn nightly_a_refused_commit_is_not_committed_later() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn a_refused_commit_is_not_committed_later() {
+    if galera() {
         valid("galera-commit", 4);
     }
 }
 
 #[test]
-fn nightly_clients_wait_for_init_on_every_node() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn clients_wait_for_init_on_every_node() {
+    if galera() {
         for seed in 1..=3 {
             valid("galera-init", seed);
         }
@@ -241,15 +239,17 @@ fn nightly_clients_wait_for_init_on_every_node() {
 }
 
 #[test]
-fn nightly_a_galera_cluster_that_dies_as_a_whole_loses_nothing() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn a_galera_cluster_that_dies_as_a_whole_loses_nothing() {
+    if galera() {
         valid("galera-all", 1);
     }
 }
 
 #[test]
-fn nightly_a_galera_node_that_dies_while_it_is_sent_a_copy_comes_back() {
-    if nightly_mariadb() {
+#[ignore = "nightly"]
+fn a_galera_node_that_dies_while_it_is_sent_a_copy_comes_back() {
+    if galera() {
         // On a busy machine the node is killed earlier, while the others agree on its return. They
         // may then time out and lose their primary component for good.
         let _turn = alone();
@@ -261,10 +261,8 @@ fn nightly_a_galera_node_that_dies_while_it_is_sent_a_copy_comes_back() {
 /// PostgreSQL reports success, with a warning, if a commit's wait for its standby is cancelled.
 /// The commit may be lost with the primary: it must not be recorded as `ok`.
 #[test]
+#[ignore = "nightly"]
 fn a_commit_whose_wait_for_standbys_is_cancelled_is_not_a_success() {
-    if !nightly() {
-        return;
-    }
     if !postgres() {
         return;
     }

@@ -3,12 +3,13 @@
 use std::fs::write;
 use std::path::Path;
 
+use danso_testing::skip;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::docs::{commands, expected};
 use crate::faults;
-use crate::harness::{DANSO, alone, latest, nightly, project, results};
+use crate::harness::{DANSO, alone, latest, project, results};
 use crate::lab::{Lab, hosts_turn, run, until, wait_for_fault};
 
 const CUT: &str = "[[fault]]
@@ -17,10 +18,8 @@ args = { nodes = [\"n1\"], at = [\"200ms\"], for = \"35s\" }
 ";
 
 #[test]
+#[ignore = "nightly"]
 fn every_command_shown_works_on_hosts() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     let text = std::fs::read_to_string(project().join("docs/ssh.md")).unwrap();
@@ -41,10 +40,8 @@ fn every_command_shown_works_on_hosts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn faults_show_inside_hosts_and_end_with_the_controller() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     let pause = CUT.replace("partition", "pause").replace("n1", "n3");
@@ -114,10 +111,8 @@ cas = { send = "POST /kv/{key}/cas", body = '{"old": {old|json}, "new": {new|jso
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn every_fault_of_hosts_shows_inside_a_node() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     let page = std::fs::read_to_string(project().join("docs/ssh.md")).unwrap();
@@ -144,10 +139,8 @@ args = { nodes = ["n1"], mode = "bump", by = "1h", at = ["200ms"], for = "35s" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn queues_mounts_and_helpers_end_with_the_controller() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     lab.test("t.toml", DEEP);
@@ -169,14 +162,12 @@ fn queues_mounts_and_helpers_end_with_the_controller() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn queues_have_exactly_the_requested_faults() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     if lab.netem {
-        return println!("skipped: netem is available, and its effects are tested");
+        return skip("a kernel without netem");
     }
     let faults = r#"
         [[fault]]
@@ -279,10 +270,8 @@ fn cost(run: &Path) -> (u64, f64) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn fifty_hosts_take_little_of_the_controller() {
-    if !nightly() {
-        return;
-    }
     let _turn = alone();
     let Some(lab) = Lab::new(50) else { return };
     write(lab.file("lines.py"), LINES).unwrap();
@@ -345,10 +334,8 @@ fn fifty_hosts_take_little_of_the_controller() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_packet_fault_changes_links_between_hosts() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     let faults = r#"
@@ -378,10 +365,8 @@ fn every_packet_fault_changes_links_between_hosts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn nodes_are_ended_and_held_in_every_way() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
     let faults = r#"
@@ -413,10 +398,8 @@ fn nodes_are_ended_and_held_in_every_way() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_is_left_by_dead_shells_is_cleaned_by_the_doctor() {
-    if !nightly() {
-        return;
-    }
     let _turn = alone();
     let Some(lab) = Lab::new(3) else { return };
     lab.test("t.toml", CUT);
@@ -441,11 +424,9 @@ fn what_is_left_by_dead_shells_is_cleaned_by_the_doctor() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_host_cleans_up_when_danso_is_gone() {
     let _turn = hosts_turn();
-    if !nightly() {
-        return;
-    }
     let Some(lab) = Lab::new(3) else { return };
     lab.test("t.toml", CUT);
     let mut danso = lab.start("t.toml");
@@ -464,10 +445,8 @@ fn a_host_cleans_up_when_danso_is_gone() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_hosts_cannot_do_is_said_when_planning() {
-    if !nightly() {
-        return;
-    }
     let _turn = hosts_turn();
     let Some(mut lab) = Lab::new(3) else { return };
     let weak = "setpriv --bounding-set=-net_admin --inh-caps=-net_admin";

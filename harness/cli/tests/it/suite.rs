@@ -210,10 +210,8 @@ fn a_run_has_a_junit_xml_and_tells_github_too() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_budget_is_spent_and_explained() {
-    if !nightly() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("s.toml"), MIXED).unwrap();
     let said = danso(dir.path(), &["suite", "s.toml", "--budget", "30s", "--filter", "noop"]);

@@ -2,13 +2,11 @@
 //! installed (`ci/external/install`).
 
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+
+use danso_testing::{lock::Lock, skip};
 
 use crate::docs::{commands, expected};
-use crate::harness::{DANSO, nightly, project, shell, turn};
-
-/// The documents promise their exit codes for a machine that runs one cluster of a real system.
-static ONE_SYSTEM: Mutex<()> = Mutex::new(());
+use crate::harness::{DANSO, project, shell, turn};
 
 /// Whether a program is installed.
 pub(crate) fn installed(program: &str) -> bool {
@@ -24,7 +22,7 @@ fn becomes(user: &str) -> bool {
     let own = nix::unistd::User::from_name(user).ok().flatten();
     let can = own.is_some_and(|own| us.is_root() || own.uid == us);
     if !can {
-        println!("skipped: only root can become {user}");
+        skip(&format!("root and the user {user}: see ci/external/install"));
     }
     can
 }
@@ -32,13 +30,11 @@ fn becomes(user: &str) -> bool {
 /// Runs the commands in the document of a system, if all these programs are installed.
 fn works(system: &str, programs: &[&str]) {
     if let Some(missing) = programs.iter().find(|p| !installed(p)) {
-        println!("skipped: {system} not installed (no {missing}); ci/external/install {system}");
+        skip(&format!("{missing}: ci/external/install {system}"));
         return;
     }
-    if !nightly() {
-        return;
-    }
-    let _system = ONE_SYSTEM.lock().unwrap_or_else(PoisonError::into_inner);
+    // The documents promise their exit codes for a machine that runs one cluster of a real system.
+    let _system = Lock::acquire("system");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     for folder in ["ci", "targets"] {
@@ -56,16 +52,19 @@ fn works(system: &str, programs: &[&str]) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn etcd() {
     works("etcd", &["etcd"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn redis() {
     works("redis", &["redis-server", "redis-sentinel"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn postgres() {
     if becomes("postgres") {
         works("postgres", &["/usr/lib/postgresql/*/bin/postgres", "psql"]);
@@ -73,6 +72,7 @@ fn postgres() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn mariadb() {
     if becomes("mysql") {
         works("mariadb", &["mariadbd", "mariadb", "/usr/lib/galera/libgalera_smm.so", "rsync"]);
@@ -80,16 +80,19 @@ fn mariadb() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn zookeeper() {
     works("zookeeper", &["/usr/share/java/zookeeper.jar", "java"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn rabbitmq() {
     works("rabbitmq", &["rabbitmq-server"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn nats() {
     works("nats", &["nats-server"]);
 }

@@ -5,7 +5,9 @@ mod recorded;
 
 use std::path::Path;
 
-use crate::harness::{danso, latest, nightly, results, turn};
+use danso_testing::require;
+
+use crate::harness::{danso, latest, results, turn};
 use crate::sql::postgres;
 use crate::systems::installed;
 
@@ -20,8 +22,9 @@ fn ruled_out(dir: &Path, name: &str, more: &[&str]) -> (Option<i32>, Vec<String>
 }
 
 #[test]
+#[ignore = "nightly"]
 fn each_level_of_postgres_is_recognized() {
-    if !postgres() || !nightly() {
+    if !postgres() {
         return;
     }
     let _turn = turn();
@@ -45,14 +48,9 @@ fn each_level_of_postgres_is_recognized() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn transactions_of_etcd_are_strictly_serializable() {
-    if !installed("etcd") {
-        println!("skipped: etcd not installed; ci/external/install etcd");
-        return;
-    }
-    if !nightly() {
-        return;
-    }
+    require!(installed("etcd"), "etcd: ci/external/install etcd");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     danso(dir.path(), &["run", "etcd-txn", "--seed", "1", "--time", "5s"]).exits(0);

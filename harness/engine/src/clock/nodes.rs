@@ -177,11 +177,11 @@ mod tests {
         std::fs::create_dir_all(site.node(node)).unwrap();
         let clocks = match Clocks::create(&site, &[node], Way::Preloaded) {
             Ok(clocks) => clocks,
-            Err(error) => return println!("skipped: {error}"),
+            Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };
         let mut order = Order { program: "sleep".into(), ..Order::default() };
         if let Err(reason) = clocks.equip(node, &mut order) {
-            return println!("skipped: {reason}");
+            return danso_testing::skip(&format!("clock faults: {reason}"));
         }
         assert_eq!(order.clock, None);
         clocks.of(node).unwrap().apply(super::super::Skew::Bump(7_000_000_000)).unwrap();

@@ -144,11 +144,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let library = match Library::write(dir.path()) {
             Ok(library) => library,
-            Err(error) => return println!("skipped: {error}"),
+            Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };
         let date = find(Path::new("date"), std::env::var_os("PATH").as_deref());
         if let Err(reason) = suits(&date) {
-            return println!("skipped: {reason}");
+            return danso_testing::skip(&format!("clock faults: {reason}"));
         }
         let clock = Clock::create(&dir.path().join("clock")).unwrap();
         for ahead in [0, HOUR, -HOUR] {

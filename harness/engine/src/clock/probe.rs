@@ -182,7 +182,7 @@ mod tests {
             let after = now(libc::CLOCK_REALTIME);
             let Answer { method, reading, asked } = match answer {
                 Ok(answer) => answer,
-                Err(error) => return println!("skipped: {error}"),
+                Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
             };
             assert_eq!(method, best);
             assert!((before + AHEAD..=after + AHEAD).contains(&reading));
@@ -195,7 +195,7 @@ mod tests {
     #[test]
     fn a_library_can_be_preloaded_and_nothing_is_left_of_the_trial() {
         if let Err(reason) = preloaded(&true_page().unwrap()) {
-            return println!("skipped: {reason}");
+            return danso_testing::skip(&format!("clock faults: {reason}"));
         }
         let folder = std::env::temp_dir().join(format!("danso-clock-{}", std::process::id()));
         assert!(!folder.exists());

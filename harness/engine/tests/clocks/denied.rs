@@ -5,6 +5,8 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
+use danso_testing::{require, skip};
+
 /// Set in tests that run without ptrace.
 pub(super) const DENIED: &str = "DANSO_TEST_NO_PTRACE";
 
@@ -41,29 +43,25 @@ fn again(env: &[(&str, &str)], make: fn() -> io::Result<()>) -> Option<String> {
     let output = match command.output() {
         Ok(output) => output,
         Err(error) => {
-            println!("skipped: it cannot be made so: {error}");
+            skip(&format!("a restricted child process: {error}"));
             return None;
         }
     };
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
-    for line in text.lines().filter(|l| l.contains("skipped:")) {
-        println!("{line}");
-    }
+    let text = String::from_utf8_lossy(&output.stdout).into_owned()
+        + &String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{text}");
     Some(text)
 }
 
 #[test]
 fn runs_are_the_same() {
     let Some(text) = again(&[(DENIED, "1")], forbid_ptrace) else { return };
-    assert!(text.contains("clocks by Preloaded") || text.contains("skipped:"), "{text}");
+    assert!(text.contains("clocks by Preloaded") || text.contains("skipped "), "{text}");
 }
 
 #[test]
 fn runs_are_the_same_for_a_user_without_any_privilege() {
-    if !nix::unistd::geteuid().is_root() {
-        return println!("skipped: only root can become somebody else; the other tests ran as you");
-    }
+    require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let unprivileged = || {
         // SAFETY: changes only the ids of this process.
         let done = unsafe {
@@ -74,5 +72,5 @@ fn runs_are_the_same_for_a_user_without_any_privilege() {
         if done { Ok(()) } else { Err(io::Error::last_os_error()) }
     };
     let Some(text) = again(&[], unprivileged) else { return };
-    assert!(text.contains("clocks by") || text.contains("skipped:"), "{text}");
+    assert!(text.contains("clocks by") || text.contains("skipped "), "{text}");
 }

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use danso_engine::clock::Skew;
+use danso_testing::require;
 
 use super::node::{How, Node, SECOND, build, can, folder, has, page, words};
 
@@ -149,9 +150,7 @@ fn bash() {
 
 #[test]
 fn as_a_user_without_any_privilege() {
-    if !nix::unistd::geteuid().is_root() {
-        return println!("skipped: only root can become somebody else; the other tests ran as you");
-    }
+    require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let how = How { user: Some(65_534), ..How::default() };
     if can()
         && let Some(program) = built("cc", "dynamic-nobody", "clocks.c", &["-pthread"], &[])

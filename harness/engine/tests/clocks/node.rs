@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use danso_engine::clock::{Clock, Way};
+use danso_testing::skip;
 use nix::time::{ClockId, clock_gettime};
 
 pub(super) const SECOND: i64 = 1_000_000_000;
@@ -153,14 +154,12 @@ pub(super) fn build(compiler: &str, args: &[&str], env: &[(&str, &str)]) -> Opti
     match output {
         Ok(output) if output.status.success() => Some(()),
         Ok(output) => {
-            println!(
-                "skipped: {compiler} cannot build it: {}",
-                String::from_utf8_lossy(&output.stderr)
-            );
+            let error = String::from_utf8_lossy(&output.stderr);
+            skip(&format!("a complete installation of {compiler}: {error}"));
             None
         }
         Err(error) => {
-            println!("skipped: there is no {compiler}: {error}");
+            skip(&format!("{compiler}: install it ({error})"));
             None
         }
     }
@@ -171,7 +170,7 @@ pub(super) fn has(program: &str) -> bool {
     let found = std::env::var_os("PATH")
         .is_some_and(|path| std::env::split_paths(&path).any(|dir| dir.join(program).is_file()));
     if !found {
-        println!("skipped: there is no {program}");
+        skip(&format!("{program}: install it"));
     }
     found
 }
@@ -180,12 +179,12 @@ pub(super) fn has(program: &str) -> bool {
 pub(super) fn can() -> bool {
     match danso_engine::clock::way() {
         Ok(Way::Preloaded) => {
-            println!("skipped: processes may not be patched");
+            skip("permission to use ptrace");
             false
         }
         Ok(_) => true,
         Err(unavailable) => {
-            println!("skipped: {unavailable}");
+            skip(&format!("clock faults: {unavailable}"));
             false
         }
     }
@@ -199,7 +198,7 @@ pub(super) fn can_somehow() -> bool {
     match way {
         Ok(way) => println!("clocks by {way:?}"),
         Err(unavailable) => {
-            println!("skipped: {unavailable}");
+            skip(&format!("clock faults: {unavailable}"));
             return false;
         }
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use danso_engine::disk::{self, Disk, Way};
+use danso_testing::skip;
 use nix::sched::{CloneFlags, setns, unshare};
 
 /// The helper processes run from this binary.
@@ -23,7 +24,7 @@ impl Bench {
     /// `None`, with a notice, if disks are not available here.
     pub(crate) fn new() -> Option<Bench> {
         if let Err(unavailable) = disk::probe() {
-            println!("skipped: {unavailable}");
+            skip(&format!("disk faults: {unavailable}"));
             return None;
         }
         let folder = tempfile::tempdir().unwrap();
@@ -31,7 +32,7 @@ impl Bench {
         std::fs::create_dir(&data).unwrap();
         let disk = Disk::open(Path::new(EXE), &data, &folder.path().join("log")).unwrap();
         if disk.users().is_some() {
-            println!("skipped: a thread cannot enter a user namespace");
+            skip("root: run the tests with sudo");
             return None;
         }
         Some(Bench { disk, data, folder })
@@ -40,7 +41,7 @@ impl Bench {
     /// A disk on a loop device, with initial contents.
     pub(crate) fn on_loop(fill: impl FnOnce(&Path)) -> Option<Bench> {
         if let Err(unavailable) = disk::probe_image() {
-            println!("skipped: {unavailable}");
+            skip(&format!("disk faults: {unavailable}"));
             return None;
         }
         let folder = tempfile::tempdir().unwrap();

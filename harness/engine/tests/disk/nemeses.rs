@@ -9,6 +9,7 @@ use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_engine::{Setup, run};
+use danso_testing::skip;
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, NodeId, Outcome, Process, Value};
 
@@ -173,7 +174,7 @@ fn run_script(
         tried => tried,
     };
     if let Err(unavailable) = tried {
-        println!("skipped: {unavailable}");
+        skip(&format!("disk faults: {unavailable}"));
         return None;
     }
     // It ends when the fault has healed.

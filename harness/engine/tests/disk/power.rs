@@ -11,6 +11,7 @@ use danso_engine::capabilities::Capabilities;
 use danso_engine::disk::{self, Disk, Harm, Keep, Op, Rule, Way};
 use danso_engine::nemesis::{DrawContext, Request, draw};
 use danso_engine::network::Backend;
+use danso_testing::{require, skip};
 use danso_vocab::{NodeId, Rng, Value};
 
 use crate::inside::{self, Bench, EXE};
@@ -164,7 +165,7 @@ fn controller() {
 #[test]
 fn a_killed_controller_leaves_no_device_no_mount_no_process() {
     if let Err(unavailable) = disk::probe_image() {
-        return println!("skipped: {unavailable}");
+        return skip(&format!("disk faults: {unavailable}"));
     }
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().canonicalize().unwrap().join("data");
@@ -206,10 +207,7 @@ sys.stdin.read()
 
 #[test]
 fn a_sync_covers_what_is_written_through_memory_maps() {
-    if Command::new("python3").arg("--version").output().is_err() {
-        println!("skipped: there is no python3");
-        return;
-    }
+    require!(Command::new("python3").arg("--version").output().is_ok(), "python3: install it");
     let Some(bench) = Bench::new() else { return };
     let mut program = bench.command("python3", &["-c", MAPPED]);
     let mut child = program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use danso_engine::disk::{self, Disk};
+use danso_testing::skip;
 
 use crate::inside::{Bench, EXE};
 
@@ -72,7 +73,7 @@ fn controller() {
 #[test]
 fn a_killed_controller_leaves_no_helper_and_no_mount() {
     if let Err(unavailable) = disk::probe() {
-        return println!("skipped: {unavailable}");
+        return skip(&format!("disk faults: {unavailable}"));
     }
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().canonicalize().unwrap().join("data");

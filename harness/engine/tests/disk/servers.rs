@@ -7,13 +7,14 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use danso_engine::disk::{Harm, Keep, Op, Rule};
+use danso_testing::skip;
 
 use crate::inside::Bench;
 
 fn installed(program: &str) -> bool {
     let found = std::process::Command::new(program).arg("--version").output().is_ok();
     if !found {
-        println!("skipped: {program} is not installed");
+        skip(&format!("{program}: see ci/external/install"));
     }
     found
 }

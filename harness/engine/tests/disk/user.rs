@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use danso_engine::disk::{self, Disk, Harm, Keep, Op, Rule};
+use danso_testing::{require, skip};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::stat::{Mode, SFlag, makedev, mknod};
@@ -37,10 +38,7 @@ fn become_unprivileged(folder: &CStr, node: &CStr, mode: Mode) -> io::Result<()>
 
 /// Runs the test `name` of this binary as an ordinary user; returns its output.
 fn as_unprivileged(name: &str, mode: Mode) -> Option<String> {
-    if !geteuid().is_root() {
-        println!("skipped: needs root to become another user");
-        return None;
-    }
+    require!(geteuid().is_root(), "root: run the tests with sudo");
     let folder = tempfile::tempdir().unwrap();
     let open = |path: &Path, mode| {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
@@ -66,7 +64,7 @@ fn as_unprivileged(name: &str, mode: Mode) -> Option<String> {
     let output = match command.output() {
         Ok(output) => output,
         Err(error) => {
-            println!("skipped: cannot become an ordinary user with a /dev/fuse: {error}");
+            skip(&format!("an ordinary user with /dev/fuse: {error}"));
             return None;
         }
     };

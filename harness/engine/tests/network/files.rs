@@ -7,6 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use danso_engine::network::{Block, Delay, Ip, Link, Party, Policy, Spec};
+use danso_testing::skip;
 use danso_vocab::codec::traffic;
 use danso_vocab::traffic::Fate;
 
@@ -102,7 +103,7 @@ pub(crate) fn captures_are_what_passed(setup: Setup) {
 fn read_by_tcpdump(file: &Path) {
     let output = Command::new("tcpdump").args(["-nvvr"]).arg(file).output();
     let Ok(output) = output else {
-        println!("skipped: no tcpdump to read a capture with");
+        skip("tcpdump: install it");
         return;
     };
     let text = String::from_utf8_lossy(&output.stdout);

@@ -31,6 +31,8 @@ fn main() -> ExitCode {
         Some("--hold") => remains::hold(&args[1]),
         Some("--dial") => nft::dial_and_talk(&args[1]),
         Some("--nothing") => {}
+        // No case is ignored.
+        _ if args.iter().any(|arg| arg == "--ignored") => {}
         Some("--list") => {
             for name in cases::names() {
                 println!("{name}: test");
@@ -75,7 +77,8 @@ fn run_all(args: &[String]) -> ExitCode {
                 Ok(child) => running.push(Running { name, child, since: Instant::now() }),
                 Err(reason) => {
                     skipped += 1;
-                    println!("test {name} ... ignored, skipped: {reason}");
+                    println!("test {name} ... ignored");
+                    danso_testing::skip(&format!("the network setup {setup:?}: {reason}"));
                 }
             }
         }

@@ -10,6 +10,7 @@ use danso_engine::network::{
 };
 use danso_engine::process::{Order, Supervisor};
 use danso_engine::target::NodeCommand;
+use danso_testing::skip;
 use nix::errno::Errno;
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::socket::{
@@ -393,7 +394,7 @@ fn the_nft_program_reads_it(setup: Setup) {
     set(&net, &[(node(2), node(1))], policy);
     let listed = match std::process::Command::new("nft").args(["list", "ruleset"]).output() {
         Ok(listed) => listed,
-        Err(error) => return println!("skipped: the nft program cannot be started: {error}"),
+        Err(error) => return skip(&format!("nft: install nftables ({error})")),
     };
     let text = String::from_utf8_lossy(&listed.stdout);
     assert!(listed.status.success(), "{text}{}", String::from_utf8_lossy(&listed.stderr));

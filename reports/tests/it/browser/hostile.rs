@@ -7,7 +7,6 @@ use danso_vocab::Verdict;
 
 use super::{Desk, fits_and_is_quiet, picture};
 use crate::hostile::{SHARP, poisoned};
-use crate::nightly;
 
 /// A suite in which every text from a file or a run is `sharp`.
 fn suite(sharp: &str) -> Suite {
@@ -77,7 +76,7 @@ fn texts() -> Vec<String> {
         "W".repeat(1 << 14),
         "<&\"'\u{202e}".repeat(2_000),
     ]);
-    if nightly() {
+    if danso_testing::is_nightly() {
         return texts;
     }
     texts.retain(|text| text.len() < 1000);

@@ -2,14 +2,11 @@
 
 use super::{Desk, fits_and_is_quiet, picture};
 use crate::figures;
-use crate::nightly;
 use crate::sample::{self, Sample};
 
 #[test]
+#[ignore = "nightly"]
 fn every_kind_of_report_says_so() {
-    if !nightly() {
-        return;
-    }
     let Some(desk) = Desk::new() else { return };
     let kinds: [(&str, Sample, &str); 6] = [
         ("invalid", sample::invalid(), "invalid"),
@@ -37,10 +34,8 @@ fn every_kind_of_report_says_so() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn without_a_script_a_report_still_reads() {
-    if !nightly() {
-        return;
-    }
     let Some(desk) = Desk::new() else { return };
     let mut page = desk.open("invalid-plain", &sample::invalid());
     page.scripts(false);

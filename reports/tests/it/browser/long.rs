@@ -1,13 +1,11 @@
 //! How soon the large timeline of a long run is visible.
 
 use super::Desk;
-use crate::{nightly, sample};
+use crate::sample;
 
 #[test]
+#[ignore = "nightly"]
 fn a_long_run_opens_soon() {
-    if !nightly() {
-        return;
-    }
     let Some(desk) = Desk::new() else { return };
     for sample in [sample::long(), sample::big(200_000)] {
         let mut page = desk.open(&format!("long-{}", sample.history.len()), &sample);

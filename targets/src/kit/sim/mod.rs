@@ -28,7 +28,7 @@ pub(crate) fn seeds() -> u64 {
 
 /// As [`seeds`], for worlds that are faster or slower than most.
 pub(crate) fn seeds_or(usual: u64, nightly: u64) -> u64 {
-    let usual = if std::env::var_os("DANSO_NIGHTLY").is_some() { nightly } else { usual };
+    let usual = if danso_testing::is_nightly() { nightly } else { usual };
     given("DANSO_SIM_SEEDS").unwrap_or(usual)
 }
 

@@ -1,7 +1,6 @@
 //! Compares verdicts with those of Elle on the histories of its own tests, where they are available.
 
-use std::path::Path;
-
+use danso_testing::histories;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, Verdict};
 
@@ -26,12 +25,8 @@ fn words(options: &str, name: &str) -> Vec<String> {
 
 #[test]
 fn verdicts_are_those_of_elle() {
-    let folder =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories/elle/own-tests");
-    let Ok(table) = std::fs::read_to_string(folder.join("EXPECTED.tsv")) else {
-        println!("skipped: there are no labelled histories at {}", folder.display());
-        return;
-    };
+    let Some(folder) = histories::external("elle/own-tests") else { return };
+    let table = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let mut last: Option<(String, History)> = None;
     let (mut equal, mut different) = (0, Vec::new());
     for row in table.lines().skip(1) {

@@ -4,6 +4,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use danso_testing::skip;
+
 use super::{notes, read, scripted, warnings};
 use crate::harness::{Ran, danso, latest, recorded, shell, start, turn};
 use crate::privileges::confined;
@@ -126,7 +128,7 @@ fn isolated(more: &str, wrapper: &str, command: &str) -> Ran {
 fn is_root() -> bool {
     let root = nix::unistd::geteuid().is_root();
     if !root {
-        println!("skipped: only root can change its user and mount file systems");
+        skip("root: run the tests with sudo");
     }
     root
 }
@@ -170,7 +172,7 @@ fn so_do_the_nodes_of_an_ordinary_user() {
     let _turn = turn();
     let user = "setpriv --reuid 65534 --regid 65534 --clear-groups --no-new-privs";
     if !is_root() || shell(Path::new("/"), &format!("{user} unshare --user true")).code != Some(0) {
-        println!("skipped: an ordinary user with user namespaces is needed");
+        skip("root, and user namespaces for ordinary users");
         return;
     }
     // Only the switch moves the controller into a user namespace.
@@ -244,7 +246,7 @@ fn a_run_says_that_isolation_is_impossible() {
 fn two_postgres_servers_use_their_default_sockets() {
     let _turn = turn();
     if !is_root() || !Path::new("/usr/lib/postgresql").exists() {
-        println!("skipped: root and PostgreSQL are needed");
+        skip("root and PostgreSQL: ci/external/install postgres");
         return;
     }
     let dir = scripted(

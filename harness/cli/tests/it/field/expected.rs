@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use crate::harness::{danso, nightly, project};
+use crate::harness::{danso, project};
 
 /// The size up to which a compressed history is checked for every change.
 const SMALL: u64 = 100_000;
@@ -39,13 +39,9 @@ fn check_rows(folder: &Path, more: &[&str], wanted: impl Fn(u64) -> bool) {
     assert!(wrong.is_empty(), "{} of {checked} rows:\n{}", wrong.len(), wrong.join("\n"));
 }
 
-/// Checks histories of other projects, which are stored beside the checkout.
+/// Checks histories of other projects.
 fn check_published(wanted: impl Fn(u64) -> bool) {
-    let folder = project().join("../shared/histories/published");
-    if !folder.is_dir() {
-        println!("skipped: there are no published histories at {}", folder.display());
-        return;
-    }
+    let Some(folder) = danso_testing::histories::external("published") else { return };
     // The verdict must not depend on the speed of the machine.
     check_rows(&folder, &["--timeout", "1h"], wanted);
 }
@@ -61,8 +57,7 @@ fn small_published_histories_get_the_published_verdicts() {
 }
 
 #[test]
-fn nightly_large_published_histories_get_the_published_verdicts() {
-    if nightly() {
-        check_published(|size| size > SMALL);
-    }
+#[ignore = "nightly"]
+fn large_published_histories_get_the_published_verdicts() {
+    check_published(|size| size > SMALL);
 }

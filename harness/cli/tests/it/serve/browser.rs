@@ -97,10 +97,8 @@ fn hostile_content_is_inert_on_every_page() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn people_find_their_way() {
-    if !nightly() {
-        return;
-    }
     let Some(browser) = Browser::start() else { return };
     let dir = tempfile::tempdir().unwrap();
     for (i, verdict) in ["valid", "invalid", "unknown", "valid", "invalid"].iter().enumerate() {

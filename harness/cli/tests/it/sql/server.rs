@@ -8,6 +8,7 @@ use std::process::{Child, Command};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use danso_testing::skip;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -29,9 +30,8 @@ pub(super) fn program(name: &str, system: &str) -> Option<PathBuf> {
     }
     let found = folders.into_iter().map(|folder| folder.join(name)).find(|path| path.is_file());
     if found.is_none() {
-        println!("skipped: {system} not installed; ci/external/install {system}");
+        skip(&format!("{system}: ci/external/install {system}"));
     } else if quick() {
-        println!("skipped: DANSO_QUICK is set");
         return None;
     }
     found

@@ -20,6 +20,8 @@ mod values;
 
 use std::path::{Path, PathBuf};
 
+use danso_testing::histories;
+
 use super::*;
 
 fn strict(text: &str) -> Result<Loaded, ReadError> {
@@ -43,14 +45,13 @@ fn seen(history: &History) -> Vec<String> {
     ops.chain(history.notes().map(|note| format!("{note:?}"))).collect()
 }
 
-/// Recorded histories are stored beside the checkout.
-fn folder() -> Option<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/histories");
-    if !folder.is_dir() {
-        println!("skipped: there are no recorded histories at {}", folder.display());
-        return None;
+/// The files of danso's own recorded histories, and of other projects' if they are available.
+fn recorded_files() -> Vec<PathBuf> {
+    let mut all = files(&histories::own("real"));
+    for kind in ["elle", "etcd-cas", "knossos", "kv"] {
+        all.extend(histories::external(kind).iter().flat_map(|folder| files(folder)));
     }
-    Some(folder)
+    all
 }
 
 /// All histories below a folder, in order.

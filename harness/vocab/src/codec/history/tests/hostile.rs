@@ -98,9 +98,8 @@ proptest! {
 
 #[test]
 fn no_edit_of_a_recorded_history_does() {
-    let Some(folder) = folder() else { return };
     let mut bases = Vec::new();
-    for path in files(&folder) {
+    for path in recorded_files() {
         let bytes = std::fs::read(&path).unwrap();
         if path.extension().is_some_and(|e| e == "zst") {
             let mut text = Vec::new();

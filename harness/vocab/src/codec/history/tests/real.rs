@@ -14,9 +14,8 @@ fn load(path: &Path) -> Loaded {
 
 #[test]
 fn all_files_read_and_nothing_is_lost() {
-    let Some(folder) = folder() else { return };
     let mut read = 0;
-    for path in files(&folder) {
+    for path in recorded_files() {
         if path.extension().is_some_and(|e| e == "tsv") {
             continue;
         }
@@ -45,22 +44,23 @@ fn all_files_read_and_nothing_is_lost() {
         assert_eq!(history.len() + ended + history.notes().count(), wanted, "{name}");
         read += 1;
     }
-    assert!(read > 100, "only {read}");
+    assert!(read >= 19, "only {read}");
 }
 
 #[test]
 fn keys_are_recognised_where_there_are_keys() {
-    let Some(folder) = folder() else { return };
-    let index = std::fs::read_to_string(folder.join("real/INDEX.tsv")).unwrap();
+    let folder = histories::own("real");
+    let index = std::fs::read_to_string(folder.join("INDEX.tsv")).unwrap();
     for line in index.lines().skip(1) {
         let cells: Vec<&str> = line.split('\t').collect();
-        let loaded = load(&folder.join("real").join(cells[0]));
+        let loaded = load(&folder.join(cells[0]));
         let keyed = loaded.history.ops().all(|op| op.key_id().is_some());
         assert_eq!(keyed, cells[2] == "register per key", "{}", cells[0]);
         assert_eq!(loaded.notices.iter().any(|n| n.contains("[key value]")), keyed);
     }
     for kind in ["knossos", "elle", "etcd-cas"] {
-        for path in files(&folder.join(kind)) {
+        let Some(folder) = histories::external(kind) else { return };
+        for path in files(&folder) {
             if path.extension().is_some_and(|e| e != "tsv") {
                 let loaded = load(&path);
                 assert!(loaded.history.ops().all(|op| op.key_id().is_none()), "{}", path.display());
@@ -71,7 +71,7 @@ fn keys_are_recognised_where_there_are_keys() {
 
 #[test]
 fn formats_of_each_kind_mean_what_they_meant() {
-    let Some(folder) = folder() else { return };
+    let Some(folder) = histories::external(".") else { return };
     let first = |path: &str, n: usize| {
         let loaded = load(&folder.join(path));
         let ops: Vec<String> = loaded.history.ops().take(n).map(|op| op.to_string()).collect();

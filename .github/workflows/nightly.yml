@@ -1,0 +1,27 @@
+# Runs the parts of ci/nightly every night, each as a job of its own.
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, docs, canaries, hunts, models, levels]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup update stable && rustup default stable
+      - name: Install the real systems
+        if: matrix.part == 'tests'
+        run: ci/external/install
+      # Many faults need root.
+      - run: sudo -E env "PATH=$PATH" ci/nightly ${{ matrix.part }}
