@@ -17,7 +17,7 @@ use danso_vocab::{FaultId, History, NodeId, Note, Op, Time};
 use crate::windows::{self, Window};
 use crate::{Record, staleness};
 
-pub(crate) use access::Access;
+pub(crate) use access::AccessStats;
 use access::Requests;
 pub(crate) use sentence::duration;
 
@@ -25,42 +25,42 @@ pub(crate) use sentence::duration;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Availability {
     /// All clients while no fault was active; `None` if there was always one.
-    pub(crate) undisturbed: Option<Group>,
+    pub(crate) fault_free: Option<ClientGroup>,
     /// Each kind of fault.
-    pub(crate) kinds: BTreeMap<String, Kind>,
+    pub(crate) kinds: BTreeMap<String, KindTotals>,
     /// Each fault, by start.
-    pub(crate) faults: Vec<Measured>,
+    pub(crate) faults: Vec<FaultAvailability>,
 }
 
 /// All faults of one kind.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Kind {
+pub(crate) struct KindTotals {
     pub(crate) faults: u64,
     /// The clients of the nodes it affected.
-    pub(crate) affected: Group,
+    pub(crate) affected: ClientGroup,
     /// All other clients.
-    pub(crate) others: Group,
+    pub(crate) others: ClientGroup,
 }
 
 /// One fault.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Measured {
+pub(crate) struct FaultAvailability {
     /// When it was in force on all its nodes: until healing began.
     pub(crate) window: Window,
     /// What clients could do, in one sentence.
     pub(crate) sentence: String,
     /// The clients of each node.
-    pub(crate) nodes: BTreeMap<NodeId, Group>,
+    pub(crate) nodes: BTreeMap<NodeId, ClientGroup>,
 }
 
 /// What some clients got.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Group {
-    pub(crate) reads: Access,
-    pub(crate) writes: Access,
+pub(crate) struct ClientGroup {
+    pub(crate) reads: AccessStats,
+    pub(crate) writes: AccessStats,
 }
 
-impl Group {
+impl ClientGroup {
     pub(crate) fn is_empty(&self) -> bool {
         self.reads.sent + self.writes.sent == 0
     }
@@ -68,16 +68,16 @@ impl Group {
 
 /// The requests of some clients: reads and writes.
 #[derive(Default)]
-struct Requested([Requests; 2]);
+struct RequestsByAccess([Requests; 2]);
 
-impl Requested {
-    fn finish(&mut self, span: Span) -> Group {
+impl RequestsByAccess {
+    fn finish(&mut self, span: Span) -> ClientGroup {
         let [reads, writes] = &mut self.0;
-        Group { reads: reads.finish(span), writes: writes.finish(span) }
+        ClientGroup { reads: reads.finish(span), writes: writes.finish(span) }
     }
 
     /// Adds the requests of another period, which has been finished.
-    fn add(&mut self, other: Requested, group: &Group) {
+    fn add(&mut self, other: RequestsByAccess, group: &ClientGroup) {
         for ((own, other), access) in
             self.0.iter_mut().zip(other.0).zip([&group.reads, &group.writes])
         {
@@ -85,9 +85,9 @@ impl Requested {
         }
     }
 
-    fn sum(self) -> Group {
+    fn sum(self) -> ClientGroup {
         let [reads, writes] = self.0.map(Requests::sum);
-        Group { reads, writes }
+        ClientGroup { reads, writes }
     }
 }
 
@@ -100,31 +100,31 @@ struct Span {
 
 /// Measures all faults of a record; `None` if there are no operations or no faults.
 pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
-    let faults = in_force(record);
+    let faults = active_faults(record);
     if record.history.is_empty() || faults.is_empty() {
         return None;
     }
     let members = members(record);
     let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect();
-    let spans = faults.iter().map(|fault| fault.span).chain(undisturbed(record, &faults));
+    let spans = faults.iter().map(|fault| fault.span).chain(fault_free(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
     spans.sort_by_key(|(_, span)| span.start);
     let mut history = Sent::new(record.history);
-    let (mut quiet, mut has_quiet) = (Requested::default(), false);
-    let mut kinds = BTreeMap::<String, (u64, [Requested; 2])>::new();
+    let (mut quiet, mut has_quiet) = (RequestsByAccess::default(), false);
+    let mut kinds = BTreeMap::<String, (u64, [RequestsByAccess; 2])>::new();
     let mut measured = BTreeMap::new();
     for (i, span) in spans {
         let Some(fault) = faults.get(i) else {
-            let mut all = Requested::default();
+            let mut all = RequestsByAccess::default();
             history.each(span, |op, which, age| all.0[which].push(op, span, age));
             let group = all.finish(span);
             quiet.add(all, &group);
             has_quiet = true;
             continue;
         };
-        let mut nodes = BTreeMap::<NodeId, Requested>::new();
-        let mut sides = [Requested::default(), Requested::default()];
+        let mut nodes = BTreeMap::<NodeId, RequestsByAccess>::new();
+        let mut sides = [RequestsByAccess::default(), RequestsByAccess::default()];
         history.each(span, |op, which, age| {
             let affected = op.node().is_some_and(|node| fault.window.nodes.contains(&node));
             sides[usize::from(!affected)].0[which].push(op, span, age);
@@ -144,20 +144,20 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
             sum.add(side, group);
         }
         let nodes = nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect();
-        measured.insert(i, Measured { window: fault.window.clone(), sentence, nodes });
+        measured.insert(i, FaultAvailability { window: fault.window.clone(), sentence, nodes });
     }
-    let kind = |(kind, (faults, [affected, others])): (String, (u64, [Requested; 2]))| {
-        (kind, Kind { faults, affected: affected.sum(), others: others.sum() })
+    let kind = |(kind, (faults, [affected, others])): (String, (u64, [RequestsByAccess; 2]))| {
+        (kind, KindTotals { faults, affected: affected.sum(), others: others.sum() })
     };
     Some(Availability {
-        undisturbed: has_quiet.then(|| quiet.sum()),
+        fault_free: has_quiet.then(|| quiet.sum()),
         kinds: kinds.into_iter().map(kind).collect(),
         faults: measured.into_values().collect(),
     })
 }
 
 /// A fault while it was in force.
-struct InForce<'r> {
+struct ActiveFault<'r> {
     window: Window,
     span: Span,
     /// When its injection began, and when it was healed completely.
@@ -168,7 +168,7 @@ struct InForce<'r> {
 
 /// An injection is recorded when it is complete, and so is its end: neither the time until the
 /// former nor the time that healing took shows what the fault does to clients.
-fn in_force<'r>(record: &Record<'r>) -> Vec<InForce<'r>> {
+fn active_faults<'r>(record: &Record<'r>) -> Vec<ActiveFault<'r>> {
     let mut injected = BTreeMap::<FaultId, (Time, &Note)>::new();
     let mut healed = BTreeMap::<FaultId, Time>::new();
     for (_, time, what) in record.history.notes() {
@@ -186,7 +186,7 @@ fn in_force<'r>(record: &Record<'r>) -> Vec<InForce<'r>> {
         let until = healed.get(&window.id).copied().unwrap_or(window.stop);
         window.stop = until.clamp(window.start, window.stop);
         let span = Span { start: window.start.0, stop: window.stop.0 };
-        InForce { window, span, around, note: note.map(|(_, note)| *note) }
+        ActiveFault { window, span, around, note: note.map(|(_, note)| *note) }
     };
     windows::all(record).into_iter().map(fault).collect()
 }
@@ -198,7 +198,7 @@ fn time_before(time: Time, what: &Note) -> Time {
 }
 
 /// The faults that were in force at the same time as fault `i`, and for how long.
-fn overlapping(faults: &[InForce<'_>], i: usize) -> Vec<(String, Span)> {
+fn overlapping(faults: &[ActiveFault<'_>], i: usize) -> Vec<(String, Span)> {
     let own = faults[i].span;
     let others = faults.iter().enumerate().filter(|(other, _)| *other != i);
     let both = others.filter_map(|(_, other)| {
@@ -209,7 +209,7 @@ fn overlapping(faults: &[InForce<'_>], i: usize) -> Vec<(String, Span)> {
 }
 
 /// The periods of the load without any fault.
-fn undisturbed(record: &Record<'_>, faults: &[InForce<'_>]) -> Vec<Span> {
+fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
     let phase = |name: &str| {
         let is = |what: &Note| what.f == note::PHASE && what.value.str() == Some(name);
         record.history.notes().find_map(|(_, time, what)| is(what).then_some(time.0))

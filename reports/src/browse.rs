@@ -19,6 +19,7 @@ use danso_vocab::history::Counts;
 use danso_vocab::{Results, Verdict};
 use maud::{DOCTYPE, Markup, html};
 
+use crate::anomaly_count::AnomalyCount;
 use crate::inert;
 use crate::label::{number, percent};
 
@@ -44,7 +45,7 @@ pub enum State {
     Unknown,
     /// It was interrupted.
     Interrupted,
-    /// It ended without a verdict: its controller is gone.
+    /// The run ended without a verdict: its controller exited.
     Dead,
     /// Its files cannot be read.
     Damaged,
@@ -128,6 +129,8 @@ pub struct Run {
     pub reason: String,
     /// The names of the anomalies, each with its number of occurrences.
     pub anomalies: BTreeMap<String, usize>,
+    /// The number of all anomalies, and of those that its report shows.
+    pub anomaly_count: AnomalyCount,
     /// The number of operations by name and outcome.
     pub counts: BTreeMap<String, Counts>,
     /// How long it took, by its own clock.
@@ -185,7 +188,7 @@ fn page(title: &str, again: Option<u32>, body: Markup) -> String {
                 a .skip href="#main" { "Skip to the content" }
                 nav aria-label="Pages" { a href="/" { "danso: all runs" } a href="/latest" { "Newest run" } a href="/files/" { "Files" } }
                 main #main data-again=[again] { (body) }
-                footer { "danso " (env!("CARGO_PKG_VERSION")) " · served from this machine's disk" }
+                footer { "danso " (env!("CARGO_PKG_VERSION")) " · served from local files" }
             }
         }
     };
@@ -248,8 +251,8 @@ fn facts(run: &Run) -> Markup {
         ("Target", run.target.clone()),
         ("Workload", run.workload.clone()),
         ("Faults", faults),
-        ("Began", run.began.clone()),
-        ("Lasted", run.lasted()),
+        ("Started", run.began.clone()),
+        ("Duration", run.lasted()),
         ("Operations", number(run.total().total())),
         ("Seed", run.seed.map_or_else(|| "–".to_owned(), |seed| seed.to_string())),
     ];

@@ -10,7 +10,7 @@ use crate::Record;
 
 /// One row of statistics.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Figures {
+pub(crate) struct OpStats {
     pub(crate) counts: Counts,
     /// Latencies of successful operations. Those of the [`QUANTILES`] are where they would be in
     /// ascending order: sorting all would take longer than checking most histories.
@@ -21,30 +21,30 @@ pub(crate) struct Figures {
 pub(crate) const QUANTILES: [usize; 4] = [500, 950, 990, 1000];
 
 /// The place of a quantile among `n` latencies.
-fn place(n: usize, per_mille: usize) -> usize {
+fn rank(n: usize, per_mille: usize) -> usize {
     (n * per_mille).div_ceil(1000).max(1) - 1
 }
 
-impl Figures {
+impl OpStats {
     /// The latency that `per_mille` of a thousand operations did not exceed; one of [`QUANTILES`].
     pub(crate) fn quantile(&self, per_mille: usize) -> Option<Duration> {
         debug_assert!(QUANTILES.contains(&per_mille));
-        let latency = self.latencies.get(place(self.latencies.len(), per_mille));
+        let latency = self.latencies.get(rank(self.latencies.len(), per_mille));
         latency.copied().map(Duration::from_nanos)
     }
 
     /// Adds the latencies of other operations.
-    pub(crate) fn add_latencies<'f>(&mut self, others: impl Iterator<Item = &'f Figures>) {
+    pub(crate) fn add_latencies<'f>(&mut self, others: impl Iterator<Item = &'f OpStats>) {
         others.for_each(|other| self.latencies.extend_from_slice(&other.latencies));
         self.arrange();
     }
 
     fn arrange(&mut self) {
         let (n, mut from) = (self.latencies.len(), 0);
-        for place in QUANTILES.map(|per_mille| place(n, per_mille)) {
-            if (from..n).contains(&place) {
-                self.latencies[from..].select_nth_unstable(place - from);
-                from = place + 1;
+        for rank in QUANTILES.map(|per_mille| rank(n, per_mille)) {
+            if (from..n).contains(&rank) {
+                self.latencies[from..].select_nth_unstable(rank - from);
+                from = rank + 1;
             }
         }
     }
@@ -52,10 +52,10 @@ impl Figures {
 
 /// Statistics by operation name, and the outcomes of all operations together. Without the history
 /// itself, uses the counts in the results.
-pub(crate) fn figures(record: &Record<'_>) -> (BTreeMap<String, Figures>, Figures) {
-    let mut by_f = BTreeMap::<String, Figures>::new();
-    let mut all = Figures::default();
-    let mut by_id = vec![Figures::default(); record.history.fs().count()];
+pub(crate) fn op_stats(record: &Record<'_>) -> (BTreeMap<String, OpStats>, OpStats) {
+    let mut by_f = BTreeMap::<String, OpStats>::new();
+    let mut all = OpStats::default();
+    let mut by_id = vec![OpStats::default(); record.history.fs().count()];
     for op in record.history.ops() {
         let figures = &mut by_id[usize::from(op.f_id())];
         figures.counts.add(op.status());
@@ -70,7 +70,7 @@ pub(crate) fn figures(record: &Record<'_>) -> (BTreeMap<String, Figures>, Figure
     }
     if record.history.is_empty() {
         for (f, counts) in &record.results.counts {
-            by_f.insert(f.clone(), Figures { counts: *counts, latencies: Vec::new() });
+            by_f.insert(f.clone(), OpStats { counts: *counts, latencies: Vec::new() });
             all.counts.ok += counts.ok;
             all.counts.fail += counts.fail;
             all.counts.info += counts.info;
@@ -100,12 +100,12 @@ mod tests {
         for n in [1, 2, 3, 19, 100, 1000] {
             // In another order: no such `n` has a factor in common with 7.
             let latencies = (0..n).map(|i| i * 7 % n + 1).collect();
-            let mut figures = Figures { counts: Counts::default(), latencies };
+            let mut figures = OpStats { counts: Counts::default(), latencies };
             figures.arrange();
             let of = |per_mille: u64| (n * per_mille).div_ceil(1000).into();
             let ns = |per_mille| figures.quantile(per_mille).unwrap().as_nanos();
             assert_eq!(QUANTILES.map(ns), [500, 950, 990, 1000].map(of), "{n}");
         }
-        assert_eq!(Figures::default().quantile(500), None);
+        assert_eq!(OpStats::default().quantile(500), None);
     }
 }

@@ -1,7 +1,7 @@
 //! The large timeline: every operation of a run, with zoom and filters.
 //!
 //! The page's script draws it from data in the page: columns of small numbers and tables of texts
-//! ([`data`]). Up to [`MOST`] operations are all included; of a longer history, the relevant ones
+//! ([`data`]). Up to [`MAX_OPS`] operations are all included; of a longer history, the relevant ones
 //! and an even sample of the rest ([`choice`]), and the page reports that.
 
 mod choice;
@@ -16,7 +16,7 @@ use maud::{Markup, PreEscaped, html};
 use crate::Record;
 
 /// The maximum number of operations in a page.
-pub(crate) const MOST: usize = 200_000;
+pub(crate) const MAX_OPS: usize = 200_000;
 
 /// The content for readers without scripts, and the element in which the script draws.
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
@@ -25,7 +25,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     }
     Some(html! {
         noscript {
-            p .none { "Zooming and filtering need JavaScript. All the rest of this page does without." }
+            p .none { "Zooming and filtering need JavaScript. The rest of this page works without it." }
         }
         div #explorer {}
     })
@@ -37,6 +37,6 @@ pub(crate) fn data(record: &Record<'_>) -> Option<Markup> {
     if record.history.is_empty() {
         return None;
     }
-    let json = embed::harmless(&data::json(record, MOST));
+    let json = embed::escape(&data::json(record, MAX_OPS));
     Some(html! { script #danso-data type="application/json" { (PreEscaped(json)) } })
 }

@@ -10,15 +10,15 @@ use crate::inert;
 use crate::suite::{Outcome, State, Suite, Test};
 
 /// GitHub shows at most this many annotations of a step.
-const MOST_ANNOTATIONS: usize = 10;
+const MAX_ANNOTATIONS: usize = 10;
 /// The maximum number of rows of a table in the summary, which is limited to one mebibyte.
-const MOST_ROWS: usize = 200;
+const MAX_ROWS: usize = 200;
 
 /// The lines that attach failures to the files that they belong to.
 pub fn annotations(suite: &Suite) -> String {
     let mut out = String::new();
     let bad = suite.bad();
-    for test in bad.iter().take(MOST_ANNOTATIONS) {
+    for test in bad.iter().take(MAX_ANNOTATIONS) {
         let file = test.file.as_ref().or(suite.file.as_ref());
         let file = file.map_or_else(String::new, |file| format!("file={},", property(file)));
         let title = property(&format!("{}: {}", test.outcome.word(), test.name));
@@ -27,10 +27,9 @@ pub fn annotations(suite: &Suite) -> String {
             format!("{}{flaky}\nreproduce: {}", inert::clip(&test.reason, 1000), test.reproduce);
         let _ = writeln!(out, "::error {file}title={title}::{}", message(&text));
     }
-    if bad.len() > MOST_ANNOTATIONS {
-        let more = bad.len() - MOST_ANNOTATIONS;
-        let _ =
-            writeln!(out, "::notice title=danso::{more} more tests went wrong: see the summary");
+    if bad.len() > MAX_ANNOTATIONS {
+        let more = bad.len() - MAX_ANNOTATIONS;
+        let _ = writeln!(out, "::notice title=danso::{more} more tests failed: see the summary");
     }
     out
 }
@@ -53,9 +52,9 @@ pub fn summary(suite: &Suite) -> String {
     let sign = if good { "✅" } else { "❌" };
     let _ = writeln!(out, "## {sign} {}: {}\n", plain(&suite.name), suite.counts());
     if let State::CutShort(why) = &suite.state {
-        let _ = writeln!(out, "**Cut short:** {}\n", plain(why));
+        let _ = writeln!(out, "**Interrupted:** {}\n", plain(why));
     }
-    for test in suite.bad().into_iter().take(MOST_ROWS) {
+    for test in suite.bad().into_iter().take(MAX_ROWS) {
         let _ = writeln!(out, "### {}: {}\n", test.outcome.word(), plain(&test.name));
         let _ = writeln!(out, "{}\n", plain(&test.reason));
         if let Some(flaky) = test.flakiness() {
@@ -65,7 +64,7 @@ pub fn summary(suite: &Suite) -> String {
     }
     let _ = writeln!(out, "<details><summary>All tests</summary>\n");
     let _ = writeln!(out, "| | test | seconds | |\n| --- | --- | ---: | --- |");
-    for test in suite.tests.iter().take(MOST_ROWS) {
+    for test in suite.tests.iter().take(MAX_ROWS) {
         let _ = writeln!(
             out,
             "| {} {} | {} | {:.1} | {} |",
@@ -77,10 +76,10 @@ pub fn summary(suite: &Suite) -> String {
         );
     }
     let _ = writeln!(out, "\n</details>");
-    if suite.tests.len() > MOST_ROWS {
-        let _ = writeln!(out, "\n{} more tests are in index.html", suite.tests.len() - MOST_ROWS);
+    if suite.tests.len() > MAX_ROWS {
+        let _ = writeln!(out, "\n{} more tests are in index.html", suite.tests.len() - MAX_ROWS);
     }
-    let _ = writeln!(out, "\nSeed {}. All of it again: {}", suite.seed, span(&suite.reproduce));
+    let _ = writeln!(out, "\nSeed {}. Reproduce the suite: {}", suite.seed, span(&suite.reproduce));
     out
 }
 

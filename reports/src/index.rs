@@ -25,7 +25,7 @@ pub fn index(suite: &Suite) -> String {
         main #main {
             @if !bad.is_empty() {
                 section #failures aria-labelledby="failures-title" {
-                    h2 #failures-title { "What went wrong" }
+                    h2 #failures-title { "Failures" }
                     @for test in bad { (failure(test)) }
                 }
             }
@@ -75,7 +75,7 @@ fn state(suite: &Suite) -> (&'static str, String) {
     let failed = suite.count(Outcome::Failed) + suite.count(Outcome::Error);
     match (&suite.state, failed) {
         (_, 1..) => ("invalid", format!("{failed} of {} tests failed", suite.tests.len())),
-        (State::CutShort(_), _) => ("interrupted", "cut short".to_owned()),
+        (State::CutShort(_), _) => ("interrupted", "interrupted".to_owned()),
         (State::Running, _) => ("interrupted", "not finished".to_owned()),
         (State::Ended, _) => match (suite.count(Outcome::Unknown), suite.count(Outcome::Passed)) {
             (0, 0) => ("unknown", "nothing was run".to_owned()),
@@ -89,16 +89,18 @@ fn head(suite: &Suite) -> Markup {
     let (class, word) = state(suite);
     let note = match &suite.state {
         State::Ended => None,
-        State::CutShort(why) => Some(format!("It was cut short: {}", inert::clip(why, 400))),
-        State::Running => {
-            Some("It was still running when this was written, or it was killed.".to_owned())
+        State::CutShort(why) => {
+            Some(format!("The suite was interrupted: {}", inert::clip(why, 400)))
         }
+        State::Running => Some(
+            "The suite was still running when this page was written, or it was killed.".to_owned(),
+        ),
     };
     let facts = [
         ("Suite", inert::clip(&suite.name, 80)),
         ("Tests", suite.tests.len().to_string()),
         ("Duration", seconds(suite.took)),
-        ("Began", inert::clip(&suite.started, 40)),
+        ("Started", inert::clip(&suite.started, 40)),
         ("Seed", suite.seed.to_string()),
     ];
     html! {
@@ -132,7 +134,7 @@ fn failure(test: &Test) -> Markup {
             h3 { (badge(test.outcome)) " " (name(test)) small { (seconds(test.took())) } }
             p .because { (inert::clip(&test.reason, 1000)) }
             @if let Some(flaky) = test.flakiness() {
-                p { strong { (flaky) } ", all with seed " (test.seed) ". Its runs: " (tries(test)) }
+                p { strong { (flaky) } ", all with seed " (test.seed) ". Runs: " (tries(test)) }
             }
             pre tabindex="0" { code { (inert::line(&test.reproduce)) } }
         }

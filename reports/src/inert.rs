@@ -36,7 +36,7 @@ pub(crate) fn block(text: &str, max: usize) -> String {
     }
     let mut out = String::new();
     if from > 0 {
-        let _ = writeln!(out, "… ({from} bytes before this are left out)");
+        let _ = writeln!(out, "… ({from} earlier bytes are omitted)");
     }
     let mut rest = text[from..].chars();
     while let Some(c) = rest.next() {
@@ -113,9 +113,6 @@ mod tests {
     fn blocks_keep_lines_and_drop_colours() {
         assert_eq!(block("a\r\n\tb", 99), "a\n\tb");
         assert_eq!(block("\u{1b}[1;31mred\u{1b}[0m\u{1b}[", 99), "red␛[");
-        assert_eq!(
-            block("héllo", 4),
-            "… (2 bytes before this are left out)\nllo".replace("(2", "(3")
-        );
+        assert_eq!(block("héllo", 4), "… (2 earlier bytes are omitted)\nllo".replace("(2", "(3"));
     }
 }

@@ -10,14 +10,14 @@ use crate::inert;
 use crate::suite::{Outcome, State, Suite, Test};
 
 /// The maximum number of characters of a sentence that are shown.
-const LONGEST: usize = 2000;
+const MAX_TEXT_CHARS: usize = 2000;
 
 /// The text of junit.xml. A test that was not run is skipped, with the reason: it is not a success.
 pub fn junit(suite: &Suite) -> String {
     let element = |test: &Test| element(suite, test.outcome);
     let count = |name| suite.tests.iter().filter(|test| element(test) == Some(name)).count();
     let (failures, errors, skipped) = (count("failure"), count("error"), count("skipped"));
-    let (name, time) = (inert::clip(&suite.name, LONGEST), seconds(suite.took));
+    let (name, time) = (inert::clip(&suite.name, MAX_TEXT_CHARS), seconds(suite.took));
     let counts: [(&str, &dyn Display); 5] = [
         ("name", &name),
         ("tests", &suite.tests.len()),
@@ -31,7 +31,7 @@ pub fn junit(suite: &Suite) -> String {
     xml.open("testsuite", &[&counts[..], &[("skipped", &skipped)]].concat());
     xml.open("properties", &[]);
     let mut property = |name: &str, value: &str| {
-        xml.empty("property", &[("name", &name), ("value", &inert::clip(value, LONGEST))]);
+        xml.empty("property", &[("name", &name), ("value", &inert::clip(value, MAX_TEXT_CHARS))]);
     };
     property("seed", &suite.seed.to_string());
     if !suite.started.is_empty() {
@@ -62,12 +62,12 @@ fn element(suite: &Suite, outcome: Outcome) -> Option<&'static str> {
 }
 
 fn case(xml: &mut Xml, suite: &Suite, test: &Test) {
-    let reason = inert::clip(&test.reason, LONGEST);
-    let class = inert::clip(format!("{}.{}", suite.name, test.target), LONGEST);
-    let (name, time) = (inert::clip(&test.name, LONGEST), seconds(test.took()));
+    let reason = inert::clip(&test.reason, MAX_TEXT_CHARS);
+    let class = inert::clip(format!("{}.{}", suite.name, test.target), MAX_TEXT_CHARS);
+    let (name, time) = (inert::clip(&test.name, MAX_TEXT_CHARS), seconds(test.took()));
     xml.open("testcase", &[("name", &name), ("classname", &class), ("time", &time)]);
     match element(suite, test.outcome) {
-        None => xml.leaf("system-out", &[], &format!("{reason}\n{}", story(test))),
+        None => xml.leaf("system-out", &[], &format!("{reason}\n{}", details(test))),
         Some(element) => {
             let anomaly = test.decisive().and_then(|t| t.anomalies.first());
             let kind = inert::clip(anomaly.map_or(test.outcome.word(), String::as_str), 80);
@@ -76,8 +76,8 @@ fn case(xml: &mut Xml, suite: &Suite, test: &Test) {
                 other if reason.is_empty() => other.word().to_owned(),
                 other => format!("{}: {reason}", other.word()),
             };
-            let story = if test.outcome.is_over() { story(test) } else { String::new() };
-            xml.leaf(element, &[("message", &message), ("type", &kind)], &story);
+            let details = if test.outcome.is_over() { details(test) } else { String::new() };
+            xml.leaf(element, &[("message", &message), ("type", &kind)], &details);
         }
     }
     xml.close();
@@ -132,18 +132,18 @@ impl Xml {
 }
 
 /// What to do about a failure.
-fn story(test: &Test) -> String {
+fn details(test: &Test) -> String {
     let mut out = String::new();
-    let mut say = |name: &str, words: &str| {
+    let mut field = |name: &str, words: &str| {
         if !words.is_empty() {
-            let _ = writeln!(out, "{name:<12}{}", inert::clip(words, LONGEST));
+            let _ = writeln!(out, "{name:<12}{}", inert::clip(words, MAX_TEXT_CHARS));
         }
     };
-    say("expected", &test.expected);
-    say("seed", &test.seed.to_string());
-    say("reproduce", &test.reproduce);
-    say("report", test.report().as_deref().unwrap_or_default());
-    say("flakiness", test.flakiness().as_deref().unwrap_or_default());
+    field("expected", &test.expected);
+    field("seed", &test.seed.to_string());
+    field("reproduce", &test.reproduce);
+    field("report", test.report().as_deref().unwrap_or_default());
+    field("flakiness", test.flakiness().as_deref().unwrap_or_default());
     if test.tries.len() > 1 {
         for (i, tried) in test.tries.iter().enumerate() {
             let words = format!(
@@ -152,7 +152,7 @@ fn story(test: &Test) -> String {
                 tried.took.as_secs_f64(),
                 tried.reason
             );
-            say(&format!("run {}", i + 1), &words);
+            field(&format!("run {}", i + 1), &words);
         }
     }
     out

@@ -8,7 +8,7 @@ use danso_vocab::{Anomaly, Op, Status, Value};
 use crate::inert;
 
 /// The longest label of a bar, in characters.
-const LONGEST: usize = 30;
+const MAX_LABEL_CHARS: usize = 30;
 
 /// The usual short notation on a bar: `w 3`, `r → 2`, `cas 1→2`.
 pub(crate) fn bar(op: Op<'_>) -> String {
@@ -16,7 +16,7 @@ pub(crate) fn bar(op: Op<'_>) -> String {
         "txn" => transaction(op),
         f => single(f, op),
     };
-    out = inert::brief(out, LONGEST);
+    out = inert::brief(out, MAX_LABEL_CHARS);
     match op.status() {
         Status::Ok => {}
         Status::Fail => out.push_str(" ✗"),
@@ -31,7 +31,7 @@ fn single(f: &str, op: Op<'_>) -> String {
         "write" => "w".to_owned(),
         "enqueue" => "enq".to_owned(),
         "dequeue" => "deq".to_owned(),
-        f => inert::brief(f, LONGEST),
+        f => inert::brief(f, MAX_LABEL_CHARS),
     };
     let arg = op.arg();
     match (&*arg, arg.pair()) {
@@ -53,8 +53,8 @@ fn single(f: &str, op: Op<'_>) -> String {
 
 /// Micro-operations `[f key value]`: `r x→[1 2] · append y 3`.
 fn transaction(op: Op<'_>) -> String {
-    let said = op.ret().unwrap_or_else(|| op.arg());
-    let Some(steps) = said.list() else { return single("txn", op) };
+    let micro_ops = op.ret().unwrap_or_else(|| op.arg());
+    let Some(steps) = micro_ops.list() else { return single("txn", op) };
     let mut out = String::new();
     for step in steps {
         let Some([f, key, value]) = step.list() else { return single("txn", op) };
@@ -63,7 +63,7 @@ fn transaction(op: Op<'_>) -> String {
         }
         let between = if f.str() == Some("r") { "→" } else { " " };
         let _ = write!(out, "{} {}{between}{}", short(f), short(key), short(value));
-        if out.len() > 4 * LONGEST {
+        if out.len() > 4 * MAX_LABEL_CHARS {
             break;
         }
     }
@@ -71,36 +71,37 @@ fn transaction(op: Op<'_>) -> String {
 }
 
 /// The fields that identify a record; the first that exists is used: the saga, message, or service.
-const NAMES: &[&str] = &["saga", "value", "values", "outcome", "service"];
+const IDENTIFYING_FIELDS: &[&str] = &["saga", "value", "values", "outcome", "service"];
 
 /// A value on a bar, where there is no room for quotes around numbers, for long lists, or for a
 /// complete record.
 fn short(value: &Value) -> String {
-    let named = value.map().and_then(|map| NAMES.iter().find_map(|name| map.get(*name)));
+    let named =
+        value.map().and_then(|map| IDENTIFYING_FIELDS.iter().find_map(|name| map.get(*name)));
     match (value, named) {
         (_, Some(name)) => short(name),
-        (Value::Str(text), None) => inert::brief(text, LONGEST),
+        (Value::Str(text), None) => inert::brief(text, MAX_LABEL_CHARS),
         (Value::List(items), None) if items.iter().any(|item| item.map().is_some()) => {
             let mut out = "[".to_owned();
             for (i, item) in items.iter().enumerate() {
                 let _ = write!(out, "{}{}", if i > 0 { " " } else { "" }, short(item));
-                if out.len() > 4 * LONGEST {
+                if out.len() > 4 * MAX_LABEL_CHARS {
                     break;
                 }
             }
-            inert::brief(out + "]", LONGEST)
+            inert::brief(out + "]", MAX_LABEL_CHARS)
         }
-        (value, None) => inert::brief(value, LONGEST),
+        (value, None) => inert::brief(value, MAX_LABEL_CHARS),
     }
 }
 
-/// The roles of an anomaly's operations: the first named, and the others.
+/// The legend for an anomaly's operations: the first one is the anomaly, the others are evidence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Roles {
-    pub(crate) culprit: &'static str,
-    pub(crate) witness: &'static str,
-    /// The number of other operations that help to understand it.
-    pub(crate) others: usize,
+    pub(crate) anomaly: &'static str,
+    pub(crate) evidence: &'static str,
+    /// The maximum number of other operations that are shown as context.
+    pub(crate) context: usize,
 }
 
 impl Roles {
@@ -109,21 +110,21 @@ impl Roles {
     pub(crate) fn new(checker: &str) -> Roles {
         match checker {
             "linearizable" | "sequential" => Roles {
-                culprit: "cannot be ordered",
-                witness: "contradicts it",
-                others: usize::MAX,
+                anomaly: "anomaly: cannot be ordered",
+                evidence: "evidence",
+                context: usize::MAX,
             },
-            _ => Roles { culprit: "what it is about", witness: "shows it", others: 8 },
+            _ => Roles { anomaly: "anomaly", evidence: "evidence", context: 8 },
         }
     }
 }
 
 /// The maximum length of a value in a table, in characters.
-const CELL: usize = 100;
+const MAX_CELL_CHARS: usize = 100;
 
 /// A value in a table.
 pub(crate) fn value(value: &Value) -> String {
-    inert::clip(value, CELL)
+    inert::clip(value, MAX_CELL_CHARS)
 }
 
 /// A value in the table of an anomaly. Of a long one, only the entries with the anomaly's key or,
@@ -150,29 +151,29 @@ pub(crate) fn relevant(whole: &Value, anomaly: &Anomaly) -> String {
         return value(whole);
     }
     let found: Vec<String> = found.iter().map(ToString::to_string).collect();
-    format!("… {} …", inert::clip(found.join(" … "), CELL))
+    format!("… {} …", inert::clip(found.join(" … "), MAX_CELL_CHARS))
 }
 
 fn is_long(value: &Value) -> bool {
-    value.to_string().chars().nth(CELL).is_some()
+    value.to_string().chars().nth(MAX_CELL_CHARS).is_some()
 }
 
-/// The parts of a long value that are short and contain a leaf that `is_it` accepts.
-fn entries<'v>(value: &'v Value, is_it: &dyn Fn(&Value) -> bool, found: &mut Vec<&'v Value>) {
+/// The parts of a long value that are short and contain a leaf that `matches` accepts.
+fn entries<'v>(value: &'v Value, matches: &dyn Fn(&Value) -> bool, found: &mut Vec<&'v Value>) {
     if !is_long(value) {
-        found.extend(Some(value).filter(|value| contains(value, is_it)));
+        found.extend(Some(value).filter(|value| contains(value, matches)));
     } else if let Some(items) = value.list() {
-        items.iter().for_each(|item| entries(item, is_it, found));
+        items.iter().for_each(|item| entries(item, matches, found));
     } else if let Some(map) = value.map() {
-        map.values().for_each(|item| entries(item, is_it, found));
+        map.values().for_each(|item| entries(item, matches, found));
     }
 }
 
-fn contains(value: &Value, is_it: &dyn Fn(&Value) -> bool) -> bool {
-    let inside = |items: &[Value]| items.iter().any(|item| contains(item, is_it));
-    is_it(value)
+fn contains(value: &Value, matches: &dyn Fn(&Value) -> bool) -> bool {
+    let inside = |items: &[Value]| items.iter().any(|item| contains(item, matches));
+    matches(value)
         || value.list().is_some_and(inside)
-        || value.map().is_some_and(|map| map.values().any(|item| contains(item, is_it)))
+        || value.map().is_some_and(|map| map.values().any(|item| contains(item, matches)))
 }
 
 /// The outcome of an operation in the table of an anomaly: the result, or the status with its

@@ -20,6 +20,7 @@
 //! direction are made visible (`inert`). The page contains one script, allowed by its hash, and
 //! forbids any other.
 
+mod anomaly_count;
 mod availability;
 pub mod browse;
 mod counts;
@@ -44,6 +45,7 @@ mod windows;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Plan, Results, Time};
 
+pub use anomaly_count::{AnomalyCount, reason_with_count};
 pub use index::index;
 pub use junit::junit;
 pub use page::html;

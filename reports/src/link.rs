@@ -11,7 +11,7 @@ use crate::Record;
 pub(crate) const TIMELINE: &str = "#timeline";
 
 /// Whether the page has a timeline to link to.
-pub(crate) fn leads(record: &Record<'_>) -> bool {
+pub(crate) fn has_timeline(record: &Record<'_>) -> bool {
     !record.history.is_empty()
 }
 
@@ -25,36 +25,44 @@ pub(crate) fn op(record: &Record<'_>, id: OpId, content: impl Render) -> Markup 
 
 /// A span of the run, shown as `content`.
 pub(crate) fn span(record: &Record<'_>, from: Time, to: Time, content: impl Render) -> Markup {
-    if !leads(record) {
+    if !has_timeline(record) {
         return html! { (content) };
     }
     html! { a href=(TIMELINE) data-from=(from.0) data-to=(to.0) { (content) } }
 }
 
-/// A text that refers to operations by their ids, `#812`: those become links. The text must already
-/// be escaped.
+/// A text that refers to operations by their ids, `#812`, and to transactions as `T812`: those become
+/// links. The text must already be inert.
 pub(crate) fn prose(record: &Record<'_>, text: &str) -> Markup {
     html! {
-        @for part in parts(text) {
-            @match part {
-                Part::Words(words) => (words),
-                Part::Op(words, id) => (op(record, id, words)),
+        @for token in tokens(text) {
+            @match token {
+                Token::Text(words) => (words),
+                Token::Op(words, id) => (op(record, id, words)),
+                // Elsewhere `T1` may be a value, or a step of a saga.
+                Token::Transaction(words, id) if is_transaction(record, id) => (op(record, id, words)),
+                Token::Transaction(words, _) => (words),
             }
         }
     }
 }
 
-/// A part of a text.
-#[derive(Debug, PartialEq, Eq)]
-enum Part<'t> {
-    Words(&'t str),
-    Op(&'t str, OpId),
+fn is_transaction(record: &Record<'_>, id: OpId) -> bool {
+    record.history.op(id).is_some_and(|op| op.f() == "txn" || op.arg_micro_ops().is_some())
 }
 
-fn parts(text: &str) -> Vec<Part<'_>> {
-    let mut parts = Vec::new();
+/// A part of a text.
+#[derive(Debug, PartialEq, Eq)]
+enum Token<'t> {
+    Text(&'t str),
+    Op(&'t str, OpId),
+    Transaction(&'t str, OpId),
+}
+
+fn tokens(text: &str) -> Vec<Token<'_>> {
+    let mut tokens = Vec::new();
     let mut from = 0;
-    for (at, _) in text.match_indices('#') {
+    for (at, prefix) in text.match_indices(['#', 'T']) {
         let digits = text[at + 1..].bytes().take_while(u8::is_ascii_digit).count();
         let to = at + 1 + digits;
         // `a#1` and `#1x` are not ids of operations.
@@ -62,14 +70,15 @@ fn parts(text: &str) -> Vec<Part<'_>> {
             && !text[to..].starts_with(char::is_alphanumeric);
         let Ok(id) = text[at + 1..to].parse() else { continue };
         if alone {
-            parts.push(Part::Words(&text[from..at]));
-            parts.push(Part::Op(&text[at..to], OpId(id)));
+            tokens.push(Token::Text(&text[from..at]));
+            let token = if prefix == "T" { Token::Transaction } else { Token::Op };
+            tokens.push(token(&text[at..to], OpId(id)));
             from = to;
         }
     }
-    parts.push(Part::Words(&text[from..]));
-    parts.retain(|part| *part != Part::Words(""));
-    parts
+    tokens.push(Token::Text(&text[from..]));
+    tokens.retain(|token| *token != Token::Text(""));
+    tokens
 }
 
 #[cfg(test)]
@@ -79,16 +88,24 @@ mod tests {
     #[test]
     fn names_of_operations_are_distinguished_from_other_text() {
         assert_eq!(
-            parts("read #12, not a#3, #4x or #; #99999999999 (#5)"),
+            tokens("read #12, not a#3, #4x or #; #99999999999 (#5)"),
             [
-                Part::Words("read "),
-                Part::Op("#12", OpId(12)),
-                Part::Words(", not a#3, #4x or #; #99999999999 ("),
-                Part::Op("#5", OpId(5)),
-                Part::Words(")"),
+                Token::Text("read "),
+                Token::Op("#12", OpId(12)),
+                Token::Text(", not a#3, #4x or #; #99999999999 ("),
+                Token::Op("#5", OpId(5)),
+                Token::Text(")"),
             ]
         );
-        assert_eq!(parts("#7"), [Part::Op("#7", OpId(7))]);
-        assert_eq!(parts(""), []);
+        assert_eq!(tokens("#7"), [Token::Op("#7", OpId(7))]);
+        assert_eq!(tokens(""), []);
+        assert_eq!(
+            tokens("T5 precedes TXN1 and T11"),
+            [
+                Token::Transaction("T5", OpId(5)),
+                Token::Text(" precedes TXN1 and "),
+                Token::Transaction("T11", OpId(11)),
+            ]
+        );
     }
 }

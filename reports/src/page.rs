@@ -46,7 +46,7 @@ static POLICY: LazyLock<String> = LazyLock::new(|| {
 pub fn html(record: &Record<'_>) -> String {
     let sections: Vec<_> =
         SECTIONS.iter().filter_map(|section| Some((section, (section.render)(record)?))).collect();
-    let state = banner::State::from_results(record.results);
+    let state = banner::BannerState::from_results(record.results);
     let title = format!("{} · {} · danso", state.word(), inert::brief(record.title, 80));
     let page: Markup = html! {
         (DOCTYPE)

@@ -1,8 +1,8 @@
 //! Plots of a whole run, drawn by plotters and styled by the page.
 //!
 //! The drawing library uses fixed colours, the page has a light and a dark theme. So each kind of
-//! element is drawn in a marker colour, and in the finished plot every marker is replaced by a
-//! class name.
+//! element is drawn in a marker colour, and [`theme`] replaces the attributes with these colours
+//! by class names.
 
 mod clock;
 mod nodes;
@@ -11,6 +11,7 @@ mod rate;
 mod scatter;
 mod staleness;
 mod tally;
+mod theme;
 
 use std::ops::Range;
 
@@ -95,7 +96,7 @@ const CLASSES: &[(RGBColor, &str)] = &[
 ];
 
 type Area<'s> = DrawingArea<SVGBackend<'s>, Shift>;
-type Drawn<T = ()> = Result<T, DrawingAreaErrorKind<std::io::Error>>;
+type DrawResult<T = ()> = Result<T, DrawingAreaErrorKind<std::io::Error>>;
 type Linear<'a, 's> = ChartContext<'a, SVGBackend<'s>, Cartesian2d<RangedCoordf64, RangedCoordf64>>;
 type Logarithmic<'a, 's> =
     ChartContext<'a, SVGBackend<'s>, Cartesian2d<RangedCoordf64, LogCoord<f64>>>;
@@ -105,17 +106,17 @@ pub(crate) struct Plot {
     pub(crate) title: String,
     /// Empty if the text suffices.
     pub(crate) svg: String,
-    pub(crate) words: String,
+    pub(crate) caption: String,
     pub(crate) legend: Option<Markup>,
-    /// The same in numbers.
+    /// A table of the plotted numbers.
     pub(crate) more: Option<Markup>,
     /// Whether it is one of many similar plots, which are folded by default.
     pub(crate) folded: bool,
 }
 
 impl Plot {
-    fn new(title: impl Into<String>, svg: String, words: String) -> Plot {
-        Plot { title: title.into(), svg, words, legend: None, more: None, folded: false }
+    fn new(title: impl Into<String>, svg: String, caption: String) -> Plot {
+        Plot { title: title.into(), svg, caption, legend: None, more: None, folded: false }
     }
 }
 
@@ -200,7 +201,7 @@ impl Backdrop {
     }
 
     /// Draws windows as pale bands down to `bottom`, with their names in the rows above.
-    fn draw(&self, area: &Area<'_>, bottom: i32) -> Drawn {
+    fn draw(&self, area: &Area<'_>, bottom: i32) -> DrawResult {
         let top = self.top();
         let first = if self.phases.is_empty() { 0 } else { ROW };
         for (window, row) in self.windows.iter().zip(&self.rows) {
@@ -209,11 +210,11 @@ impl Backdrop {
             let y = first + ROW * *row as i32;
             area.draw(&Rectangle::new([(x0, top), (x1, bottom)], WASH.filled()))?;
             area.draw(&Rectangle::new([(x0, y), (x1, y + ROW - 3)], CAP.filled()))?;
-            if let Some(words) = fitting(window, x1 - x0) {
+            if let Some(caption) = fitting(window, x1 - x0) {
                 area.draw(&Text::new(
-                    words,
+                    caption,
                     (x0 + 5, y + ROW / 2 - 1),
-                    words_style(CAP_TEXT, 11.0),
+                    text_style(CAP_TEXT, 11.0),
                 ))?;
             }
         }
@@ -222,7 +223,7 @@ impl Backdrop {
             area.draw(&PathElement::new([(x, 2), (x, bottom)], FAINT))?;
             let next = self.phases.get(i + 1).map_or(WIDTH as i32, |(next, _)| self.x(*next));
             if next - x > 7 * name.chars().count() as i32 {
-                area.draw(&Text::new(name.clone(), (x + 5, ROW / 2), words_style(INK, 11.0)))?;
+                area.draw(&Text::new(name.clone(), (x + 5, ROW / 2), text_style(INK, 11.0)))?;
             }
         }
         for (secs, _) in &self.crashes {
@@ -236,11 +237,11 @@ impl Backdrop {
 
 /// As much of a window's name as fits into its band.
 fn fitting(window: &Window, width: i32) -> Option<String> {
-    let fits = |words: &String| 6 * words.chars().count() as i32 + 8 <= width;
+    let fits = |caption: &String| 6 * caption.chars().count() as i32 + 8 <= width;
     [window.label(), window.short(), window.id.to_string()].into_iter().find(fits)
 }
 
-fn words_style(colour: RGBColor, size: f64) -> TextStyle<'static> {
+fn text_style(colour: RGBColor, size: f64) -> TextStyle<'static> {
     // The backend divides sizes by 1.24.
     let style: TextStyle<'_> = ("sans-serif", size * 1.24).into_font().color(&colour);
     style.pos(Pos::new(HPos::Left, VPos::Center))
@@ -254,7 +255,7 @@ fn linear<'a, 's>(
     range: Range<f64>,
     lines: usize,
     format: &dyn Fn(&f64) -> String,
-) -> Drawn<Linear<'a, 's>> {
+) -> DrawResult<Linear<'a, 's>> {
     backdrop.draw(area, height as i32 - AXIS as i32)?;
     let mut chart = builder(area, backdrop).build_cartesian_2d(backdrop.span.clone(), range)?;
     mesh(&mut chart, lines, format)?;
@@ -268,7 +269,7 @@ fn logarithmic<'a, 's>(
     height: u32,
     range: Range<f64>,
     lines: usize,
-) -> Drawn<Logarithmic<'a, 's>> {
+) -> DrawResult<Logarithmic<'a, 's>> {
     backdrop.draw(area, height as i32 - AXIS as i32)?;
     let range = decades(range.start, range.end).log_scale();
     let mut chart = builder(area, backdrop).build_cartesian_2d(backdrop.span.clone(), range)?;
@@ -281,7 +282,7 @@ fn mesh<Y: Ranged<ValueType = f64> + ValueFormatter<f64>>(
     chart: &mut ChartContext<'_, SVGBackend<'_>, Cartesian2d<RangedCoordf64, Y>>,
     lines: usize,
     format: &dyn Fn(&f64) -> String,
-) -> Drawn {
+) -> DrawResult {
     chart
         .configure_mesh()
         .disable_x_mesh()
@@ -292,7 +293,7 @@ fn mesh<Y: Ranged<ValueType = f64> + ValueFormatter<f64>>(
         .y_labels(lines)
         .x_label_formatter(&seconds)
         .y_label_formatter(format)
-        .label_style(words_style(INK, 11.5))
+        .label_style(text_style(INK, 11.5))
         .draw()
 }
 
@@ -321,38 +322,18 @@ fn decades(low: f64, high: f64) -> Range<f64> {
 
 /// A plot of this height, converted to SVG for the page. `None` if the library fails: a page
 /// without a plot is better than none.
-fn picture(
+fn render_svg(
     label: &str,
     class: &str,
     height: u32,
-    draw: impl FnOnce(&Area<'_>) -> Drawn,
+    draw: impl FnOnce(&Area<'_>) -> DrawResult,
 ) -> Option<String> {
     let mut svg = String::new();
     let area = SVGBackend::with_string(&mut svg, (WIDTH, height)).into_drawing_area();
     let drawn = draw(&area).and_then(|()| area.present());
     drop(area);
     drawn.ok()?;
-    Some(dress(&svg, label, class, height))
-}
-
-/// Replaces marker colours by classes and removes what the page contains anyway. Text in the plot
-/// is not affected: its quotes are escaped.
-fn dress(svg: &str, label: &str, class: &str, height: u32) -> String {
-    let (_, body) = svg.split_once('>').unwrap_or_default();
-    let mut body = body.to_owned();
-    for (RGBColor(r, g, b), class) in CLASSES {
-        let hex = format!("#{r:02X}{g:02X}{b:02X}");
-        body = body.replace(&format!("fill=\"{hex}\""), &format!("class=\"f-{class}\""));
-        body = body.replace(&format!("stroke=\"{hex}\""), &format!("class=\"s-{class}\""));
-    }
-    for noise in
-        [" stroke=\"none\"", " stroke-width=\"1\"", " opacity=\"1\"", " font-family=\"sans-serif\""]
-    {
-        body = body.replace(noise, "");
-    }
-    format!(
-        "<svg class=\"plot {class}\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\">{body}"
-    )
+    Some(theme::apply(&svg, label, class, height))
 }
 
 /// Seconds on the time axis.

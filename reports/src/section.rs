@@ -29,11 +29,11 @@ pub(crate) struct Section {
 
 /// All sections except the banner, which starts every page.
 pub(crate) const SECTIONS: &[Section] = &[
-    Section { id: "anomalies", title: "What happened", render: anomalies::render },
+    Section { id: "anomalies", title: "Anomalies", render: anomalies::render },
     Section { id: "levels", title: "Consistency levels", render: levels::render },
     Section { id: "reproduce", title: "Reproduce", render: reproduce::render },
     Section { id: "timeline", title: "Timeline", render: explorer::render },
-    Section { id: "time", title: "Over time", render: plots::render },
+    Section { id: "time", title: "Plots", render: plots::render },
     Section { id: "operations", title: "Operations", render: counts::render },
     Section {
         id: "availability",

@@ -157,7 +157,7 @@ impl Test {
         let runs = self.tries.len();
         let bad = self.tries.iter().filter(|t| t.outcome > Outcome::Passed).count();
         let word = match self.outcome {
-            Outcome::Unknown => "came to no answer",
+            Outcome::Unknown => "were unknown",
             _ => "failed",
         };
         (runs > 1).then(|| format!("{bad} of {runs} runs {word}"))

@@ -5,56 +5,57 @@ use std::fmt::Write as _;
 use danso_vocab::time::human;
 use danso_vocab::{Time, warning};
 
-use crate::counts::figures;
+use crate::anomaly_count::AnomalyCount;
+use crate::counts::op_stats;
 use crate::section::levels::sentences;
 use crate::windows::nodes;
 use crate::{Record, inert};
 
 /// The maximum numbers of anomalies, explanations and operations; the page has more.
-const MOST_ANOMALIES: usize = 5;
-const MOST_LINES: usize = 12;
-const MOST_OPS: usize = 12;
-const MOST_FAULTS: usize = 40;
-const MOST_WARNINGS: usize = 10;
+const MAX_ANOMALIES: usize = 5;
+const MAX_LINES: usize = 12;
+const MAX_OPS: usize = 12;
+const MAX_FAULTS: usize = 40;
+const MAX_WARNINGS: usize = 10;
 
 /// A short summary without colours: anomalies, counts, faults; at the end, where users look first,
 /// verdict, reason and the command that reproduces the run. Nothing in it can affect a terminal.
 pub fn text(record: &Record<'_>) -> String {
     let results = record.results;
     let mut out = Lines(String::new());
-    out.say("record", inert::clip(record.title, 200));
+    out.field("record", inert::clip(record.title, 200));
     if let Some(plan) = record.plan {
         let (system, workload) =
             (inert::clip(plan.system(), 80), inert::clip(&plan.workload.name, 80));
         let nodes = plan.target.nodes();
         let plural = if nodes == 1 { "" } else { "s" };
-        out.say("run", format!("{workload} on {system}, {nodes} node{plural}"));
+        out.field("run", format!("{workload} on {system}, {nodes} node{plural}"));
     }
     if let Some(seed) = results.seed {
-        out.say("seed", seed);
+        out.field("seed", seed);
     }
     anomalies(record, &mut out);
     for (checker, levels) in &record.results.levels {
         let name = if checker == "consistency" { "consistency" } else { "isolation" };
         for (i, sentence) in sentences(levels).into_iter().enumerate() {
-            out.say(if i == 0 { name } else { "" }, sentence);
+            out.field(if i == 0 { name } else { "" }, sentence);
         }
     }
     counts(record, &mut out);
     faults(record, &mut out);
-    for warning in warning::all(record.history).iter().take(MOST_WARNINGS) {
-        out.say("warning", inert::clip(warning, 1200));
+    for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
+        out.field("warning", inert::clip(warning, 1200));
     }
-    out.say("verdict", results.verdict.word());
+    out.field("verdict", results.verdict.word());
     if let Some(why) = &results.interrupted {
         let why = inert::clip(why, 600);
-        out.say("interrupted", if why.is_empty() { "the run was cut short" } else { &why });
+        out.field("interrupted", if why.is_empty() { "the run was interrupted" } else { &why });
     }
     if !results.reason.is_empty() {
-        out.say("reason", inert::clip(&results.reason, 1200));
+        out.field("reason", inert::clip(&results.reason, 1200));
     }
     if !results.reproduce.is_empty() {
-        out.say("reproduce", inert::line(&results.reproduce));
+        out.field("reproduce", inert::line(&results.reproduce));
     }
     out.0
 }
@@ -62,47 +63,48 @@ pub fn text(record: &Record<'_>) -> String {
 struct Lines(String);
 
 impl Lines {
-    fn say(&mut self, name: &str, words: impl std::fmt::Display) {
+    fn field(&mut self, name: &str, words: impl std::fmt::Display) {
         let _ = writeln!(self.0, "{name:<12}{words}");
     }
 
-    fn more(&mut self, words: impl std::fmt::Display) {
-        self.say("", words);
+    fn continuation(&mut self, words: impl std::fmt::Display) {
+        self.field("", words);
     }
 }
 
 fn anomalies(record: &Record<'_>, out: &mut Lines) {
     let found: Vec<_> = record.results.findings.iter().flat_map(|f| &f.anomalies).collect();
-    for anomaly in found.iter().take(MOST_ANOMALIES) {
+    for anomaly in found.iter().take(MAX_ANOMALIES) {
         let name = inert::clip(&anomaly.name, 60);
         match &anomaly.key {
-            Some(key) => out.say("anomaly", format!("{name} on {}", inert::clip(key, 80))),
-            None => out.say("anomaly", name),
+            Some(key) => out.field("anomaly", format!("{name} on key {}", inert::clip(key, 80))),
+            None => out.field("anomaly", name),
         }
-        out.more(inert::clip(&anomaly.because, 600));
+        out.continuation(inert::clip(&anomaly.because, 600));
         let ops = anomaly.ops.iter().filter_map(|id| record.history.op(*id));
-        for op in ops.take(MOST_OPS) {
-            out.more(format!("  {}", inert::clip(op, 200)));
+        for op in ops.take(MAX_OPS) {
+            out.continuation(format!("  {}", inert::clip(op, 200)));
         }
-        if anomaly.ops.len() > MOST_OPS {
-            out.more(format!("  … and {} more operations", anomaly.ops.len() - MOST_OPS));
+        if anomaly.ops.len() > MAX_OPS {
+            out.continuation(format!("  … and {} more operations", anomaly.ops.len() - MAX_OPS));
         }
-        for line in anomaly.explain.iter().take(MOST_LINES) {
-            out.more(format!("  {}", inert::clip(line, 240)));
+        for line in anomaly.explain.iter().take(MAX_LINES) {
+            out.continuation(format!("  {}", inert::clip(line, 240)));
         }
-        if anomaly.explain.len() > MOST_LINES {
-            out.more(format!("  … and {} more lines", anomaly.explain.len() - MOST_LINES));
+        if anomaly.explain.len() > MAX_LINES {
+            out.continuation(format!("  … and {} more lines", anomaly.explain.len() - MAX_LINES));
         }
     }
-    if found.len() > MOST_ANOMALIES {
-        out.more(format!("… and {} more anomalies", found.len() - MOST_ANOMALIES));
+    let count = AnomalyCount::from_results(record.results).showing(MAX_ANOMALIES);
+    if count.is_partial() {
+        out.field("anomalies", count);
     }
 }
 
 fn counts(record: &Record<'_>, out: &mut Lines) {
-    let (by_f, all) = figures(record);
+    let (by_f, all) = op_stats(record);
     let (total, end) = (all.counts.total(), record.history.end());
-    out.say("operations", format!("{total} in {:.1} s", end.secs()));
+    out.field("operations", format!("{total} in {:.1} s", end.secs()));
     for (f, figures) in &by_f {
         let counts = figures.counts;
         let mut line = format!(
@@ -113,16 +115,16 @@ fn counts(record: &Record<'_>, out: &mut Lines) {
             counts.info
         );
         if let (Some(median), Some(high)) = (figures.quantile(500), figures.quantile(990)) {
-            let _ = write!(line, "   median {}, 99 % {}", human(median), human(high));
+            let _ = write!(line, "   median {}, p99 {}", human(median), human(high));
         }
-        out.more(line);
+        out.continuation(line);
     }
 }
 
 fn faults(record: &Record<'_>, out: &mut Lines) {
     let faults = &record.results.faults;
     let time = |t: Option<Time>, none: &str| t.map_or(none.to_owned(), |t| t.to_string());
-    for (i, fault) in faults.iter().take(MOST_FAULTS).enumerate() {
+    for (i, fault) in faults.iter().take(MAX_FAULTS).enumerate() {
         let kind = inert::clip(&fault.kind, 60);
         let mut line = format!("{} {kind} {}", fault.id, nodes(&fault.nodes)).trim_end().to_owned();
         match fault.start {
@@ -137,9 +139,9 @@ fn faults(record: &Record<'_>, out: &mut Lines) {
         if !fault.effect.is_empty() {
             let _ = write!(line, ": {}", inert::clip(&fault.effect, 240));
         }
-        out.say(if i == 0 { "faults" } else { "" }, line);
+        out.field(if i == 0 { "faults" } else { "" }, line);
     }
-    if faults.len() > MOST_FAULTS {
-        out.more(format!("… and {} more", faults.len() - MOST_FAULTS));
+    if faults.len() > MAX_FAULTS {
+        out.continuation(format!("… and {} more", faults.len() - MAX_FAULTS));
     }
 }

@@ -14,7 +14,7 @@ use crate::label::Roles;
 use crate::windows::{self, Window};
 use crate::{Record, inert, label, link};
 use layout::{Bar, Layout};
-use select::{Part, Selection};
+use select::{OpRole, Selection};
 
 /// Heights, in pixels.
 const LANE: i32 = 30;
@@ -22,7 +22,7 @@ const BAR: i32 = 20;
 const BAND_ROW: i32 = 18;
 const AXIS: i32 = 26;
 /// The distance in pixels after which a long bar repeats its label.
-const AGAIN: i32 = 340;
+const LABEL_REPEAT: i32 = 340;
 /// The room above the lanes, for the labels of the dotted lines.
 const HEAD: i32 = 16;
 /// The number of rows for the names of fault windows.
@@ -35,7 +35,7 @@ pub(crate) fn render(
     number: usize,
     roles: Roles,
 ) -> Option<Markup> {
-    let selection = select::around(record.history, anomaly, roles.others)?;
+    let selection = select::around(record.history, anomaly, roles.context)?;
     let layout = Layout::new(&selection);
     let bands = bands(record, &layout);
     let top = BAND_ROW * bands.iter().map(|b| b.row as i32 + 1).max().unwrap_or(0) + HEAD;
@@ -67,17 +67,17 @@ pub(crate) fn render(
 fn caption(selection: &Selection<'_>) -> String {
     let shown = selection.ops.len();
     let what = match &selection.key {
-        Some(key) => format!("on {}", inert::clip(key, 60)),
+        Some(key) => format!("on key {}", inert::clip(key, 60)),
         None => "of the history".to_owned(),
     };
     let mut out = format!(
-        "{shown} of {} operations {what}. The axis is stretched so that order can be read; \
-         the ticks carry true times.",
+        "{shown} of {} operations {what}. The time axis is not to scale, so that the order is \
+         readable; the ticks show the real times.",
         label::number(selection.total as u64)
     );
     if selection.left_out > 0 {
         out.push_str(&format!(
-            " Between them {} are left out, at the dotted line.",
+            " {} operations between them are omitted at the dotted lines.",
             label::number(selection.left_out as u64)
         ));
     }
@@ -85,15 +85,15 @@ fn caption(selection: &Selection<'_>) -> String {
 }
 
 fn legend(selection: &Selection<'_>, roles: Roles) -> Markup {
-    let has = |part: Part| selection.ops.iter().any(|(_, p)| *p == part);
+    let has = |part: OpRole| selection.ops.iter().any(|(_, p)| *p == part);
     html! {
         span .legend {
-            span .swatch.culprit { (roles.culprit) }
-            @if has(Part::Witness) { span .swatch.witness { (roles.witness) } }
-            @if has(Part::Around) { span .swatch.around { "around it" } }
+            span .swatch.anomaly { (roles.anomaly) }
+            @if has(OpRole::Evidence) { span .swatch.evidence { (roles.evidence) } }
+            @if has(OpRole::Context) { span .swatch.context { "context" } }
             span { span .key.ok {} "ok" }
             span { span .key.info {} "info: may take effect at any later time" }
-            span { span .key.fail {} "fail: did not happen" }
+            span { span .key.fail {} "fail: had no effect" }
         }
     }
 }
@@ -103,7 +103,7 @@ fn lanes(layout: &Layout<'_>, top: i32, height: i32) -> Markup {
     html! {
         svg .lanes width="64" height=(height) viewBox={ "0 0 64 " (height) } aria-hidden="true" {
             @for (row, process) in layout.lanes.iter().enumerate() {
-                @let part = layout.bars.iter().any(|b| b.lane == row && b.part != Part::Around);
+                @let part = layout.bars.iter().any(|b| b.lane == row && b.part != OpRole::Context);
                 text .part[part] x="56" y=(top + LANE * row as i32 + LANE / 2 + 4) text-anchor="end" { (process) }
             }
         }
@@ -165,7 +165,7 @@ fn background(layout: &Layout<'_>, bands: &[Band], top: i32, height: i32) -> Mar
 fn omission(gap: &layout::Gap, top: i32, height: i32) -> Markup {
     html! {
         g .omission {
-            title { (gap.ops) " operations left out here" }
+            title { (gap.ops) " operations omitted here" }
             line x1=(gap.x) x2=(gap.x) y1=(top) y2=(height - AXIS) {}
             text x=(gap.x) y=(top - 4) text-anchor="middle" { "+" (gap.ops) }
         }
@@ -208,7 +208,7 @@ fn fitting(label: String, width: i32) -> String {
 /// that has scrolled out of view.
 fn places(start: i32, end: i32, chars: usize) -> impl Iterator<Item = i32> {
     let room = 8 * chars as i32 + 16;
-    let again = (1..).map(move |i| start + i * AGAIN).take_while(move |x| x + room < end);
+    let again = (1..).map(move |i| start + i * LABEL_REPEAT).take_while(move |x| x + room < end);
     std::iter::once(start).chain(again)
 }
 
@@ -233,7 +233,7 @@ fn tooltip(op: Op<'_>) -> String {
         _ => out.push_str(", never answered"),
     }
     if let Some(node) = op.node() {
-        out.push_str(&format!("\nasked {node}"));
+        out.push_str(&format!("\nsent to {node}"));
     }
     out
 }

@@ -99,16 +99,16 @@ fn from_notes(record: &Record<'_>, end: Time) -> Vec<Window> {
     windows
 }
 
-/// Assigns windows to rows so that those in one row do not overlap; at most `most` rows, the last
+/// Assigns windows to rows so that those in one row do not overlap; at most `max` rows, the last
 /// of which may have overlaps.
-pub(crate) fn rows(windows: &[Window], most: usize) -> Vec<usize> {
+pub(crate) fn rows(windows: &[Window], max: usize) -> Vec<usize> {
     let mut ends = Vec::<Time>::new();
     let mut rows = Vec::new();
     for window in windows {
         let free = ends.iter().position(|end| *end <= window.start);
         let row = match free {
             Some(row) => row,
-            None if ends.len() < most.max(1) => {
+            None if ends.len() < max.max(1) => {
                 ends.push(Time::ZERO);
                 ends.len() - 1
             }

@@ -9,7 +9,7 @@ use super::Span;
 use super::pauses::{Event, pauses};
 
 /// The names of operations that change nothing. All others count as writes.
-const READS: [&str; 11] = [
+const READ_OPERATIONS: [&str; 11] = [
     "read",
     "r",
     "get",
@@ -39,13 +39,13 @@ const MISMATCHES: [&str; 5] =
     ["mismatch", "precondition", "did-not-succeed", "compare", "not-equal"];
 /// A pause is mentioned if it lasts at least this long, and a tenth of the period. Healthy systems on
 /// busy machines have shorter ones.
-const LONG: u64 = 100_000_000;
+const MIN_PAUSE: u64 = 100_000_000;
 /// Differences up to this are not mentioned.
-const ALIKE: Duration = Duration::from_millis(50);
+const TOLERANCE: Duration = Duration::from_millis(50);
 
 /// What became of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Access {
+pub(crate) struct AccessStats {
     /// All operations, including some that were sent too late to be answered in the period.
     pub(crate) sent: u64,
     /// Operations that were answered in the period.
@@ -87,7 +87,7 @@ impl Ability {
         use Ability::{After, Paused, Until};
         let alike = |one: Duration, other: Duration| {
             let apart = one.abs_diff(other);
-            apart <= one.max(other) / 5 || apart <= ALIKE
+            apart <= one.max(other) / 5 || apart <= TOLERANCE
         };
         Some(match (self, other) {
             (After(one), After(other)) if alike(one, other) => After(one.min(other)),
@@ -98,7 +98,7 @@ impl Ability {
     }
 }
 
-impl Access {
+impl AccessStats {
     /// The operations whose outcome in the period is meaningful.
     pub(crate) fn total(&self) -> u64 {
         self.answered + self.unanswered
@@ -107,7 +107,7 @@ impl Access {
 
 /// Whether an operation of this name only reads; `None` for a transaction.
 pub(super) fn only_reads(f: &str) -> Option<bool> {
-    (f != "txn").then(|| READS.contains(&f))
+    (f != "txn").then(|| READ_OPERATIONS.contains(&f))
 }
 
 /// Whether a transaction only reads.
@@ -136,7 +136,7 @@ fn is_answered(op: Op<'_>) -> bool {
 pub(super) struct Requests {
     events: Vec<(u64, Event)>,
     latencies: Vec<u64>,
-    access: Access,
+    access: AccessStats,
 }
 
 impl Requests {
@@ -169,12 +169,12 @@ impl Requests {
                 access.unanswered += 1;
             }
             // One sent just before the end would have been answered a little later.
-            (None, None) => access.unanswered += u64::from(span.stop - sent >= long(span)),
+            (None, None) => access.unanswered += u64::from(span.stop - sent >= min_pause(span)),
         }
     }
 
     /// The result for the period.
-    pub(super) fn finish(&mut self, span: Span) -> Access {
+    pub(super) fn finish(&mut self, span: Span) -> AccessStats {
         let mut access = self.access.clone();
         access.median = self.median();
         self.events.sort_unstable();
@@ -182,13 +182,13 @@ impl Requests {
         let lasted = |pause: &Span| Duration::from_nanos(pause.stop - pause.start);
         access.pause = pauses.iter().map(lasted).max().unwrap_or_default();
         let mut long_ones = pauses;
-        long_ones.retain(|pause| pause.stop - pause.start >= long(span));
+        long_ones.retain(|pause| pause.stop - pause.start >= min_pause(span));
         access.ability = self.ability(&access, &long_ones, span);
         self.events = Vec::new();
         access
     }
 
-    fn ability(&self, access: &Access, pauses: &[Span], span: Span) -> Option<Ability> {
+    fn ability(&self, access: &AccessStats, pauses: &[Span], span: Span) -> Option<Ability> {
         let answers = || self.events.iter().filter(|(_, event)| *event == Event::Answered);
         let (Some((first, _)), Some((last, _))) = (answers().next(), answers().next_back()) else {
             return (!pauses.is_empty()).then_some(Ability::Never);
@@ -200,7 +200,7 @@ impl Requests {
             }
             [] => Ability::Always,
             [only] if only.start >= *last => Ability::Until(since(*last)),
-            [only] if only.stop <= *first && only.start - span.start < long(span) => {
+            [only] if only.stop <= *first && only.start - span.start < min_pause(span) => {
                 Ability::After(since(*first))
             }
             _ => Ability::Paused(access.pause),
@@ -214,7 +214,7 @@ impl Requests {
     }
 
     /// Adds the requests of another period with its result.
-    pub(super) fn add(&mut self, other: Requests, result: &Access) {
+    pub(super) fn add(&mut self, other: Requests, result: &AccessStats) {
         let access = &mut self.access;
         access.sent += result.sent;
         access.answered += result.answered;
@@ -227,13 +227,13 @@ impl Requests {
     }
 
     /// The result of all periods that were added.
-    pub(super) fn sum(mut self) -> Access {
+    pub(super) fn sum(mut self) -> AccessStats {
         self.access.median = self.median();
         self.access
     }
 }
 
 /// How long a pause must last to be mentioned.
-fn long(span: Span) -> u64 {
-    ((span.stop - span.start) / 10).max(LONG)
+fn min_pause(span: Span) -> u64 {
+    ((span.stop - span.start) / 10).max(MIN_PAUSE)
 }

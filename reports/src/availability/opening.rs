@@ -8,7 +8,7 @@ use crate::inert;
 use crate::windows::Window;
 
 /// More nodes than this are counted, not listed.
-const LISTED: usize = 4;
+const MAX_LISTED_NODES: usize = 4;
 
 /// The beginning of a sentence about a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ pub(super) fn list(nodes: &[NodeId]) -> String {
     match nodes {
         [] => String::new(),
         [one] => one.to_string(),
-        [first @ .., last] if nodes.len() <= LISTED => {
+        [first @ .., last] if nodes.len() <= MAX_LISTED_NODES => {
             let first: Vec<_> = first.iter().map(NodeId::to_string).collect();
             format!("{} and {last}", first.join(", "))
         }

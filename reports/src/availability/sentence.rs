@@ -4,21 +4,21 @@ use std::time::Duration;
 
 use super::access::Ability;
 use super::opening::Opening;
-use super::{Group, Span};
+use super::{ClientGroup, Span};
 
 /// More overlapping faults than this are only counted.
-const NAMED: usize = 3;
+const MAX_NAMED_FAULTS: usize = 3;
 
 /// The sentence about a fault: `others` were active at the same time; `groups` are the clients of the
 /// affected nodes and all others.
 pub(super) fn sentence(
     opening: &Opening,
     others: &[(String, Span)],
-    groups: &[Group; 2],
+    groups: &[ClientGroup; 2],
 ) -> String {
     let (words, whose) = (&opening.words, opening.whose);
     let begin = format!("{words}{}, ", overlap(others));
-    let [affected, rest] = groups.each_ref().map(Could::new);
+    let [affected, rest] = groups.each_ref().map(Abilities::new);
     let end = match (affected, rest) {
         (Some(could), None) | (None, Some(could)) if !opening.partial => {
             match everyone(&could.words()) {
@@ -36,14 +36,14 @@ pub(super) fn sentence(
         (None, Some(rest)) => {
             let few = match groups[0].is_empty() {
                 true => "no operation",
-                false => "too few operations to tell what they could do",
+                false => "too few operations to measure availability",
             };
             format!("{whose} clients sent {few}; the other clients {}", rest.words())
         }
-        (None, None) if groups.iter().all(Group::is_empty) => {
+        (None, None) if groups.iter().all(ClientGroup::is_empty) => {
             "no client sent an operation, so nothing was measured".to_owned()
         }
-        (None, None) => "clients sent too few operations to tell what they could do".to_owned(),
+        (None, None) => "clients sent too few operations to measure availability".to_owned(),
     };
     format!("{begin}{end}.")
 }
@@ -64,7 +64,7 @@ fn overlap(others: &[(String, Span)]) -> String {
             let lasted = duration(Duration::from_nanos(span.stop - span.start));
             format!(" (for {lasted} together with {name})")
         }
-        [first @ .., (last, _)] if others.len() <= NAMED => {
+        [first @ .., (last, _)] if others.len() <= MAX_NAMED_FAULTS => {
             let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
             format!(" (partly together with {} and {last})", first.join(", "))
         }
@@ -73,29 +73,29 @@ fn overlap(others: &[(String, Span)]) -> String {
 }
 
 /// What a group of clients could do.
-struct Could {
+struct Abilities {
     reads: Option<Ability>,
     writes: Option<Ability>,
     /// The age of the oldest value that they read, if it was overwritten.
     oldest: Option<Duration>,
 }
 
-impl Could {
+impl Abilities {
     /// `None` if there is too little to tell.
-    fn new(group: &Group) -> Option<Could> {
+    fn new(group: &ClientGroup) -> Option<Abilities> {
         let (reads, writes) = (group.reads.ability, group.writes.ability);
         let oldest = (group.reads.stale > 0).then_some(group.reads.oldest);
-        (reads.is_some() || writes.is_some()).then_some(Could { reads, writes, oldest })
+        (reads.is_some() || writes.is_some()).then_some(Abilities { reads, writes, oldest })
     }
 
     /// What both groups could do, if it is about the same.
-    fn common(&self, other: &Could) -> Option<Could> {
+    fn common(&self, other: &Abilities) -> Option<Abilities> {
         let both = |one: Option<Ability>, other: Option<Ability>| match (one, other) {
             (Some(one), Some(other)) => one.common(other).map(Some),
             _ => (one == other).then_some(one),
         };
         let (reads, writes) = (both(self.reads, other.reads)?, both(self.writes, other.writes)?);
-        (self.oldest.is_none() && other.oldest.is_none()).then_some(Could {
+        (self.oldest.is_none() && other.oldest.is_none()).then_some(Abilities {
             reads,
             writes,
             oldest: None,

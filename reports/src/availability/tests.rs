@@ -201,7 +201,7 @@ fn windows_without_operations_say_so() {
         [
             "While n2 was paused, no client sent an operation, so nothing was measured.",
             "While n1 was down, its clients sent no operation; the other clients could read and write.",
-            "While n1 was down, its clients sent too few operations to tell what they could do; the \
+            "While n1 was down, its clients sent too few operations to measure availability; the \
              other clients could read.",
         ]
     );
@@ -224,7 +224,7 @@ fn overlapping_faults_are_named() {
             "While clock was active on n3 (partly together with F0 pause n1 and F1 kill n2), all clients could read and write.",
         ]
     );
-    let quiet = measured.undisturbed.unwrap();
+    let quiet = measured.fault_free.unwrap();
     // From 900 to 1000 ms and from 5000 to 5200 ms, and the first reads.
     assert_eq!((quiet.reads.answered, quiet.writes.answered), (27, 24));
 }

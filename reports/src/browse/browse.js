@@ -1,9 +1,9 @@
 "use strict";
 // Nothing here is needed: without it, pages are reloaded by hand or by the browser.
 
-// A page that changes says after how many seconds to look again. What comes is put in place of
-// what is there, so that the reader's place in the page stays.
-const look = async () => {
+// A page that changes has its refresh interval in `data-again`. The new content replaces the old in
+// place, so that the scroll position is kept.
+const refresh = async () => {
   const main = document.getElementById("main");
   if (!main.dataset.again) return;
   try {
@@ -14,18 +14,18 @@ const look = async () => {
     main.replaceWith(next);
     document.title = fresh.title;
   } catch {
-    // The server has ended, or is busy: what is shown stays, and the next look may do.
+    // The server has ended, or is busy: keep the content, and try again at the next refresh.
     main.dataset.stale = "1";
   }
   later();
 };
 const later = () => {
   const seconds = Number(document.getElementById("main").dataset.again);
-  if (seconds > 0) setTimeout(look, seconds * 1000);
+  if (seconds > 0) setTimeout(refresh, seconds * 1000);
 };
 later();
 
-// Choosing is showing, and only two can be compared.
+// A filter applies as soon as it changes. Exactly two runs can be compared.
 const filters = document.querySelector(".filters");
 filters?.addEventListener("change", (event) => {
   if (event.target instanceof HTMLSelectElement) filters.requestSubmit();

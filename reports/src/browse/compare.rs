@@ -35,7 +35,7 @@ pub struct Side<'a> {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Measured {
     /// The latencies of operations that succeeded, by name.
-    waits: BTreeMap<String, [Duration; 4]>,
+    latencies: BTreeMap<String, [Duration; 4]>,
     availability: Option<Availability>,
 }
 
@@ -55,12 +55,16 @@ impl Measured {
         for op in record.history.ops().filter(|op| op.is_ok()) {
             all.entry(op.f()).or_default().extend(op.latency());
         }
-        let waits = all.into_iter().filter(|(_, waits)| !waits.is_empty()).map(|(f, mut waits)| {
-            waits.sort_unstable();
-            let at = |per_mille: usize| waits[(waits.len() * per_mille).div_ceil(1000).max(1) - 1];
-            (f.to_owned(), QUANTILES.map(|(_, per_mille)| at(per_mille)))
-        });
-        Measured { waits: waits.collect(), availability: availability::measure(record) }
+        let latencies = all.into_iter().filter(|(_, latencies)| !latencies.is_empty()).map(
+            |(f, mut latencies)| {
+                latencies.sort_unstable();
+                let at = |per_mille: usize| {
+                    latencies[(latencies.len() * per_mille).div_ceil(1000).max(1) - 1]
+                };
+                (f.to_owned(), QUANTILES.map(|(_, per_mille)| at(per_mille)))
+            },
+        );
+        Measured { latencies: latencies.collect(), availability: availability::measure(record) }
     }
 }
 

@@ -37,16 +37,16 @@ pub struct Tail<'a> {
 }
 
 /// The maximum number of bytes of a log that are shown.
-const SHOWN: usize = 64 << 10;
+const MAX_TAIL_BYTES: usize = 64 << 10;
 
 /// The page of a folder.
 pub fn folder(about: &Folder<'_>) -> String {
     let body = html! {
-        (trail(about.path))
+        (breadcrumbs(about.path))
         section aria-label="Files" {
             @if about.files.is_empty() { p .none { "This folder is empty." } }
             @else { (table(about.path, about.files, "/files/")) }
-            @if about.more > 0 { p .none { (about.more) " more are not listed." } }
+            @if about.more > 0 { p .none { (about.more) " more files are not listed." } }
         }
     };
     page(if about.path.is_empty() { "files" } else { about.path }, None, body)
@@ -55,17 +55,17 @@ pub fn folder(about: &Folder<'_>) -> String {
 /// The page of a log's end.
 pub fn tail(about: &Tail<'_>) -> String {
     let body = html! {
-        (trail(about.path))
+        (breadcrumbs(about.path))
         section aria-label="The end of the file" {
-            p .none { (size(about.bytes)) " · " a href=(address("/files/", about.path)) download="" { "download all of it" } }
-            pre .tail.whole tabindex="0" { (inert::block(about.text, SHOWN)) }
+            p .none { (size(about.bytes)) " · " a href=(address("/files/", about.path)) download="" { "download the whole file" } }
+            pre .tail.whole tabindex="0" { (inert::block(about.text, MAX_TAIL_BYTES)) }
         }
     };
     page(about.path, None, body)
 }
 
 /// Links to all parent folders.
-fn trail(path: &str) -> Markup {
+fn breadcrumbs(path: &str) -> Markup {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     html! {
         h1 .trail {

@@ -119,8 +119,8 @@ pub fn list(list: &List<'_>) -> String {
         section aria-label="Runs" {
             @if list.runs.is_empty() {
                 p .none {
-                    @if list.all == 0 { "There is no run in this folder yet. " code { "danso run raft-kv --time 10s" } " makes one." }
-                    @else { "No run is like that. " a href="/" { "Show all" } }
+                    @if list.all == 0 { "This folder contains no runs yet. " code { "danso run raft-kv --time 10s" } " creates one." }
+                    @else { "No run matches the filter. " a href="/" { "Show all" } }
                 }
             } @else { (table(list.runs)) (pages(list)) }
         }
@@ -172,13 +172,13 @@ fn table(runs: &[&Run]) -> Markup {
                     thead {
                         tr {
                             th { span .hidden { "Compare" } } th { "Verdict" } th { "Run" } th { "Target" } th { "Workload" }
-                            th { "Faults" } th .num { "Operations" } th .num { "Lasted" } th { "Began, UTC" }
+                            th { "Faults" } th .num { "Operations" } th .num { "Duration" } th { "Started (UTC)" }
                         }
                     }
                     tbody { @for run in runs { (row(run)) } }
                 }
             }
-            p .actions { button { "Compare two" } span .none { "Tick two runs to set them side by side." } }
+            p .actions { button { "Compare two" } span .none { "Select two runs to compare them." } }
         }
     }
 }
@@ -189,7 +189,11 @@ fn row(run: &Run) -> Markup {
         tr {
             td { input type="checkbox" name="run" value=(run.path) aria-label={ "Compare " (name) " of " (run.began) }; }
             td { (run.state.badge()) }
-            td .what { a href=(address("/run/", &run.path)) { (name) } small { (inert::clip(&run.reason, 220)) } }
+            td .what {
+                a href=(address("/run/", &run.path)) { (name) }
+                small { (inert::clip(&run.reason, 220)) }
+                @if run.anomaly_count.is_partial() { small { "Anomalies in the report: " (run.anomaly_count) } }
+            }
             td { (inert::brief(&run.target, 40)) }
             td { (inert::brief(&run.workload, 40)) }
             td .faults { (inert::clip(if run.faults.is_empty() { "none".to_owned() } else { run.faults.join(", ") }, 90)) }

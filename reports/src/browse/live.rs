@@ -42,9 +42,9 @@ pub struct Moment {
 }
 
 /// The interval at which the page reloads, in seconds.
-const AGAIN: u32 = 2;
+const REFRESH_SECS: u32 = 2;
 /// The maximum number of columns of the chart, and its dimensions.
-const COLUMNS: usize = 120;
+const MAX_COLUMNS: usize = 120;
 const WIDTH: usize = 960;
 const HEIGHT: usize = 120;
 
@@ -65,8 +65,8 @@ pub fn live(about: &Live<'_>) -> String {
         other => other,
     };
     let facts = html! {
-        p .note { strong { (inert::clip(phase, 60)) } ", " (span(about.now)) " in; the load lasts " (span(about.planned)) }
-        progress max=(about.planned.as_millis().max(1)) value=(about.now.min(about.planned).as_millis()) aria-label="How much of the load is over" {}
+        p .note { strong { (inert::clip(phase, 60)) } ", " (span(about.now)) " elapsed; the load lasts " (span(about.planned)) }
+        progress max=(about.planned.as_millis().max(1)) value=(about.now.min(about.planned).as_millis()) aria-label="Progress of the load" {}
         @if let Some(behind) = about.behind { p .note { "Read so far: " (format!("{:.0} %", behind * 100.0)) " of the history" } }
     };
     let body = html! {
@@ -75,7 +75,7 @@ pub fn live(about: &Live<'_>) -> String {
             h2 #now { "Now" }
             dl .pairs {
                 div { dt { "Operations" } dd { (share(total)) } }
-                div { dt { "In the last seconds" } dd { (number(rate)) " a second" } }
+                div { dt { "Throughput" } dd { (number(rate)) " operations/s" } }
                 div { dt { "Active faults" } dd { @if about.active.is_empty() { "none" } @else { (inert::clip(about.active.join("; "), 400)) } } }
                 @for (node, how) in &about.nodes { div { dt { (inert::clip(node, 20)) } dd { (inert::clip(how, 80)) } } }
             }
@@ -93,38 +93,38 @@ pub fn live(about: &Live<'_>) -> String {
         }
         section aria-labelledby="events" {
             h2 #events { "Last events" }
-            @if about.moments.is_empty() { p .none { "Nothing yet." } }
+            @if about.moments.is_empty() { p .none { "No events yet." } }
             ol .story {
                 @for moment in about.moments { li { time { (span(moment.at)) } (inert::clip(&moment.what, 300)) } }
             }
             p { a href=(address("/files/", &run.path)) { "Files so far" } " · " a href={ (address("/log/", &run.path)) "/danso.log" } { "danso.log" } }
         }
     };
-    page(&format!("running · {}", run.name), Some(AGAIN), body)
+    page(&format!("running · {}", run.name), Some(REFRESH_SECS), body)
 }
 
 /// Operations per second: successful ones below, the others on top.
 fn chart(seconds: &[Counts]) -> Markup {
-    let each = seconds.len().div_ceil(COLUMNS).max(1);
+    let each = seconds.len().div_ceil(MAX_COLUMNS).max(1);
     let columns: Vec<Counts> = seconds.chunks(each).map(sum).collect();
-    let most = columns.iter().map(|c| c.total()).max().unwrap_or(0).max(1);
+    let peak = columns.iter().map(|c| c.total()).max().unwrap_or(0).max(1);
     html! {
         figure {
-            svg .plot.small viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 2) } role="img" aria-label={ "Operations a second, at most " (most / each as u64) } preserveAspectRatio="none" {
-                @for Part { class, x, y, width, height } in parts(&columns, most) {
+            svg .plot.small viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 2) } role="img" aria-label={ "Operations per second, at most " (peak / each as u64) } preserveAspectRatio="none" {
+                @for BarSegment { class, x, y, width, height } in segments(&columns, peak) {
                     rect .(class) x=(f(x)) y=(f(y)) width=(f(width)) height=(f(height)) {}
                 }
             }
             figcaption .legend {
                 span { span .key {} "ok" } span { span .key.fail {} "fail" } span { span .key.info {} "info" }
-                span { "at most " (number(most / each as u64)) " a second" @if each > 1 { ", " (each) " s a column" } }
+                span { "peak: " (number(peak / each as u64)) " operations/s" @if each > 1 { ", " (each) " s per column" } }
             }
         }
     }
 }
 
 /// A rectangle of the chart.
-struct Part {
+struct BarSegment {
     class: &'static str,
     x: f64,
     y: f64,
@@ -132,16 +132,16 @@ struct Part {
     height: f64,
 }
 
-fn parts(columns: &[Counts], most: u64) -> Vec<Part> {
-    let wide = WIDTH as f64 / columns.len().clamp(30, COLUMNS) as f64;
+fn segments(columns: &[Counts], peak: u64) -> Vec<BarSegment> {
+    let wide = WIDTH as f64 / columns.len().clamp(30, MAX_COLUMNS) as f64;
     let mut parts = Vec::new();
     for (i, column) in columns.iter().enumerate() {
         let mut y = HEIGHT as f64;
         let kinds = [("f-ok", column.ok), ("f-fail", column.fail), ("f-info", column.info)];
         for (class, n) in kinds.into_iter().filter(|(_, n)| *n > 0) {
-            let height = n as f64 / most as f64 * HEIGHT as f64;
+            let height = n as f64 / peak as f64 * HEIGHT as f64;
             y -= height;
-            parts.push(Part { class, x: i as f64 * wide, y, width: wide * 0.86, height });
+            parts.push(BarSegment { class, x: i as f64 * wide, y, width: wide * 0.86, height });
         }
     }
     parts

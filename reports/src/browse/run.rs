@@ -25,14 +25,14 @@ pub struct Overview<'a> {
 }
 
 /// The number of anomalies described on this page; the report has all.
-const SHOWN: usize = 5;
+const MAX_ANOMALIES: usize = 5;
 
 /// The page of a run.
 pub fn run(about: &Overview<'_>) -> String {
     let run = about.run;
     let body = html! {
         (banner(run, None))
-        section aria-label="What it left" {
+        section aria-label="Report and files" {
             p .actions {
                 @if about.has_report {
                     a .button href={ (address("/files/", &run.path)) "/report.html" } { "Open the report" }
@@ -40,7 +40,7 @@ pub fn run(about: &Overview<'_>) -> String {
                 a href=(address("/files/", &run.path)) { "All files" }
             }
             @if run.state == State::Dead {
-                p .warning { "Its controller is gone and it has no verdict. " code { "danso report " (inert::clip(&run.path, 300)) } " checks what it recorded and writes the report." }
+                p .warning { "The controller exited before the run had a verdict. " code { "danso report " (inert::clip(&run.path, 300)) } " checks the recorded history and writes the report." }
             }
             @if !about.reproduce.is_empty() {
                 h3 { "Reproduce" }
@@ -49,16 +49,19 @@ pub fn run(about: &Overview<'_>) -> String {
         }
         @if !about.anomalies.is_empty() {
             section aria-labelledby="anomalies" {
-                h2 #anomalies { "What happened" }
-                @for (name, story) in about.anomalies.iter().take(SHOWN) {
-                    article .card { h3 { span .name { (inert::clip(name, 80)) } } p .because { (inert::clip(story, 1000)) } }
+                h2 #anomalies { "Anomalies" }
+                @for (name, explanation) in about.anomalies.iter().take(MAX_ANOMALIES) {
+                    article .card { h3 { span .name { (inert::clip(name, 80)) } } p .because { (inert::clip(explanation, 1000)) } }
                 }
-                @if about.anomalies.len() > SHOWN { p .none { "and " (about.anomalies.len() - SHOWN) " more in the report" } }
+                @let count = run.anomaly_count.showing(MAX_ANOMALIES);
+                @if count.is_partial() {
+                    p .none { (count) @if about.anomalies.len() > MAX_ANOMALIES { "; the report shows " (about.anomalies.len()) } }
+                }
             }
         }
         section aria-labelledby="logs" {
             h2 #logs { "Logs" }
-            @if about.logs.is_empty() { p .none { "The nodes said nothing." } }
+            @if about.logs.is_empty() { p .none { "The nodes printed no output." } }
             @else { (files::table(&run.path, about.logs, "/log/")) }
         }
         section aria-labelledby="files" {

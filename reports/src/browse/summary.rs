@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_vocab::{Plan, Results};
 
 use super::{Run, State};
+use crate::anomaly_count::AnomalyCount;
 
 impl Run {
     /// The run with this plan and these results, each with the reason if it cannot be read. Without
@@ -27,6 +28,7 @@ impl Run {
             state: State::Damaged,
             reason: String::new(),
             anomalies: BTreeMap::new(),
+            anomaly_count: AnomalyCount::default(),
             counts: BTreeMap::new(),
             lasted: None,
         };
@@ -44,9 +46,10 @@ impl Run {
         match results {
             Some(Ok(results)) => {
                 run.state = State::from_results(results);
-                for anomaly in results.findings.iter().flat_map(|f| &f.anomalies) {
-                    *run.anomalies.entry(anomaly.name.to_string()).or_default() += 1;
+                for (name, count) in AnomalyCount::by_name(results) {
+                    run.anomalies.insert(name.to_owned(), count.total as usize);
                 }
+                run.anomaly_count = AnomalyCount::from_results(results);
                 run.reason.clone_from(&results.reason);
                 run.counts.clone_from(&results.counts);
             }
@@ -56,12 +59,12 @@ impl Run {
         run
     }
 
-    /// The same run without a verdict: it is still running, or its controller is gone.
+    /// Marks the run as having no verdict: it is still running, or its controller has exited.
     #[must_use]
     pub fn unfinished(self, is_running: bool, lasted: Option<Duration>) -> Run {
         let (state, reason) = match is_running {
-            true => (State::Running, "It is still running."),
-            false => (State::Dead, "It ended without a verdict: its controller is gone."),
+            true => (State::Running, "The run is in progress."),
+            false => (State::Dead, "The run ended without a verdict: its controller exited."),
         };
         Run { state, reason: reason.to_owned(), lasted, ..self }
     }

@@ -10,7 +10,7 @@ use crate::windows::{self, Window};
 
 /// The distance from relevant events within which everything is kept: the first that fits. In ns,
 /// and as text.
-const NEAR: [(u64, &str); 8] = [
+const CONTEXT_SPANS: [(u64, &str); 8] = [
     (10_000_000_000, "10 s"),
     (5_000_000_000, "5 s"),
     (2_000_000_000, "2 s"),
@@ -20,8 +20,8 @@ const NEAR: [(u64, &str); 8] = [
     (50_000_000, "50 ms"),
     (10_000_000, "10 ms"),
 ];
-/// The same for a history without times.
-const NEAR_EVENTS: [(u64, &str); 4] = [
+/// The distances for a history without times, in events.
+const CONTEXT_EVENTS: [(u64, &str); 4] = [
     (20_000, "20\u{202f}000 events"),
     (5_000, "5\u{202f}000 events"),
     (1_000, "1\u{202f}000 events"),
@@ -30,7 +30,7 @@ const NEAR_EVENTS: [(u64, &str); 4] = [
 
 /// The selected operations.
 #[derive(Debug)]
-pub(super) struct Choice {
+pub(super) struct OpSelection {
     /// Their rows, ascending.
     pub(super) rows: Vec<u32>,
     /// The rule of the selection, as text; `None` if all are included.
@@ -42,21 +42,21 @@ pub(super) fn timed(record: &Record<'_>) -> bool {
     record.history.ops().any(|op| op.inv_time().0 > 0)
 }
 
-/// All operations, or at most `most`: those that an anomaly names, everything close to them and to
+/// All operations, or at most `max`: those that an anomaly names, everything close to them and to
 /// the start or end of faults, those that did not succeed, and an even sample of the rest.
-pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
+pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
     let total = record.history.len();
-    if total <= most {
-        return Choice { rows: (0..total as u32).collect(), rule: None };
+    if total <= max {
+        return OpSelection { rows: (0..total as u32).collect(), rule: None };
     }
-    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(most).collect();
+    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(max).collect();
     let mut kept = vec![false; total];
     named.iter().for_each(|row| kept[*row] = true);
 
     let timed = timed(record);
     let distances = distances(record, timed);
-    let near = if timed { &NEAR[..] } else { &NEAR_EVENTS };
-    let room = most.saturating_sub(named.len()) / 2;
+    let near = if timed { &CONTEXT_SPANS[..] } else { &CONTEXT_EVENTS };
+    let room = max.saturating_sub(named.len()) / 2;
     let within = |span: u64| distances.iter().filter(|d| **d <= span).count();
     let near = near.iter().copied().find(|(span, _)| within(*span) <= room);
     if let Some((span, _)) = near {
@@ -67,7 +67,7 @@ pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
         let wanted = |op: &Op<'_>| !kept[op.row()] && ok == (op.status() == Status::Ok);
         record.history.ops().filter(wanted).map(Op::row).collect()
     };
-    let room = |kept: &[bool]| most.saturating_sub(kept.iter().filter(|k| **k).count());
+    let room = |kept: &[bool]| max.saturating_sub(kept.iter().filter(|k| **k).count());
     let bad = rest(&kept, false);
     // A sample of successful operations is kept, however many others there are.
     let bad_room = bad.len().min(room(&kept) * 4 / 5);
@@ -82,12 +82,12 @@ pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
     };
     let mut parts = Vec::new();
     if !named.is_empty() {
-        parts.push("every operation an anomaly names".to_owned());
+        parts.push("the operations of all anomalies".to_owned());
     }
     let around = match (named.is_empty(), timed && !windows::all(record).is_empty()) {
-        (false, false) => Some("those"),
-        (true, true) => Some("where a fault began or ended"),
-        (false, true) => Some("those and of where a fault began or ended"),
+        (false, false) => Some("an anomaly"),
+        (true, true) => Some("the start or end of a fault"),
+        (false, true) => Some("an anomaly or the start or end of a fault"),
         (true, false) => None,
     };
     if let (Some((_, span)), Some(around)) = (near, around) {
@@ -103,10 +103,10 @@ pub(super) fn choose(record: &Record<'_>, most: usize) -> Choice {
     let rows: Vec<u32> = (0..total as u32).filter(|row| kept[*row as usize]).collect();
     let shown = share(rows.len(), total);
     let rule = format!(
-        "{shown} operations are in this page: {}. The history has them all.",
+        "{shown} operations are in this page: {}. The history file contains all operations.",
         parts.join("; ")
     );
-    Choice { rows, rule: Some(rule) }
+    OpSelection { rows, rule: Some(rule) }
 }
 
 /// The operations that anomalies name.

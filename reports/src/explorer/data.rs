@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::choice::{self, choose};
 use super::column::Column;
 use super::lanes::{self, Lane};
-use super::table::{Tables, Text, Values, Words, cut};
+use super::table::{StringTable, Tables, Text, ValueTable, cut};
 use crate::{Record, inert, windows};
 
 /// The version of this format; page and script are written together, so no other reader exists.
@@ -16,13 +16,13 @@ const FORMAT: u32 = 1;
 /// The number of pixel columns of the overview.
 const BUCKETS: usize = 512;
 /// The maximum number of anomalies in the navigation.
-const MOST_ANOMALIES: usize = 500;
+const MAX_ANOMALIES: usize = 500;
 /// The maximum size of a page's data, in bytes: if necessary it has fewer operations.
-const MOST_BYTES: usize = 12 << 20;
+const MAX_BYTES: usize = 12 << 20;
 /// The script uses doubles, which are exact up to here.
-const EXACT: u64 = 1 << 53;
+const MAX_SAFE_INTEGER: u64 = 1 << 53;
 /// The longest operation name, in bytes.
-const LONGEST_F: usize = 256;
+const MAX_NAME_BYTES: usize = 256;
 
 #[derive(Serialize)]
 struct Data<'a> {
@@ -78,21 +78,21 @@ struct AnomalyData {
     ops: Vec<u32>,
 }
 
-/// The data of a record as JSON, with at most `most` operations.
-pub(super) fn json(record: &Record<'_>, most: usize) -> String {
-    let mut most = most;
+/// The data of a record as JSON, with at most `max` operations.
+pub(super) fn json(record: &Record<'_>, max: usize) -> String {
+    let mut max = max;
     loop {
-        let json = with_at_most(record, most);
-        if json.len() <= MOST_BYTES || most < 1000 {
+        let json = json_with_limit(record, max);
+        if json.len() <= MAX_BYTES || max < 1000 {
             return json;
         }
-        most /= 2;
+        max /= 2;
     }
 }
 
-fn with_at_most(record: &Record<'_>, most: usize) -> String {
+fn json_with_limit(record: &Record<'_>, max: usize) -> String {
     let history = record.history;
-    let choice = choose(record, most);
+    let choice = choose(record, max);
     let timed = choice::timed(record);
     let first = history.ops().map(|op| op.inv_time().0).min().unwrap_or(0);
     let noted = history.notes().map(|(_, t, _)| t.0).min().unwrap_or(first);
@@ -101,7 +101,7 @@ fn with_at_most(record: &Record<'_>, most: usize) -> String {
     let last_index = history.ops().map(|op| op.res_index().unwrap_or(op.id().0)).max().unwrap_or(0);
     let end = if timed { from(history.end()) } else { u64::from(last_index) };
 
-    let (mut values, mut reasons) = (Values::default(), Words::default());
+    let (mut values, mut reasons) = (ValueTable::default(), StringTable::default());
     let columns = columns(record, &choice.rows, origin, &mut values, &mut reasons);
     let windows = windows::all(record);
     let lanes = lanes::lanes(record, &windows).into_iter();
@@ -110,10 +110,10 @@ fn with_at_most(record: &Record<'_>, most: usize) -> String {
         total: history.len(),
         rule: choice.rule.as_deref(),
         timed,
-        exact: end < EXACT,
+        exact: end < MAX_SAFE_INTEGER,
         origin: origin.to_string(),
         end,
-        fs: history.fs().map(|f| cut(f, LONGEST_F)).collect(),
+        fs: history.fs().map(|f| cut(f, MAX_NAME_BYTES)).collect(),
         tables: Tables::new(history, &values, &reasons),
         columns,
         density: density(record, timed, origin, end),
@@ -147,7 +147,7 @@ fn lane_data(node: NodeId, lane: &Lane, origin: u64) -> LaneData {
 
 fn anomalies(record: &Record<'_>) -> Vec<AnomalyData> {
     let all = record.results.findings.iter().flat_map(|finding| &finding.anomalies);
-    all.take(MOST_ANOMALIES)
+    all.take(MAX_ANOMALIES)
         .map(|anomaly| AnomalyData {
             name: inert::brief(&anomaly.name, 60),
             key: anomaly.key.as_ref().map(|key| inert::brief(key, 80)),
@@ -161,8 +161,8 @@ fn columns<'h>(
     record: &Record<'h>,
     rows: &[u32],
     origin: u64,
-    values: &mut Values,
-    reasons: &mut Words<'h>,
+    values: &mut ValueTable,
+    reasons: &mut StringTable<'h>,
 ) -> BTreeMap<&'static str, String> {
     const NAMES: [&str; 11] =
         ["row", "index", "time", "took", "close", "process", "node", "kind", "key", "arg", "ret"];
@@ -185,7 +185,7 @@ fn columns<'h>(
         row_.push((i64::from(*row) - last_row - 1) as u64);
         index_.push_signed(index - last_index);
         time_.push_signed(time - last_time);
-        took.push(took_of(op));
+        took.push(encoded_latency(op));
         close.push(op.res_index().map_or(0, |i| u64::from(i - op.id().0) + 1));
         process.push(u64::from(op.process().0));
         node.push(op.node().map_or(0, |n| u64::from(n.0)));
@@ -200,7 +200,7 @@ fn columns<'h>(
 
 /// The duration of an operation, plus one; 0 if it is unknown. A completion before the invocation,
 /// which only a faulty clock records, counts as unknown.
-fn took_of(op: Op<'_>) -> u64 {
+fn encoded_latency(op: Op<'_>) -> u64 {
     op.res_time().map_or(0, |end| end.0.saturating_sub(op.inv_time().0) + 1)
 }
 

@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 
 use crate::inert;
 
-/// The same JSON, with all characters escaped that markup or a terminal would interpret. They occur
+/// Escapes all characters of a JSON text that markup or a terminal would interpret. They occur
 /// only in strings, where `\u` escapes are valid.
-pub(super) fn harmless(json: &str) -> String {
+pub(super) fn escape(json: &str) -> String {
     let mut out = String::with_capacity(json.len() + json.len() / 64);
     for c in json.chars() {
         if matches!(c, '<' | '>' | '&') || inert::is_hidden(c) {
@@ -30,7 +30,7 @@ mod tests {
         let hostile =
             "</script><!--\u{0}\u{7f}\u{85}\u{202e}\u{2028}\u{feff}\u{e0001}&amp;]]>数\"\\";
         let json = serde_json::to_string(hostile).unwrap();
-        let safe = harmless(&json);
+        let safe = escape(&json);
         assert!(!safe.contains(['<', '>', '&', '\u{202e}', '\u{7f}']), "{safe}");
         assert!(safe.contains('数'));
         assert_eq!(serde_json::from_str::<String>(&safe).unwrap(), hostile);

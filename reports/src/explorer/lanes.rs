@@ -10,25 +10,25 @@ use crate::windows::Window;
 use crate::{Record, inert};
 
 /// Kinds of faults whose windows show that nodes were down, if the history does not record that.
-const ENDS: [&str; 3] = ["kill", "stop", "power-failure"];
-const PAUSES: &str = "pause";
+const STOPPING_FAULTS: [&str; 3] = ["kill", "stop", "power-failure"];
+const PAUSE_FAULT: &str = "pause";
 
 /// The state of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum State {
+pub(crate) enum NodeState {
     Up,
     Down,
     Crashed,
     Paused,
 }
 
-impl State {
+impl NodeState {
     pub(crate) fn word(self) -> &'static str {
         match self {
-            State::Up => "up",
-            State::Down => "down",
-            State::Crashed => "crashed",
-            State::Paused => "paused",
+            NodeState::Up => "up",
+            NodeState::Down => "down",
+            NodeState::Crashed => "crashed",
+            NodeState::Paused => "paused",
         }
     }
 }
@@ -37,7 +37,7 @@ impl State {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Lane {
     /// Its states, each with start and end.
-    pub(crate) states: Vec<(Time, Time, State)>,
+    pub(crate) states: Vec<(Time, Time, NodeState)>,
     /// The periods in which it was the leader.
     pub(crate) leads: Vec<(Time, Time)>,
 }
@@ -75,34 +75,34 @@ pub(crate) fn lanes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId,
 
 /// The state changes of each node. Older histories, which do not record the ends and pauses of
 /// nodes, use the windows of the faults that cause them.
-fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Time, State)>> {
-    let mut changes = BTreeMap::<NodeId, Vec<(Time, State)>>::new();
+fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
+    let mut changes = BTreeMap::<NodeId, Vec<(Time, NodeState)>>::new();
     let (mut downs, mut pauses) = (false, false);
     for (_, time, what) in record.history.notes() {
         let state = match &*what.f {
-            note::NODE_UP | note::NODE_RESUMED => State::Up,
-            note::NODE_DOWN => State::Down,
-            note::NODE_CRASHED => State::Crashed,
-            note::NODE_PAUSED => State::Paused,
+            note::NODE_UP | note::NODE_RESUMED => NodeState::Up,
+            note::NODE_DOWN => NodeState::Down,
+            note::NODE_CRASHED => NodeState::Crashed,
+            note::NODE_PAUSED => NodeState::Paused,
             _ => continue,
         };
-        downs |= state == State::Down;
-        pauses |= state == State::Paused;
+        downs |= state == NodeState::Down;
+        pauses |= state == NodeState::Paused;
         for node in &what.nodes {
             changes.entry(*node).or_default().push((time, state));
         }
     }
     for window in windows {
         let state = match &*window.kind {
-            kind if !downs && ENDS.contains(&kind) => State::Down,
-            PAUSES if !pauses => State::Paused,
+            kind if !downs && STOPPING_FAULTS.contains(&kind) => NodeState::Down,
+            PAUSE_FAULT if !pauses => NodeState::Paused,
             _ => continue,
         };
         for node in &window.nodes {
             let changes = changes.entry(*node).or_default();
             changes.push((window.start, state));
             if window.healed {
-                changes.push((window.stop, State::Up));
+                changes.push((window.stop, NodeState::Up));
             }
         }
     }
@@ -146,10 +146,10 @@ mod tests {
         assert_eq!(
             reported.states,
             [
-                (Time(1), Time(4), State::Up),
-                (Time(4), Time(7), State::Down),
-                (Time(7), Time(8), State::Up),
-                (Time(8), Time(9), State::Crashed),
+                (Time(1), Time(4), NodeState::Up),
+                (Time(4), Time(7), NodeState::Down),
+                (Time(7), Time(8), NodeState::Up),
+                (Time(8), Time(9), NodeState::Crashed),
             ]
         );
     }
@@ -158,14 +158,14 @@ mod tests {
     fn windows_tell_where_notes_do_not() {
         let reported = lane(&[(1, note::NODE_UP), (3, "pause"), (5, note::HEAL), (9, note::PHASE)]);
         let states = [
-            (Time(1), Time(3), State::Up),
-            (Time(3), Time(5), State::Paused),
-            (Time(5), Time(9), State::Up),
+            (Time(1), Time(3), NodeState::Up),
+            (Time(3), Time(5), NodeState::Paused),
+            (Time(5), Time(9), NodeState::Up),
         ];
         assert_eq!(reported.states, states);
         let old = lane(&[(1, note::NODE_UP), (3, "kill"), (5, note::HEAL), (6, note::NODE_UP)]);
-        assert_eq!(old.states[1], (Time(3), Time(5), State::Down));
-        assert_eq!(old.states[2], (Time(5), Time(6), State::Up));
+        assert_eq!(old.states[1], (Time(3), Time(5), NodeState::Down));
+        assert_eq!(old.states[2], (Time(5), Time(6), NodeState::Up));
     }
 
     #[test]

@@ -10,14 +10,14 @@ use serde::Serialize;
 use super::column::zigzag;
 
 /// The maximum length of a text, in bytes; the next limit applies if all texts together exceed
-/// [`ROOM`].
-const LIMITS: [usize; 6] = [16_384, 4096, 1024, 256, 96, 32];
+/// [`MAX_TABLE_BYTES`].
+const TEXT_LIMITS: [usize; 6] = [16_384, 4096, 1024, 256, 96, 32];
 /// The maximum size of all texts together, in bytes.
-const ROOM: usize = 6 << 20;
+const MAX_TABLE_BYTES: usize = 6 << 20;
 /// The maximum size of the texts that belong to anomalies, which are not truncated.
-const ROOM_FOR_WHOLE: usize = 2 << 20;
+const MAX_ANOMALY_BYTES: usize = 2 << 20;
 /// Integers up to here need no table.
-const INLINE: i64 = 1 << 30;
+const MAX_INLINE_INT: i64 = 1 << 30;
 
 /// A text of a table.
 #[derive(Debug, Serialize)]
@@ -31,14 +31,14 @@ pub(super) enum Text {
 
 /// Values as JSON texts, in order of first appearance.
 #[derive(Debug, Default)]
-pub(super) struct Values {
+pub(super) struct ValueTable {
     ids: Vec<u32>,
     places: FxHashMap<u32, u64>,
     /// Values to keep complete if there is room.
     whole: FxHashSet<u32>,
 }
 
-impl Values {
+impl ValueTable {
     /// Marks an operation that belongs to an anomaly.
     pub(super) fn keep(&mut self, op: Op<'_>) {
         self.whole.extend([op.key_id(), Some(op.arg_id()), op.ret_id()].into_iter().flatten());
@@ -49,7 +49,7 @@ impl Values {
     pub(super) fn number(&mut self, history: &History, id: Option<u32>) -> u64 {
         let Some(id) = id else { return 0 };
         match history.value(id).as_ref() {
-            Value::Int(i) if (-INLINE..INLINE).contains(i) => 2 * zigzag(*i) + 1,
+            Value::Int(i) if (-MAX_INLINE_INT..MAX_INLINE_INT).contains(i) => 2 * zigzag(*i) + 1,
             _ => {
                 let next = self.ids.len() as u64;
                 let place = *self.places.entry(id).or_insert(next);
@@ -68,12 +68,12 @@ impl Values {
 
 /// Texts by number, from 1.
 #[derive(Debug, Default)]
-pub(super) struct Words<'h> {
+pub(super) struct StringTable<'h> {
     words: Vec<&'h str>,
     places: FxHashMap<&'h str, u64>,
 }
 
-impl<'h> Words<'h> {
+impl<'h> StringTable<'h> {
     /// The number for a text; 0 for none.
     pub(super) fn number(&mut self, word: Option<&'h str>) -> u64 {
         let Some(word) = word else { return 0 };
@@ -98,15 +98,17 @@ pub(super) struct Tables {
 }
 
 impl Tables {
-    pub(super) fn new(history: &History, values: &Values, reasons: &Words<'_>) -> Tables {
+    pub(super) fn new(history: &History, values: &ValueTable, reasons: &StringTable<'_>) -> Tables {
         // Lengths first: a history may contain more text than fits into memory twice.
         let of_values = values.values(history).map(|value| json(value.as_ref(), 0).1);
         let lengths: Vec<usize> =
             of_values.chain(reasons.words.iter().map(|word| word.len())).collect();
-        let fits = |limit: usize| lengths.iter().map(|l| limit.min(*l) + 3).sum::<usize>() <= ROOM;
-        let least = LIMITS[LIMITS.len() - 1];
-        let limit = LIMITS.into_iter().find(|limit| fits(*limit)).unwrap_or(least);
-        let mut room = ROOM_FOR_WHOLE;
+        let fits = |limit: usize| {
+            lengths.iter().map(|l| limit.min(*l) + 3).sum::<usize>() <= MAX_TABLE_BYTES
+        };
+        let least = TEXT_LIMITS[TEXT_LIMITS.len() - 1];
+        let limit = TEXT_LIMITS.into_iter().find(|limit| fits(*limit)).unwrap_or(least);
+        let mut room = MAX_ANOMALY_BYTES;
         let mut text = |((id, value), length): ((&u32, _), &usize)| {
             let whole = values.whole.contains(id) && *length <= room;
             room -= if whole { *length } else { 0 };
@@ -136,7 +138,7 @@ pub(super) fn cut(text: &str, limit: usize) -> Text {
 
 /// The first `limit` bytes of a value's JSON, and its length.
 fn json(value: &Value, limit: usize) -> (String, usize) {
-    let mut sink = Head { kept: Vec::new(), limit, length: 0 };
+    let mut sink = TruncatingWriter { kept: Vec::new(), limit, length: 0 };
     // The sink never fails, and every value can be represented in JSON.
     let _ = serde_json::to_writer(&mut sink, &AsJson(value));
     let valid = match std::str::from_utf8(&sink.kept) {
@@ -148,13 +150,13 @@ fn json(value: &Value, limit: usize) -> (String, usize) {
 }
 
 /// Keeps the beginning of the written data, and counts all of it.
-struct Head {
+struct TruncatingWriter {
     kept: Vec<u8>,
     limit: usize,
     length: usize,
 }
 
-impl Write for Head {
+impl Write for TruncatingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let room = self.limit.saturating_sub(self.kept.len()).min(bytes.len());
         // Once a part was left out, no later one may follow.

@@ -52,7 +52,7 @@ const BENDS: [f64; 13] =
     [0.0, 28.0, -28.0, 56.0, -56.0, 88.0, -88.0, 124.0, -124.0, 170.0, -170.0, 230.0, -230.0];
 const SAMPLES: usize = 24;
 /// The minimum distance between arrows and boxes that they do not connect.
-const ROOM: f64 = 5.0;
+const CLEARANCE: f64 = 5.0;
 
 impl Curve {
     /// The point at `t` of the way.
@@ -90,7 +90,7 @@ pub(super) fn curves(boxes: &[Rect], edges: &[(usize, usize)]) -> Vec<Curve> {
             let hits = points
                 .filter(|point| {
                     let foreign =
-                        |(i, b): (usize, &Rect)| i != *from && i != *to && b.has(*point, ROOM);
+                        |(i, b): (usize, &Rect)| i != *from && i != *to && b.has(*point, CLEARANCE);
                     boxes.iter().enumerate().any(foreign)
                 })
                 .count();
@@ -128,7 +128,7 @@ mod tests {
         assert_eq!(curves[0].from, (40.0, 0.0));
         assert_eq!(curves[0].to, (110.0, 0.0));
         for i in 0..=SAMPLES {
-            assert!(!boxes[1].has(curves[2].at(i as f64 / SAMPLES as f64), ROOM));
+            assert!(!boxes[1].has(curves[2].at(i as f64 / SAMPLES as f64), CLEARANCE));
         }
     }
 

@@ -4,30 +4,30 @@ use danso_vocab::figure::Edge;
 use maud::{Markup, html};
 
 use super::bend::{Curve, Rect, length};
-use super::graph::{Drawn, Part, px};
+use super::graph::{DrawnEdge, Subgraph, px};
 use crate::{Record, inert, link};
 
 /// With more edges than this only those in the cycle or violated are labelled; the legend explains
 /// the others.
-const LABELLED: usize = 10;
+const MAX_LABELLED_EDGES: usize = 10;
 /// The maximum length of a reason that is shown next to its kind.
-const SHORT: usize = 24;
+const MAX_REASON_CHARS: usize = 24;
 /// The number of edges in the visible part of the list, and its maximum length.
-const OPEN: usize = 8;
-const MOST: usize = 120;
+const MAX_EXPANDED_EDGES: usize = 8;
+const MAX_LISTED_EDGES: usize = 120;
 /// The possible positions of a label along its arrow, best first.
-const SPOTS: [f64; 7] = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74];
+const LABEL_POSITIONS: [f64; 7] = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74];
 
 /// The kinds with a style of their own, and their meaning.
 const KINDS: [(&str, &str, &str); 8] = [
-    ("ww", "ww", "overwrote what the other wrote"),
-    ("wr", "wr", "read what the other wrote"),
-    ("rw", "rw", "overwrote what the other had read"),
-    ("rt", "rt", "began after the other had ended"),
-    ("realtime", "rt", "began after the other had ended"),
-    ("process", "process", "same process, later"),
-    ("required", "required", "the definition demands this order"),
-    ("observed", "observed", "this order was seen"),
+    ("ww", "ww", "overwrote the other's write"),
+    ("wr", "wr", "read the other's write"),
+    ("rw", "rw", "overwrote a value that the other read"),
+    ("rt", "rt", "began after the other completed"),
+    ("realtime", "rt", "began after the other completed"),
+    ("process", "process", "later in the same process"),
+    ("required", "required", "the definition requires this order"),
+    ("observed", "observed", "this order was observed"),
 ];
 
 /// The CSS class of a kind. The name of a kind from a checker never becomes markup itself.
@@ -87,13 +87,13 @@ impl Label {
 }
 
 /// The labels, each at a position on its arrow where it covers nothing, if there is one.
-pub(super) fn labels(edges: &[Drawn<'_>], curves: &[Curve], boxes: &[Rect]) -> Vec<Label> {
+pub(super) fn labels(edges: &[DrawnEdge<'_>], curves: &[Curve], boxes: &[Rect]) -> Vec<Label> {
     let mut labels: Vec<Label> = Vec::new();
     let mut order: Vec<usize> = (0..edges.len()).collect();
     order.sort_by_key(|i| !edges[*i].edge.guilty);
     for i in order {
         let edge = edges[i].edge;
-        if !edge.guilty && edges.len() > LABELLED {
+        if !edge.guilty && edges.len() > MAX_LABELLED_EDGES {
             continue;
         }
         let covers = |rect: &Rect| {
@@ -106,7 +106,7 @@ pub(super) fn labels(edges: &[Drawn<'_>], curves: &[Curve], boxes: &[Rect]) -> V
                 let rect = Rect { x, y, width, height: 17.0 };
                 (covers(&rect), rect)
             };
-            let (covered, rect) = SPOTS.map(spot).into_iter().min_by_key(|(n, _)| *n)?;
+            let (covered, rect) = LABEL_POSITIONS.map(spot).into_iter().min_by_key(|(n, _)| *n)?;
             Some((covered, Label { rect, words, guilty: edge.guilty }))
         };
         // Reasons that fit nowhere appear only in the list.
@@ -119,8 +119,8 @@ pub(super) fn labels(edges: &[Drawn<'_>], curves: &[Curve], boxes: &[Rect]) -> V
 
 fn words(edge: &Edge) -> String {
     let kind = inert::brief(&edge.kind, 16);
-    let words = inert::brief(&edge.words, SHORT + 1);
-    if edge.guilty && !words.is_empty() && words.chars().count() <= SHORT {
+    let words = inert::brief(&edge.words, MAX_REASON_CHARS + 1);
+    if edge.guilty && !words.is_empty() && words.chars().count() <= MAX_REASON_CHARS {
         format!("{kind}: {words}")
     } else {
         kind
@@ -128,9 +128,9 @@ fn words(edge: &Edge) -> String {
 }
 
 /// The styles that occur.
-pub(super) fn legend(edges: &[Drawn<'_>]) -> Markup {
+pub(super) fn legend(edges: &[DrawnEdge<'_>]) -> Markup {
     let mut seen: Vec<(&'static str, String)> = Vec::new();
-    for Drawn { edge, .. } in edges {
+    for DrawnEdge { edge, .. } in edges {
         let known = KINDS.iter().find(|(name, ..)| *name == edge.kind);
         let words = match known {
             Some((name, _, meaning)) => format!("{name}: {meaning}"),
@@ -145,7 +145,7 @@ pub(super) fn legend(edges: &[Drawn<'_>]) -> Markup {
     html! {
         p .legend {
             @for (class, words) in &seen { span { (sample(class, false)) (words) } }
-            @if any_guilty { span { (sample("other", true)) "part of what is wrong" } }
+            @if any_guilty { span { (sample("other", true)) "part of the anomaly" } }
         }
     }
 }
@@ -163,31 +163,31 @@ fn sample(class: &str, guilty: bool) -> Markup {
 
 /// Every edge as text, those in the cycle or violated first: an alternative for readers who cannot
 /// see the drawing.
-pub(super) fn list(record: &Record<'_>, part: &Part<'_>) -> Markup {
-    let mut edges: Vec<&Drawn<'_>> = part.edges.iter().collect();
+pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Markup {
+    let mut edges: Vec<&DrawnEdge<'_>> = subgraph.edges.iter().collect();
     edges.sort_by_key(|e| !e.edge.guilty);
     if edges.is_empty() {
         return html! {};
     }
     html! {
-        details open[edges.len() <= OPEN] {
-            summary { "The same in words: " (edges.len()) " " @if edges.len() == 1 { "edge" } @else { "edges" } }
+        details open[edges.len() <= MAX_EXPANDED_EDGES] {
+            summary { "As a list: " (edges.len()) " " @if edges.len() == 1 { "edge" } @else { "edges" } }
             ul .edges {
-                @for edge in edges.iter().take(MOST) {
+                @for edge in edges.iter().take(MAX_LISTED_EDGES) {
                     li .guilty[edge.edge.guilty] {
-                        (end(record, part, edge.from)) " → " (end(record, part, edge.to)) " "
+                        (end(record, subgraph, edge.from)) " → " (end(record, subgraph, edge.to)) " "
                         b { (inert::clip(&edge.edge.kind, 40)) }
                         @if !edge.edge.words.is_empty() { " " (link::prose(record, &inert::clip(&edge.edge.words, 200))) }
                     }
                 }
             }
-            @if edges.len() > MOST { p .none { "… and " (edges.len() - MOST) " more." } }
+            @if edges.len() > MAX_LISTED_EDGES { p .none { "… and " (edges.len() - MAX_LISTED_EDGES) " more." } }
         }
     }
 }
 
-fn end(record: &Record<'_>, part: &Part<'_>, at: usize) -> Markup {
-    let vertex = part.vertices[at];
+fn end(record: &Record<'_>, subgraph: &Subgraph<'_>, at: usize) -> Markup {
+    let vertex = subgraph.vertices[at];
     let words = inert::clip(&vertex.words, 60);
     match vertex.op {
         Some(op) => link::op(record, op, words),
@@ -216,8 +216,8 @@ mod tests {
     fn labels_of_parallel_arrows_do_not_cover_each_other() {
         let boxes = [0.0, 300.0].map(|x| Rect { x, y: 0.0, width: 80.0, height: 38.0 });
         let edges = [edge("ww", "a", true), edge("rw", "b", true), edge("rt", "", false)];
-        let drawn: Vec<Drawn<'_>> =
-            edges.iter().map(|edge| Drawn { from: 0, to: 1, edge }).collect();
+        let drawn: Vec<DrawnEdge<'_>> =
+            edges.iter().map(|edge| DrawnEdge { from: 0, to: 1, edge }).collect();
         let curves = super::super::bend::curves(&boxes, &[(0, 1); 3]);
         let labels = labels(&drawn, &curves, &boxes);
         assert_eq!(labels.len(), 3);

@@ -12,58 +12,59 @@ use crate::{Record, inert, link};
 
 /// The maximum number of vertices: of a larger graph, only those near the cycle or the violated
 /// edge are drawn.
-const MOST: usize = 30;
+const MAX_VERTICES: usize = 30;
 /// The maximum number of vertices of a ring.
-const RING: usize = 10;
+const MAX_RING_VERTICES: usize = 10;
 /// The maximum length of the text in a box.
-const WORDS: usize = 26;
+const MAX_LABEL_CHARS: usize = 48;
 /// The maximum number of places for which lanes are drawn.
-const LANES: usize = 12;
+const MAX_LANES: usize = 12;
 const HEIGHT: f64 = 38.0;
 /// The margin around the drawing.
 const MARGIN: f64 = 14.0;
 /// The width to the left of the lanes, for their names.
-const NAMES: f64 = 118.0;
+const LANE_NAME_WIDTH: f64 = 118.0;
 
 pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Option<Markup> {
-    let part = choose(graph);
-    if part.vertices.is_empty() {
+    let subgraph = select_subgraph(graph);
+    if subgraph.vertices.is_empty() {
         return None;
     }
-    let places = places(&part.vertices);
-    let pairs: Vec<(usize, usize)> = part.edges.iter().map(|e| (e.from, e.to)).collect();
+    let places = places(&subgraph.vertices);
+    let pairs: Vec<(usize, usize)> = subgraph.edges.iter().map(|e| (e.from, e.to)).collect();
     let sizes: Vec<(f64, f64)> =
-        part.vertices.iter().map(|v| (width(v, places.is_some()), HEIGHT)).collect();
-    let forward = forward(part.vertices.len(), &part.edges);
-    let ring = part.vertices.len() <= RING && is_one_circle(part.vertices.len(), &pairs);
+        subgraph.vertices.iter().map(|v| (width(v, places.is_some()), HEIGHT)).collect();
+    let forward = acyclic_edges(subgraph.vertices.len(), &subgraph.edges);
+    let ring = subgraph.vertices.len() <= MAX_RING_VERTICES
+        && is_strongly_connected(subgraph.vertices.len(), &pairs);
     let lanes_of = places.as_ref().filter(|_| !ring);
     let (boxes, borders) = if ring {
-        (circle::place(&sizes, &around(part.vertices.len(), &part.edges)), Vec::new())
+        (circle::place(&sizes, &cycle_order(subgraph.vertices.len(), &subgraph.edges)), Vec::new())
     } else {
         let lane = |place: &Option<String>, names: &[String]| {
             names.iter().position(|name| Some(name) == place.as_ref()).unwrap_or(0)
         };
         let lanes: Option<Vec<usize>> =
-            lanes_of.map(|names| part.vertices.iter().map(|v| lane(&v.place, names)).collect());
+            lanes_of.map(|names| subgraph.vertices.iter().map(|v| lane(&v.place, names)).collect());
         let placed = layered::place(&sizes, &forward, lanes.as_deref());
         (placed.boxes, placed.lanes)
     };
     let curves = bend::curves(&boxes, &pairs);
-    let labels = edges::labels(&part.edges, &curves, &boxes);
+    let labels = edges::labels(&subgraph.edges, &curves, &boxes);
     let names = lanes_of.map(Vec::as_slice).unwrap_or_default();
     let bounds = Bounds::new(&boxes, &curves, &labels, &borders);
     let (width, height) = (bounds.width(), bounds.height());
     let view = format!("{:.0} {:.0} {width:.0} {height:.0}", bounds.left, bounds.top);
-    let left_out = graph.vertices.len() - part.vertices.len();
+    let left_out = graph.vertices.len() - subgraph.vertices.len();
     let picture = html! {
         svg .graph width=(format!("{width:.0}")) height=(format!("{height:.0}")) viewBox=(view)
-            role="group" aria-label=(summary(&part)) {
+            role="group" aria-label=(summary(&subgraph)) {
             @for (i, name) in names.iter().enumerate() {
                 (lane(name, borders[i], borders[i + 1], &bounds))
             }
-            @for (edge, curve) in part.edges.iter().zip(&curves) { (edges::arrow(edge.edge, curve)) }
-            @for (vertex, own) in part.vertices.iter().zip(&boxes) {
-                (node(record, vertex, own, guilty(&part, vertex), lanes_of.is_none()))
+            @for (edge, curve) in subgraph.edges.iter().zip(&curves) { (edges::arrow(edge.edge, curve)) }
+            @for (vertex, own) in subgraph.vertices.iter().zip(&boxes) {
+                (node(record, vertex, own, guilty(&subgraph, vertex), lanes_of.is_none()))
             }
             @for label in &labels { (label.draw()) }
         }
@@ -72,39 +73,39 @@ pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Optio
         figure .reasons aria-labelledby={ "graph-" (number) } {
             h4 id={ "graph-" (number) } { "Dependency graph" }
             (scroller("Graph, scrolls sideways", &picture))
-            (edges::legend(&part.edges))
+            (edges::legend(&subgraph.edges))
             @if left_out > 0 {
                 p .none {
-                    "Drawn are the " (part.vertices.len()) " of " (graph.vertices.len())
-                    " vertices nearest to what is wrong; the results have all."
+                    "The figure shows the " (subgraph.vertices.len()) " of " (graph.vertices.len())
+                    " vertices nearest to the anomaly; results.json lists all of them."
                 }
             }
-            (edges::list(record, &part))
+            (edges::list(record, &subgraph))
         }
     })
 }
 
 /// The part of a graph that is drawn.
-pub(super) struct Part<'g> {
+pub(super) struct Subgraph<'g> {
     pub(super) vertices: Vec<&'g Vertex>,
-    pub(super) edges: Vec<Drawn<'g>>,
+    pub(super) edges: Vec<DrawnEdge<'g>>,
 }
 
 /// An edge, by indices of the drawn vertices.
-pub(super) struct Drawn<'g> {
+pub(super) struct DrawnEdge<'g> {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) edge: &'g Edge,
 }
 
-/// At most `MOST` vertices: those of edges in the cycle or violated, then their neighbours. An edge
+/// At most `MAX_VERTICES` vertices: those of edges in the cycle or violated, then their neighbours. An edge
 /// to a missing vertex is ignored.
-fn choose(graph: &Graph) -> Part<'_> {
+fn select_subgraph(graph: &Graph) -> Subgraph<'_> {
     let n = graph.vertices.len();
     let known = |edge: &&Edge| (edge.from as usize) < n && (edge.to as usize) < n;
     let ends = |edge: &Edge| [edge.from as usize, edge.to as usize];
     let mut kept = BTreeSet::new();
-    if n <= MOST {
+    if n <= MAX_VERTICES {
         kept.extend(0..n);
     } else {
         let mut next: VecDeque<usize> =
@@ -113,7 +114,7 @@ fn choose(graph: &Graph) -> Part<'_> {
             next.push_back(0);
         }
         while let Some(vertex) = next.pop_front() {
-            if kept.len() == MOST || !kept.insert(vertex) {
+            if kept.len() == MAX_VERTICES || !kept.insert(vertex) {
                 continue;
             }
             let touching = graph.edges.iter().filter(known).filter(|e| ends(e).contains(&vertex));
@@ -122,11 +123,11 @@ fn choose(graph: &Graph) -> Part<'_> {
     }
     let order: Vec<usize> = kept.into_iter().collect();
     let at = |vertex: u32| order.binary_search(&(vertex as usize)).ok();
-    let drawn = |edge| -> Option<Drawn<'_>> {
+    let drawn = |edge| -> Option<DrawnEdge<'_>> {
         let edge: &Edge = edge;
-        Some(Drawn { from: at(edge.from)?, to: at(edge.to)?, edge })
+        Some(DrawnEdge { from: at(edge.from)?, to: at(edge.to)?, edge })
     };
-    Part {
+    Subgraph {
         vertices: order.iter().map(|i| &graph.vertices[*i]).collect(),
         edges: graph.edges.iter().filter_map(drawn).collect(),
     }
@@ -141,11 +142,11 @@ fn places(vertices: &[&Vertex]) -> Option<Vec<String>> {
             places.push(place.clone());
         }
     }
-    (2..=LANES).contains(&places.len()).then_some(places)
+    (2..=MAX_LANES).contains(&places.len()).then_some(places)
 }
 
 /// Whether every vertex can reach every other.
-fn is_one_circle(n: usize, edges: &[(usize, usize)]) -> bool {
+fn is_strongly_connected(n: usize, edges: &[(usize, usize)]) -> bool {
     let all = |step: fn(&(usize, usize)) -> (usize, usize)| {
         let mut seen = BTreeSet::from([0]);
         let mut next = vec![0];
@@ -162,12 +163,12 @@ fn is_one_circle(n: usize, edges: &[(usize, usize)]) -> bool {
 }
 
 /// The edges without those that close cycles: edges in the anomaly's cycle are removed first.
-fn forward(n: usize, edges: &[Drawn<'_>]) -> Vec<(usize, usize)> {
-    let mut order: Vec<&Drawn<'_>> = edges.iter().collect();
+fn acyclic_edges(n: usize, edges: &[DrawnEdge<'_>]) -> Vec<(usize, usize)> {
+    let mut order: Vec<&DrawnEdge<'_>> = edges.iter().collect();
     order.sort_by_key(|edge| edge.edge.guilty);
     let mut reach = vec![vec![false; n]; n];
     let mut kept = Vec::new();
-    for Drawn { from, to, .. } in order {
+    for DrawnEdge { from, to, .. } in order {
         if from == to || reach[*to][*from] {
             continue;
         }
@@ -183,7 +184,7 @@ fn forward(n: usize, edges: &[Drawn<'_>]) -> Vec<(usize, usize)> {
 }
 
 /// The vertices in the order of the anomaly's cycle, then all others.
-fn around(n: usize, edges: &[Drawn<'_>]) -> Vec<usize> {
+fn cycle_order(n: usize, edges: &[DrawnEdge<'_>]) -> Vec<usize> {
     let mut order: Vec<usize> = Vec::new();
     let first = edges.iter().find(|e| e.edge.guilty).map_or(0, |e| e.from);
     let mut next = Some(first);
@@ -199,9 +200,9 @@ fn around(n: usize, edges: &[Drawn<'_>]) -> Vec<usize> {
     order
 }
 
-fn guilty(part: &Part<'_>, vertex: &Vertex) -> bool {
-    let own = |at: usize| std::ptr::eq(part.vertices[at], vertex);
-    part.edges.iter().any(|e| e.edge.guilty && (own(e.from) || own(e.to)))
+fn guilty(subgraph: &Subgraph<'_>, vertex: &Vertex) -> bool {
+    let own = |at: usize| std::ptr::eq(subgraph.vertices[at], vertex);
+    subgraph.edges.iter().any(|e| e.edge.guilty && (own(e.from) || own(e.to)))
 }
 
 /// The small text below a vertex's label.
@@ -212,7 +213,7 @@ fn below(vertex: &Vertex, with_place: bool) -> String {
 }
 
 fn width(vertex: &Vertex, lanes: bool) -> f64 {
-    let words = inert::brief(&vertex.words, WORDS).chars().count();
+    let words = inert::brief(&vertex.words, MAX_LABEL_CHARS).chars().count();
     let below = below(vertex, !lanes).chars().count();
     (7.4 * words as f64).max(6.2 * below as f64) + 22.0
 }
@@ -225,7 +226,7 @@ fn node(record: &Record<'_>, vertex: &Vertex, own: &Rect, guilty: bool, place: b
         g .vertex.guilty[guilty] {
             title { (inert::clip(&vertex.words, 200)) }
             rect x=(px(left)) y=(px(top)) width=(px(own.width)) height=(px(own.height)) rx="7" {}
-            text x=(px(own.x)) y=(px(own.y + shift)) text-anchor="middle" { (inert::brief(&vertex.words, WORDS)) }
+            text x=(px(own.x)) y=(px(own.y + shift)) text-anchor="middle" { (inert::brief(&vertex.words, MAX_LABEL_CHARS)) }
             @if !below.is_empty() {
                 text .small x=(px(own.x)) y=(px(own.y + 13.0)) text-anchor="middle" { (below) }
             }
@@ -245,20 +246,21 @@ fn lane(name: &str, top: f64, bottom: f64, bounds: &Bounds) -> Markup {
 }
 
 /// The description for readers who cannot see the drawing.
-fn summary(part: &Part<'_>) -> String {
-    let guilty: Vec<String> = part
+fn summary(subgraph: &Subgraph<'_>) -> String {
+    let guilty: Vec<String> = subgraph
         .edges
         .iter()
         .filter(|e| e.edge.guilty)
         .map(|e| {
-            let words = |at: usize| inert::brief(&part.vertices[at].words, WORDS);
+            let words = |at: usize| inert::brief(&subgraph.vertices[at].words, MAX_LABEL_CHARS);
             format!("{} before {} ({})", words(e.from), words(e.to), inert::brief(&e.edge.kind, 20))
         })
         .collect();
-    let size = format!("Graph of {} vertices and {} edges", part.vertices.len(), part.edges.len());
+    let size =
+        format!("Graph of {} vertices and {} edges", subgraph.vertices.len(), subgraph.edges.len());
     match guilty.len() {
         0 => size,
-        n => format!("{size}. What is wrong: {}", guilty[..n.min(12)].join(", ")),
+        n => format!("{size}. Edges of the anomaly: {}", guilty[..n.min(12)].join(", ")),
     }
 }
 
@@ -294,7 +296,7 @@ impl Bounds {
             }
         }
         if !borders.is_empty() {
-            bounds.left -= NAMES;
+            bounds.left -= LANE_NAME_WIDTH;
         }
         bounds.left -= MARGIN;
         bounds.right += MARGIN;
@@ -344,29 +346,29 @@ mod tests {
     fn a_big_graph_shrinks_to_what_is_wrong() {
         let chain: Vec<_> = (0..99).map(|i| (i, i + 1, i == 50)).collect();
         let graph = graph(100, &chain);
-        let part = choose(&graph);
-        assert_eq!(part.vertices.len(), MOST);
-        assert!(part.edges.iter().any(|e| e.edge.guilty));
-        assert_eq!(part.edges.len(), MOST - 1, "a stretch of the chain");
+        let subgraph = select_subgraph(&graph);
+        assert_eq!(subgraph.vertices.len(), MAX_VERTICES);
+        assert!(subgraph.edges.iter().any(|e| e.edge.guilty));
+        assert_eq!(subgraph.edges.len(), MAX_VERTICES - 1, "a stretch of the chain");
     }
 
     #[test]
     fn a_cycle_is_distinguished_from_what_leads_into_one() {
-        assert!(is_one_circle(3, &[(0, 1), (1, 2), (2, 0)]));
-        assert!(!is_one_circle(3, &[(0, 1), (1, 2), (2, 1)]));
-        assert!(!is_one_circle(1, &[]));
+        assert!(is_strongly_connected(3, &[(0, 1), (1, 2), (2, 0)]));
+        assert!(!is_strongly_connected(3, &[(0, 1), (1, 2), (2, 1)]));
+        assert!(!is_strongly_connected(1, &[]));
         let graph = graph(3, &[(0, 2, true), (2, 1, true), (1, 0, true)]);
-        assert_eq!(around(3, &choose(&graph).edges), [0, 2, 1]);
+        assert_eq!(cycle_order(3, &select_subgraph(&graph).edges), [0, 2, 1]);
     }
 
     #[test]
     fn breaking_circles_takes_guilty_edges_first() {
         let graph = graph(3, &[(1, 0, true), (0, 1, false), (1, 2, false), (2, 2, false)]);
-        assert_eq!(forward(3, &choose(&graph).edges), [(0, 1), (1, 2)]);
+        assert_eq!(acyclic_edges(3, &select_subgraph(&graph).edges), [(0, 1), (1, 2)]);
     }
 
     #[test]
     fn an_edge_to_nowhere_is_left_out() {
-        assert_eq!(choose(&graph(2, &[(0, 7, true), (0, 1, false)])).edges.len(), 1);
+        assert_eq!(select_subgraph(&graph(2, &[(0, 7, true), (0, 1, false)])).edges.len(), 1);
     }
 }

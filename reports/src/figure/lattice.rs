@@ -9,11 +9,11 @@ use crate::inert;
 use crate::section::scroller;
 
 /// The maximum number of levels that are drawn.
-const MOST: usize = 40;
+const MAX_LEVELS: usize = 40;
 /// The maximum length of a name.
-const NAME: usize = 36;
+const MAX_NAME_CHARS: usize = 36;
 /// The width of a letter, the height of a box, and the distances between boxes.
-const LETTER: f64 = 6.7;
+const CHAR_WIDTH: f64 = 6.7;
 const HEIGHT: f64 = 24.0;
 const GAP: f64 = 24.0;
 const GUTTER: f64 = 16.0;
@@ -28,9 +28,10 @@ struct Cell {
 
 /// The drawing; `None` if there are no levels.
 pub(crate) fn render(levels: &IsolationLevels) -> Option<Markup> {
-    let all = &levels.levels[..levels.levels.len().min(MOST)];
+    let all = &levels.levels[..levels.levels.len().min(MAX_LEVELS)];
     let edges = edges(levels);
-    let names: Vec<String> = all.iter().map(|level| inert::brief(&level.name, NAME)).collect();
+    let names: Vec<String> =
+        all.iter().map(|level| inert::brief(&level.name, MAX_NAME_CHARS)).collect();
     let cells = place(&names, &edges);
     let rows = cells.iter().map(|cell| cell.row + 1).max()?;
     let columns = cells.iter().map(|cell| cell.column + 1).max()?;
@@ -38,7 +39,7 @@ pub(crate) fn render(levels: &IsolationLevels) -> Option<Markup> {
     for column in 0..columns {
         let own = names.iter().zip(&cells).filter(|(_, cell)| cell.column == column);
         let longest = own.map(|(name, _)| name.chars().count()).max().unwrap_or(0);
-        lefts.push(lefts[column] + LETTER * longest as f64 + 34.0 + GUTTER);
+        lefts.push(lefts[column] + CHAR_WIDTH * longest as f64 + 34.0 + GUTTER);
     }
     let width = |column: usize| lefts[column + 1] - lefts[column] - GUTTER;
     let middle = |cell: Cell| lefts[cell.column] + width(cell.column) / 2.0;
@@ -104,7 +105,7 @@ fn words(status: &LevelStatus) -> (&'static str, &'static str, String) {
 /// Pairs of a level and a stronger one that implies it. Levels come after those that they imply, so
 /// there are no cycles; other entries of a damaged file are ignored.
 fn edges(levels: &IsolationLevels) -> Vec<(usize, usize)> {
-    let all = &levels.levels[..levels.levels.len().min(MOST)];
+    let all = &levels.levels[..levels.levels.len().min(MAX_LEVELS)];
     let implied = |(at, level): (usize, &danso_vocab::IsolationLevel)| {
         let weaker = (0..at).filter(|weak| level.implies.contains(&all[*weak].name));
         weaker.map(move |weak| (weak, at)).collect::<Vec<_>>()

@@ -4,14 +4,14 @@ use super::bend::Rect;
 
 /// The distance between columns, with room for arrows and their labels; reduced if the drawing then
 /// fits.
-const COLUMN: f64 = 96.0;
-const NARROW: f64 = 58.0;
+const COLUMN_GAP: f64 = 96.0;
+const MIN_COLUMN_GAP: f64 = 58.0;
 /// The width of a page without scrolling.
-const ROOM: f64 = 880.0;
+const PAGE_WIDTH: f64 = 880.0;
 /// The distance between boxes in a column.
-const ROW: f64 = 26.0;
+const ROW_GAP: f64 = 26.0;
 /// The distance between the boxes of a lane and its edges.
-const LANE: f64 = 20.0;
+const LANE_PADDING: f64 = 20.0;
 
 /// Boxes and, if there are lanes, their borders from top to bottom: one more than lanes.
 pub(super) struct Placed {
@@ -34,7 +34,7 @@ pub(super) fn place(
     let mut middles = Vec::new();
     let gaps = columns.saturating_sub(1).max(1) as f64;
     let boxes: f64 = (0..columns).map(wide).sum();
-    let column = ((ROOM - boxes) / gaps).clamp(NARROW, COLUMN);
+    let column = ((PAGE_WIDTH - boxes) / gaps).clamp(MIN_COLUMN_GAP, COLUMN_GAP);
     let mut x = 0.0;
     for rank in 0..columns {
         middles.push(x + wide(rank) / 2.0);
@@ -83,16 +83,16 @@ fn stack_in_lanes(boxes: &mut [Rect], ranks: &[usize], lanes: &[usize], height: 
             (0..boxes.len()).filter(|i| lanes[*i] == lane && ranks[*i] == rank).collect()
         };
         let cells: Vec<Vec<usize>> = (0..columns).map(of).collect();
-        let most = cells.iter().map(Vec::len).max().unwrap_or(0).max(1);
-        let inner = height * most as f64 + ROW * (most - 1) as f64;
+        let rows = cells.iter().map(Vec::len).max().unwrap_or(0).max(1);
+        let inner = height * rows as f64 + ROW_GAP * (rows - 1) as f64;
         for cell in &cells {
-            let used = height * cell.len() as f64 + ROW * cell.len().saturating_sub(1) as f64;
-            let first = top + LANE + (inner - used) / 2.0 + height / 2.0;
+            let used = height * cell.len() as f64 + ROW_GAP * cell.len().saturating_sub(1) as f64;
+            let first = top + LANE_PADDING + (inner - used) / 2.0 + height / 2.0;
             for (i, vertex) in cell.iter().enumerate() {
-                boxes[*vertex].y = first + (height + ROW) * i as f64;
+                boxes[*vertex].y = first + (height + ROW_GAP) * i as f64;
             }
         }
-        top += inner + 2.0 * LANE;
+        top += inner + 2.0 * LANE_PADDING;
         borders.push(top);
     }
     borders
@@ -113,10 +113,10 @@ fn stack(boxes: &mut [Rect], ranks: &[usize], edges: &[(usize, usize)], height: 
         let mut column: Vec<(f64, usize)> =
             (0..ranks.len()).filter(|i| ranks[*i] == rank).map(|i| (before(i), i)).collect();
         column.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        let span = (height + ROW) * (column.len() - 1) as f64;
+        let span = (height + ROW_GAP) * (column.len() - 1) as f64;
         let middle = column.iter().map(|c| c.0).sum::<f64>() / column.len() as f64;
         for (i, (_, vertex)) in column.iter().enumerate() {
-            boxes[*vertex].y = middle - span / 2.0 + (height + ROW) * i as f64;
+            boxes[*vertex].y = middle - span / 2.0 + (height + ROW_GAP) * i as f64;
         }
     }
 }

@@ -7,37 +7,37 @@ use maud::{Markup, html};
 use crate::{Record, inert, label, link};
 
 /// The number of orders that are visible, and that are folded.
-const OPEN: usize = 3;
-const MOST: usize = 12;
+const EXPANDED_ORDERS: usize = 3;
+const MAX_ORDERS: usize = 12;
 /// The number of steps shown at the start and the end of a long order.
-const FIRST: usize = 2;
-const LAST: usize = 9;
+const LEADING_STEPS: usize = 2;
+const TRAILING_STEPS: usize = 9;
 /// The maximum number of states named in the sentence.
-const STATES: usize = 8;
+const MAX_STATES: usize = 8;
 
 pub(super) fn render(record: &Record<'_>, orders: &[Order]) -> Option<Markup> {
     if orders.is_empty() {
         return None;
     }
     let common = common_prefix(orders);
-    let rest = orders.get(OPEN..orders.len().min(MOST)).unwrap_or_default();
+    let rest = orders.get(EXPANDED_ORDERS..orders.len().min(MAX_ORDERS)).unwrap_or_default();
     Some(html! {
         figure .orders {
-            h4 { "Where every order gets stuck" }
+            h4 { "Attempted linearizations" }
             p { (states(record, orders)) }
-            @for order in orders.iter().take(OPEN) { (row(record, order, common)) }
+            @for order in orders.iter().take(EXPANDED_ORDERS) { (row(record, order, common)) }
             @if !rest.is_empty() {
                 details {
                     summary { (rest.len()) " more orders" }
                     @for order in rest { (row(record, order, common)) }
                 }
             }
-            @if orders.len() > MOST {
-                p .none { (orders.len() - MOST) " further orders are in the results and not shown here." }
+            @if orders.len() > MAX_ORDERS {
+                p .none { (orders.len() - MAX_ORDERS) " more orders are listed only in results.json." }
             }
             figcaption {
-                "Each line is one order in which the operations could have taken effect, with the \
-                 state after each; the operation struck out would have to come next and cannot."
+                "Each line is a possible order of the operations, with the state after each. The \
+                 struck-out operation must come next, but is impossible in that state."
             }
         }
     })
@@ -65,15 +65,15 @@ fn states(record: &Record<'_>, orders: &[Order]) -> Markup {
     let same = orders.iter().all(|order| order.refused == refused);
     let named = |state: &&str| html! { code { (inert::clip(*state, 120)) } };
     html! {
-        @if same { (link::op(record, refused, refused.to_string())) " had to come next" }
+        @if same { "Operation " (link::op(record, refused, refused.to_string())) " had to come next" }
         @else { "Another operation had to come next" }
         @if states.len() == 1 { ". The only state possible then was " }
         @else { ". The " (states.len()) " states possible then were " }
-        @for (i, state) in states.iter().take(STATES).enumerate() {
+        @for (i, state) in states.iter().take(MAX_STATES).enumerate() {
             @if i > 0 { ", " }
             (named(state))
         }
-        @if states.len() > STATES { " and " (states.len() - STATES) " more" }
+        @if states.len() > MAX_STATES { " and " (states.len() - MAX_STATES) " more" }
         @if states.len() == 1 { "; it does not allow it." } @else { "; none of them allows it." }
     }
 }
@@ -84,13 +84,13 @@ fn row(record: &Record<'_>, order: &Order, common: usize) -> Markup {
         ol .order {
             @for (at, what) in shown {
                 @match what {
-                    Shown::OrderStep => (chip(record, &order.steps[at])),
-                    Shown::Gap(n) => li .gap { "… " (n) " more" },
+                    RowItem::OrderStep => (chip(record, &order.steps[at])),
+                    RowItem::Gap(n) => li .gap { "… " (n) " more" },
                 }
             }
             li .refused {
                 (link::op(record, order.refused, html! { s { (words(record, order.refused)) } }))
-                span .state { "impossible in " (inert::clip(&order.state, 60)) }
+                span .state { "impossible in state " (inert::clip(&order.state, 60)) }
             }
         }
     }
@@ -98,20 +98,20 @@ fn row(record: &Record<'_>, order: &Order, common: usize) -> Markup {
 
 /// The content of a row.
 #[derive(Debug, PartialEq, Eq)]
-enum Shown {
+enum RowItem {
     OrderStep,
     Gap(usize),
 }
 
 /// The steps to show, out of `len`: those after the common prefix are relevant, the last ones most.
-fn choose(len: usize, common: usize) -> Vec<(usize, Shown)> {
-    let from = len.saturating_sub(LAST).max(common.min(len).saturating_sub(2));
-    let steps = |range: std::ops::Range<usize>| range.map(|at| (at, Shown::OrderStep));
-    if from <= FIRST + 1 {
+fn choose(len: usize, common: usize) -> Vec<(usize, RowItem)> {
+    let from = len.saturating_sub(TRAILING_STEPS).max(common.min(len).saturating_sub(2));
+    let steps = |range: std::ops::Range<usize>| range.map(|at| (at, RowItem::OrderStep));
+    if from <= LEADING_STEPS + 1 {
         return steps(0..len).collect();
     }
-    let gap = (FIRST, Shown::Gap(from - FIRST));
-    steps(0..FIRST).chain([gap]).chain(steps(from..len)).collect()
+    let gap = (LEADING_STEPS, RowItem::Gap(from - LEADING_STEPS));
+    steps(0..LEADING_STEPS).chain([gap]).chain(steps(from..len)).collect()
 }
 
 fn chip(record: &Record<'_>, step: &OrderStep) -> Markup {
@@ -153,9 +153,9 @@ mod tests {
         assert_eq!(common_prefix(&[order(&[]), order(&[2])]), 0);
         assert_eq!(choose(3, 3).len(), 3, "a short order is shown whole");
         let long = choose(40, 35);
-        assert_eq!(long[2], (2, Shown::Gap(31)));
+        assert_eq!(long[2], (2, RowItem::Gap(31)));
         assert_eq!((long[3].0, long.last().unwrap().0), (33, 39));
         let unshared = choose(40, 0);
-        assert_eq!((unshared[2].0, unshared.len()), (2, FIRST + 1 + LAST));
+        assert_eq!((unshared[2].0, unshared.len()), (2, LEADING_STEPS + 1 + TRAILING_STEPS));
     }
 }

@@ -27,7 +27,7 @@ pub fn html(hunt: &Hunt) -> String {
                 }
             }
             section #behaviours aria-labelledby="behaviours-title" {
-                h2 #behaviours-title { "Behaviours" }
+                h2 #behaviours-title { "Coverage" }
                 (growth(hunt))
             }
             section #faults aria-labelledby="faults-title" {
@@ -56,17 +56,17 @@ fn state(hunt: &Hunt) -> (&'static str, String) {
 fn head(hunt: &Hunt) -> Markup {
     let (class, words) = state(hunt);
     let facts = [
-        ("Lifetimes", hunt.lifetimes.total().to_string()),
-        ("Behaviours", hunt.behaviours().to_string()),
+        ("Runs", hunt.lifetimes.total().to_string()),
+        ("Coverage points", hunt.behaviours().to_string()),
         ("Duration", seconds(hunt.took)),
-        ("Began", inert::clip(&hunt.started, 40)),
+        ("Started", inert::clip(&hunt.started, 40)),
         ("Seed", hunt.seed.to_string()),
     ];
     html! {
         header .banner.(class) {
             div .verdict {
                 div {
-                    p .title { "Hunt in " (inert::clip(&hunt.name, 200)) }
+                    p .title { "Hunt on " (inert::clip(&hunt.name, 200)) }
                     h1 { (words) }
                     p .reason { (inert::clip(&hunt.reason, 600)) }
                 }
@@ -86,12 +86,12 @@ fn head(hunt: &Hunt) -> Markup {
 
 fn anomaly(found: &Found) -> Markup {
     let names = found.anomalies.join(", ");
-    let lifetimes = if found.times == 1 { "lifetime" } else { "lifetimes" };
+    let lifetimes = if found.times == 1 { "run" } else { "runs" };
     html! {
         article .card {
             h3 {
                 span .name { (inert::clip(names, 300)) }
-                small { "after " (seconds(found.after)) ", lifetime " (found.lifetime) }
+                small { "after " (seconds(found.after)) ", run " (found.lifetime) }
             }
             p .because { (inert::clip(&found.reason, 1000)) }
             p {
@@ -105,7 +105,7 @@ fn anomaly(found: &Found) -> Markup {
             }
             @if !found.recurs.is_empty() {
                 p {
-                    @if found.test.is_some() { "The smallest test shows it in " }
+                    @if found.test.is_some() { "The smallest test reproduces it in " }
                     (inert::clip(&found.recurs, 400))
                 }
             }
@@ -119,9 +119,9 @@ fn growth(hunt: &Hunt) -> Markup {
     let last = match hunt.last_new() {
         Some(last) => {
             let since = hunt.took.saturating_sub(last);
-            format!("The last new one appeared {} before the end of this record.", seconds(since))
+            format!("Coverage last grew {} before this page was written.", seconds(since))
         }
-        None => "This hunt showed none that was not known before.".to_owned(),
+        None => "This hunt added no coverage.".to_owned(),
     };
     let most = hunt.behaviours().max(1) as f64;
     let x = |at: Duration| at.as_secs_f64() / hunt.took.as_secs_f64().max(0.001) * f64::from(WIDTH);
@@ -132,15 +132,15 @@ fn growth(hunt: &Hunt) -> Markup {
     }
     path += &format!("H{WIDTH}");
     let words = format!(
-        "{} known behaviours, {} of them new",
+        "{} coverage points, {} of them new",
         hunt.behaviours(),
         hunt.behaviours() - hunt.known
     );
     html! {
         p {
-            "A behaviour is an event, an event during a fault, or two successive events: nodes that \
-             start and end, changes of the leader, lines that nodes print, errors and slow \
-             operations of clients."
+            "A coverage point is an event, an event during a fault, or two successive events. Events \
+             are node starts and exits, leader changes, log lines, client errors and slow \
+             operations."
         }
         p { (words) ". " (last) }
         svg viewBox=(format!("0 0 {WIDTH} {HEIGHT}")) width="100%" role="img" aria-label=(words) {
@@ -156,7 +156,7 @@ fn faults(hunt: &Hunt) -> Markup {
     html! {
         p {
             (tried) " of " (all) " combinations of a fault and the nodes it affects took effect. \
-             The numbers are lifetimes."
+             Each cell counts runs."
         }
         div .scroller tabindex="0" role="region" aria-labelledby="faults-title" {
             table {
@@ -212,8 +212,8 @@ mod tests {
         let page = html(&hunt());
         assert!(page.contains("<h1>no anomaly found</h1>") && !page.contains("refresh"), "{page}");
         assert!(page.contains("1 of 2 combinations") && page.contains("not yet"), "{page}");
-        assert!(page.contains("40 known behaviours, 38 of them new"), "{page}");
-        assert!(page.contains("appeared 53.0 s before"), "{page}");
+        assert!(page.contains("40 coverage points, 38 of them new"), "{page}");
+        assert!(page.contains("last grew 53.0 s before"), "{page}");
         let running = html(&Hunt { over: false, ..hunt() });
         assert!(
             running.contains("<h1>not finished</h1>") && running.contains("refresh"),

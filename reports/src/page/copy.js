@@ -1,4 +1,4 @@
-// Buttons that copy what they name. Without a script they stay hidden.
+// Buttons that copy the element named by their `data-copy`. Without a script they stay hidden.
 
 for (const button of document.querySelectorAll("button[data-copy]")) {
   const source = document.querySelector(button.dataset.copy);

@@ -1,4 +1,4 @@
-// What the page carries, read once: the operations as columns of numbers.
+// The data embedded in the page, decoded once: the operations as columns of numbers.
 
 const page = JSON.parse(document.getElementById("danso-data").textContent);
 
@@ -13,7 +13,7 @@ function bytes(text) {
   return out;
 }
 
-/** Fills `out` with a column's numbers, seven bits a byte. Beyond 31 bits doubles count on. */
+/** Fills `out` with a column's numbers, seven bits a byte. Uses doubles, since bit operations are limited to 32 bits. */
 function numbers(text, out) {
   const from = bytes(text);
   for (let i = 0, at = 0; at < from.length; i++) {
@@ -38,7 +38,7 @@ function count(text) {
   return n;
 }
 
-/** Turns growths into what they lead to. */
+/** Decodes deltas into absolute values. */
 function sum(column, out) {
   let last = 0;
   for (let i = 0; i < column.length; i++) out[i] = last += unzigzag(column[i]);
@@ -55,7 +55,7 @@ function readOps() {
   const took = plain("took", Float64Array), close = plain("close", Float64Array);
   const kind = plain("kind", Uint32Array), row = plain("row", Float64Array);
   const f = new Uint16Array(n), status = new Uint8Array(n);
-  // Where no times are known, the order of events stands for them.
+  // Without timestamps, history indices serve as times.
   const from = page.timed ? time : Float64Array.from(index), to = new Float64Array(n);
   for (let i = 0, last = -1; i < n; i++) {
     f[i] = Math.floor(kind[i] / 3);
@@ -73,7 +73,7 @@ function readOps() {
 
 const ops = readOps();
 const origin = Number(page.origin);
-/** The longest span there is to see. */
+/** The time range of the whole run. */
 const whole = { from: 0, to: Math.max(page.end, 1) };
 
 /** The operation with this history index, or -1. */
@@ -88,10 +88,10 @@ const opOf = (() => {
   };
 })();
 
-/** What is known to have been the end of an operation, for drawing: at least its beginning. */
+/** The end of an operation for drawing; its start if the end is unknown. */
 const endOf = (i) => (ops.to[i] >= ops.from[i] ? ops.to[i] : ops.from[i]);
 
-/** The part of anomalies an operation plays: its anomaly's number, and whether it comes first. */
+/** For each operation of an anomaly: the anomaly's number, and whether it is its first operation. */
 const parts = new Map();
 page.anomalies.forEach((anomaly, number) => {
   anomaly.places = anomaly.ops.map(opOf);

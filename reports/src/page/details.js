@@ -1,20 +1,20 @@
-// What is known of one operation: at the pointer, in the panel, read aloud, and in a table.
+// The details of one operation: in the tooltip, in the panel, for screen readers, and in a table.
 
 const TABLE_ROWS = 100;
 
-/** The few lines at the pointer. */
+/** The lines of an operation's tooltip. */
 function tipLines(i) {
-  const end = ops.to[i] >= 0 ? `to ${moment(ops.to[i], 6)}, ${human(ops.to[i] - ops.from[i])}` : "never answered";
+  const end = ops.to[i] >= 0 ? `to ${formatTime(ops.to[i], 6)}, ${formatDuration(ops.to[i] - ops.from[i])}` : "never answered";
   const part = parts.get(i);
   return [
     brief(line(i), 400),
-    `from ${moment(ops.from[i], 6)} ${end}`,
-    ...(ops.node[i] ? [`asked n${ops.node[i]}`] : []),
+    `from ${formatTime(ops.from[i], 6)} ${end}`,
+    ...(ops.node[i] ? [`sent to n${ops.node[i]}`] : []),
     ...(part ? [`anomaly ${part.number + 1}: ${page.anomalies[part.number].name}`] : []),
   ];
 }
 
-/** A box that follows the pointer and says what is there. */
+/** The tooltip, which follows the pointer. */
 function tooltip() {
   const box = el("div", { class: "tip", "aria-hidden": "true", hidden: true });
   return {
@@ -31,7 +31,7 @@ function tooltip() {
 }
 
 /** A remark that disappears automatically. */
-function passingHint() {
+function transientHint() {
   const box = el("p", { class: "hint", hidden: true });
   let timer = 0;
   const show = (words) => {
@@ -59,12 +59,12 @@ function detailsPanel(timeline) {
   const fill = (i) => {
     const lines = historyLines(i), part = parts.get(i);
     const code = el("pre", { tabindex: "0" }, lines ? inert(lines.map(([, text]) => text).join("\u0000")).replaceAll("␀", "\n")
-      : "A value of it is too long for this page; the history file has it.");
+      : "A value of this operation is too long for this page; see the history file.");
     const copied = el("span", { class: "none", role: "status" });
     const copy = lines && el("button", { type: "button", onclick: () => copyText(lines.map(([, text]) => text).join("\n") + "\n", code, copied) }, "copy lines");
     panel.replaceChildren(
       el("header", {},
-        el("b", {}, el("a", { href: `#op-${ops.index[i]}`, title: "the address of this operation" }, `#${ops.index[i]}`), " ", el("span", { class: `key ${OUTCOMES[ops.status[i]]}` }), brief(inert(label(i)), 80)),
+        el("b", {}, el("a", { href: `#op-${ops.index[i]}`, title: "link to this operation" }, `#${ops.index[i]}`), " ", el("span", { class: `key ${OUTCOMES[ops.status[i]]}` }), brief(inert(label(i)), 80)),
         el("span", { class: "buttons" },
           el("button", { type: "button", onclick: () => timeline.step(-1), title: "previous operation: [" }, "‹"),
           el("button", { type: "button", onclick: () => timeline.step(1), title: "next operation: ]" }, "›"),
@@ -74,16 +74,16 @@ function detailsPanel(timeline) {
       el("dl", { class: "pairs" },
         pair("process", only(`p${ops.process[i]}`, { process: String(ops.process[i]) })),
         pair("node", ops.node[i] ? `n${ops.node[i]}` : null),
-        pair("f", fWords[ops.f[i]]),
-        pair("key", ops.key[i] ? only(long(valueWords(ops.key[i])), { key: valueWords(ops.key[i]) }) : null),
-        pair("argument", isNil(ops.arg[i]) ? null : long(valueWords(ops.arg[i]))),
+        pair("operation", opNames[ops.f[i]]),
+        pair("key", ops.key[i] ? only(long(valueText(ops.key[i])), { key: valueText(ops.key[i]) }) : null),
+        pair("argument", isNil(ops.arg[i]) ? null : long(valueText(ops.arg[i]))),
         pair("outcome", OUTCOMES[ops.status[i]]),
-        pair("result", ops.status[i] === OK ? long(valueWords(ops.ret[i])) : null),
-        pair("reason", ops.status[i] === OK ? null : long(reasonWords(ops.ret[i]) ?? "never answered")),
-        pair("history index", `${ops.index[i]}${ops.close[i] ? `, ended by ${ops.index[i] + ops.close[i] - 1}` : ", never ended"}`),
-        pair("from", moment(ops.from[i], 6)),
-        pair("to", ops.to[i] >= 0 ? moment(ops.to[i], 6) : null),
-        pair("latency", ops.to[i] >= 0 ? human(ops.to[i] - ops.from[i]) : null),
+        pair("result", ops.status[i] === OK ? long(valueText(ops.ret[i])) : null),
+        pair("reason", ops.status[i] === OK ? null : long(reasonText(ops.ret[i]) ?? "never answered")),
+        pair("history index", `${ops.index[i]}${ops.close[i] ? `, completed at index ${ops.index[i] + ops.close[i] - 1}` : ", never completed"}`),
+        pair("start", formatTime(ops.from[i], 6)),
+        pair("end", ops.to[i] >= 0 ? formatTime(ops.to[i], 6) : null),
+        pair("latency", ops.to[i] >= 0 ? formatDuration(ops.to[i] - ops.from[i]) : null),
         pair("part of", part ? anomalyLink(part.number) : null)),
       code, copied);
   };
@@ -96,21 +96,21 @@ function detailsPanel(timeline) {
   };
 }
 
-/** Copies a text, or selects it where the browser does not let us. */
-async function copyText(text, shown, says) {
+/** Copies a text, or selects it if the clipboard is not available. */
+async function copyText(text, shown, statusLine) {
   try {
     await navigator.clipboard.writeText(text);
-    says.textContent = "copied";
+    statusLine.textContent = "copied";
   } catch {
     getSelection().selectAllChildren(shown);
-    says.textContent = "selected: copy it with Ctrl+C";
+    statusLine.textContent = "selected: copy it with Ctrl+C";
   }
 }
 
-/** The operations in view as a table, for those who read rather than look. */
+/** The operations in view as a table, as a text alternative to the canvas. */
 function opsTable(timeline) {
   const body = el("tbody"), caption = el("caption");
-  const heads = ["index", "process", "node", "operation", "outcome", "from", "latency"];
+  const heads = ["index", "process", "node", "operation", "outcome", "start", "latency"];
   const table = el("details", { class: "in-view", ontoggle: () => fill() },
     el("summary", {}, "The operations in view as a table"),
     el("div", { class: "scroller", tabindex: "0", role: "region", "aria-label": "Operations in view" },
@@ -121,8 +121,8 @@ function opsTable(timeline) {
     el("td", {}, ops.node[i] ? `n${ops.node[i]}` : "–"),
     el("td", { class: "value" }, brief(inert(label(i)), 80)),
     el("td", { class: "value" }, el("span", { class: `key ${OUTCOMES[ops.status[i]]}` }), brief(outcome(i), 120)),
-    el("td", { class: "num" }, moment(ops.from[i], 6)),
-    el("td", { class: "num" }, ops.to[i] >= 0 ? human(ops.to[i] - ops.from[i]) : "–"));
+    el("td", { class: "num" }, formatTime(ops.from[i], 6)),
+    el("td", { class: "num" }, ops.to[i] >= 0 ? formatDuration(ops.to[i] - ops.from[i]) : "–"));
   const fill = () => {
     if (!table.open) return;
     const { places, total } = timeline.inView(TABLE_ROWS);

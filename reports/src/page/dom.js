@@ -12,7 +12,7 @@ function el(name, attributes = {}, ...children) {
   return made;
 }
 
-/** A canvas as sharp as the screen, with words for those who do not see it. */
+/** A canvas at the device's pixel ratio, with an accessible label. */
 function surface(className, words, attributes = {}) {
   const canvas = el("canvas", { class: className, role: "img", "aria-label": words, ...attributes });
   const context = canvas.getContext("2d");

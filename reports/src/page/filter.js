@@ -1,13 +1,13 @@
-// Which operations match what a reader asks for.
+// The filter of the timeline.
 
 const NO_FILTER = { text: "", f: "", process: "", key: "", node: "", ok: true, fail: true, info: true };
 
-/** Whether a filter asks for anything. */
-const asks = (filter) => Object.keys(NO_FILTER).some((name) => filter[name] !== NO_FILTER[name]);
+/** Whether a filter restricts anything. */
+const isActive = (filter) => Object.keys(NO_FILTER).some((name) => filter[name] !== NO_FILTER[name]);
 
 /** 1 for each operation that matches, and how many do; `null` if all do. */
 function matching(filter) {
-  if (!asks(filter)) return null;
+  if (!isActive(filter)) return null;
   const wanted = [filter.ok, filter.fail, filter.info];
   const text = filter.text.trim().toLowerCase();
   const index = /^#\d+$/.test(text) ? Number(text.slice(1)) : null;
@@ -15,7 +15,7 @@ function matching(filter) {
   const key = filter.key.trim();
   const keyed = new Map();
   const isKey = (n) => {
-    if (!keyed.has(n)) keyed.set(n, n > 0 && valueWords(n) === key);
+    if (!keyed.has(n)) keyed.set(n, n > 0 && valueText(n) === key);
     return keyed.get(n);
   };
   const matches = new Uint8Array(ops.n);
@@ -33,7 +33,7 @@ function matching(filter) {
   return { matches, total };
 }
 
-/** Whether an operation's key, argument, result or reason has a text. Each is looked at once. */
+/** Whether an operation's key, argument, result or reason contains a text. Results are cached. */
 function finder(text) {
   const values = new Map(), reasons = new Map();
   const known = (map, n, words) => {
@@ -45,8 +45,8 @@ function finder(text) {
     return found;
   };
   return (i) =>
-    known(values, ops.arg[i], valueWords) || known(values, ops.key[i], valueWords) ||
-    (ops.status[i] === OK ? known(values, ops.ret[i], valueWords) : known(reasons, ops.ret[i], reasonWords));
+    known(values, ops.arg[i], valueText) || known(values, ops.key[i], valueText) ||
+    (ops.status[i] === OK ? known(values, ops.ret[i], valueText) : known(reasons, ops.ret[i], reasonText));
 }
 
 /** `4`, `p4 p7` or `3, 5-8` as a set. */
@@ -58,7 +58,7 @@ function processes(text) {
   return text.trim() === "" ? null : ids;
 }
 
-/** The form for it. Calls `changed` with the filter whenever it changes. */
+/** The filter form. Calls `changed` with the filter whenever it changes. */
 function filterForm(changed) {
   const filter = { ...NO_FILTER };
   const later = (() => {
@@ -85,10 +85,10 @@ function filterForm(changed) {
 
   const keys = [...new Set(ops.key)].filter((key) => key > 0);
   const nodes = [...new Set(ops.node)].filter((node) => node > 0).sort((a, b) => a - b);
-  const known = el("datalist", { id: "danso-keys" }, ...keys.slice(0, 300).map((key) => el("option", { value: brief(valueWords(key), 200) })));
+  const known = el("datalist", { id: "danso-keys" }, ...keys.slice(0, 300).map((key) => el("option", { value: brief(valueText(key), 200) })));
   const form = el("form", { class: "filter", role: "search", "aria-label": "Filter the timeline", onsubmit: (event) => event.preventDefault() },
     text("text", "find", "value, result, reason, #index"),
-    choice("f", "f", fWords.map((f, i) => [i, f])),
+    choice("f", "operation", opNames.map((f, i) => [i, f])),
     keys.length ? text("key", "key", "any", "danso-keys") : null,
     text("process", "process", "e.g. 4, 7-9"),
     nodes.length ? choice("node", "node", nodes.map((node) => [node, `n${node}`])) : null,
@@ -99,7 +99,7 @@ function filterForm(changed) {
     form.reset();
     changed({ ...filter });
   };
-  /** Asks for this, beside what is asked for already. */
+  /** Adds these conditions to the filter. */
   const ask = (wanted) => {
     Object.assign(filter, wanted);
     for (const [name, value] of Object.entries(wanted)) form.elements[name].value = value;

@@ -1,24 +1,24 @@
-// Above the operations, on the same axis: phases, faults, what became of nodes, and the time.
+// Above the operations, on the same axis: phases, faults, node states, and the time.
 
 const BAND = 16, NODE = 15, AXIS = 20;
-const MOST_BANDS = 6, MOST_NODES = 16;
+const MAX_BANDS = 6, MAX_NODES = 16;
 
-/** Each fault's row: those of one row do not overlap, but for the last. */
+/** Each fault's row: faults in one row do not overlap, except in the last row. */
 const bandOf = (() => {
   const ends = [];
   return page.faults.map((fault) => {
     let row = ends.findIndex((end) => end <= fault.from);
-    if (row < 0) row = Math.min(ends.length, MOST_BANDS - 1);
+    if (row < 0) row = Math.min(ends.length, MAX_BANDS - 1);
     ends[row] = Math.max(ends[row] ?? 0, fault.to);
     return row;
   });
 })();
 const bands = bandOf.length ? Math.max(...bandOf) + 1 : 0;
-const nodeLanes = page.lanes.slice(0, MOST_NODES);
+const nodeLanes = page.lanes.slice(0, MAX_NODES);
 const hasPhases = page.phases.length > 0;
 const headHeight = (hasPhases ? BAND : 0) + bands * BAND + nodeLanes.length * NODE + AXIS + 6;
 
-const faultWords = (fault) =>
+const faultLabel = (fault) =>
   `${fault.id} ${fault.kind}${fault.nodes.length ? " " + fault.nodes.map((n) => `n${n}`).join(" ") : ""}`;
 
 function paintHead(context, frame) {
@@ -61,9 +61,9 @@ function clipped(context, { width, left }, draw) {
   context.restore();
 }
 
-/** Words within a stretch of the axis, moved along so that they stay in sight. */
+/** Draws a label within an interval of the axis, shifted so that it stays visible. */
 function words(context, { left, width }, text, x0, x1, y) {
-  const start = Math.max(x0, left) + 4, room = Math.floor((Math.min(x1, width) - start - 2) / frameText);
+  const start = Math.max(x0, left) + 4, room = Math.floor((Math.min(x1, width) - start - 2) / charWidth);
   if (room >= Math.min(3, text.length)) context.fillText(fitting(text, room), start, y);
 }
 
@@ -83,7 +83,7 @@ function band(context, frame, fault, y) {
   context.fillStyle = frame.colours.window;
   context.fillRect(x0, y, x1 - x0, BAND - 3);
   context.fillStyle = frame.colours.windowInk;
-  words(context, frame, faultWords(fault) + (fault.healed ? "" : " (not healed)"), x0, x1, y + BAND - 6);
+  words(context, frame, faultLabel(fault) + (fault.healed ? "" : " (not healed)"), x0, x1, y + BAND - 6);
 }
 
 /** Up is a thin line, leading a thick one; down an empty box, crashed a full one, paused hatched. */
@@ -98,9 +98,9 @@ function nodeLane(context, frame, lane, y) {
     const x0 = x(from), x1 = Math.max(x(to), x0 + 2), start = Math.max(x0, frame.left);
     context.fillStyle = colours.valid;
     context.fillRect(x0, middle - 2.5, x1 - x0, 5);
-    if (Math.min(x1, frame.width) - start < 9 * frameText) continue;
+    if (Math.min(x1, frame.width) - start < 9 * charWidth) continue;
     context.fillStyle = colours.sunk;
-    context.fillRect(start + 6, y, 6.6 * frameText, NODE);
+    context.fillRect(start + 6, y, 6.6 * charWidth, NODE);
     context.fillStyle = colours.valid;
     context.fillText("leader", start + 8, y + NODE - 4);
   }
@@ -153,29 +153,29 @@ function axis(context, frame, y) {
     context.fillStyle = colours.line;
     context.fillRect(at, y, 1, 5);
     context.fillStyle = colours.soft;
-    const words = page.timed ? moment(t, digits) : number(Math.round(t)), half = (words.length * frameText) / 2;
+    const words = page.timed ? formatTime(t, digits) : number(Math.round(t)), half = (words.length * charWidth) / 2;
     if (at - half > left && at + half < width) context.fillText(words, at, y + 15);
   }
   context.textAlign = "left";
 }
 
-/** What is at a point of the head, in words. */
-function headWords(x, y, { from, to, left, width }) {
+/** The lines of the tooltip for a point of the header. */
+function headTooltip(x, y, { from, to, left, width }) {
   const t = from + ((x - left) / (width - left)) * (to - from);
   const slack = ((to - from) / (width - left)) * 2;
   const has = (a, b) => t >= a - slack && t <= b + slack;
   let row = y - 2;
   if (hasPhases) {
-    if (row < BAND) return page.phases.filter(([start]) => start <= t).slice(-1).map(([start, word]) => [`phase ${word}`, `from ${moment(start)}`])[0];
+    if (row < BAND) return page.phases.filter(([start]) => start <= t).slice(-1).map(([start, word]) => [`phase ${word}`, `from ${formatTime(start)}`])[0];
     row -= BAND;
   }
   if (row < bands * BAND) {
     const fault = page.faults.find((f, i) => bandOf[i] === Math.floor(row / BAND) && has(f.from, f.to));
-    return fault && [faultWords(fault), `${moment(fault.from)} to ${fault.healed ? moment(fault.to) : "the end, not healed"}`, human(fault.to - fault.from)];
+    return fault && [faultLabel(fault), `${formatTime(fault.from)} to ${fault.healed ? formatTime(fault.to) : "the end, not healed"}`, formatDuration(fault.to - fault.from)];
   }
   const lane = nodeLanes[Math.floor((row - bands * BAND) / NODE)];
   const state = lane?.states.findLast(([a, b]) => has(a, b));
   if (!state) return undefined;
-  const leads = lane.leads.some(([a, b]) => has(a, b)) ? ", leads" : "";
-  return [`n${lane.node} ${state[2]}${leads}`, `${moment(state[0])} to ${moment(state[1])}`, human(state[1] - state[0])];
+  const leads = lane.leads.some(([a, b]) => has(a, b)) ? ", leader" : "";
+  return [`n${lane.node} ${state[2]}${leads}`, `${formatTime(state[0])} to ${formatTime(state[1])}`, formatDuration(state[1] - state[0])];
 }

@@ -1,6 +1,6 @@
 // Pointer, wheel and keys: what they do to the timeline.
 
-const CLICK = 4;
+const DRAG_THRESHOLD = 4;
 
 /** Dragging pans, two fingers zoom, a click selects. */
 function pointerInput(canvas, timeline, pick) {
@@ -33,11 +33,11 @@ function pointerInput(canvas, timeline, pick) {
       const now = spread(), span = (pinch.to - pinch.from) * (pinch.gap / now.gap);
       const fixed = pinch.from + ((pinch.x - timeline.left()) / wide) * (pinch.to - pinch.from);
       const from = fixed - ((now.x - timeline.left()) / wide) * span;
-      moved = CLICK;
+      moved = DRAG_THRESHOLD;
       return timeline.show(from, from + span);
     }
     moved = Math.max(moved, Math.hypot(at.x - start.x, at.y - start.y));
-    if (moved < CLICK) return undefined;
+    if (moved < DRAG_THRESHOLD) return undefined;
     const by = ((start.x - at.x) / wide) * (start.to - start.from);
     if (event.pointerType === "mouse") timeline.scrollBy(-event.movementY);
     return timeline.show(start.from + by, start.to + by);
@@ -47,7 +47,7 @@ function pointerInput(canvas, timeline, pick) {
     down.delete(event.pointerId);
     pinch = null;
     if (down.size === 1) start = { ...timeline.view(), ...[...down.values()][0] };
-    if (at && event.type === "pointerup" && moved < CLICK && down.size === 0) pick?.(at.x, at.y);
+    if (at && event.type === "pointerup" && moved < DRAG_THRESHOLD && down.size === 0) pick?.(at.x, at.y);
   };
   canvas.addEventListener("pointerup", up);
   canvas.addEventListener("pointercancel", up);

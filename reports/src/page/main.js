@@ -8,7 +8,7 @@ document.addEventListener("click", (event) => {
   if (link) follow(link);
 });
 
-/** An address that ends in `#op-812` leads to that operation: something to send to a colleague. */
+/** An address that ends in `#op-812` leads to that operation: a link that can be shared. */
 function followAddress() {
   const named = /^#op-(\d+)$/.exec(location.hash);
   if (!named) return;
@@ -18,10 +18,10 @@ function followAddress() {
 window.addEventListener("hashchange", followAddress);
 followAddress();
 
-/** Does something with the operation of this history index, or says that it is not here. */
+/** Calls `act` with the operation of this history index, or reports that the page lacks it. */
 function find(index, act) {
   const i = opOf(index);
-  if (i < 0) timeline.say(`Operation #${index} is not among those in this page.`);
+  if (i < 0) timeline.say(`Operation #${index} is not included in this page.`);
   else act(i);
 }
 

@@ -1,5 +1,5 @@
-// The whole run in one strip: how many operations ended how, where faults were, where anomalies
-// are, and what of it the timeline shows.
+// The overview strip: outcomes, faults and anomalies of the whole run, and the range that the
+// timeline shows.
 
 const STRIP = 54, TICKS = 9;
 

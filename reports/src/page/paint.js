@@ -1,7 +1,7 @@
 // Operations as bars. Those too narrow to be seen alone share a column of pixels: what is ok fills
 // it, what failed takes its share from below, what is unknown from above.
 
-const NARROW = 2.5, ROOM_FOR_TEXT = 26;
+const MIN_BAR_WIDTH = 2.5, MIN_LABEL_WIDTH = 26;
 const BAR = LANE - 4, TAIL = 60;
 
 /** Rectangles of one look, drawn at once. */
@@ -78,7 +78,7 @@ function collect(frame, track, y, batches) {
       lastTail = x1;
     }
     if (x1 < left - 2) continue;
-    if (x1 - x0 > NARROW && !ghost) {
+    if (x1 - x0 > MIN_BAR_WIDTH && !ghost) {
       batches.wide.push({ i, x: x0, y, width: x1 - x0 });
       continue;
     }
@@ -147,10 +147,10 @@ function paintBar(context, { colours, width, left }, { i, x, y, width: wide }) {
   }
   context.stroke();
   context.setLineDash([]);
-  if (wide < ROOM_FOR_TEXT) return;
-  const start = Math.max(x, left) + 5, room = Math.floor((Math.min(x + wide, width) - start - 3) / frameText);
+  if (wide < MIN_LABEL_WIDTH) return;
+  const start = Math.max(x, left) + 5, room = Math.floor((Math.min(x + wide, width) - start - 3) / charWidth);
   const text = inert(label(i));
-  // A letter and dots say nothing.
+  // One letter and an ellipsis would be useless.
   if (room < Math.min(5, text.length)) return;
   context.fillStyle = colours.ink;
   context.fillText(fitting(text, room), start, y + BAR - 3.5);
@@ -160,9 +160,9 @@ function paintBar(context, { colours, width, left }, { i, x, y, width: wide }) {
 const fitting = (text, room) => (text.length > room ? brief(text, room - 1) : text);
 
 /** Width of a character, in pixels; set with the font. */
-let frameText = 6.6;
+let charWidth = 6.6;
 
-/** Frames around what anomalies name, what is selected and what the pointer is at. */
+/** Outlines the operations of anomalies, the selected one and the hovered one. */
 function paintParts(context, frame) {
   const { colours, rows, x, width, left } = frame;
   const around = (i, colour, thick, grow) => {
@@ -188,7 +188,7 @@ function topOf({ rows, stacked, places, scroll }, i) {
   return at < 0 ? null : stacked.tops[at] - scroll + rows.laneOf[i] * LANE + 2 + GAP / 4;
 }
 
-/** Faults lie behind everything. */
+/** Draws the periods of faults as the background. */
 function paintWindows(context, { x, colours, width, left }, top, height) {
   context.fillStyle = colours.window;
   context.globalAlpha = colours.wash;
@@ -200,7 +200,7 @@ function paintWindows(context, { x, colours, width, left }, top, height) {
 }
 
 function paintNames(context, { rows, left, colours, named }, seen) {
-  const room = Math.floor((left - 10) / frameText);
+  const room = Math.floor((left - 10) / charWidth);
   context.textAlign = "right";
   for (const [row, top] of seen) {
     context.fillStyle = named.has(row) ? colours.ink : colours.soft;

@@ -1,8 +1,8 @@
 // Which operation is drawn in which row: by process, key or node; side by side where they overlap.
 
 const LANE = 18, GAP = 4;
-/** How many operations may stand below each other in a row; more share the last place. */
-const MOST_LANES = { process: 1, key: 6, node: 12 };
+/** The maximum number of lanes in a row; further operations share the last lane. */
+const MAX_LANES = { process: 1, key: 6, node: 12 };
 
 /** The operations in order of their beginning. Nearly always they are. */
 const inOrder = (() => {
@@ -13,11 +13,11 @@ const inOrder = (() => {
   return order;
 })();
 
-/** A text that sorts as people count: k2 before k10. A collator would take seconds for many keys. */
-const countable = (text) => text.replace(/\d+/g, (digits) => digits.padStart(16, "0"));
+/** A key for natural sort order: k2 before k10. A collator would take seconds for many keys. */
+const naturalSortKey = (text) => text.replace(/\d+/g, (digits) => digits.padStart(16, "0"));
 const NAMES = {
   process: (id) => `p${id}`,
-  key: (id) => (id ? valueWords(id) : "no key"),
+  key: (id) => (id ? valueText(id) : "no key"),
   node: (id) => (id ? `n${id}` : "no node"),
 };
 
@@ -25,7 +25,7 @@ const NAMES = {
 function distinct(by) {
   const ids = [...new Set(ops[by])];
   if (by !== "key") return ids.sort((a, b) => a - b);
-  const named = ids.map((id) => ({ id, name: countable(NAMES.key(id)) }));
+  const named = ids.map((id) => ({ id, name: naturalSortKey(NAMES.key(id)) }));
   return named.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0)).map(({ id }) => id);
 }
 
@@ -38,12 +38,12 @@ function arrange(by) {
 }
 
 /**
- * A row has one track or several; in a track, operations stand in order
- * of their beginning and do not overlap, but for the last of a crowded row.
+ * A row has one track or several; in a track, operations are ordered by their
+ * start and do not overlap, except in the last track of a full row.
  */
 function arrangement(by) {
   const ids = distinct(by), places = new Map(ids.map((id, row) => [id, row]));
-  const most = MOST_LANES[by];
+  const most = MAX_LANES[by];
   const rowOf = new Uint32Array(ops.n), laneOf = new Uint8Array(ops.n);
   const ends = ids.map(() => []);
   for (const i of inOrder) {
@@ -97,8 +97,8 @@ function seekAll(time) {
 }
 
 /**
- * Puts rows below each other; says where each begins. Of `wanted` those that have lanes there,
- * with as many of them.
+ * Stacks rows vertically and returns their offsets. If `wanted` is given, it has the number of lanes
+ * of each row; rows with none are omitted.
  */
 function stack(rows, wanted) {
   const shown = [], tops = [], lanes = [];

@@ -1,4 +1,4 @@
-// Parts of the history as files that danso reads again. What is not all here is not handed out.
+// Parts of the history as files that danso reads again. Incomplete parts are not exported.
 
 /** The two lines of an operation in a history file, by index; `null` if something of it is cut. */
 function historyLines(i) {
@@ -21,13 +21,13 @@ function historyLines(i) {
   return lines;
 }
 
-/** Why these operations cannot be handed out as they were; `null` if they can. */
-function sliceObstacle(places) {
-  if (places.length === 0) return "there is no operation in it";
-  if (!page.exact) return "the run spans more time than this page counts exactly";
-  if (places.some((i) => i < 0)) return "an operation of it is not in this history";
-  if (places.some((i) => ops.close[i] === 1)) return "the history has an end without a beginning in it";
-  if (places.some((i) => historyLines(i) === null)) return "a value in it was too long for this page";
+/** Why these operations cannot be exported exactly; `null` if they can. */
+function sliceError(places) {
+  if (places.length === 0) return "the selection contains no operation";
+  if (!page.exact) return "the run is too long for exact timestamps in this page";
+  if (places.some((i) => i < 0)) return "a selected operation is missing from this history";
+  if (places.some((i) => ops.close[i] === 1)) return "the selection contains a completion without an invocation";
+  if (places.some((i) => historyLines(i) === null)) return "a selected value is too long for this page";
   return null;
 }
 
@@ -39,7 +39,7 @@ function slice(places) {
   return [...head, ...lines.map(([, text]) => text), ""].join("\n");
 }
 
-/** The operations of all that begin within the view and match; and why they are not all here. */
+/** The matching operations that begin within the view, and whether the page omits any of them. */
 function sliceOfView(from, to, matches) {
   const places = [], low = seekAll(from), high = seekAll(to + 1e-9);
   for (let at = low; at < high; at++) if (!matches || matches[inOrder[at]]) places.push(inOrder[at]);
@@ -56,7 +56,7 @@ function gapWithin(low, high) {
   return rows.some((i, at) => at > 0 && ops.row[i] !== ops.row[rows[at - 1]] + 1);
 }
 
-/** Hands a text out as a file. */
+/** Downloads a text as a file. */
 function download(name, text) {
   const url = URL.createObjectURL(new Blob([text], { type: "application/x-ndjson" }));
   const link = el("a", { href: url, download: name });

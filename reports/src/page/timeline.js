@@ -13,13 +13,13 @@ function startTimeline(root) {
   let colours = readColours();
   let named = namedRows();
 
-  const overview = surface("overview", `The whole run in one strip: ${plural(page.total, "operation")}, ${plural(page.faults.length, "fault")}, ${plural(page.anomalies.length, "anomaly", "anomalies")}`);
+  const overview = surface("overview", `Overview of the run: ${plural(page.total, "operation")}, ${plural(page.faults.length, "fault")}, ${plural(page.anomalies.length, "anomaly", "anomalies")}`);
   const head = surface("head", "Phases, faults, nodes and the time axis");
   const body = surface("rows", "Operations over time. Arrow keys pan, plus and minus zoom, square brackets step through operations; the table below lists those in view.", { tabindex: "0", role: "application" });
   const brush = el("div", { class: "brush" }), spacer = el("div");
   const scroller = el("div", { class: "rows-scroller" }, body.canvas, spacer);
   const tip = tooltip(), live = el("div", { class: "visually-hidden", role: "status", "aria-live": "polite" });
-  const says = el("p", { class: "counted none" }), hint = passingHint();
+  const statusLine = el("p", { class: "counted none" }), hint = transientHint();
 
   const left = () => (root.clientWidth < 560 ? 46 : 84);
   const clamp = (from, to) => {
@@ -59,7 +59,7 @@ function startTimeline(root) {
   }
 
   const slack = rows.longest.reduce((a, b) => Math.max(a, b), 0);
-  /** All operations that are at work in the view. */
+  /** Visits all operations that overlap the view. */
   function eachInView(visit) {
     for (let at = seekAll(view.from - slack); at < ops.n; at++) {
       const i = inOrder[at];
@@ -102,21 +102,21 @@ function startTimeline(root) {
     head.resize(now.width, headHeight);
     paintHead(head.context, now);
     body.resize(now.width, now.height);
-    frameText = body.context.measureText("m").width || frameText;
+    charWidth = body.context.measureText("m").width || charWidth;
     paintRows(body.context, now);
     placeBrush(brush, { ...view, left: now.left, width });
     settle();
   }
   const redraw = oncePerFrame(draw);
 
-  /** What follows the view but need not follow every frame. */
+  /** Debounces the updates that need not run in every frame. */
   let settling = 0;
   function settle() {
     clearTimeout(settling);
     settling = setTimeout(() => {
       const { total } = inView(0);
       const match = matched ? `${number(matched.total)} of ${plural(ops.n, "operation")} match, ` : "";
-      says.textContent = `${match}${number(total)} in view, ${moment(Math.max(view.from, whole.from))} to ${moment(Math.min(view.to, whole.to))}`;
+      statusLine.textContent = `${match}${number(total)} in view, ${formatTime(Math.max(view.from, whole.from))} to ${formatTime(Math.min(view.to, whole.to))}`;
       table.fill();
       downloads.fill();
     }, 80);
@@ -150,7 +150,7 @@ function startTimeline(root) {
     selected = i;
     if (i >= 0) reveal(i);
     details.show(i);
-    if (aloud) live.textContent = i >= 0 ? `${line(i)}, at ${moment(ops.from[i])}` : "Nothing is selected.";
+    if (aloud) live.textContent = i >= 0 ? `${line(i)}, at ${formatTime(ops.from[i])}` : "Nothing is selected.";
     redraw();
   }
 
@@ -168,7 +168,7 @@ function startTimeline(root) {
     downloads.fill();
     const known = page.anomalies[number].places.filter((i) => i >= 0);
     if (known.length === 0) {
-      live.textContent = `Anomaly ${number + 1} names no operation of this history.`;
+      live.textContent = `Anomaly ${number + 1} refers to no operation of this history.`;
       return;
     }
     // Many operations may lie far apart: then the first two say more than all.
@@ -244,7 +244,7 @@ function startTimeline(root) {
         tip.hide();
         return redraw();
       }
-      const lines = pick ? (hovered = hit(x, y)) >= 0 && tipLines(hovered) : headWords(x, y, frame());
+      const lines = pick ? (hovered = hit(x, y)) >= 0 && tipLines(hovered) : headTooltip(x, y, frame());
       if (lines) {
         const canvas = pick ? body.canvas : head.canvas;
         const box = canvas.getBoundingClientRect(), base = stage.getBoundingClientRect();
@@ -295,7 +295,7 @@ function startTimeline(root) {
   }, timeline, compact);
   const stage = el("div", { class: "stage" },
     el("div", { class: "strip" }, overview.canvas, brush), head.canvas, scroller, tip.box, hint.box);
-  root.append(...[page.rule ? el("p", { class: "warning" }, page.rule) : null, form.form, controls.bar, stage, says,
+  root.append(...[page.rule ? el("p", { class: "warning" }, page.rule) : null, form.form, controls.bar, stage, statusLine,
     details.panel, legend(), downloads.bar, table.table, live].filter(Boolean));
 
   scroller.addEventListener("scroll", redraw, { passive: true });

@@ -8,11 +8,11 @@ use maud::html;
 use plotters::element::{Circle, PathElement};
 use plotters::style::Color;
 
-use super::{Backdrop, HUES, Plot, linear, picture};
+use super::{Backdrop, HUES, Plot, linear, render_svg};
 
 const HEIGHT: u32 = 200;
 /// The maximum number of readings of one node that are drawn.
-const MOST: usize = 2000;
+const MAX_POINTS: usize = 2000;
 
 /// `None` if no clock was read.
 pub(super) fn offsets(history: &History, backdrop: &Backdrop) -> Option<Plot> {
@@ -27,21 +27,21 @@ pub(super) fn offsets(history: &History, backdrop: &Backdrop) -> Option<Plot> {
     let (low, high) = (all().reduce(f64::min)?, all().reduce(f64::max)?);
     // The axis must not magnify the noise of an accurate clock.
     let room = ((high - low) * 0.12).max(0.002);
-    let svg = picture("Clock offsets over time, by node", "", HEIGHT, |area| {
+    let svg = render_svg("Clock offsets over time, by node", "", HEIGHT, |area| {
         let range = low.min(0.0) - room..high.max(0.0) + room;
         let mut chart = linear(area, backdrop, HEIGHT, range, 5, &|s| signed(*s))?;
         for (i, points) in nodes.values().enumerate() {
             let hue = HUES[i % HUES.len()];
-            let every = points.len().div_ceil(MOST);
+            let every = points.len().div_ceil(MAX_POINTS);
             let points = || points.iter().copied().step_by(every);
             chart.draw_series([PathElement::new(steps(points()), hue.stroke_width(2))])?;
             chart.draw_series(points().map(|p| Circle::new(p, 2, hue.filled())))?;
         }
         Ok(())
     })?;
-    let words = "How far each node's wall clock was ahead of the true time, read inside the node; \
-                 the line holds from one reading to the next.";
-    let mut plot = Plot::new("Clock offsets", svg, words.to_owned());
+    let caption = "The offset of each node's wall clock from the true time, measured inside the node. \
+                 The line is constant between measurements.";
+    let mut plot = Plot::new("Clock offsets", svg, caption.to_owned());
     plot.legend = Some(html! {
         p .legend {
             @for (i, id) in nodes.keys().enumerate() {

@@ -6,42 +6,44 @@ use plotters::style::Color;
 
 use super::tally::{Outcomes, Tally, at};
 use super::{
-    Area, Backdrop, Drawn, GRID, INK, LEFT, OK_BAR, Plot, colour, linear, picture, words_style,
+    Area, Backdrop, DrawResult, GRID, INK, LEFT, OK_BAR, Plot, colour, linear, render_svg,
+    text_style,
 };
 
 const ROW: i32 = 30;
 /// The height of the bar in a row.
 const BAR: i32 = 24;
 /// The maximum number of rows; with more there is no plot.
-const MOST: usize = 16;
+const MAX_NODES: usize = 16;
 
 /// One row per node: the outcomes of its operations, stacked.
 pub(super) fn availability(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot> {
     let shown: Vec<(NodeId, &Vec<Outcomes>)> =
-        tally.nodes.iter().take(MOST).map(|(id, outcomes)| (*id, outcomes)).collect();
+        tally.nodes.iter().take(MAX_NODES).map(|(id, outcomes)| (*id, outcomes)).collect();
     if shown.is_empty() {
         return None;
     }
     let height = (backdrop.top() + ROW * shown.len() as i32 + 30) as u32;
-    let svg = picture("Outcomes over time at each node", "", height, |area| {
+    let svg = render_svg("Outcomes over time at each node", "", height, |area| {
         linear(area, backdrop, height, 0.0..1.0, 0, &|_| String::new())?;
         for (row, (id, outcomes)) in shown.iter().enumerate() {
             let top = backdrop.top() + ROW * row as i32 + (ROW - BAR) / 2;
             let at = (LEFT as i32 - 34, top + BAR / 2);
-            area.draw(&Text::new(id.to_string(), at, words_style(INK, 12.0)))?;
+            area.draw(&Text::new(id.to_string(), at, text_style(INK, 12.0)))?;
             bars(area, backdrop, tally, outcomes, top)?;
         }
         Ok(())
     })?;
-    let mut words = format!(
-        "For every slot of {} s, how the operations sent to a node ended: ok from below, then \
-         fail, info on top; nothing where nothing ended. A refused compare-and-set is a fail too.",
+    let mut caption = format!(
+        "Outcomes of the operations sent to each node, in intervals of {} s: ok at the bottom, then \
+         fail, then info. A gap means that no operation completed. A compare-and-set that did not \
+         match counts as fail.",
         tally.slots.width
     );
-    if tally.nodes.len() > MOST {
-        words.push_str(&format!(" {} more nodes are not drawn.", tally.nodes.len() - MOST));
+    if tally.nodes.len() > MAX_NODES {
+        caption.push_str(&format!(" {} more nodes are not drawn.", tally.nodes.len() - MAX_NODES));
     }
-    Some(Plot::new("Availability by node", svg, words))
+    Some(Plot::new("Availability by node", svg, caption))
 }
 
 fn bars(
@@ -50,7 +52,7 @@ fn bars(
     tally: &Tally<'_>,
     outcomes: &[Outcomes],
     top: i32,
-) -> Drawn {
+) -> DrawResult {
     let bottom = top + BAR;
     let line = [(backdrop.x(f64::MIN), bottom), (backdrop.x(f64::MAX), bottom)];
     area.draw(&PathElement::new(line, GRID))?;

@@ -6,7 +6,7 @@ use plotters::series::AreaSeries;
 use plotters::style::Color;
 
 use super::tally::{Slots, Tally, at};
-use super::{AREA, Backdrop, Drawn, Plot, colour, linear, picture};
+use super::{AREA, Backdrop, DrawResult, Plot, colour, linear, render_svg};
 
 const HEIGHT: u32 = 230;
 const SHARE_HEIGHT: u32 = 150;
@@ -22,7 +22,7 @@ pub(super) fn throughput(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot>
     if top <= 0.0 {
         return None;
     }
-    let svg = picture("Operations per second over time, by outcome", "", HEIGHT, |area| {
+    let svg = render_svg("Operations per second over time, by outcome", "", HEIGHT, |area| {
         let mut chart = linear(area, backdrop, HEIGHT, 0.0..top * 1.08, 5, &|r| format!("{r} /s"))?;
         chart.draw_series(AreaSeries::new(series[0].1.iter().copied(), 0.0, AREA.filled()))?;
         for (status, points) in &series {
@@ -48,9 +48,9 @@ pub(super) fn throughput(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot>
         }
         Ok(())
     })?;
-    let words =
-        format!("Operations per second, by when they ended, in slots of {} s.", tally.slots.width);
-    Some(Plot::new("Throughput", svg, words))
+    let caption =
+        format!("Completed operations per second, in intervals of {} s.", tally.slots.width);
+    Some(Plot::new("Throughput", svg, caption))
 }
 
 fn rates(tally: &Tally<'_>, outcome: usize) -> Series {
@@ -84,7 +84,7 @@ fn stretches(points: &[(f64, f64)]) -> Vec<Vec<(f64, f64)>> {
 pub(super) fn ok_share(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot> {
     let shares: Vec<Option<f64>> = tally.outcomes.iter().map(share).collect();
     let worst = shares.iter().flatten().copied().reduce(f64::min)?;
-    let svg = picture("Share of operations that ended ok, over time", "", SHARE_HEIGHT, |area| {
+    let svg = render_svg("Success rate over time", "", SHARE_HEIGHT, |area| {
         let mut chart = linear(area, backdrop, SHARE_HEIGHT, 0.0..100.0, 3, &|p| format!("{p} %"))?;
         chart
             .draw_series(steps(&tally.slots, &shares).map(|(from, to, share)| {
@@ -92,13 +92,13 @@ pub(super) fn ok_share(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot> {
             }))?;
         outline(&mut chart, &tally.slots, &shares)
     })?;
-    let words = format!(
-        "Share of the operations ended in each slot of {} s that were ok; {} in the worst. A gap \
-         means that nothing ended.",
+    let caption = format!(
+        "Share of completed operations that were ok, in intervals of {} s; the minimum is {}. A gap \
+         means that no operation completed.",
         tally.slots.width,
-        if worst == 100.0 { "all".to_owned() } else { format!("{:.1} %", worst.min(99.9)) }
+        if worst == 100.0 { "100 %".to_owned() } else { format!("{:.1} %", worst.min(99.9)) }
     );
-    Some(Plot::new("Share ok", svg, words))
+    Some(Plot::new("Success rate", svg, caption))
 }
 
 fn share(counts: &[u32; 3]) -> Option<f64> {
@@ -125,7 +125,7 @@ fn steps<'s>(
     })
 }
 
-fn outline(chart: &mut super::Linear<'_, '_>, slots: &Slots, shares: &[Option<f64>]) -> Drawn {
+fn outline(chart: &mut super::Linear<'_, '_>, slots: &Slots, shares: &[Option<f64>]) -> DrawResult {
     let mut line: Vec<(f64, f64)> = Vec::new();
     let mut lines = Vec::new();
     for (from, to, share) in steps(slots, shares) {

@@ -4,17 +4,17 @@ use danso_vocab::{History, Op, Status};
 use plotters::element::{Circle, Cross, TriangleMarker};
 use plotters::style::Color;
 
-use super::{Backdrop, Plot, colour, logarithmic, picture};
+use super::{Backdrop, Plot, colour, logarithmic, render_svg};
 use crate::label::number;
 
 const HEIGHT: u32 = 340;
-/// The maximum number of points: the slowest, all of unknown outcome (but at most `MOST_INFO`), and
-/// an even sample of the rest. Failed operations get their share but at least `FEW_FAIL`: a rare
+/// The maximum number of points: the slowest, all of unknown outcome (but at most `MAX_INFO_POINTS`), and
+/// an even sample of the rest. Failed operations get their share but at least `MIN_FAIL_POINTS`: a rare
 /// failure must be visible, and a frequent one (a compare that did not match) must not hide the
 /// successful ones.
-const MOST: usize = 4000;
-const MOST_INFO: usize = 1200;
-const FEW_FAIL: usize = 400;
+const MAX_POINTS: usize = 4000;
+const MAX_INFO_POINTS: usize = 1200;
+const MIN_FAIL_POINTS: usize = 400;
 const SLOWEST: usize = 400;
 
 /// A point to draw.
@@ -32,7 +32,7 @@ pub(super) fn draw(history: &History, backdrop: &Backdrop) -> Option<Plot> {
     if points.is_empty() || high <= 0.0 {
         return None;
     }
-    let svg = picture("Latency of operations over time, by outcome", "", HEIGHT, |area| {
+    let svg = render_svg("Latency of operations over time, by outcome", "", HEIGHT, |area| {
         let mut chart = logarithmic(area, backdrop, HEIGHT, low..high, 8)?;
         let of = |status: Status| points.iter().filter(move |p| p.status == status);
         let at = |p: &Point| (p.at, p.took);
@@ -46,7 +46,7 @@ pub(super) fn draw(history: &History, backdrop: &Backdrop) -> Option<Plot> {
         Ok(())
     })?;
     let unanswered = history.len() - total;
-    let mut words = if points.len() == total {
+    let mut caption = if points.len() == total {
         format!("All {} answered operations.", number(total as u64))
     } else {
         format!(
@@ -56,9 +56,10 @@ pub(super) fn draw(history: &History, backdrop: &Backdrop) -> Option<Plot> {
         )
     };
     if unanswered > 0 {
-        words.push_str(&format!(" {} were never answered.", number(unanswered as u64)));
+        caption
+            .push_str(&format!(" {} operations were never answered.", number(unanswered as u64)));
     }
-    Some(Plot::new("Latency", svg, words))
+    Some(Plot::new("Latency", svg, caption))
 }
 
 /// The points to draw, and the total number.
@@ -69,11 +70,11 @@ fn choose(history: &History) -> (Vec<Point>, usize) {
     let mut chosen: Vec<Op<'_>> = Vec::new();
     let (info, fail): (Vec<_>, Vec<_>) = (of(Status::Info).collect(), of(Status::Fail).collect());
     // Leaves room for the slowest and the same number of others.
-    let share = (MOST - MOST_INFO - 2 * SLOWEST) * fail.len() / answered.len().max(1);
-    chosen.extend(sample(&info, MOST_INFO));
-    chosen.extend(sample(&fail, share.max(FEW_FAIL)));
+    let share = (MAX_POINTS - MAX_INFO_POINTS - 2 * SLOWEST) * fail.len() / answered.len().max(1);
+    chosen.extend(sample(&info, MAX_INFO_POINTS));
+    chosen.extend(sample(&fail, share.max(MIN_FAIL_POINTS)));
     let mut ok: Vec<Op<'_>> = of(Status::Ok).collect();
-    let room = MOST - chosen.len();
+    let room = MAX_POINTS - chosen.len();
     if ok.len() > room {
         ok.sort_by_key(|op| (std::cmp::Reverse(took(op)), op.row()));
         let mut rest = ok.split_off(SLOWEST);
@@ -91,12 +92,12 @@ fn choose(history: &History) -> (Vec<Point>, usize) {
     (chosen.into_iter().map(point).collect(), answered.len())
 }
 
-/// At most `most` of them, evenly distributed.
-fn sample<'h>(ops: &[Op<'h>], most: usize) -> Vec<Op<'h>> {
-    if ops.len() <= most {
+/// At most `max` of them, evenly distributed.
+fn sample<'h>(ops: &[Op<'h>], max: usize) -> Vec<Op<'h>> {
+    if ops.len() <= max {
         return ops.to_vec();
     }
-    (0..most).map(|i| ops[i * ops.len() / most]).collect()
+    (0..max).map(|i| ops[i * ops.len() / max]).collect()
 }
 
 #[cfg(test)]
@@ -121,7 +122,7 @@ mod tests {
             builder.complete(Time(i * 1000 + slow), process, None, outcome).unwrap();
         }
         let (points, total) = choose(&builder.finish());
-        assert_eq!((points.len(), total), (MOST, 10_000));
+        assert_eq!((points.len(), total), (MAX_POINTS, 10_000));
         assert!(points.iter().any(|p| p.took > 8e-7), "the slowest");
         for status in [Status::Info, Status::Fail] {
             assert_eq!(points.iter().filter(|p| p.status == status).count(), 1);
@@ -145,7 +146,7 @@ mod tests {
             }
             let (points, total) = choose(&builder.finish());
             assert_eq!(total, (ok + fail + info) as usize);
-            assert!((1000..=MOST).contains(&points.len()), "{} points", points.len());
+            assert!((1000..=MAX_POINTS).contains(&points.len()), "{} points", points.len());
         }
     }
 }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use danso_vocab::{History, NodeId, Status, Time};
 
-/// The possible widths of slots, in seconds: the first that needs at most `MOST` slots is used.
+/// The possible widths of slots, in seconds: the first that needs at most `MAX_SLOTS` slots is used.
 const WIDTHS: [f64; 13] =
     [0.001, 0.01, 0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 300.0, 3600.0];
-const MOST: f64 = 240.0;
+const MAX_SLOTS: f64 = 240.0;
 /// In the order of [`at`].
 const STATUSES: [Status; 3] = [Status::Ok, Status::Fail, Status::Info];
 
@@ -38,10 +38,10 @@ impl Slots {
         if length <= 0.0 {
             return None;
         }
-        let fits = |most: f64| WIDTHS.into_iter().find(|w| length / w <= most);
+        let fits = |max: f64| WIDTHS.into_iter().find(|w| length / w <= max);
         // A run shorter than ten seconds would have only a few points.
-        let width = if length < 10.0 { fits(40.0) } else { fits(MOST).map(|w| w.max(0.5)) };
-        let width = width.unwrap_or(length / MOST);
+        let width = if length < 10.0 { fits(40.0) } else { fits(MAX_SLOTS).map(|w| w.max(0.5)) };
+        let width = width.unwrap_or(length / MAX_SLOTS);
         // A last slot of less than half the width is merged with the previous one.
         let count = (length / width).round().max(1.0) as usize;
         Some(Slots { start, end, width, count })
@@ -67,7 +67,7 @@ impl Slots {
 pub(super) type Outcomes = [u32; 3];
 
 /// The latencies of the operations with one name and outcome.
-pub(super) struct Waits<'h> {
+pub(super) struct Latencies<'h> {
     pub(super) f: &'h str,
     pub(super) status: Status,
     /// All of them, ascending.
@@ -83,7 +83,7 @@ pub(super) struct Tally<'h> {
     /// By the node that received the request.
     pub(super) nodes: BTreeMap<NodeId, Vec<Outcomes>>,
     /// The most frequent first.
-    pub(super) waits: Vec<Waits<'h>>,
+    pub(super) latencies: Vec<Latencies<'h>>,
 }
 
 impl<'h> Tally<'h> {
@@ -93,7 +93,7 @@ impl<'h> Tally<'h> {
         let mut outcomes = empty();
         let mut nodes: Vec<Option<Vec<Outcomes>>> = Vec::new();
         let fs: Vec<&str> = history.fs().collect();
-        let mut waits: Vec<Vec<Vec<u64>>> = vec![Vec::new(); 3 * fs.len()];
+        let mut latencies: Vec<Vec<Vec<u64>>> = vec![Vec::new(); 3 * fs.len()];
         for op in history.ops() {
             let (own, status) = (op.res_time().unwrap_or(op.inv_time()), at(op.status()));
             let slot = slots.index(own.secs());
@@ -105,33 +105,33 @@ impl<'h> Tally<'h> {
                 nodes[node.index()].get_or_insert_with(empty)[slot][status] += 1;
             }
             if let Some(latency) = op.latency() {
-                let waits = &mut waits[3 * usize::from(op.f_id()) + status];
-                if waits.is_empty() {
-                    waits.resize_with(slots.count, Vec::new);
+                let latencies = &mut latencies[3 * usize::from(op.f_id()) + status];
+                if latencies.is_empty() {
+                    latencies.resize_with(slots.count, Vec::new);
                 }
-                waits[slot].push(Time::from(latency).0);
+                latencies[slot].push(Time::from(latency).0);
             }
         }
         let nodes = (1..).zip(nodes).filter_map(|(id, n)| Some((NodeId(id), n?))).collect();
-        let mut waits: Vec<Waits<'h>> = waits
+        let mut latencies: Vec<Latencies<'h>> = latencies
             .into_iter()
             .enumerate()
             .filter(|(_, slots)| !slots.is_empty())
             .map(|(i, slots)| sorted(fs[i / 3], STATUSES[i % 3], slots))
             .collect();
-        waits.sort_by_key(|w| std::cmp::Reverse(w.all.len()));
-        Some(Tally { slots, outcomes, nodes, waits })
+        latencies.sort_by_key(|w| std::cmp::Reverse(w.all.len()));
+        Some(Tally { slots, outcomes, nodes, latencies })
     }
 }
 
-fn sorted(f: &str, status: Status, mut slots: Vec<Vec<u64>>) -> Waits<'_> {
+fn sorted(f: &str, status: Status, mut slots: Vec<Vec<u64>>) -> Latencies<'_> {
     let mut all = Vec::with_capacity(slots.iter().map(Vec::len).sum());
     for slot in &mut slots {
         slot.sort_unstable();
         all.extend_from_slice(slot);
     }
     all.sort_unstable();
-    Waits { f, status, all, slots }
+    Latencies { f, status, all, slots }
 }
 
 /// The quantile at `per_mille` thousandths, of times in ascending order.
@@ -177,9 +177,9 @@ mod tests {
         assert_eq!((sum(&tally.outcomes, 0), sum(&tally.outcomes, 1)), (23, 1));
         assert_eq!(tally.nodes.keys().copied().collect::<Vec<_>>(), [NodeId(1), NodeId(3)]);
         assert_eq!(sum(&tally.nodes[&NodeId(3)], 1), 1);
-        let waits: Vec<_> = tally.waits.iter().map(|w| (w.status, w.all.len())).collect();
-        assert_eq!(waits, [(Status::Ok, 23), (Status::Fail, 1)]);
-        assert_eq!(quantile(&tally.waits[0].all, 500), Some(Duration::from_nanos(7)));
+        let latencies: Vec<_> = tally.latencies.iter().map(|w| (w.status, w.all.len())).collect();
+        assert_eq!(latencies, [(Status::Ok, 23), (Status::Fail, 1)]);
+        assert_eq!(quantile(&tally.latencies[0].all, 500), Some(Duration::from_nanos(7)));
     }
 
     #[test]

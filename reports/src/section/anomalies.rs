@@ -7,26 +7,29 @@ use std::collections::BTreeSet;
 use danso_vocab::{Anomaly, Name, Value, Verdict};
 use maud::{Markup, html};
 
+use crate::anomaly_count::AnomalyCount;
 use crate::{Record, inert, link};
 
 /// The maximum number of cards: readers would ignore more.
-const MOST: usize = 20;
+const MAX_CARDS: usize = 20;
 /// The number of open cards per name; the others of that name are folded.
-const OPEN: usize = 3;
+const EXPANDED_CARDS: usize = 3;
 /// The maximum number of lines for anomalies without a card, one line each.
-const MOST_LINES: usize = 200;
+const MAX_LINES: usize = 200;
 
 /// An anomaly with its checker and its number on the page, from 1 in the order of the results.
-struct Found<'r> {
+struct NumberedAnomaly<'r> {
     number: usize,
     checker: &'r Name,
     anomaly: &'r Anomaly,
 }
 
 /// All anomalies of one name.
-struct Group<'r> {
+struct AnomalyGroup<'r> {
     name: &'r Name,
-    found: Vec<Found<'r>>,
+    found: Vec<NumberedAnomaly<'r>>,
+    /// Their number, and the number that the checkers counted.
+    count: AnomalyCount,
     /// The number of them that have a card.
     cards: usize,
 }
@@ -34,7 +37,7 @@ struct Group<'r> {
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let groups = groups(record);
     if groups.is_empty() {
-        return Some(html! { p .none { (nothing(record)) } });
+        return Some(html! { p .none { (empty_message(record)) } });
     }
     let alone = groups.len() == 1 && groups[0].found.len() == 1;
     Some(html! {
@@ -45,15 +48,13 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 }
 
 /// Why there are no anomalies. An empty section must not look like a success.
-fn nothing(record: &Record<'_>) -> &'static str {
+fn empty_message(record: &Record<'_>) -> &'static str {
     match (record.results.verdict, &record.results.interrupted, record.history.is_empty()) {
-        (_, _, true) => "No operation was recorded, so there was nothing to judge.",
-        (_, Some(_), _) => {
-            "No anomaly was found in what was recorded before the run was cut short."
-        }
+        (_, _, true) => "No operation was recorded, so nothing was checked.",
+        (_, Some(_), _) => "No anomaly was found before the run was interrupted.",
         (Verdict::Valid, None, _) => "No anomaly was found.",
         (Verdict::Unknown, None, _) => {
-            "No anomaly was found, but that does not prove correctness: the banner says what is missing."
+            "No anomaly was found, but that does not prove correctness: the banner gives the reason."
         }
         (Verdict::Invalid, None, _) => {
             "The verdict is invalid, but no anomaly was recorded with it."
@@ -63,18 +64,27 @@ fn nothing(record: &Record<'_>) -> &'static str {
 
 /// Anomalies by name, in order of first appearance. Cards are distributed so that a frequent name
 /// leaves room for a rare one.
-fn groups<'r>(record: &Record<'r>) -> Vec<Group<'r>> {
-    let mut groups: Vec<Group<'r>> = Vec::new();
+fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
+    let mut groups: Vec<AnomalyGroup<'r>> = Vec::new();
+    let counts = AnomalyCount::by_name(record.results);
     let all =
         record.results.findings.iter().flat_map(|f| f.anomalies.iter().map(|a| (&f.checker, a)));
     for (i, (checker, anomaly)) in all.enumerate() {
-        let found = Found { number: i + 1, checker, anomaly };
+        let found = NumberedAnomaly { number: i + 1, checker, anomaly };
         match groups.iter_mut().find(|group| *group.name == anomaly.name) {
             Some(group) => group.found.push(found),
-            None => groups.push(Group { name: &anomaly.name, found: vec![found], cards: 0 }),
+            None => {
+                let count = counts.get(&*anomaly.name).copied().unwrap_or_default();
+                groups.push(AnomalyGroup {
+                    name: &anomaly.name,
+                    found: vec![found],
+                    count,
+                    cards: 0,
+                });
+            }
         }
     }
-    let mut left = MOST;
+    let mut left = MAX_CARDS;
     for round in 0.. {
         let before = left;
         for group in groups.iter_mut().filter(|g| g.cards == round && g.found.len() > round) {
@@ -91,19 +101,20 @@ fn groups<'r>(record: &Record<'r>) -> Vec<Group<'r>> {
 }
 
 /// The number of anomalies of each name, with links.
-fn index(record: &Record<'_>, groups: &[Group<'_>]) -> Markup {
+fn index(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
     html! {
         ul .index {
-            @for group in groups.iter().take(MOST_LINES) {
+            @for group in groups.iter().take(MAX_LINES) {
                 li {
                     @match group.found.as_slice() {
                         [first] => {
                             (to_card(record, first, group.cards > 0, &inert::clip(group.name, 60)))
                             (on(first.anomaly))
+                            @if group.count.is_partial() { " (" (group.count) ")" }
                         }
                         many => {
                             (to_card(record, &many[0], group.cards > 0, &inert::clip(group.name, 60)))
-                            " × " (many.len()) ": "
+                            " × " (group.count) ": "
                             @let distinct = keys_differ(many);
                             @for (i, found) in many.iter().take(8).enumerate() {
                                 @if i > 0 { ", " }
@@ -119,7 +130,12 @@ fn index(record: &Record<'_>, groups: &[Group<'_>]) -> Markup {
 }
 
 /// A link to the card; without one, to the anomaly's first operation in the timeline.
-fn to_card(record: &Record<'_>, found: &Found<'_>, has_card: bool, words: &str) -> Markup {
+fn to_card(
+    record: &Record<'_>,
+    found: &NumberedAnomaly<'_>,
+    has_card: bool,
+    words: &str,
+) -> Markup {
     match found.anomaly.ops.first() {
         _ if has_card => html! { a href={ "#anomaly-" (found.number) } { (words) } },
         Some(op) => link::op(record, *op, words),
@@ -128,29 +144,29 @@ fn to_card(record: &Record<'_>, found: &Found<'_>, has_card: bool, words: &str) 
 }
 
 /// Whether keys distinguish the anomalies.
-fn keys_differ(found: &[Found<'_>]) -> bool {
+fn keys_differ(found: &[NumberedAnomaly<'_>]) -> bool {
     let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect();
     keys.len() == found.len()
 }
 
 /// A short identification of an anomaly: its key if that is unique, else its first operation.
-fn subject(found: &Found<'_>, distinct: bool) -> String {
+fn subject(found: &NumberedAnomaly<'_>, distinct: bool) -> String {
     match (&found.anomaly.key, found.anomaly.ops.first()) {
         (Some(key), _) if distinct => inert::clip(key, 40),
         (_, Some(op)) => op.to_string(),
-        (_, None) => format!("no. {}", found.number),
+        (_, None) => format!("anomaly {}", found.number),
     }
 }
 
 fn on(anomaly: &Anomaly) -> Markup {
     html! {
-        @if let Some(key) = &anomaly.key { " on " code { (inert::clip(key, 80)) } }
+        @if let Some(key) = &anomaly.key { " on key " code { (inert::clip(key, 80)) } }
     }
 }
 
-fn cards(record: &Record<'_>, group: &Group<'_>) -> Markup {
+fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Markup {
     let shown = &group.found[..group.cards];
-    let (open, folded) = shown.split_at(group.cards.min(OPEN));
+    let (open, folded) = shown.split_at(group.cards.min(EXPANDED_CARDS));
     html! {
         @for found in open { (card::render(record, found)) }
         @if !folded.is_empty() {
@@ -163,24 +179,24 @@ fn cards(record: &Record<'_>, group: &Group<'_>) -> Markup {
 }
 
 /// A line for each anomaly without a card.
-fn others(record: &Record<'_>, groups: &[Group<'_>]) -> Markup {
-    let rest: Vec<&Found<'_>> = groups.iter().flat_map(|g| &g.found[g.cards..]).collect();
+fn others(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
+    let rest: Vec<&NumberedAnomaly<'_>> = groups.iter().flat_map(|g| &g.found[g.cards..]).collect();
     if rest.is_empty() {
         return html! {};
     }
     html! {
         details .more {
-            summary { (rest.len()) " more anomalies in a line each" }
+            summary { (rest.len()) " more anomalies, one per line" }
             ol .explain {
-                @for found in rest.iter().take(MOST_LINES) {
+                @for found in rest.iter().take(MAX_LINES) {
                     li {
                         b { (inert::clip(&found.anomaly.name, 60)) } (on(found.anomaly)) ": "
                         (link::prose(record, &inert::clip(&found.anomaly.because, 400)))
                     }
                 }
             }
-            @if rest.len() > MOST_LINES {
-                p .warning { (rest.len() - MOST_LINES) " more anomalies are in the results and not shown here." }
+            @if rest.len() > MAX_LINES {
+                p .warning { (rest.len() - MAX_LINES) " more anomalies are listed only in results.json." }
             }
         }
     }

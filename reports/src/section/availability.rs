@@ -2,34 +2,36 @@
 
 use maud::{Markup, html};
 
-use crate::availability::{Access, Availability, Group, Measured, duration, measure};
+use crate::availability::{
+    AccessStats, Availability, ClientGroup, FaultAvailability, duration, measure,
+};
 use crate::label::{number, percent};
 use crate::section::scroller;
 use crate::{Record, inert, link};
 
 /// The maximum number of faults that are described one by one.
-const MOST: usize = 100;
+const MAX_FAULTS: usize = 100;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let measured = measure(record)?;
-    let dated = |group: &Group| group.reads.dated > 0;
-    let ages = measured.undisturbed.iter().any(dated)
+    let dated = |group: &ClientGroup| group.reads.dated > 0;
+    let ages = measured.fault_free.iter().any(dated)
         || measured.kinds.values().any(|kind| dated(&kind.affected) || dated(&kind.others));
     Some(html! {
         p .none {
-            "Measured at the clients. Each belongs to the node that it sends its operations to first, even if it \
-             then tries others. A pause is a time in which clients waited and none got an answer."
+            "Measured at the clients. A client counts for the node that it contacts first, even if it then \
+             tries others. A pause is a period in which clients waited and none got an answer."
             @if ages { " A value is 3 s old if an acknowledged write had replaced it 3 s before the read began." }
         }
         details {
-            summary { "All faults of a kind together" }
+            summary { "Totals by kind of fault" }
             (scroller("Availability by kind of fault", &kinds(&measured)))
         }
         ol .served {
-            @for fault in measured.faults.iter().take(MOST) { (one(record, fault)) }
+            @for fault in measured.faults.iter().take(MAX_FAULTS) { (one(record, fault)) }
         }
-        @if measured.faults.len() > MOST {
-            p .none { (measured.faults.len() - MOST) " more faults are only counted together." }
+        @if measured.faults.len() > MAX_FAULTS {
+            p .none { (measured.faults.len() - MAX_FAULTS) " more faults are included only in the totals." }
         }
     })
 }
@@ -49,7 +51,7 @@ fn kinds(measured: &Availability) -> Markup {
         table {
             (head(&html! { th { "active fault" } th { "clients of" } }))
             tbody {
-                @if let Some(group) = &measured.undisturbed {
+                @if let Some(group) = &measured.fault_free {
                     tr { th scope="row" { "none" } td { "all nodes" } (cells(group)) }
                 }
                 @for (name, kind) in &measured.kinds {
@@ -65,7 +67,7 @@ fn kinds(measured: &Availability) -> Markup {
     }
 }
 
-fn one(record: &Record<'_>, fault: &Measured) -> Markup {
+fn one(record: &Record<'_>, fault: &FaultAvailability) -> Markup {
     let window = &fault.window;
     let table = html! {
         table {
@@ -86,20 +88,20 @@ fn one(record: &Record<'_>, fault: &Measured) -> Markup {
     }
 }
 
-fn cells(group: &Group) -> Markup {
-    let share = |access: &Access| match access.total() {
+fn cells(group: &ClientGroup) -> Markup {
+    let share = |access: &AccessStats| match access.total() {
         0 => html! { "–" },
         total => html! { (percent(access.answered, total)) small { " of " (number(total)) } },
     };
-    let time = |access: &Access| match access.median {
+    let time = |access: &AccessStats| match access.median {
         Some(median) => duration(median),
         None => "–".to_owned(),
     };
-    let pause = |access: &Access| match access.total() {
+    let pause = |access: &AccessStats| match access.total() {
         0 => "–".to_owned(),
         _ => duration(access.pause),
     };
-    let Group { reads, writes } = group;
+    let ClientGroup { reads, writes } = group;
     html! {
         td .num { (share(reads)) } td .num { (time(reads)) } td .num { (pause(reads)) }
         td .num {

@@ -6,54 +6,57 @@ use danso_vocab::results::FaultReport;
 use danso_vocab::{Results, Verdict, warning};
 use maud::{Markup, html};
 
-use crate::counts::figures;
+use crate::anomaly_count::AnomalyCount;
+use crate::counts::op_stats;
 use crate::label::{number, percent};
 use crate::{Record, inert, link};
 
 /// The maximum number of warnings that are shown.
-const MOST_WARNINGS: usize = 10;
+const MAX_WARNINGS: usize = 10;
 
 /// The state in the banner: the verdict, unless the run was interrupted too early for a meaningful
 /// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum BannerState {
     Valid,
     Invalid,
     Unknown,
     Interrupted,
 }
 
-impl State {
+impl BannerState {
     /// A violation counts even if the run did not end; any other verdict of an interrupted run is
     /// incomplete.
-    pub(crate) fn from_results(results: &Results) -> State {
+    pub(crate) fn from_results(results: &Results) -> BannerState {
         match (results.verdict, &results.interrupted) {
-            (Verdict::Invalid, _) => State::Invalid,
-            (_, Some(_)) => State::Interrupted,
-            (Verdict::Unknown, None) => State::Unknown,
-            (Verdict::Valid, None) => State::Valid,
+            (Verdict::Invalid, _) => BannerState::Invalid,
+            (_, Some(_)) => BannerState::Interrupted,
+            (Verdict::Unknown, None) => BannerState::Unknown,
+            (Verdict::Valid, None) => BannerState::Valid,
         }
     }
 
     pub(crate) fn word(self) -> &'static str {
         match self {
-            State::Valid => "valid",
-            State::Invalid => "invalid",
-            State::Unknown => "unknown",
-            State::Interrupted => "interrupted",
+            BannerState::Valid => "valid",
+            BannerState::Invalid => "invalid",
+            BannerState::Unknown => "unknown",
+            BannerState::Interrupted => "interrupted",
         }
     }
 
     /// Outline and symbol: the state is recognizable without its colour.
     fn shapes(self) -> (&'static str, &'static str) {
         match self {
-            State::Valid => ("M24 2a22 22 0 1 0 0 44a22 22 0 0 0 0-44z", "M14 25l7 7 13-15"),
-            State::Invalid => ("M15 2h18l13 13v18L33 46H15L2 33V15z", "M16 16l16 16M32 16L16 32"),
-            State::Unknown => (
+            BannerState::Valid => ("M24 2a22 22 0 1 0 0 44a22 22 0 0 0 0-44z", "M14 25l7 7 13-15"),
+            BannerState::Invalid => {
+                ("M15 2h18l13 13v18L33 46H15L2 33V15z", "M16 16l16 16M32 16L16 32")
+            }
+            BannerState::Unknown => (
                 "M24 1l23 23-23 23L1 24z",
                 "M18 19.5a6 6 0 1 1 8.5 5.4q-2.5 1.2-2.5 4.1M24 34.4v.2",
             ),
-            State::Interrupted => (
+            BannerState::Interrupted => (
                 "M8 3h32a5 5 0 0 1 5 5v32a5 5 0 0 1-5 5H8a5 5 0 0 1-5-5V8a5 5 0 0 1 5-5z",
                 "M18 15v18M30 15v18",
             ),
@@ -62,10 +65,10 @@ impl State {
 
     fn colour(self) -> &'static str {
         match self {
-            State::Valid => "067652",
-            State::Invalid => "c92a2a",
-            State::Unknown => "b35900",
-            State::Interrupted => "495f77",
+            BannerState::Valid => "067652",
+            BannerState::Invalid => "c92a2a",
+            BannerState::Unknown => "b35900",
+            BannerState::Interrupted => "495f77",
         }
     }
 
@@ -94,7 +97,7 @@ impl State {
 /// The head of the page.
 pub(crate) fn render(record: &Record<'_>) -> Markup {
     let results = record.results;
-    let state = State::from_results(results);
+    let state = BannerState::from_results(results);
     html! {
         header .banner.(state.word()) {
             div .verdict {
@@ -107,7 +110,7 @@ pub(crate) fn render(record: &Record<'_>) -> Markup {
                     }
                     p .reason { (link::prose(record, &reason(results, state))) }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
-                    @for warning in warning::all(record.history).iter().take(MOST_WARNINGS) {
+                    @for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
                         p .warning { "Warning: " (inert::clip(warning, 1200)) }
                     }
                     @if let Some((met, words)) = expected(record) {
@@ -137,11 +140,13 @@ pub(crate) fn render(record: &Record<'_>) -> Markup {
     }
 }
 
-fn reason(results: &Results, state: State) -> String {
+fn reason(results: &Results, state: BannerState) -> String {
     match (&results.interrupted, state) {
-        (Some(why), State::Interrupted) if why.is_empty() => "The run was cut short.".to_owned(),
-        (Some(why), State::Interrupted) => {
-            format!("The run was cut short: {}", inert::clip(why, 600))
+        (Some(why), BannerState::Interrupted) if why.is_empty() => {
+            "The run was interrupted.".to_owned()
+        }
+        (Some(why), BannerState::Interrupted) => {
+            format!("The run was interrupted: {}", inert::clip(why, 600))
         }
         _ if results.reason.is_empty() => "No reason was recorded.".to_owned(),
         _ => inert::clip(&results.reason, 1200),
@@ -149,31 +154,31 @@ fn reason(results: &Results, state: State) -> String {
 }
 
 /// Information that prevents a misreading of the verdict.
-fn note(record: &Record<'_>, state: State) -> Option<String> {
+fn note(record: &Record<'_>, state: BannerState) -> Option<String> {
     let results = record.results;
-    if state == State::Interrupted {
-        let judged = format!("What was recorded until then is judged {}", results.verdict);
+    if state == BannerState::Interrupted {
+        let judged = format!("The history up to that point is {}", results.verdict);
         return Some(match results.reason.is_empty() {
             true => format!("{judged}."),
             false => format!("{judged}: {}", inert::clip(&results.reason, 600)),
         });
     }
     if let Some(why) = &results.interrupted {
-        return Some(format!("The run was cut short as well: {}", inert::clip(why, 600)));
+        return Some(format!("The run was also interrupted: {}", inert::clip(why, 600)));
     }
     None
 }
 
 /// The reason for an unknown verdict: no operations, too few, or undecided.
-fn qualifier(record: &Record<'_>, state: State) -> Option<&'static str> {
-    if state != State::Unknown {
+fn qualifier(record: &Record<'_>, state: BannerState) -> Option<&'static str> {
+    if state != BannerState::Unknown {
         return None;
     }
     let undecided = record.results.findings.iter().filter(|f| f.verdict == Verdict::Unknown);
     Some(match undecided.map(|f| &*f.checker).collect::<Vec<_>>().as_slice() {
         _ if record.history.is_empty() => "nothing was tested",
         ["coverage"] => "too little was tested",
-        _ => "it could not be decided",
+        _ => "the history could not be decided",
     })
 }
 
@@ -181,9 +186,9 @@ fn qualifier(record: &Record<'_>, state: State) -> Option<&'static str> {
 /// comparison; without that record only the verdict is compared.
 fn expected(record: &Record<'_>) -> Option<(bool, String)> {
     let expect = &record.plan?.expect;
-    if let Some(said) = record.results.environment.get("expected") {
-        let met = !said.starts_with("not met");
-        return Some((met, format!("Expected {}", inert::clip(said, 300))));
+    if let Some(recorded) = record.results.environment.get("expected") {
+        let met = !recorded.starts_with("not met");
+        return Some((met, format!("Expected {}", inert::clip(recorded, 300))));
     }
     let anomalies = expect.anomalies.join(" or ");
     let with = match anomalies.as_str() {
@@ -198,7 +203,7 @@ fn expected(record: &Record<'_>) -> Option<(bool, String)> {
 /// The facts: name, value, and a small additional text.
 fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     let mut facts = Vec::new();
-    let (_, all) = figures(record);
+    let (_, all) = op_stats(record);
     let total = all.counts.total();
     let share = match total {
         0 => String::new(),
@@ -216,21 +221,21 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), String::new()));
     let faults = &record.results.faults;
     let unchecked = faults.iter().filter(|fault| record.is_unchecked(fault)).count();
-    let bit = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked;
+    let effective = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked;
     let seen = match faults.len() {
         0 => String::new(),
         _ if unchecked > 0 => {
-            format!(" {}, {bit} took effect, {unchecked} not checked", kinds(faults))
+            format!(" {}, {effective} took effect, {unchecked} not checked", kinds(faults))
         }
-        n if n == bit => format!(" {}, all took effect", kinds(faults)),
-        _ => format!(" {}, {bit} took effect", kinds(faults)),
+        n if n == effective => format!(" {}, all took effect", kinds(faults)),
+        _ => format!(" {}, {effective} took effect", kinds(faults)),
     };
     if record.plan.is_some() || !faults.is_empty() {
         facts.push(("Faults", number(faults.len() as u64), seen));
     }
-    let anomalies: usize = record.results.findings.iter().map(|f| f.anomalies.len()).sum();
-    if anomalies > 0 {
-        facts.push(("Anomalies", number(anomalies as u64), String::new()));
+    let anomalies = AnomalyCount::from_results(record.results);
+    if anomalies.shown > 0 {
+        facts.push(("Anomalies", number(anomalies.shown), anomalies.suffix()));
     }
     if let Some(seed) = record.results.seed.or(record.plan.map(|plan| plan.seed)) {
         facts.push(("Seed", seed.to_string(), String::new()));
@@ -255,15 +260,15 @@ mod tests {
     #[test]
     fn a_violation_outlives_an_interruption() {
         let of = |verdict, interrupted: Option<&str>| {
-            State::from_results(&Results {
+            BannerState::from_results(&Results {
                 verdict,
                 interrupted: interrupted.map(str::to_owned),
                 ..Results::default()
             })
         };
-        assert_eq!(of(Verdict::Invalid, Some("^C")), State::Invalid);
-        assert_eq!(of(Verdict::Valid, Some("^C")), State::Interrupted);
-        assert_eq!(of(Verdict::Unknown, None), State::Unknown);
-        assert!(!State::Valid.favicon().contains(['<', '"', '#']));
+        assert_eq!(of(Verdict::Invalid, Some("^C")), BannerState::Invalid);
+        assert_eq!(of(Verdict::Valid, Some("^C")), BannerState::Interrupted);
+        assert_eq!(of(Verdict::Unknown, None), BannerState::Unknown);
+        assert!(!BannerState::Valid.favicon().contains(['<', '"', '#']));
     }
 }

@@ -10,13 +10,13 @@ use crate::{Record, inert};
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let findings = &record.results.findings;
     if findings.is_empty() {
-        return Some(html! { p .none { "No checker looked at this history." } });
+        return Some(html! { p .none { "No checker ran on this history." } });
     }
     Some(scroller(
         "Checkers",
         &html! {
             table {
-                thead { tr { th { "checker" } th { "verdict" } th { "reason" } th { "work done" } } }
+                thead { tr { th { "checker" } th { "verdict" } th { "reason" } th { "statistics" } } }
                 tbody {
                     @for finding in findings {
                         tr {

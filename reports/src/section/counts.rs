@@ -5,16 +5,16 @@ use std::time::Duration;
 use danso_vocab::time::human;
 use maud::{Markup, html};
 
-use crate::counts::{Figures, QUANTILES, figures, reasons};
+use crate::counts::{OpStats, QUANTILES, op_stats, reasons};
 use crate::label::{number, percent};
 use crate::section::scroller;
 use crate::{Record, inert};
 
 /// The maximum number of reasons; further ones are summarized.
-const MOST: usize = 12;
+const MAX_REASONS: usize = 12;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let (by_f, mut all) = figures(record);
+    let (by_f, mut all) = op_stats(record);
     all.add_latencies(by_f.values());
     if all.counts.total() == 0 {
         return None;
@@ -25,7 +25,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                 th { "operation" } th .num { "all" }
                 th .num { span .key.ok {} "ok" } th .num { span .key.fail {} "fail" } th .num { span .key.info {} "info" }
                 th { "outcomes" }
-                th .num { "median" } th .num { "95 %" } th .num { "99 %" } th .num { "slowest" }
+                th .num { "median" } th .num { "p95" } th .num { "p99" } th .num { "max" }
             } }
             tbody { @for (f, figures) in &by_f { (row(&inert::clip(f, 60), figures)) } }
             @if by_f.len() > 1 { tfoot { (row("all", &all)) } }
@@ -33,12 +33,12 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     };
     Some(html! {
         (scroller("Operations by name and outcome", &table))
-        p .none { "Waiting times are those of operations that ended ok." }
-        (why_not(record))
+        p .none { "Latencies are those of successful operations." }
+        (errors(record))
     })
 }
 
-fn row(name: &str, figures: &Figures) -> Markup {
+fn row(name: &str, figures: &OpStats) -> Markup {
     let counts = figures.counts;
     let total = counts.total();
     let time = |d: Option<Duration>| d.map_or("–".to_owned(), human);
@@ -58,7 +58,7 @@ fn row(name: &str, figures: &Figures) -> Markup {
 }
 
 /// The outcomes as parts of a bar; every existing part is wide enough to be visible.
-fn bar(figures: &Figures) -> Markup {
+fn bar(figures: &OpStats) -> Markup {
     let counts = figures.counts;
     let total = counts.total().max(1) as f64;
     let parts = [("ok", counts.ok), ("fail", counts.fail), ("info", counts.info)];
@@ -76,17 +76,17 @@ fn bar(figures: &Figures) -> Markup {
     }
 }
 
-fn why_not(record: &Record<'_>) -> Markup {
+fn errors(record: &Record<'_>) -> Markup {
     let reasons = reasons(record);
     if reasons.is_empty() {
         return html! {};
     }
-    let rest: u64 = reasons.iter().skip(MOST).map(|(_, _, n)| n).sum();
+    let rest: u64 = reasons.iter().skip(MAX_REASONS).map(|(_, _, n)| n).sum();
     let table = html! {
         table {
-            thead { tr { th .num { "ops" } th { "outcome" } th { "reason given" } } }
+            thead { tr { th .num { "operations" } th { "outcome" } th { "error" } } }
             tbody {
-                @for (status, reason, n) in reasons.iter().take(MOST) {
+                @for (status, reason, n) in reasons.iter().take(MAX_REASONS) {
                     @let status = status.to_string();
                     tr {
                         td .num { (number(*n)) }
@@ -97,8 +97,8 @@ fn why_not(record: &Record<'_>) -> Markup {
             }
         }
         @if rest > 0 {
-            p .none { (number(rest)) " more ops gave " (reasons.len() - MOST) " other reasons." }
+            p .none { (number(rest)) " more operations had " (reasons.len() - MAX_REASONS) " other errors." }
         }
     };
-    html! { h3 { "Why operations did not succeed" } (scroller("Reasons", &table)) }
+    html! { h3 { "Errors" } (scroller("Errors", &table)) }
 }

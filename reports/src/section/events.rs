@@ -8,9 +8,9 @@ use crate::windows::nodes;
 use crate::{Record, inert};
 
 /// The maximum number of rows; the history has all events.
-const MOST: usize = 500;
+const MAX_EVENTS: usize = 500;
 /// The number of rows above which the list is folded.
-const FOLD: usize = 30;
+const MAX_EXPANDED_EVENTS: usize = 30;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     // Clock readings are shown as a plot, not in this list.
@@ -23,7 +23,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         table {
             thead { tr { th .num { "index" } th .num { "time" } th { "event" } th { "fault" } th { "nodes" } th { "details" } } }
             tbody {
-                @for (index, time, note) in events().take(MOST) {
+                @for (index, time, note) in events().take(MAX_EVENTS) {
                     tr {
                         td .num { (index) }
                         td .num { (time) }
@@ -35,11 +35,11 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                 }
             }
         }
-        @if total > MOST { p .none { "… and " (total - MOST) " more in the history." } }
+        @if total > MAX_EVENTS { p .none { "… and " (total - MAX_EVENTS) " more in the history." } }
     };
     let table = scroller("Events", &table);
     Some(match total {
-        0..=FOLD => table,
+        0..=MAX_EXPANDED_EVENTS => table,
         _ => html! { details { summary { "All " (total) " events" } (table) } },
     })
 }

@@ -13,7 +13,7 @@ use crate::windows::{all, nodes};
 use crate::{Record, inert, link};
 
 /// The maximum number of rows; the results have all faults.
-const MOST: usize = 300;
+const MAX_FAULTS: usize = 300;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let faults = &record.results.faults;
@@ -23,10 +23,10 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let table = html! {
         table {
             thead { tr {
-                th { "fault" } th { "kind" } th { "nodes" } th .num { "from" } th .num { "to" }
-                th .num { "lasted" } th { "effect?" } th { "how" } th { "effect observed" }
+                th { "fault" } th { "kind" } th { "nodes" } th .num { "start" } th .num { "end" }
+                th .num { "duration" } th { "took effect" } th { "arguments" } th { "observed effect" }
             } }
-            tbody { @for fault in faults.iter().take(MOST) { (row(record, fault)) } }
+            tbody { @for fault in faults.iter().take(MAX_FAULTS) { (row(record, fault)) } }
         }
     };
     let without = faults.iter().filter(|f| !f.took_effect()).count();
@@ -34,12 +34,12 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         (summary(faults))
         @if without > 0 {
             p .warning {
-                (without) " of " (faults.len()) " faults could not be shown to have had an effect."
+                (without) " of " (faults.len()) " faults had no observed effect."
             }
         }
         (scroller("Faults", &table))
-        @if faults.len() > MOST {
-            p .none { (faults.len() - MOST) " more faults are in the results and not shown here." }
+        @if faults.len() > MAX_FAULTS {
+            p .none { (faults.len() - MAX_FAULTS) " more faults are listed only in results.json." }
         }
     })
 }
@@ -48,15 +48,15 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 fn summary(faults: &[FaultReport]) -> Markup {
     let mut kinds: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for fault in faults {
-        let (all, bit) = kinds.entry(&fault.kind).or_default();
+        let (all, effective) = kinds.entry(&fault.kind).or_default();
         *all += 1;
-        *bit += usize::from(fault.took_effect());
+        *effective += usize::from(fault.took_effect());
     }
     html! {
         @if faults.len() > 3 {
             ul .kinds {
-                @for (kind, (all, bit)) in kinds.iter().take(40) {
-                    li { b { (inert::clip(kind, 40)) } " × " (all) @if bit < all { ", " (bit) " took effect" } }
+                @for (kind, (all, effective)) in kinds.iter().take(40) {
+                    li { b { (inert::clip(kind, 40)) } " × " (all) @if effective < all { ", " (effective) " took effect" } }
                 }
             }
         }
@@ -83,10 +83,10 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
             td .num { (lasted.unwrap_or_else(|| "–".to_owned())) }
             td {
                 @if record.is_unchecked(fault) { span .badge.unknown { span aria-hidden="true" { "? " } "not checked" } }
-                @else if fault.took_effect() { span .badge.bit { span aria-hidden="true" { "✓ " } "yes" } }
-                @else { span .badge.unknown { span aria-hidden="true" { "? " } "none seen" } }
+                @else if fault.took_effect() { span .badge.effective { span aria-hidden="true" { "✓ " } "yes" } }
+                @else { span .badge.unknown { span aria-hidden="true" { "? " } "not observed" } }
             }
-            td .how { @if let Some(how) = how(record, fault) { (how) } }
+            td .how { @if let Some(how) = fault_arguments(record, fault) { (how) } }
             td .prose { (inert::clip(&fault.effect, 400)) }
         }
     }
@@ -94,7 +94,7 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
 
 /// The arguments of a fault from the plan, as text; choices made only at injection come from the
 /// notes in the history.
-fn how(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
+fn fault_arguments(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
     let planned = record
         .plan
         .and_then(|plan| plan.schedule.injections.iter().find(|i| i.id == fault.id))
@@ -107,9 +107,9 @@ fn how(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
     };
     let role = planned.and_then(|f| f.nodes.word().map(|_| f.nodes.to_string()));
     let args = planned.map(|f| &f.args).filter(|args| !args.is_nil()).or_else(noted);
-    let said: Vec<String> = role.into_iter().chain(args.map(arguments)).collect();
-    let said = said.join("; ");
-    (!said.is_empty()).then(|| inert::clip(said, 240))
+    let parts: Vec<String> = role.into_iter().chain(args.map(arguments)).collect();
+    let parts = parts.join("; ");
+    (!parts.is_empty()).then(|| inert::clip(parts, 240))
 }
 
 /// `mode drop, shape majority, cut n1→n2 n2→n1`.
@@ -146,7 +146,7 @@ fn unreported(record: &Record<'_>) -> Option<Markup> {
     }
     let table = html! {
         table {
-            thead { tr { th { "fault" } th { "nodes" } th .num { "from" } th .num { "to" } } }
+            thead { tr { th { "fault" } th { "nodes" } th .num { "start" } th .num { "end" } } }
             tbody {
                 @for window in &windows {
                     tr {
@@ -160,7 +160,7 @@ fn unreported(record: &Record<'_>) -> Option<Markup> {
         }
     };
     Some(html! {
-        p .none { "As the history tells it; what these faults did was not reported." }
+        p .none { "These faults come from the history; their effects were not recorded." }
         (scroller("Faults", &table))
     })
 }

@@ -11,13 +11,13 @@ use danso_vocab::time::human;
 use danso_vocab::{NodeId, Note, Time, Value};
 use maud::{Markup, html};
 
-use crate::explorer::lanes::{self, Lane, State};
+use crate::explorer::lanes::{self, Lane, NodeState};
 use crate::label::{number, percent};
 use crate::section::scroller;
 use crate::{Record, inert, link, windows};
 
 /// The maximum number of lines about one node; the events have all.
-const MOST: usize = 40;
+const MAX_EVENTS: usize = 40;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let nodes = nodes(record);
@@ -36,7 +36,7 @@ struct Node<'r> {
     id: NodeId,
     lane: Lane,
     notes: Vec<(Time, &'r Note)>,
-    asked: Counts,
+    requests: Counts,
 }
 
 fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
@@ -52,20 +52,20 @@ fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
             }
         }
     }
-    let mut asked: BTreeMap<NodeId, Counts> = BTreeMap::new();
+    let mut requests: BTreeMap<NodeId, Counts> = BTreeMap::new();
     for op in record.history.ops() {
         if let Some(id) = op.node() {
-            asked.entry(id).or_default().add(op.status());
+            requests.entry(id).or_default().add(op.status());
         }
     }
     let mut lanes = lanes::lanes(record, &windows::all(record));
-    ids.extend(asked.keys().chain(lanes.keys()));
+    ids.extend(requests.keys().chain(lanes.keys()));
     ids.extend(record.logs.iter().map(|log| log.node));
     let node = |id| Node {
         id,
         lane: lanes.remove(&id).unwrap_or_default(),
         notes: notes.remove(&id).unwrap_or_default(),
-        asked: asked.remove(&id).unwrap_or_default(),
+        requests: requests.remove(&id).unwrap_or_default(),
     };
     ids.into_iter().map(node).collect()
 }
@@ -76,7 +76,7 @@ impl Node<'_> {
     }
 
     /// The total time in a state.
-    fn spent(&self, wanted: State) -> Duration {
+    fn spent(&self, wanted: NodeState) -> Duration {
         let of = self.lane.states.iter().filter(|(_, _, state)| *state == wanted);
         of.map(|(from, to, _)| *to - *from).sum()
     }
@@ -85,14 +85,14 @@ impl Node<'_> {
         self.lane.leads.iter().map(|(from, to)| *to - *from).sum()
     }
 
-    fn last(&self) -> Option<State> {
+    fn last(&self) -> Option<NodeState> {
         self.lane.states.last().map(|(_, _, state)| *state)
     }
 }
 
 fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
     let led = nodes.iter().any(|node| !node.lane.leads.is_empty());
-    let asked = nodes.iter().any(|node| node.asked.total() > 0);
+    let requests = nodes.iter().any(|node| node.requests.total() > 0);
     // The time before a node's first start does not count as downtime.
     let share = |node: &Node<'_>, part: Duration| {
         let from = node.lane.states.first().map_or(Time::ZERO, |(from, ..)| *from);
@@ -104,26 +104,26 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
         &html! {
             table {
                 thead { tr {
-                    th { "node" } th { "at the end" } th .num { "up" } th .num { "down" } th .num { "paused" }
+                    th { "node" } th { "final state" } th .num { "up" } th .num { "down" } th .num { "paused" }
                     th .num { "restarts" } th .num { "crashes" }
-                    @if led { th .num { "led" } }
-                    @if asked { th .num { "asked" } th .num { "ok" } th .num { "fail" } th .num { "info" } }
+                    @if led { th .num { "leader" } }
+                    @if requests { th .num { "operations" } th .num { "ok" } th .num { "fail" } th .num { "info" } }
                 } }
                 tbody {
                     @for node in nodes {
                         tr {
                             th scope="row" { (node.id) }
                             td { (status(node.last())) }
-                            td .num { @if !node.lane.states.is_empty() { (share(node, node.spent(State::Up))) } }
-                            td .num { (spell(node.spent(State::Down) + node.spent(State::Crashed))) }
-                            td .num { (spell(node.spent(State::Paused))) }
+                            td .num { @if !node.lane.states.is_empty() { (share(node, node.spent(NodeState::Up))) } }
+                            td .num { (duration_cell(node.spent(NodeState::Down) + node.spent(NodeState::Crashed))) }
+                            td .num { (duration_cell(node.spent(NodeState::Paused))) }
                             td .num { (node.count(note::NODE_UP).saturating_sub(1)) }
                             td .num { (node.count(note::NODE_CRASHED)) }
                             @if led { td .num { (share(node, node.led())) } }
-                            @if asked {
-                                td .num { (number(node.asked.total())) }
-                                @for n in [node.asked.ok, node.asked.fail, node.asked.info] {
-                                    td .num { (percent(n, node.asked.total())) }
+                            @if requests {
+                                td .num { (number(node.requests.total())) }
+                                @for n in [node.requests.ok, node.requests.fail, node.requests.info] {
+                                    td .num { (percent(n, node.requests.total())) }
                                 }
                             }
                         }
@@ -134,21 +134,21 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
     )
 }
 
-fn spell(time: Duration) -> String {
+fn duration_cell(time: Duration) -> String {
     if time.is_zero() { "–".to_owned() } else { human(time) }
 }
 
-fn status(state: Option<State>) -> Markup {
+fn status(state: Option<NodeState>) -> Markup {
     let (class, sign) = match state {
-        Some(State::Up) => ("valid", "▲"),
-        Some(State::Down) => ("unknown", "▼"),
-        Some(State::Crashed) => ("invalid", "✗"),
-        Some(State::Paused) => ("interrupted", "‖"),
+        Some(NodeState::Up) => ("valid", "▲"),
+        Some(NodeState::Down) => ("unknown", "▼"),
+        Some(NodeState::Crashed) => ("invalid", "✗"),
+        Some(NodeState::Paused) => ("interrupted", "‖"),
         None => return html! { "not recorded" },
     };
     html! {
         span .badge.(class) {
-            span aria-hidden="true" { (sign) " " } (state.map_or("", State::word))
+            span aria-hidden="true" { (sign) " " } (state.map_or("", NodeState::word))
         }
     }
 }
@@ -160,13 +160,13 @@ fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
     html! {
         article .node aria-label={ "Node " (id) } {
             h3 { (id) @if crashes > 0 { span .badge.invalid { span aria-hidden="true" { "✗ " } "crashed" @if crashes > 1 { " " (crashes) "×" } } } }
-            @if notes.is_empty() { p .none { "Nothing was recorded of it." } }
+            @if notes.is_empty() { p .none { "No events were recorded." } }
             ol .story {
-                @for (time, note) in notes.iter().take(MOST) {
+                @for (time, note) in notes.iter().take(MAX_EVENTS) {
                     (line(record, *time, note, &mut ever_up))
                 }
             }
-            @if notes.len() > MOST { p .none { "… and " (notes.len() - MOST) " more events." } }
+            @if notes.len() > MAX_EVENTS { p .none { "… and " (notes.len() - MAX_EVENTS) " more events." } }
         }
     }
 }
@@ -174,14 +174,14 @@ fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
 fn line(record: &Record<'_>, time: Time, what: &Note, ever_up: &mut bool) -> Markup {
     let crashed = what.f == note::NODE_CRASHED;
     let words = match &*what.f {
-        note::NODE_UP if *ever_up => "up again".to_owned(),
+        note::NODE_UP if *ever_up => "restarted".to_owned(),
         note::NODE_UP => "up".to_owned(),
         note::NODE_DOWN => match what.value.str() {
             Some(how) => format!("down: {}", inert::clip(how, 200)),
             None => "down".to_owned(),
         },
         note::NODE_PAUSED => "paused".to_owned(),
-        note::NODE_RESUMED => "goes on".to_owned(),
+        note::NODE_RESUMED => "resumed".to_owned(),
         note::NODE_CRASHED => match what.value.get("status") {
             Some(Value::Str(status)) => format!("crashed: {}", inert::clip(status, 200)),
             Some(status) => format!("crashed: {}", inert::clip(status, 200)),

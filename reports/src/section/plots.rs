@@ -12,9 +12,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         return None;
     }
     let Some(backdrop) = Backdrop::new(record) else {
-        return Some(
-            html! { p .none { "The history carries no times, so there is nothing to draw." } },
-        );
+        return Some(html! { p .none { "The history has no timestamps, so there are no plots." } });
     };
     let plots = plot::all(record, &backdrop);
     let folded = plots.iter().filter(|plot| plot.folded).count();
@@ -22,14 +20,14 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         p .legend {
             span { span .key.ok {} "ok" }
             span { span .key.info {} "info: unknown" }
-            span { span .key.fail {} "fail: did not happen" }
-            @if backdrop.has_windows() { span .swatch.window { "fault at work" } }
+            span { span .key.fail {} "fail: had no effect" }
+            @if backdrop.has_windows() { span .swatch.window { "active fault" } }
             @if backdrop.has_crashes() { span .swatch.crash { "a node crashed" } }
         }
         @for plot in plots.iter().filter(|plot| !plot.folded) { (figure(plot)) }
         @if folded > 0 {
             details {
-                summary { (folded) " more pictures of latency" }
+                summary { (folded) " more latency plots" }
                 @for plot in plots.iter().filter(|plot| plot.folded) { (figure(plot)) }
             }
         }
@@ -45,7 +43,7 @@ fn figure(plot: &Plot) -> Markup {
                 // The library escapes text; everything else in it comes from danso.
                 (scroller(&plot.title, &PreEscaped(plot.svg.clone())))
             }
-            @if !plot.words.is_empty() { figcaption { (plot.words) } }
+            @if !plot.caption.is_empty() { figcaption { (plot.caption) } }
             @if let Some(more) = &plot.more { (more) }
         }
     }

@@ -12,9 +12,9 @@ use crate::windows::nodes;
 use crate::{Record, inert};
 
 /// The maximum number of injections; the plan's file has all.
-const MOST: usize = 60;
+const MAX_FAULTS: usize = 60;
 /// The number of options above which the list is folded.
-const SHOWN: usize = 3;
+const MAX_EXPANDED_OPTIONS: usize = 3;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let results = record.results;
@@ -23,7 +23,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
             return None;
         }
         return Some(html! {
-            p { "The history was recorded elsewhere; this command judges it again." }
+            p { "The history was recorded elsewhere; this command checks it again." }
             (command(&results.reproduce))
         });
     };
@@ -33,15 +33,15 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         p {
             "Seed " b { (plan.seed) } " fixes the plan: every client's operations, every fault and \
              its start time. Real processes interleave differently in each run, so a rare anomaly \
-             may need more than one try."
+             may need several runs."
         }
         @if !results.reproduce.is_empty() { (command(&results.reproduce)) }
-        (pairs(&decided(plan)))
+        (pairs(&plan_summary(plan)))
         (choices(&format!("Options of {target}"), &plan.target.options))
         (choices(&format!("Parameters of {workload}"), &plan.workload.params))
         (schedule(plan))
         @if !plan.left_out.is_empty() {
-            h3 { "Left out" }
+            h3 { "Omitted from the plan" }
             ul { @for line in &plan.left_out { li { (inert::clip(line, 400)) } } }
         }
     })
@@ -51,7 +51,7 @@ fn command(command: &str) -> Markup {
     html! { pre .command tabindex="0" { code { (inert::line(command)) } } }
 }
 
-fn decided(plan: &Plan) -> Vec<(String, String)> {
+fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
     let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
     vec![
         ("target".to_owned(), inert::clip(&plan.target.name, 80)),
@@ -60,7 +60,7 @@ fn decided(plan: &Plan) -> Vec<(String, String)> {
         (
             "load".to_owned(),
             format!(
-                "{} clients, {rate}, for {}, giving up after {}",
+                "{} clients, {rate}, for {}, timeout {}",
                 plan.load.workers(),
                 plain(plan.load.time),
                 plain(plan.load.timeout)
@@ -89,7 +89,7 @@ fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
     let rows: Vec<_> = chosen.iter().map(row).collect();
     html! {
         @if !rows.is_empty() {
-            details open[rows.len() <= SHOWN] {
+            details open[rows.len() <= MAX_EXPANDED_OPTIONS] {
                 summary { (title) }
                 (pairs(&rows))
             }
@@ -109,13 +109,13 @@ fn schedule(plan: &Plan) -> Markup {
     }
     let table = html! {
         table {
-            thead { tr { th { "fault" } th { "kind" } th { "nodes" } th { "begins" } th { "lasts" } th { "details" } } }
+            thead { tr { th { "fault" } th { "kind" } th { "nodes" } th { "start" } th { "duration" } th { "details" } } }
             tbody {
-                @for injection in injections.iter().take(MOST) { (row(injection)) }
+                @for injection in injections.iter().take(MAX_FAULTS) { (row(injection)) }
             }
         }
-        @if injections.len() > MOST {
-            p .none { "… and " (injections.len() - MOST) " more." }
+        @if injections.len() > MAX_FAULTS {
+            p .none { "… and " (injections.len() - MAX_FAULTS) " more." }
         }
     };
     html! {
@@ -140,7 +140,7 @@ fn row(Injection { id, fault, start, lasts }: &Injection) -> Markup {
                 Start::At(time) => time.to_string(),
                 Start::OnLog { from, text, delay } => {
                     let text = inert::clip(text, 80);
-                    format!("{} after a log says “{text}”, from {from}", plain(*delay))
+                    format!("{} after a node logs “{text}”, from {from}", plain(*delay))
                 }
             }) }
             td .num { (plain(*lasts)) }

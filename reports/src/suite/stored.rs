@@ -111,13 +111,15 @@ pub fn read(bytes: &[u8]) -> Result<Suite, String> {
     let stored: StoredSuite = serde_json::from_slice(bytes).map_err(|e| e.to_string())?;
     if stored.format != FORMAT {
         let format = stored.format;
-        return Err(format!("format {format} is not known here: use the danso that wrote it"));
+        return Err(format!(
+            "format {format} is not supported: use the version of danso that wrote the file"
+        ));
     }
     let state = match (stored.state.as_str(), stored.cut_short) {
         (RUNNING, _) => State::Running,
         (ENDED, _) => State::Ended,
         (CUT_SHORT, why) => State::CutShort(why.unwrap_or_default()),
-        (other, _) => return Err(format!("state `{other}` is none of a suite")),
+        (other, _) => return Err(format!("unknown suite state `{other}`")),
     };
     Ok(Suite {
         name: stored.name,

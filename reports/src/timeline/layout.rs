@@ -2,7 +2,7 @@
 
 use danso_vocab::{History, Op, Process, Time};
 
-use super::select::{Part, Selection};
+use super::select::{OpRole, Selection};
 use crate::label;
 
 /// The margin to the left and right of all bars, in pixels.
@@ -13,7 +13,7 @@ const TICK: i32 = 92;
 /// An operation in the timeline.
 pub(super) struct Bar<'h> {
     pub(super) op: Op<'h>,
-    pub(super) part: Part,
+    pub(super) part: OpRole,
     pub(super) lane: usize,
     pub(super) start: i32,
     /// `None` if its outcome is unknown.
@@ -85,7 +85,7 @@ impl<'h> Layout<'h> {
 
     /// The position to show first.
     pub(super) fn aim(&self) -> Option<i32> {
-        self.bars.iter().find(|bar| bar.part == Part::Culprit).map(|bar| bar.start)
+        self.bars.iter().find(|bar| bar.part == OpRole::Anomaly).map(|bar| bar.start)
     }
 
     /// The position of a time, interpolated between the events around it.
@@ -107,7 +107,7 @@ fn lanes(selection: &Selection<'_>) -> Vec<Process> {
     let mut lanes: Vec<(bool, Process)> = Vec::new();
     for (op, _) in &selection.ops {
         let process = op.process();
-        let part = selection.parts().any(|own| own.process() == process);
+        let part = selection.anomaly_ops().any(|own| own.process() == process);
         lanes.push((!part, process));
     }
     lanes.sort();

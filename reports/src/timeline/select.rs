@@ -6,41 +6,41 @@ use std::collections::BTreeSet;
 use danso_vocab::{Anomaly, History, Op, Process, Status, Value};
 
 /// The maximum number of operations in one timeline.
-const MOST: usize = 60;
+const MAX_OPS: usize = 60;
 /// The maximum number of the anomaly's own operations. The table beside the timeline links to the
 /// same number.
-pub(crate) const MOST_PARTS: usize = 40;
+pub(crate) const MAX_ANOMALY_OPS: usize = 40;
 /// The number of operations before the first and after the last one of the anomaly.
 const CONTEXT: usize = 8;
 /// The maximum number of lanes, unless the anomaly itself has more.
-const MOST_LANES: usize = 18;
+const MAX_LANES: usize = 18;
 /// The maximum number of operations of unknown outcome that began long before.
-const OPEN: usize = 5;
+const MAX_PENDING_OPS: usize = 5;
 
 /// The role of an operation in the anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
-    /// None; it is drawn because it is close.
-    Around,
-    /// It contradicts the one that cannot be ordered.
-    Witness,
-    /// It cannot be ordered.
-    Culprit,
+pub(super) enum OpRole {
+    /// It is not part of the anomaly, but close to it in time.
+    Context,
+    /// It contradicts the anomalous operation.
+    Evidence,
+    /// It is the anomalous operation: the first that the anomaly lists.
+    Anomaly,
 }
 
-impl Part {
+impl OpRole {
     pub(super) fn word(self) -> &'static str {
         match self {
-            Part::Around => "around",
-            Part::Witness => "witness",
-            Part::Culprit => "culprit",
+            OpRole::Context => "context",
+            OpRole::Evidence => "evidence",
+            OpRole::Anomaly => "anomaly",
         }
     }
 }
 
 /// The operations to draw, by invocation.
 pub(super) struct Selection<'h> {
-    pub(super) ops: Vec<(Op<'h>, Part)>,
+    pub(super) ops: Vec<(Op<'h>, OpRole)>,
     /// The gaps: an index in `ops` and the number of operations left out before it.
     pub(super) gaps: Vec<(usize, usize)>,
     /// The number of operations left out between those shown.
@@ -52,8 +52,8 @@ pub(super) struct Selection<'h> {
 
 impl<'h> Selection<'h> {
     /// The anomaly's own operations.
-    pub(super) fn parts(&self) -> impl Iterator<Item = Op<'h>> {
-        self.ops.iter().filter(|(_, part)| *part != Part::Around).map(|(op, _)| *op)
+    pub(super) fn anomaly_ops(&self) -> impl Iterator<Item = Op<'h>> {
+        self.ops.iter().filter(|(_, part)| *part != OpRole::Context).map(|(op, _)| *op)
     }
 }
 
@@ -65,8 +65,8 @@ pub(super) fn around<'h>(
     others: usize,
 ) -> Option<Selection<'h>> {
     let own: Vec<Op<'_>> =
-        anomaly.ops.iter().filter_map(|id| history.op(*id)).take(MOST_PARTS).collect();
-    let culprit = own.first()?.row();
+        anomaly.ops.iter().filter_map(|id| history.op(*id)).take(MAX_ANOMALY_OPS).collect();
+    let anomalous = own.first()?.row();
     let keys: Vec<Option<u32>> = own.iter().map(|op| op.key_id()).collect();
     let near: Vec<Op<'h>> = history.ops().filter(|op| keys.contains(&op.key_id())).collect();
     let mut at: Vec<usize> = own
@@ -77,10 +77,10 @@ pub(super) fn around<'h>(
     at.dedup();
 
     let shown = choose(&near, &at, others)?;
-    let part = |p: usize| match (at.binary_search(&p), near[p].row() == culprit) {
-        (_, true) => Part::Culprit,
-        (Ok(_), false) => Part::Witness,
-        (Err(_), false) => Part::Around,
+    let part = |p: usize| match (at.binary_search(&p), near[p].row() == anomalous) {
+        (_, true) => OpRole::Anomaly,
+        (Ok(_), false) => OpRole::Evidence,
+        (Err(_), false) => OpRole::Context,
     };
     // Operations left out before the window are not relevant.
     let window = at.first()?.saturating_sub(CONTEXT);
@@ -104,18 +104,18 @@ pub(super) fn around<'h>(
 /// The indices to show, ascending: the anomaly's own operations, those closest to them, and a few
 /// of unknown outcome, since those may have taken effect at any later time.
 fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
-    let most = MOST.min(own.len().saturating_add(others));
+    let max = MAX_OPS.min(own.len().saturating_add(others));
     let (first, last) = (*own.first()?, *own.last()?);
     let from = first.saturating_sub(CONTEXT);
     let to = (last + CONTEXT + 1).min(near.len());
     let opened = near[first].inv_rank();
     let mut shown = own.to_vec();
     let before = (0..from).rev();
-    let open = before.clone().filter(|p| near[*p].status() == Status::Info).take(OPEN);
+    let open = before.clone().filter(|p| near[*p].status() == Status::Info).take(MAX_PENDING_OPS);
     let across = before
-        .take(4 * MOST)
+        .take(4 * MAX_OPS)
         .filter(|p| near[*p].status() == Status::Ok && near[*p].res_rank() > opened);
-    shown.extend(open.chain(across.take(OPEN)));
+    shown.extend(open.chain(across.take(MAX_PENDING_OPS)));
 
     let distance = |p: usize| {
         let after = own.partition_point(|o| *o < p);
@@ -128,7 +128,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
     let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect();
     for p in rest {
         let process = near[p].process();
-        if shown.len() < most && (lanes.len() < MOST_LANES || lanes.contains(&process)) {
+        if shown.len() < max && (lanes.len() < MAX_LANES || lanes.contains(&process)) {
             lanes.insert(process);
             shown.push(p);
         }

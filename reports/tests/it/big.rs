@@ -11,5 +11,5 @@ fn two_hundred_thousand_operations() {
     assert!(html.len() < 15_000_000, "{} bytes", html.len());
     let page = markup::read(&html);
     assert!(page.text.contains("an even sample of the rest"));
-    assert!(page.text.contains("operations left out here"), "the timeline says what it skips");
+    assert!(page.text.contains("operations omitted here"), "the timeline says what it skips");
 }

@@ -158,8 +158,7 @@ fn every_vertex_and_edge_is_drawn_and_described() {
     let lines = page.tag("li").filter(|tag| !class(tag).any(|c| c == "gap"));
     assert!(lines.count() > 3 + 3 + 11);
     assert_eq!(count(&page, "rect", "lane"), 4, "a lane a service");
-    for words in ["y: read before 1", "refund before charge", "ww: overwrote what the other wrote"]
-    {
+    for words in ["y: read before 1", "refund before charge", "ww: overwrote the other's write"] {
         assert!(page.text.contains(words), "{words}");
     }
 }

@@ -204,7 +204,7 @@ fn github_takes_no_command_from_a_target() {
     assert!(said.contains("%250A"), "what stood there as an escape stays what it was: {said}");
     let summary = danso_reports::github::summary(&suite);
     // Text in code blocks has no special meaning.
-    let coded = |line: &&str| line.starts_with("x␊") || line.contains("All of it again");
+    let coded = |line: &&str| line.starts_with("x␊") || line.contains("Reproduce the suite");
     for line in summary.lines().filter(|line| !(coded(line) && line.contains("@everyone"))) {
         assert!(!line.contains("@everyone") && !line.contains("<b>"), "{line}");
     }

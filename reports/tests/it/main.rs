@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "the samples are tests as well")]
 
+mod anomaly_count;
 mod big;
 mod browser;
 mod explorer;

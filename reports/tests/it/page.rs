@@ -47,7 +47,7 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
     for line in &anomaly.explain {
         says(&page, line);
     }
-    says(&page, "stale-read on k3");
+    says(&page, "stale-read on key k3");
     says(&page, "cannot be ordered");
     says(&page, "partition");
     says(&page, "1 204 packets between n1 and n2, n3 dropped");
@@ -69,8 +69,8 @@ fn the_timeline_marks_what_cannot_be_ordered() {
     let groups = |what: &str| {
         page.tags.iter().filter(|t| ["g", "a"].contains(&&*t.name) && class(t, what)).count()
     };
-    assert_eq!((groups("culprit"), groups("witness")), (1, 1));
-    assert!((10..=60).contains(&groups("around")), "{} around", groups("around"));
+    assert_eq!((groups("anomaly"), groups("evidence")), (1, 1));
+    assert!((10..=60).contains(&groups("context")), "{} in the context", groups("context"));
     assert_eq!(groups("band"), 1, "the partition lies behind it");
 }
 
@@ -79,7 +79,11 @@ fn every_end_of_a_run_has_its_page() {
     for (sample, state, sentence) in [
         (sample::valid(), "valid", "No anomaly was found."),
         (sample::unknown(), "unknown", "that does not prove correctness"),
-        (sample::interrupted(), "interrupted", "The run was cut short: SIGINT after 6.0 s of 17 s"),
+        (
+            sample::interrupted(),
+            "interrupted",
+            "The run was interrupted: SIGINT after 6.0 s of 17 s",
+        ),
         (sample::empty(), "unknown", "No operation was recorded"),
     ] {
         let page = page(&sample);
@@ -93,18 +97,18 @@ fn every_end_of_a_run_has_its_page() {
 #[test]
 fn an_interruption_does_not_pass_for_a_verdict() {
     let page = page(&sample::interrupted());
-    says(&page, "What was recorded until then is judged valid");
+    says(&page, "The history up to that point is valid");
     says(&page, "not healed");
     says(&page, "never");
     let mut cut_short = sample::invalid();
     cut_short.results.interrupted = Some("SIGINT".to_owned());
-    says(&self::page(&cut_short), "The run was cut short as well: SIGINT");
+    says(&self::page(&cut_short), "The run was also interrupted: SIGINT");
 }
 
 #[test]
 fn a_fault_without_effect_is_pointed_out() {
     let page = page(&sample::unknown());
-    says(&page, "1 of 2 faults could not be shown to have had an effect.");
+    says(&page, "1 of 2 faults had no observed effect.");
     says(&page, "the pid was still there after the kill");
 }
 
@@ -112,7 +116,7 @@ fn a_fault_without_effect_is_pointed_out() {
 fn an_anomaly_about_nothing_known_still_shows() {
     let mut sample = sample::invalid();
     sample.results.findings[0].anomalies[0].ops = vec![danso_vocab::OpId(u32::MAX - 1)];
-    says(&page(&sample), "1 of the operations named are not in this history.");
+    says(&page(&sample), "Operations of this anomaly that are missing from this history: 1");
     sample.results.findings[0].anomalies[0].ops.clear();
     says(&page(&sample), "stale-read");
 }
@@ -124,7 +128,7 @@ fn many_anomalies_are_capped_and_counted() {
     sample.results.findings = vec![Finding::invalid("linearizable", vec![anomaly; 33])];
     let page = page(&sample);
     says(&page, "17 more stale-read");
-    says(&page, "13 more anomalies in a line each");
+    says(&page, "13 more anomalies, one per line");
     assert_eq!(page.tag("article").filter(|t| t.attributes[0].1 == "card").count(), 20);
 }
 
@@ -154,7 +158,7 @@ fn a_history_without_times_is_drawn_by_order_alone() {
     sample.history = builder.finish();
     sample.results.findings = vec![Finding::invalid("linearizable", vec![anomaly])];
     let page = page(&sample);
-    says(&page, "The history carries no times");
+    says(&page, "The history has no timestamps");
     says(&page, "r → 0");
 }
 

@@ -69,7 +69,7 @@ fn the_banner_of_every_end() {
     says(
         &banner(&sample::unknown()),
         &format!(
-            "register under partitions | unknown | it could not be decided | Key k2 was given up \
+            "register under partitions | unknown | the history could not be decided | Key k2 was given up \
              after 60 s and 4 GiB; the other 3 keys are linearizable. | {RUN} | {ops} | {some} | \
              {AGAIN}"
         ),
@@ -77,8 +77,8 @@ fn the_banner_of_every_end() {
     says(
         &banner(&sample::interrupted()),
         &format!(
-            "register under partitions | interrupted | The run was cut short: SIGINT after 6.0 s \
-             of 17 s | What was recorded until then is judged valid: All 4 keys are linearizable \
+            "register under partitions | interrupted | The run was interrupted: SIGINT after 6.0 s \
+             of 17 s | The history up to that point is valid: All 4 keys are linearizable \
              so far. | {RUN} | Operations | 1 190 | 97.7 % ok | Duration | 6.1 s | {some} | {AGAIN}"
         ),
     );
@@ -112,8 +112,7 @@ fn what_the_plan_expected_is_said() {
 
 #[test]
 fn every_fault_with_its_window_its_arguments_and_its_effect() {
-    let head =
-        "Faults | fault | kind | nodes | from | to | lasted | effect? | how | effect observed";
+    let head = "Faults | fault | kind | nodes | start | end | duration | took effect | arguments | observed effect";
     says(
         &section(&sample::invalid(), "faults"),
         &format!(
@@ -126,11 +125,11 @@ fn every_fault_with_its_window_its_arguments_and_its_effect() {
     has(&cut_short, "F0 | partition | n1 | 5.000 s | not healed | – | ✓ | yes");
     has(
         &cut_short,
-        "F1 | kill | n3 | never | – | – | ? | none seen | the run ended before its time",
+        "F1 | kill | n3 | never | – | – | ? | not observed | the run ended before its time",
     );
     has(
         &section(&sample::unknown(), "faults"),
-        "F1 | kill | n3 | 12.000 s | 14.500 s | 2.500 s | ? | none seen | the pid was still there \
+        "F1 | kill | n3 | 12.000 s | 14.500 s | 2.500 s | ? | not observed | the pid was still there \
          after the kill",
     );
 }
@@ -161,7 +160,7 @@ fn how_every_node_fared() {
     has(&nodes, "n2 | ▲ | up | 98.4 % | 300.0 ms | – | 1 | 1 | 1 191 | 98.9 % | 1.1 % | 0 %");
     has(&nodes, "n3 | ▲ | up | 86.8 % | 2.500 s | – | 1 | 0 | 1 208 | 82.9 % | 17.1 % | 0 %");
     has(&nodes, "n3 | 0.003 s | up | 12.000 s | F1 | kill | 14.500 s | F1 | healed");
-    has(&nodes, "Logs whose lines carry no time that fits the run are shown by their end only.");
+    has(&nodes, "For logs without timestamps that match the run, only the last lines are shown.");
 }
 
 #[test]
@@ -172,10 +171,10 @@ fn log_lines_near_what_went_wrong_stand_by_their_times() {
     sample.logs[0].around = Some(Vec::new());
     sample.logs.truncate(2);
     let nodes = section(&sample, "nodes");
-    has(&nodes, "stderr of n2 around anomalies, faults and crashes (1)");
+    has(&nodes, "stderr of n2 around anomalies, faults and crashes (1 line)");
     has(&nodes, "7.100 s | term went backwards");
-    has(&nodes, "stderr of n1 says nothing around anomalies, faults and crashes.");
-    assert!(!nodes.iter().any(|words| words.starts_with("Logs whose lines")));
+    has(&nodes, "stderr of n1 has no lines around anomalies, faults and crashes.");
+    assert!(!nodes.iter().any(|words| words.starts_with("For logs without")));
 }
 
 #[test]
@@ -191,30 +190,23 @@ fn operations_by_name_and_outcome() {
 #[test]
 fn who_judged_and_what_was_found() {
     has(&section(&sample::invalid(), "checkers"), "keys | 4 | ops | 4 012 | states | 18 244");
-    says(&section(&sample::empty(), "checkers"), "Checkers | No checker looked at this history.");
+    says(&section(&sample::empty(), "checkers"), "Checkers | No checker ran on this history.");
     for (sample, wanted) in [
-        (sample::valid(), "What happened | No anomaly was found."),
+        (sample::valid(), "Anomalies | No anomaly was found."),
         (
             sample::unknown(),
-            "What happened | No anomaly was found, but that does not prove correctness: the banner says what is \
-             missing.",
+            "Anomalies | No anomaly was found, but that does not prove correctness: the banner gives the \
+             reason.",
         ),
-        (
-            sample::interrupted(),
-            "What happened | No anomaly was found in what was recorded before the run was cut \
-             short.",
-        ),
-        (
-            sample::empty(),
-            "What happened | No operation was recorded, so there was nothing to judge.",
-        ),
+        (sample::interrupted(), "Anomalies | No anomaly was found before the run was interrupted."),
+        (sample::empty(), "Anomalies | No operation was recorded, so nothing was checked."),
     ] {
         says(&section(&sample, "anomalies"), wanted);
     }
     let card = section(&sample::invalid(), "anomalies");
     has(
         &card,
-        "#2944 | p8 | n3 | read | k3 | 853 | 8.278 s | 8.283 s | 5.0 ms | cannot be ordered | \
-         #2925 | p5 | n3 | write | k3 | 870 | ok | 8.197 s | 8.201 s | 4.4 ms | contradicts it",
+        "#2944 | p8 | n3 | read | k3 | 853 | 8.278 s | 8.283 s | 5.0 ms | anomaly: cannot be ordered | \
+         #2925 | p5 | n3 | write | k3 | 870 | ok | 8.197 s | 8.201 s | 4.4 ms | evidence",
     );
 }

@@ -12,7 +12,7 @@ fn a_failing_run_in_a_few_lines() {
     let reason = format!("reason      {}", anomaly.because);
     assert_eq!(lines[lines.len() - 3..], ["verdict     invalid", &reason, &last]);
     assert!(lines.contains(&"run         register on raft-kv, 3 nodes"));
-    assert!(lines.contains(&"anomaly     stale-read on k3"));
+    assert!(lines.contains(&"anomaly     stale-read on key k3"));
     let read = sample.history.op(anomaly.ops[0]).unwrap();
     assert!(text.contains(&format!("  {read}\n")));
     for line in &anomaly.explain {

@@ -6,7 +6,7 @@ use danso_vocab::Time;
 use serde_json::{Value, json};
 
 use super::{Comparison, QUANTILES, Side, rows, settings};
-use crate::availability::{Access, Availability, Group};
+use crate::availability::{AccessStats, Availability, ClientGroup};
 
 pub(super) fn document(about: &Comparison<'_>) -> Value {
     let differences = match settings::differences(about) {
@@ -27,12 +27,12 @@ fn side(side: &Side<'_>) -> Value {
         .into_iter()
         .map(|(kind, (all, effective))| (kind, json!({ "injected": all, "effective": effective })));
     let measured = side.measured.as_ref().ok();
-    let waits = measured.map(|measured| {
-        let waits = measured.waits.iter().map(|(f, waits)| {
+    let latencies = measured.map(|measured| {
+        let latencies = measured.latencies.iter().map(|(f, latencies)| {
             let names = QUANTILES.iter().map(|(name, _)| (*name).to_owned());
-            (f.clone(), object(names.zip(waits.iter().map(|wait| ns(*wait)))))
+            (f.clone(), object(names.zip(latencies.iter().map(|wait| ns(*wait)))))
         });
-        object(waits)
+        object(latencies)
     });
     let errors = [side.plan.as_ref().err(), side.measured.as_ref().err()];
     json!({
@@ -45,7 +45,7 @@ fn side(side: &Side<'_>) -> Value {
         "workload": run.workload,
         "lasted_ns": run.lasted.map(ns),
         "counts": object(counts),
-        "latency_ns": waits,
+        "latency_ns": latencies,
         "faults": object(injected),
         "anomalies": run.anomalies,
         "availability": measured.and_then(|m| m.availability.as_ref()).map(availability),
@@ -81,14 +81,14 @@ fn availability(measured: &Availability) -> Value {
         })
     });
     json!({
-        "no_fault": measured.undisturbed.as_ref().map(group),
+        "no_fault": measured.fault_free.as_ref().map(group),
         "kinds": object(kinds),
         "faults": faults.collect::<Vec<_>>(),
     })
 }
 
-fn group(group: &Group) -> Value {
-    let access = |access: &Access| {
+fn group(group: &ClientGroup) -> Value {
+    let access = |access: &AccessStats| {
         json!({
             "answered": access.answered,
             "unanswered": access.unanswered,

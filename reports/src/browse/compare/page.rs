@@ -3,13 +3,15 @@
 use danso_vocab::Time;
 use maud::{Markup, html};
 
-use super::rows::{self, Row};
+use super::rows::{self, ComparisonRow};
 use super::{Comparison, Side, settings};
 use crate::browse::{address, page as whole};
 use crate::inert;
 
 /// The maximum number of entries of a long list that are shown.
-const SHOWN: usize = 200;
+const MAX_ROWS: usize = 200;
+/// The maximum number of anomalies that are described for each run.
+const MAX_ANOMALIES: usize = 10;
 
 pub(super) fn page(about: &Comparison<'_>) -> String {
     let section = |id: &str, title: &str, content: Markup| {
@@ -20,19 +22,19 @@ pub(super) fn page(about: &Comparison<'_>) -> String {
     };
     let differences = match settings::differences(about) {
         Err(why) => html! { p .warning { (inert::clip(why, 300)) } },
-        Ok(rows) if rows.is_empty() => html! { p .none { "Nothing: the plans are the same." } },
+        Ok(rows) if rows.is_empty() => html! { p .none { "The plans are identical." } },
         Ok(rows) => table("Differences between the plans", "Setting", &rows),
     };
     let availability = rows::availability(about);
     let body = html! {
         h1 { "Two runs" }
         (section("verdicts", "Verdicts", both(&verdict)))
-        (section("differences", "What was planned differently", differences))
+        (section("differences", "Differences between the plans", differences))
         (section("counts", "Operations", table("Operations", "Operation", &rows::counts(about))))
-        (section("waits", "How long they took", latencies(about)))
+        (section("waits", "Latency", latency_table(about)))
         @if !availability.is_empty() {
             (section("availability", "Availability during faults", html! {
-                p .none { "The share of operations that were answered, half of them within the first time; the longest time in which clients waited and none got an answer; and the age of the oldest value that was read." }
+                p .none { "Each cell shows the share of answered operations, their median latency, the longest pause without any answer, and the age of the oldest value read." }
                 (table("Availability by kind of fault", "Active fault, clients of nodes", &availability))
             }))
         }
@@ -52,13 +54,13 @@ fn verdict(side: &Side<'_>) -> Markup {
 }
 
 /// A table with a column for each side.
-fn table(label: &str, head: &str, rows: &[Row]) -> Markup {
+fn table(label: &str, head: &str, rows: &[ComparisonRow]) -> Markup {
     html! {
         div .scroller tabindex="0" role="region" aria-label=(label) {
             table {
-                thead { tr { th { (head) } th { "One" } th { "Other" } } }
+                thead { tr { th { (head) } th { "First run" } th { "Second run" } } }
                 tbody {
-                    @for row in rows.iter().take(SHOWN) {
+                    @for row in rows.iter().take(MAX_ROWS) {
                         tr {
                             td .value { (inert::clip(&row.name, 120)) }
                             @for cell in &row.cells {
@@ -74,19 +76,19 @@ fn table(label: &str, head: &str, rows: &[Row]) -> Markup {
                 }
             }
         }
-        @if rows.len() > SHOWN { p .none { (rows.len() - SHOWN) " more are left out." } }
+        @if rows.len() > MAX_ROWS { p .none { (rows.len() - MAX_ROWS) " more rows are omitted." } }
     }
 }
 
-fn latencies(about: &Comparison<'_>) -> Markup {
-    let rows = rows::waits(about);
+fn latency_table(about: &Comparison<'_>) -> Markup {
+    let rows = rows::latencies(about);
     html! {
-        @for (which, side) in ["one", "other"].iter().zip(&about.sides) {
+        @for (which, side) in ["first", "second"].iter().zip(&about.sides) {
             @if let Err(why) = &side.measured {
-                p .warning { "Not known of the " (which) ": " (inert::clip(why, 300)) }
+                p .warning { "Not available for the " (which) " run: " (inert::clip(why, 300)) }
             }
         }
-        @if !rows.is_empty() { (table("Waiting times of operations that succeeded", "Operation", &rows)) }
+        @if !rows.is_empty() { (table("Latency of successful operations", "Operation", &rows)) }
     }
 }
 
@@ -98,7 +100,7 @@ fn faults(side: &Side<'_>) -> Markup {
         h3 { (inert::clip(&side.run.name, 80)) small { " " (side.faults.len()) " injected" } }
         @if side.faults.is_empty() { p .none { "none" } }
         ol .story {
-            @for fault in side.faults.iter().take(SHOWN) {
+            @for fault in side.faults.iter().take(MAX_ROWS) {
                 li {
                     time { (at(fault.start)) } strong { (inert::clip(&fault.kind, 40)) } " until " (at(fault.stop)) ": "
                     @if !fault.took_effect() { "no observed effect; " }
@@ -110,10 +112,11 @@ fn faults(side: &Side<'_>) -> Markup {
 }
 
 fn anomalies(side: &Side<'_>) -> Markup {
+    let count = side.run.anomaly_count.showing(MAX_ANOMALIES);
     html! {
-        h3 { (inert::clip(&side.run.name, 80)) small { " " (side.anomalies.len()) " found" } }
+        h3 { (inert::clip(&side.run.name, 80)) small { " " (count) @if !count.is_partial() { " found" } } }
         @if side.anomalies.is_empty() { p .none { "none" } }
-        @for (name, because) in side.anomalies.iter().take(10) {
+        @for (name, because) in side.anomalies.iter().take(MAX_ANOMALIES) {
             article .card { h3 { span .name { (inert::clip(name, 80)) } } p .because { (inert::clip(because, 600)) } }
         }
     }

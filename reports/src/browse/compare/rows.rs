@@ -6,19 +6,19 @@ use std::time::Duration;
 use danso_vocab::history::Counts;
 
 use super::{Comparison, Measured, QUANTILES, Side};
-use crate::availability::{Access, Availability, Group, duration};
+use crate::availability::{AccessStats, Availability, ClientGroup, duration};
 use crate::label::{number, percent};
 
 /// A value of both runs; `None` if a run has none.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Row {
+pub(super) struct ComparisonRow {
     pub(super) name: String,
     pub(super) cells: [Option<String>; 2],
 }
 
-impl Row {
-    fn new(name: impl Into<String>, cells: [Option<String>; 2]) -> Row {
-        Row { name: name.into(), cells }
+impl ComparisonRow {
+    fn new(name: impl Into<String>, cells: [Option<String>; 2]) -> ComparisonRow {
+        ComparisonRow { name: name.into(), cells }
     }
 }
 
@@ -28,14 +28,17 @@ fn both<V>(maps: [&BTreeMap<String, V>; 2]) -> BTreeSet<&String> {
 }
 
 /// The outcomes of operations, by name and together.
-pub(super) fn counts(about: &Comparison<'_>) -> Vec<Row> {
+pub(super) fn counts(about: &Comparison<'_>) -> Vec<ComparisonRow> {
     let sides = &about.sides;
     let names = both(sides.each_ref().map(|side| &side.run.counts));
     let row = |f: &String| {
-        Row::new(f, sides.each_ref().map(|side| side.run.counts.get(f).copied().map(outcomes)))
+        ComparisonRow::new(
+            f,
+            sides.each_ref().map(|side| side.run.counts.get(f).copied().map(outcomes)),
+        )
     };
     let all = sides.each_ref().map(|side| Some(outcomes(side.run.total())));
-    names.into_iter().map(row).chain([Row::new("all", all)]).collect()
+    names.into_iter().map(row).chain([ComparisonRow::new("all", all)]).collect()
 }
 
 fn outcomes(counts: Counts) -> String {
@@ -53,15 +56,16 @@ fn outcomes(counts: Counts) -> String {
 }
 
 /// The latencies of operations that succeeded.
-pub(super) fn waits(about: &Comparison<'_>) -> Vec<Row> {
-    let waits = measured(about, |measured| &measured.waits);
-    let names: BTreeSet<&String> = waits.iter().flatten().flat_map(|waits| waits.keys()).collect();
+pub(super) fn latencies(about: &Comparison<'_>) -> Vec<ComparisonRow> {
+    let latencies = measured(about, |measured| &measured.latencies);
+    let names: BTreeSet<&String> =
+        latencies.iter().flatten().flat_map(|latencies| latencies.keys()).collect();
     let rows = names.into_iter().flat_map(|f| {
         QUANTILES.iter().enumerate().map(move |(i, (quantile, _))| {
-            let of = |waits: Option<&BTreeMap<String, [Duration; 4]>>| {
-                waits?.get(f).map(|all| format!("{:.1} ms", all[i].as_secs_f64() * 1e3))
+            let of = |latencies: Option<&BTreeMap<String, [Duration; 4]>>| {
+                latencies?.get(f).map(|all| format!("{:.1} ms", all[i].as_secs_f64() * 1e3))
             };
-            Row::new(format!("{f} {quantile}"), waits.map(of))
+            ComparisonRow::new(format!("{f} {quantile}"), latencies.map(of))
         })
     });
     rows.collect()
@@ -75,18 +79,19 @@ fn measured<'c, T>(
 }
 
 /// What clients could do while no fault was active, and during each kind of fault.
-pub(super) fn availability(about: &Comparison<'_>) -> Vec<Row> {
+pub(super) fn availability(about: &Comparison<'_>) -> Vec<ComparisonRow> {
     let measured = measured(about, |measured| &measured.availability).map(|found| found?.as_ref());
-    let group = |name: &str, of: &dyn Fn(&Availability) -> Option<Group>| {
+    let group = |name: &str, of: &dyn Fn(&Availability) -> Option<ClientGroup>| {
         let groups = measured.map(|measured| measured.and_then(of));
         let rows = [
             ("reads", groups.each_ref().map(|group| access(&group.as_ref()?.reads))),
             ("writes", groups.each_ref().map(|group| access(&group.as_ref()?.writes))),
         ];
         let some = rows.into_iter().filter(|(_, cells)| cells.iter().any(Option::is_some));
-        some.map(|(what, cells)| Row::new(format!("{name}: {what}"), cells)).collect::<Vec<_>>()
+        some.map(|(what, cells)| ComparisonRow::new(format!("{name}: {what}"), cells))
+            .collect::<Vec<_>>()
     };
-    let mut rows = group("no fault", &|measured| measured.undisturbed.clone());
+    let mut rows = group("no fault", &|measured| measured.fault_free.clone());
     let kinds = measured.into_iter().flatten().flat_map(|measured| measured.kinds.keys());
     for kind in kinds.collect::<BTreeSet<_>>() {
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.affected.clone());
@@ -98,7 +103,7 @@ pub(super) fn availability(about: &Comparison<'_>) -> Vec<Row> {
 }
 
 /// `98.2 % in 3.1 ms, pause 1.2 s, 3.2 s old`.
-fn access(access: &Access) -> Option<String> {
+fn access(access: &AccessStats) -> Option<String> {
     let total = access.total();
     let mut words = (total > 0).then(|| percent(access.answered, total))?;
     if let Some(median) = access.median {
@@ -112,10 +117,10 @@ fn access(access: &Access) -> Option<String> {
 }
 
 /// The number of faults of each kind, and of those that took effect.
-pub(super) fn faults(about: &Comparison<'_>) -> Vec<Row> {
+pub(super) fn faults(about: &Comparison<'_>) -> Vec<ComparisonRow> {
     let kinds = about.sides.each_ref().map(injected);
     let row = |kind: &String| {
-        Row::new(
+        ComparisonRow::new(
             kind,
             kinds.each_ref().map(|kinds| {
                 kinds.get(kind).map(|(all, effective)| match all == effective {
@@ -140,10 +145,11 @@ pub(super) fn injected(side: &Side<'_>) -> BTreeMap<String, (usize, usize)> {
 }
 
 /// The number of anomalies, by name.
-pub(super) fn anomalies(about: &Comparison<'_>) -> Vec<Row> {
+pub(super) fn anomalies(about: &Comparison<'_>) -> Vec<ComparisonRow> {
     let sides = &about.sides;
     let count = |side: &Side<'_>, name: &String| side.run.anomalies.get(name).map(usize::to_string);
     let names = both(sides.each_ref().map(|side| &side.run.anomalies));
-    let row = |name: &String| Row::new(name, sides.each_ref().map(|side| count(side, name)));
+    let row =
+        |name: &String| ComparisonRow::new(name, sides.each_ref().map(|side| count(side, name)));
     names.into_iter().map(row).collect()
 }

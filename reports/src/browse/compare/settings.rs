@@ -1,11 +1,11 @@
-//! What was planned differently.
+//! Differences between the plans.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Plan, Start};
 
 use super::Comparison;
-use super::rows::Row;
+use super::rows::ComparisonRow;
 use crate::browse::span;
 
 /// The name of a fault among the settings begins with this.
@@ -15,14 +15,14 @@ pub(super) const FAULT: &str = "fault ";
 ///
 /// # Errors
 /// If a plan cannot be read: the reason.
-pub(super) fn differences(about: &Comparison<'_>) -> Result<Vec<Row>, String> {
+pub(super) fn differences(about: &Comparison<'_>) -> Result<Vec<ComparisonRow>, String> {
     let [one, other] = &about.sides;
     let [one, other] = [one.plan.as_ref(), other.plan.as_ref()];
     let [one, other] =
         [settings(one.map_err(String::clone)?), settings(other.map_err(String::clone)?)];
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let differ = names.into_iter().filter(|name| one.get(*name) != other.get(*name));
-    let row = |name: &String| Row {
+    let row = |name: &String| ComparisonRow {
         name: name.clone(),
         cells: [one.get(name).cloned(), other.get(name).cloned()],
     };
@@ -61,7 +61,7 @@ fn settings(plan: &Plan) -> BTreeMap<String, String> {
         let (fault, lasts) = (&injection.fault, span(injection.lasts));
         let when = match &injection.start {
             Start::At(time) => format!("at {:.3} s", time.0 as f64 / 1e9),
-            Start::OnLog { text, delay, .. } => format!("{delay:?} after a node says {text:?}"),
+            Start::OnLog { text, delay, .. } => format!("{delay:?} after a node logs {text:?}"),
         };
         let what = format!("{} of {} {when} for {lasts}: {}", fault.kind, fault.nodes, fault.args);
         put(&format!("{FAULT}{:04}", injection.id.0), what);

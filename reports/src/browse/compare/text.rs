@@ -2,15 +2,15 @@
 
 use std::fmt::Write as _;
 
-use super::rows::{self, Row};
+use super::rows::{self, ComparisonRow};
 use super::{Comparison, settings};
 use crate::inert;
 
 /// The maximum number of characters of a name, and of a value.
-const NAME: usize = 36;
-const VALUE: usize = 44;
+const NAME_WIDTH: usize = 36;
+const VALUE_WIDTH: usize = 44;
 /// The maximum number of rows of a table; the page and the JSON have all.
-const SHOWN: usize = 60;
+const MAX_ROWS: usize = 60;
 
 pub(super) fn text(about: &Comparison<'_>) -> String {
     let mut out = String::new();
@@ -44,12 +44,13 @@ pub(super) fn text(about: &Comparison<'_>) -> String {
     let tables = [
         ("planned differently", differences),
         ("operations", rows::counts(about)),
-        ("latency", rows::waits(about)),
+        ("latency", rows::latencies(about)),
         ("faults", rows::faults(about)),
         ("answered while active", availability),
         ("anomalies", rows::anomalies(about)),
     ];
-    let tables = tables.map(|(title, rows)| (title, cut(&rows), rows.len().saturating_sub(SHOWN)));
+    let tables =
+        tables.map(|(title, rows)| (title, cut(&rows), rows.len().saturating_sub(MAX_ROWS)));
     let rows = || tables.iter().flat_map(|(_, rows, _)| rows);
     let width = |text: &str| text.chars().count();
     let name = rows().map(|row| width(&row[0]) + 2).chain([21]).max().unwrap_or_default();
@@ -70,18 +71,18 @@ pub(super) fn text(about: &Comparison<'_>) -> String {
     out
 }
 
-fn in_both(row: &Row) -> bool {
+fn in_both(row: &ComparisonRow) -> bool {
     row.cells.iter().all(Option::is_some)
 }
 
 /// Rows as short texts that are safe to print.
-fn cut(rows: &[Row]) -> Vec<[String; 3]> {
+fn cut(rows: &[ComparisonRow]) -> Vec<[String; 3]> {
     let cell = |cell: &Option<String>| {
-        cell.as_ref().map_or_else(|| "–".to_owned(), |cell| inert::brief(cell, VALUE))
+        cell.as_ref().map_or_else(|| "–".to_owned(), |cell| inert::brief(cell, VALUE_WIDTH))
     };
-    let row = |row: &Row| {
+    let row = |row: &ComparisonRow| {
         let [one, other] = &row.cells;
-        [inert::brief(&row.name, NAME), cell(one), cell(other)]
+        [inert::brief(&row.name, NAME_WIDTH), cell(one), cell(other)]
     };
-    rows.iter().take(SHOWN).map(row).collect()
+    rows.iter().take(MAX_ROWS).map(row).collect()
 }

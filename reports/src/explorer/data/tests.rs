@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::explorer::column::{numbers, unzigzag};
-use crate::explorer::embed::harmless;
+use crate::explorer::embed::escape;
 
 /// An operation as decoded by the page's script.
 #[derive(Debug, PartialEq)]
@@ -143,7 +143,7 @@ proptest! {
         )
     ) {
         let history = history(&ops);
-        let data = harmless(&json(&record(&history, &Results::default()), 1000));
+        let data = escape(&json(&record(&history, &Results::default()), 1000));
         let bad = |c: char| matches!(c, '<' | '>' | '&') || crate::inert::is_hidden(c);
         prop_assert!(!data.contains(bad), "{}", data);
         let seen = read(&data);
@@ -194,7 +194,7 @@ fn of_too_many_those_that_matter_stay() {
     let read: serde_json::Value = serde_json::from_str(&data).unwrap();
     let rule = read["rule"].as_str().unwrap();
     assert!(rule.contains("of 20\u{202f}000 operations are in this page"), "{rule}");
-    assert!(rule.contains("everything within 2 s of those"), "{rule}");
+    assert!(rule.contains("everything within 2 s of an anomaly"), "{rule}");
     assert!(rule.contains("all 197 of the others that failed"), "{rule}");
     let counted: u64 = numbers(read["density"].as_str().unwrap()).iter().sum();
     assert_eq!(counted, 20_000, "the overview counts them all");
@@ -209,6 +209,6 @@ fn a_page_of_many_large_values_has_fewer_operations_rather_than_more_bytes() {
         .collect();
     let history = history(&ops);
     let data = json(&record(&history, &Results::default()), 60_000);
-    assert!(data.len() <= MOST_BYTES, "{} bytes", data.len());
+    assert!(data.len() <= MAX_BYTES, "{} bytes", data.len());
     assert!(!read(&data).is_empty());
 }

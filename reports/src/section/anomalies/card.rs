@@ -4,18 +4,18 @@ use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Figure, Op};
 use maud::{Markup, html};
 
-use super::{Found, on};
+use super::{NumberedAnomaly, on};
 use crate::label::Roles;
 use crate::section::scroller;
 use crate::{Record, figure, inert, label, link, timeline};
 
 /// The maximum number of rows in one card.
-const MOST_OPS: usize = 40;
+const MAX_OPS: usize = 40;
 /// The maximum number of lines of explanation.
-const MOST_LINES: usize = 60;
+const MAX_LINES: usize = 60;
 
-pub(super) fn render(record: &Record<'_>, found: &Found<'_>) -> Markup {
-    let Found { number, checker, anomaly } = *found;
+pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup {
+    let NumberedAnomaly { number, checker, anomaly } = *found;
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
     let roles = Roles::new(checker);
@@ -24,7 +24,7 @@ pub(super) fn render(record: &Record<'_>, found: &Found<'_>) -> Markup {
             h3 id={ "anomaly-" (number) "-title" } {
                 span .name { (inert::clip(&anomaly.name, 60)) }
                 (on(anomaly))
-                small { "found by " (inert::clip(checker, 60)) }
+                small { "checker: " (inert::clip(checker, 60)) }
             }
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
@@ -35,11 +35,11 @@ pub(super) fn render(record: &Record<'_>, found: &Found<'_>) -> Markup {
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
             @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }
             @if !ops.is_empty() { (table(record, &ops, number, anomaly, roles)) }
-            @if ops.len() > MOST_OPS {
-                p .none { (ops.len() - MOST_OPS) " more operations take part; the results list them." }
+            @if ops.len() > MAX_OPS {
+                p .none { (ops.len() - MAX_OPS) " more operations of this anomaly are listed in results.json." }
             }
             @if missing > 0 {
-                p .warning { (missing) " of the operations named are not in this history." }
+                p .warning { "Operations of this anomaly that are missing from this history: " (missing) }
             }
             @if let Some(drawn) = drawn.as_ref().filter(|_| !first) { (drawn) }
             @if !anomaly.explain.is_empty() {
@@ -61,7 +61,7 @@ fn in_timeline(ops: &[Op<'_>]) -> Option<Markup> {
     Some(html! {
         p .elsewhere {
             a href=(link::TIMELINE) data-op=(ops[0].id().0) data-from=(from) data-to=(to) data-anomaly="1" {
-                "Show it in the timeline of the whole run"
+                "Show in the timeline of the run"
             }
         }
     })
@@ -80,13 +80,13 @@ fn table(
         &html! {
             table .ops {
                 thead { tr {
-                    th .num { "index" } th { "process" } th { "node" } th { "f" }
+                    th .num { "index" } th { "process" } th { "node" } th { "operation" }
                     @if keyed { th { "key" } }
                     th { "argument" } th { "result" }
-                    th .num { "start" } th .num { "end" } th .num { "latency" } th { "part" }
+                    th .num { "start" } th .num { "end" } th .num { "latency" } th { "role" }
                 } }
                 tbody {
-                    @for (i, op) in ops.iter().take(MOST_OPS).enumerate() {
+                    @for (i, op) in ops.iter().take(MAX_OPS).enumerate() {
                         (row(record, *op, i == 0, keyed, anomaly, roles))
                     }
                 }
@@ -106,7 +106,7 @@ fn row(
     let never = || "–".to_owned();
     let status = op.status().to_string();
     html! {
-        tr .culprit[first] {
+        tr .anomaly[first] {
             th .num scope="row" title=(raw(op)) { (link::op(record, op.id(), op.id().to_string())) }
             td { (op.process()) }
             td { (op.node().map_or_else(never, |node| node.to_string())) }
@@ -117,7 +117,7 @@ fn row(
             td .num { (op.inv_time()) }
             td .num { (op.res_time().map_or_else(never, |t| t.to_string())) }
             td .num { (op.latency().map_or_else(never, human)) }
-            td { @if first { b { (roles.culprit) } } @else { (roles.witness) } }
+            td { @if first { b { (roles.anomaly) } } @else { (roles.evidence) } }
         }
     }
 }
@@ -133,13 +133,13 @@ fn raw(op: Op<'_>) -> String {
 fn explanation(record: &Record<'_>, lines: &[String], drawn: bool) -> Markup {
     html! {
         details open[lines.len() <= 12 && !drawn] {
-            summary { "The reasoning, step by step" }
+            summary { "Explanation" }
             ol .explain {
-                @for line in lines.iter().take(MOST_LINES) {
+                @for line in lines.iter().take(MAX_LINES) {
                     li { (link::prose(record, &inert::clip(line, 600))) }
                 }
             }
-            @if lines.len() > MOST_LINES { p .none { "… and " (lines.len() - MOST_LINES) " more lines." } }
+            @if lines.len() > MAX_LINES { p .none { "… and " (lines.len() - MAX_LINES) " more lines." } }
         }
     }
 }

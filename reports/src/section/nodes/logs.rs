@@ -8,33 +8,33 @@ use maud::{Markup, html};
 use crate::{NodeLog, Record, Stamped, inert, link};
 
 /// The maximum size of a log tail in the page, in bytes.
-const TAIL: usize = 64 << 10;
+const MAX_TAIL_BYTES: usize = 64 << 10;
 /// The maximum number of lines of one log around faults and anomalies, and the maximum length of a
 /// line.
-const LINES: usize = 200;
-const LONGEST: usize = 400;
+const MAX_LINES: usize = 200;
+const MAX_LINE_CHARS: usize = 400;
 
 pub(super) fn render(record: &Record<'_>) -> Markup {
     if record.logs.is_empty() {
         return html! {};
     }
     html! {
-        h3 { "What the nodes printed" }
-        @for log in record.logs { (of(record, log)) }
+        h3 { "Node logs" }
+        @for log in record.logs { (render_log(record, log)) }
         @if is_unaligned(record) {
-            p .none { "Logs whose lines carry no time that fits the run are shown by their end only." }
+            p .none { "For logs without timestamps that match the run, only the last lines are shown." }
         }
     }
 }
 
-fn of(record: &Record<'_>, log: &NodeLog) -> Markup {
+fn render_log(record: &Record<'_>, log: &NodeLog) -> Markup {
     let name = inert::clip(&log.name, 60);
     html! {
         @if let Some(lines) = &log.around { (around(record, log, &name, lines)) }
         details {
-            summary { (name) " of " (log.node) ", its end" }
-            @if log.tail.trim().is_empty() { p .none { "It is empty." } }
-            @else { pre .tail tabindex="0" { (inert::block(&log.tail, TAIL)) } }
+            summary { (name) " of " (log.node) ", last lines" }
+            @if log.tail.trim().is_empty() { p .none { "The log is empty." } }
+            @else { pre .tail tabindex="0" { (inert::block(&log.tail, MAX_TAIL_BYTES)) } }
         }
     }
 }
@@ -42,23 +42,23 @@ fn of(record: &Record<'_>, log: &NodeLog) -> Markup {
 /// Whether there are periods to search for in logs, and logs without usable times.
 fn is_unaligned(record: &Record<'_>) -> bool {
     let anomalies = record.results.findings.iter().any(|f| !f.anomalies.is_empty());
-    let asked_for = anomalies || !record.results.faults.is_empty();
-    asked_for && record.logs.iter().any(|log| log.around.is_none() && !log.tail.trim().is_empty())
+    let has_periods = anomalies || !record.results.faults.is_empty();
+    has_periods && record.logs.iter().any(|log| log.around.is_none() && !log.tail.trim().is_empty())
 }
 
 fn around(record: &Record<'_>, log: &NodeLog, name: &str, lines: &[Stamped]) -> Markup {
     if lines.is_empty() {
-        return html! { p .none { (name) " of " (log.node) " says nothing around anomalies, faults and crashes." } };
+        return html! { p .none { (name) " of " (log.node) " has no lines around anomalies, faults and crashes." } };
     }
     html! {
         details {
-            summary { (name) " of " (log.node) " around anomalies, faults and crashes (" (lines.len().min(LINES)) ")" }
-            p .none { "By the times in its lines, which are those of the node's own clock." }
+            summary { (name) " of " (log.node) " around anomalies, faults and crashes (" (lines.len().min(MAX_LINES)) @if lines.len() == 1 { " line)" } @else { " lines)" } }
+            p .none { "Selected by the timestamps in the log, which come from the node's own clock." }
             ol .stamped {
-                @for Stamped { time, line } in lines.iter().take(LINES) {
+                @for Stamped { time, line } in lines.iter().take(MAX_LINES) {
                     li {
-                        time { (link::span(record, before(*time), *time + AROUND, time.to_string())) }
-                        " " (inert::clip(line, LONGEST))
+                        time { (link::span(record, before(*time), *time + LINK_MARGIN, time.to_string())) }
+                        " " (inert::clip(line, MAX_LINE_CHARS))
                     }
                 }
             }
@@ -66,8 +66,8 @@ fn around(record: &Record<'_>, log: &NodeLog, name: &str, lines: &[Stamped]) -> 
     }
 }
 
-const AROUND: Duration = Duration::from_millis(250);
+const LINK_MARGIN: Duration = Duration::from_millis(250);
 
 fn before(time: Time) -> Time {
-    Time(time.0.saturating_sub(Time::from(AROUND).0))
+    Time(time.0.saturating_sub(Time::from(LINK_MARGIN).0))
 }
