@@ -1,20 +1,120 @@
-//! One module per command.
+//! The command line: a module for each command. Only these modules know clap.
 
-pub(crate) mod bench;
-pub(crate) mod check;
-pub(crate) mod compare;
-pub(crate) mod doctor;
-pub(crate) mod help;
-pub(crate) mod hunt;
-pub(crate) mod list;
-pub(crate) mod maelstrom;
-pub(crate) mod new;
-pub(crate) mod node;
-pub(crate) mod plan;
-pub(crate) mod replay;
-pub(crate) mod report;
-pub(crate) mod run;
-pub(crate) mod serve;
-pub(crate) mod shrink;
-pub(crate) mod suite;
-pub(crate) mod verify;
+mod args;
+mod bench;
+mod check;
+mod cli;
+mod compare;
+mod doctor;
+mod exit;
+mod help;
+mod hunt;
+mod list;
+mod maelstrom;
+mod new;
+mod node;
+mod plan;
+mod replay;
+mod report;
+mod run;
+mod serve;
+mod shrink;
+mod signals;
+mod suite;
+mod verify;
+
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use clap::Parser;
+
+use self::cli::{Cli, Command, MaelstromCommand};
+use self::exit::Exit;
+use crate::terminal;
+use crate::terminal::github::{self, Stream};
+
+/// The command line of the binary `danso`. Call it first in `main`.
+// Not `#[tokio::main]`: a rootless network needs a process that is still single-threaded.
+pub fn main() -> ExitCode {
+    if let Some(exit) = danso_engine::internal::serve() {
+        return exit;
+    }
+    exit::on_failed_output();
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) => return exit::from_clap(&error),
+    };
+    let result = stop_workflow_commands(&cli.command).and_then(|()| execute(cli.command));
+    danso_adapters::disconnect_hosts();
+    let exit = result.unwrap_or_else(|error| {
+        terminal::error(&error);
+        Exit::from_error(&error)
+    });
+    github::resume_commands();
+    exit.code()
+}
+
+/// Keeps a GitHub runner from executing foreign text in the output of a command, its error included.
+fn stop_workflow_commands(command: &Command) -> anyhow::Result<()> {
+    match command {
+        // The output of a node is its log.
+        Command::Node { .. } => Ok(()),
+        Command::Run(_) | Command::Suite(_) | Command::Hunt(_) | Command::Maelstrom { .. } => {
+            github::stop_commands(Stream::Stdout)
+        }
+        _ => github::stop_commands(Stream::Stderr),
+    }
+}
+
+fn execute(command: Command) -> anyhow::Result<Exit> {
+    match command {
+        Command::Run(args) => run::run(&args),
+        Command::Check(args) => check::check(&args),
+        Command::Verify(args) => verify::verify(&args),
+        Command::Report(args) => report::report(&args),
+        Command::Compare(args) => compare::compare(&args),
+        Command::Serve(args) => serve::serve(&args),
+        Command::Suite(args) => suite::suite(&args),
+        Command::Hunt(args) => hunt::hunt(args),
+        Command::Replay(args) => replay::replay(&args),
+        Command::Shrink(args) => shrink::shrink(&args),
+        Command::Plan(args) => plan::plan(&args),
+        Command::List(args) => list::list(&args),
+        Command::Doctor(args) => doctor::doctor(&args),
+        Command::Bench(args) => bench::bench(&args),
+        Command::Maelstrom { command: MaelstromCommand::Test(args) } => maelstrom::test(&args),
+        Command::New { what, name, from } => new::new(what, &name, from.as_deref()),
+        Command::Help { topic } => help::help(&topic),
+        Command::Node { target, args } => node::node(&target, args),
+    }
+}
+
+/// The arguments of this process.
+fn command_line() -> Vec<String> {
+    std::env::args().skip(1).collect()
+}
+
+/// Measures how long `work` takes.
+fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let since = Instant::now();
+    (work(), since.elapsed())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_line_is_consistent() {
+        <Cli as clap::CommandFactory>::command().debug_assert();
+    }
+
+    #[test]
+    fn the_worst_exit_wins() {
+        use Exit::{Internal, Invalid, Unknown, Usage, Valid};
+        assert_eq!([Valid, Unknown].into_iter().max(), Some(Unknown));
+        assert_eq!([Unknown, Invalid].into_iter().max(), Some(Invalid));
+        assert_eq!([Invalid, Usage, Valid].into_iter().max(), Some(Usage));
+        assert_eq!([Internal, Usage].into_iter().max(), Some(Internal));
+    }
+}

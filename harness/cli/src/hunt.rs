@@ -12,7 +12,6 @@ mod lifetime;
 mod mutate;
 mod outcome;
 mod runner;
-mod screen;
 mod search;
 mod store;
 mod subject;
@@ -24,7 +23,7 @@ use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
-use danso_reports::hunt::Hunt;
+use danso_reports::hunt::{Found, Hunt};
 use danso_vocab::Timestamp;
 
 use self::corpus::Corpus;
@@ -32,15 +31,16 @@ use self::faults::Role;
 use self::search::Search;
 use self::store::Store;
 use self::subject::Subject;
-use crate::args::TestArgs;
-use crate::exit::{Exit, usage};
-use crate::signals::listen_for_signals;
-use crate::spec::is_test_file;
-use crate::{display, draw};
+use crate::common::error::usage;
+use crate::common::files::folder_name;
+use crate::common::shell;
+use crate::plan::options::TestOptions;
+use crate::plan::planner;
+use crate::plan::spec::is_test_file;
 
-/// The options of the command line.
+/// How to hunt.
 pub(crate) struct Options {
-    pub(crate) test: TestArgs,
+    pub(crate) test: TestOptions,
     /// When no further cluster is started.
     pub(crate) budget: Duration,
     /// How many clusters run at once; `None` adapts to the machine.
@@ -54,49 +54,77 @@ pub(crate) struct Options {
     /// Time to look for a smaller test of each anomaly.
     pub(crate) shrink: Duration,
     pub(crate) out: PathBuf,
+    /// The arguments of danso that repeat the hunt.
+    pub(crate) command_line: Vec<String>,
 }
 
-/// Runs a hunt.
-pub(crate) fn run(options: &Options) -> anyhow::Result<Exit> {
-    let subject = Subject::new(&options.test)?;
-    let seed = match options.test.seed {
-        Some(seed) => seed,
-        None => draw::fresh_seed()?,
-    };
-    let name = safe(&subject.name);
-    let (store, corpus) = match &options.corpus {
-        Some(folder) => Store::open(folder, &name).map(|(store, corpus)| (Some(store), corpus))?,
-        None => (None, Corpus::default()),
-    };
-    let stamp = Timestamp::now().compact();
-    let site = Site::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
-        let out = options.out.display();
-        usage(format!("--out {out}: {e}; name a folder that can be written"))
-    })?;
-    let interrupt = Interrupt::default();
-    listen_for_signals(&interrupt)?;
-    let hunt = Hunt {
-        name: subject.name.clone(),
-        seed,
-        reproduce: reproduce(seed),
-        started: Timestamp::now().to_string(),
-        known: corpus.behaviours.len(),
-        roles: Role::EVERY.map(|role| role.word().to_owned()).into(),
-        ..Hunt::default()
-    };
-    let search = Search::new(subject, corpus, options.guided, seed);
-    let hunt = runner::run(options, &site, search, store.as_ref(), hunt, &interrupt)?;
-    screen::summary(&hunt, site.root());
-    Ok(Exit::from_verdict(hunt.verdict))
+/// Receives the progress of a hunt.
+pub(crate) trait HuntObserver {
+    /// A line about the hunt.
+    fn message(&self, line: &str);
+
+    /// A new anomaly was found.
+    fn found(&self, found: &Found);
+
+    /// Called regularly; `doing` is what is running.
+    fn tick(&mut self, hunt: &Hunt, doing: &str);
 }
 
-/// The command that repeats the hunt.
-fn reproduce(seed: u64) -> String {
-    let mut words: Vec<String> = std::env::args().skip(1).collect();
-    if !words.iter().any(|word| word == "--seed" || word.starts_with("--seed=")) {
-        words.extend(["--seed".to_owned(), seed.to_string()]);
+/// A hunt that is ready to start.
+pub(crate) struct Prepared {
+    options: Options,
+    site: Site,
+    search: Search,
+    store: Option<Store>,
+    hunt: Hunt,
+}
+
+impl Prepared {
+    /// Plans the first runs, opens the corpus and creates the folder of the hunt.
+    ///
+    /// # Errors
+    /// If the options are invalid, or this machine cannot run the test.
+    pub(crate) fn new(options: Options) -> anyhow::Result<Prepared> {
+        let subject = Subject::new(&options.test)?;
+        let seed = planner::seed_or_random(options.test.seed)?;
+        let name = folder_name(&subject.name, "hunt");
+        let (store, corpus) = match &options.corpus {
+            Some(folder) => {
+                Store::open(folder, &name).map(|(store, corpus)| (Some(store), corpus))?
+            }
+            None => (None, Corpus::default()),
+        };
+        let stamp = Timestamp::now().compact();
+        let site = Site::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
+            let out = options.out.display();
+            usage(format!("--out {out}: {e}; name a folder that can be written"))
+        })?;
+        let hunt = Hunt {
+            name: subject.name.clone(),
+            seed,
+            reproduce: shell::danso_with_seed(&options.command_line, seed),
+            started: Timestamp::now().to_string(),
+            known: corpus.behaviours.len(),
+            roles: Role::EVERY.map(|role| role.word().to_owned()).into(),
+            ..Hunt::default()
+        };
+        let search = Search::new(subject, corpus, options.guided, seed);
+        Ok(Prepared { options, site, search, store, hunt })
     }
-    display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str)))
+
+    /// Runs the hunt. Returns its results and its folder.
+    ///
+    /// # Errors
+    /// If no cluster can be run, or the results cannot be stored.
+    pub(crate) fn run(
+        self,
+        interrupt: &Interrupt,
+        observer: &mut dyn HuntObserver,
+    ) -> anyhow::Result<(Hunt, PathBuf)> {
+        let Prepared { options, site, search, store, hunt } = self;
+        let hunt = runner::run(&options, &site, search, store.as_ref(), hunt, interrupt, observer)?;
+        Ok((hunt, site.root().to_owned()))
+    }
 }
 
 /// Where tests of anomalies are written: beside the user's test file, because the paths in it are
@@ -105,11 +133,4 @@ fn tests_folder(options: &Options, site: &Site) -> PathBuf {
     let test = Path::new(&options.test.test);
     let folder = test.parent().filter(|_| is_test_file(&options.test.test));
     folder.map_or_else(|| site.root().to_owned(), Path::to_owned)
-}
-
-/// A name that is valid for a folder.
-fn safe(name: &str) -> String {
-    let valid = |c: char| c.is_alphanumeric() || "-_.+".contains(c);
-    let safe: String = name.chars().map(|c| if valid(c) { c } else { '-' }).collect();
-    if safe.trim_matches('.').is_empty() { "hunt".to_owned() } else { safe }
 }

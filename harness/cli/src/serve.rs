@@ -28,7 +28,7 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Semaphore;
 
-use crate::exit::usage;
+use crate::common::error::usage;
 use pages::App;
 pub(crate) use runs::began;
 
@@ -44,46 +44,46 @@ const READERS: usize = 8;
 const HEAD: usize = 32 << 10;
 
 /// What to serve, and where.
-pub(crate) struct Site {
+pub(crate) struct ServeOptions {
     /// The folder, with links resolved.
     pub(crate) folder: PathBuf,
     pub(crate) host: IpAddr,
     pub(crate) port: u16,
 }
 
-/// Serves until SIGINT or SIGTERM.
+/// Serves until SIGINT or SIGTERM. `on_listening` receives the address before the first request.
 ///
 /// # Errors
 /// If it cannot listen on the address.
-pub(crate) fn run(site: Site) -> anyhow::Result<()> {
+pub(crate) fn run(
+    options: &ServeOptions,
+    on_listening: impl FnOnce(SocketAddr),
+) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .max_blocking_threads(READERS)
         .enable_all()
         .build()?;
-    let served = runtime.block_on(serve(site));
+    let served = runtime.block_on(serve(options, on_listening));
     // No client waits for a page that is still being rendered.
     runtime.shutdown_background();
     served
 }
 
-async fn serve(site: Site) -> anyhow::Result<()> {
+async fn serve(
+    options: &ServeOptions,
+    on_listening: impl FnOnce(SocketAddr),
+) -> anyhow::Result<()> {
     let (mut int, mut term) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-    let address = SocketAddr::new(site.host, site.port);
+    let address = SocketAddr::new(options.host, options.port);
     let listener = TcpListener::bind(address).await.map_err(|e| {
         usage(format!("{address}: {e}; `--port 0` takes any free port, `--host` another address"))
     })?;
     let address = listener.local_addr()?;
-    let app = App::open(&site.folder).with_context(|| site.folder.display().to_string())?;
-    println!("serving {} at http://{address}/", site.folder.display());
-    if !site.host.is_loopback() {
-        eprintln!(
-            "warning: anyone who can reach {address} can read every run in this folder; there is no password"
-        );
-    }
-    println!("Ctrl-C ends it");
+    let app = App::open(&options.folder).with_context(|| options.folder.display().to_string())?;
+    on_listening(address);
     tokio::select! {
-        never = accept(listener, Arc::new(app), site.host) => never,
+        never = accept(listener, Arc::new(app), options.host) => never,
         _ = int.recv() => Ok(()),
         _ = term.recv() => Ok(()),
     }

@@ -8,12 +8,11 @@ mod matrix;
 mod outcome;
 mod queue;
 mod runner;
-mod screen;
-pub(crate) mod single;
 mod store;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Test};
@@ -22,11 +21,11 @@ use danso_vocab::Timestamp;
 use self::cases::Case;
 use self::file::Read;
 use self::store::Store;
-use crate::exit::{Exit, usage};
-use crate::signals::listen_for_signals;
-use crate::{display, draw, github};
+use crate::common::error::usage;
+use crate::common::shell;
+use crate::plan::planner;
 
-/// The options of the command line.
+/// How to run a suite.
 pub(crate) struct Options {
     pub(crate) file: PathBuf,
     pub(crate) jobs: usize,
@@ -43,22 +42,43 @@ pub(crate) struct Options {
     pub(crate) keep_passed: bool,
     /// Whether to delete the data folders of the nodes after a valid run.
     pub(crate) discard_data: bool,
+    /// The arguments of danso that repeat the suite.
+    pub(crate) command_line: Vec<String>,
+}
+
+/// Receives the progress of a suite.
+pub(crate) trait SuiteObserver {
+    /// The suite has started.
+    fn started(&mut self, suite: &Suite, options: &Options);
+
+    /// A test has started.
+    fn begun(&mut self, test: &Test);
+
+    /// A run of a test has warnings.
+    fn warned(&mut self, test: &Test, warnings: &str);
+
+    /// A test is over.
+    fn ended(&mut self, test: &Test);
+
+    /// Called regularly while no test starts or ends. `running` has the starts of tests by index.
+    fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>);
 }
 
 /// A suite as read from its file.
-struct Planned {
-    name: String,
-    seed: u64,
+pub(crate) struct Planned {
+    pub(crate) name: String,
+    pub(crate) seed: u64,
     cases: Vec<Case>,
 }
 
 impl Planned {
-    fn new(options: &Options) -> anyhow::Result<Planned> {
+    /// Reads the suite file and plans all its tests.
+    ///
+    /// # Errors
+    /// If the file is invalid, or a test that it names cannot be run.
+    pub(crate) fn new(options: &Options) -> anyhow::Result<Planned> {
         let read = Read::open(&options.file)?;
-        let seed = match options.seed.or(read.file.seed) {
-            Some(seed) => seed,
-            None => draw::fresh_seed()?,
-        };
+        let seed = planner::seed_or_random(options.seed.or(read.file.seed))?;
         let stem = options.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let name = read.file.name.clone().unwrap_or(stem);
         let mut cases = matrix::cases(&read, &options.file, seed)?;
@@ -73,67 +93,41 @@ impl Planned {
         }
         Ok(Planned { name, seed, cases })
     }
-}
 
-/// Shows the tests without running them.
-pub(crate) fn list(options: &Options) -> anyhow::Result<Exit> {
-    let planned = Planned::new(options)?;
-    println!("suite {}: {} tests, seed {}", planned.name, planned.cases.len(), planned.seed);
-    for case in &planned.cases {
-        match &case.skipped {
-            None => {
-                println!("{}\n    {}\n    expects {}", case.name, case.reproduce(), case.expected)
-            }
-            Some(why) => println!("{}\n    skipped: {why}", case.name),
-        }
+    /// The records of the tests before their first runs.
+    pub(crate) fn tests(&self) -> Vec<Test> {
+        self.cases.iter().map(test).collect()
     }
-    Ok(Exit::Valid)
-}
 
-/// Runs a suite.
-pub(crate) fn run(options: &Options) -> anyhow::Result<Exit> {
-    let planned = Planned::new(options)?;
-    let interrupt = Interrupt::default();
-    listen_for_signals(&interrupt)?;
-    let previous = store::previous(&options.out, &planned.name);
-    let store = Store::create(&options.out, &planned.name, options.junit.clone())?;
-    let suite = runner::run(options, planned, previous.as_ref(), &store, &interrupt)?;
-    screen::summary(&suite, store.root());
-    github::tell(&suite)?;
-    Ok(exit(&suite))
-}
-
-/// The exit of a suite.
-fn exit(suite: &Suite) -> Exit {
-    let worst = suite.tests.iter().map(|test| match test.outcome {
-        Outcome::Error => Exit::Internal,
-        Outcome::Failed => Exit::Invalid,
-        Outcome::Unknown if !suite.unknown_passes => Exit::Unknown,
-        _ => Exit::Valid,
-    });
-    let ran = suite.tests.iter().any(|test| test.outcome.is_over());
-    // A test that was not run has not passed.
-    let whole = ran && suite.state == State::Ended;
-    worst.max().unwrap_or(Exit::Unknown).max(if whole { Exit::Valid } else { Exit::Unknown })
+    /// Runs the tests. Returns the results and the folder of the suite.
+    ///
+    /// # Errors
+    /// If danso cannot start itself, or the folder cannot be written.
+    pub(crate) fn run(
+        self,
+        options: &Options,
+        interrupt: &Interrupt,
+        observer: &mut dyn SuiteObserver,
+    ) -> anyhow::Result<(Suite, PathBuf)> {
+        let previous = store::previous(&options.out, &self.name);
+        let store = Store::create(&options.out, &self.name, options.junit.clone())?;
+        let suite = runner::run(options, self, previous.as_ref(), &store, interrupt, observer)?;
+        Ok((suite, store.root().to_owned()))
+    }
 }
 
 /// The record of a suite before its first run.
 fn record(options: &Options, planned: &Planned) -> Suite {
-    let mut words: Vec<String> = std::env::args().skip(1).collect();
-    let seeded = |w: &String| w == "--seed" || w.starts_with("--seed=");
-    if !words.iter().any(seeded) {
-        words.extend(["--seed".to_owned(), planned.seed.to_string()]);
-    }
     Suite {
         name: planned.name.clone(),
         file: Some(options.file.to_string_lossy().into_owned()),
         seed: planned.seed,
-        reproduce: display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str))),
+        reproduce: shell::danso_with_seed(&options.command_line, planned.seed),
         started: Timestamp::now().to_string(),
         took: Duration::ZERO,
         state: State::Running,
         unknown_passes: options.unknown_passes,
-        tests: planned.cases.iter().map(test).collect(),
+        tests: planned.tests(),
     }
 }
 

@@ -9,22 +9,23 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::network::{self, Choice, NetworkError};
+use danso_engine::network::{self, Choice};
 use danso_engine::progress::Interrupt;
 use danso_engine::target::{Client, Member};
 use danso_vocab::{NodeId, Plan, Process};
 
+use crate::check::budget::Budget;
+use crate::common::error::usage;
+use crate::common::observer::Silent;
+use crate::common::shell;
+use crate::plan::options::TestOptions;
+use crate::plan::parts::Parts;
+use crate::plan::planner::{self, Overrides};
+use crate::plan::spec::Spec;
+use crate::run::launch::Launch;
+
 pub use self::report::Report;
 pub use self::subject::{Load, Subject};
-
-use crate::args::{LimitArgs, TestArgs};
-use crate::check::Budget;
-use crate::draw::Overrides;
-use crate::exit::usage;
-use crate::launch::Launch;
-use crate::parts::Parts;
-use crate::spec::Spec;
-use crate::{display, draw};
 
 /// The environment variable with the seed for tests that do not set one.
 const SEED: &str = "DANSO_SEED";
@@ -43,7 +44,7 @@ const SEED: &str = "DANSO_SEED";
 #[derive(Clone)]
 #[must_use = "it does nothing until run"]
 pub struct Test {
-    args: TestArgs,
+    options: TestOptions,
     own: Overrides,
     out: PathBuf,
 }
@@ -54,10 +55,10 @@ impl Test {
     pub fn new(target: impl Into<Subject>, workload: impl Into<Load>) -> Test {
         let (subject, load) = (target.into(), workload.into());
         let workload = Some(load.name.to_owned());
-        let args = TestArgs { test: subject.name, workload, ..TestArgs::default() };
+        let options = TestOptions { test: subject.name, workload, ..TestOptions::default() };
         let own = Overrides { target: subject.own, workload: load.own, connect: None };
         let out = binary::built_in().unwrap_or_default().join("danso-runs");
-        Test { args, own, out }
+        Test { options, own, out }
     }
 
     /// Your own clients in place of the target's. A test file then needs no `[client]`. `connect`
@@ -73,55 +74,55 @@ impl Test {
 
     /// The kinds of faults, as in `"kill,partition"`; or `auto` (the default), `swarm`, `none`.
     pub fn faults(mut self, kinds: &str) -> Test {
-        self.args.faults = Some(kinds.to_owned());
+        self.options.faults = Some(kinds.to_owned());
         self
     }
 
     /// The duration of the load; 30 seconds by default.
     pub fn time(mut self, time: Duration) -> Test {
-        self.args.time = Some(format!("{}ns", time.as_nanos()));
+        self.options.time = Some(format!("{}ns", time.as_nanos()));
         self
     }
 
     /// Operations per second, all clients together; full speed by default.
     pub fn rate(mut self, rate: u32) -> Test {
-        self.args.rate = Some(rate);
+        self.options.rate = Some(rate);
         self
     }
 
     /// The seed of every random choice. By default it is that of `DANSO_SEED`, or drawn.
     pub fn seed(mut self, seed: u64) -> Test {
-        self.args.seed = Some(seed);
+        self.options.seed = Some(seed);
         self
     }
 
     /// Cluster size; by default that of the target, 3 for one of your own.
     pub fn nodes(mut self, nodes: u16) -> Test {
-        self.args.nodes = Some(nodes);
+        self.options.nodes = Some(nodes);
         self
     }
 
     /// The number of concurrent clients; 10 by default.
     pub fn processes(mut self, processes: u32) -> Test {
-        self.args.processes = Some(processes);
+        self.options.processes = Some(processes);
         self
     }
 
     /// A planted bug of a bundled target, to verify that danso finds it.
     pub fn bug(mut self, bug: &str) -> Test {
-        self.args.bug = Some(bug.to_owned());
+        self.options.bug = Some(bug.to_owned());
         self
     }
 
     /// Any other setting, as `danso run --set`: `.set("params.keys", 4)`.
     pub fn set(mut self, path: &str, value: impl Display) -> Test {
-        self.args.set.push(format!("{path}={value}"));
+        self.options.set.push(format!("{path}={value}"));
         self
     }
 
     /// How nodes are connected: `auto` (the default), `switch`, `nft`, `proxy` or `none`.
     pub fn network(mut self, backend: &str) -> Test {
-        self.args.network = Some(backend.to_owned());
+        self.options.network = Some(backend.to_owned());
         self
     }
 
@@ -142,26 +143,25 @@ impl Test {
     }
 
     fn launch(self) -> anyhow::Result<Report> {
-        let budget = Budget::silent(&LimitArgs::default())?;
-        let spec = Spec::from_args(&self.args)?;
+        let budget = Budget::with_defaults(&Silent);
+        let spec = Spec::from_options(&self.options)?;
         let seed = match (spec.seed, std::env::var(SEED)) {
             (Some(seed), _) => seed,
             (None, Ok(seed)) => seed
                 .parse()
                 .map_err(|_| usage(format!("{SEED} is `{seed}`, but must be a number")))?,
-            (None, Err(_)) => draw::fresh_seed()?,
+            (None, Err(_)) => planner::seed_or_random(None)?,
         };
         let exe = binary::find()?;
         danso_engine::internal::set_binary(exe.clone());
-        let mut plan = draw::draw_with(&spec, &self.own, seed)?;
+        let mut plan = planner::draw_with(&spec, &self.own, seed)?;
         let name = format!("{} under {}", plan.name, plan.workload.name);
         if let Some(name) = this_test() {
             plan.name = name.replace("::", "-");
         }
         let parts = Parts::with(&plan, &self.own)?;
-        let choice: Choice =
-            plan.network.parse().map_err(|e: NetworkError| usage(e.to_string()))?;
-        let prepared = network::prepare(choice).map_err(|e| usage(e.to_string()))?;
+        let choice: Choice = plan.network.parse().map_err(usage)?;
+        let prepared = network::prepare(choice).map_err(usage)?;
         let mut ended = Launch {
             plan: &plan,
             parts: &parts,
@@ -173,7 +173,7 @@ impl Test {
             watch: None,
             interrupt: Interrupt::default(),
             reproduce: reproduce(&plan, spec.seed.is_some()),
-            shown: false,
+            observer: &Silent,
         }
         .run(&prepared)?;
         ended.whole()?;
@@ -198,7 +198,7 @@ fn reproduce(plan: &Plan, fixed: bool) -> String {
     } else {
         words.extend(std::env::args());
     }
-    let command = display::shell(words.iter().map(String::as_str));
+    let command = shell::quote(words.iter().map(String::as_str));
     if fixed { command } else { format!("{SEED}={} {command}", plan.seed) }
 }
 

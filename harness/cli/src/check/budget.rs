@@ -1,53 +1,42 @@
-//! [`Budget`]: `--timeout`, `--memory` and `--threads`.
+//! [`Budget`]: the limits of time, memory and threads for checking.
 
 use std::time::{Duration, Instant};
 
 use danso_vocab::{Limits, Progress, Stop};
 
-use crate::args::LimitArgs;
-use crate::exit::usage;
-use crate::spec::duration;
+use crate::common::observer::Observer;
 
 /// The limits of reading and checking a history.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Budget {
     pub(crate) time: Duration,
     /// When the time began to run. Without it, every piece of work has all of it.
     began: Option<Instant>,
     pub(crate) memory: u64,
     threads: usize,
-    /// Whether to show progress on screen.
-    pub(crate) shown: bool,
+    /// Receives the progress of the work that is done within these limits.
+    pub(crate) observer: &'static dyn Observer,
 }
 
 impl Budget {
-    /// The budget from these arguments.
-    ///
-    /// # Errors
-    /// If one is not a time or size.
-    pub(crate) fn from_args(args: &LimitArgs) -> anyhow::Result<Budget> {
-        Ok(Budget {
-            time: duration("--timeout", &args.timeout).map_err(usage)?,
-            began: None,
-            memory: size(&args.memory).map_err(usage)?,
-            threads: args
-                .threads
-                .or_else(|| std::thread::available_parallelism().ok().map(usize::from))
-                .unwrap_or(1)
-                .max(1),
-            shown: true,
-        })
+    /// These limits; without a number of threads, one for each processor.
+    pub(crate) fn new(
+        time: Duration,
+        memory: u64,
+        threads: Option<usize>,
+        observer: &'static dyn Observer,
+    ) -> Budget {
+        let processors = || std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = threads.unwrap_or_else(processors).max(1);
+        Budget { time, began: None, memory, threads, observer }
     }
 
-    /// The same without output on screen.
-    ///
-    /// # Errors
-    /// As [`Budget::from_args`].
-    pub(crate) fn silent(args: &LimitArgs) -> anyhow::Result<Budget> {
-        Ok(Budget { shown: false, ..Budget::from_args(args)? })
+    /// The default limits: a minute and 4 GiB.
+    pub(crate) fn with_defaults(observer: &'static dyn Observer) -> Budget {
+        Budget::new(Duration::from_secs(60), 4 << 30, None, observer)
     }
 
-    /// The same limits with one deadline for all work from now on.
+    /// These limits with one deadline for all work from now on.
     pub(crate) fn started(&self) -> Budget {
         Budget { began: Some(Instant::now()), ..self.clone() }
     }
@@ -65,39 +54,6 @@ impl Budget {
             threads: self.threads,
             stop,
             progress: Progress::default(),
-        }
-    }
-}
-
-/// A size such as `512MiB`, `4GiB` or `1000000`.
-fn size(text: &str) -> Result<u64, String> {
-    let split = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(split);
-    let shift = match unit.trim() {
-        "" | "B" => 0,
-        "K" | "KiB" => 10,
-        "M" | "MiB" => 20,
-        "G" | "GiB" => 30,
-        _ => return Err(format!("--memory = `{text}` is not a size: write 512MiB or 4GiB")),
-    };
-    number
-        .parse::<u64>()
-        .ok()
-        .and_then(|n| n.checked_shl(shift).filter(|b| b >> shift == n))
-        .ok_or_else(|| format!("--memory = `{text}` is not a size: write 512MiB or 4GiB"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_have_units() {
-        assert_eq!(size("4GiB"), Ok(4 << 30));
-        assert_eq!(size("512M"), Ok(512 << 20));
-        assert_eq!(size("1000"), Ok(1000));
-        for bad in ["", "GiB", "4TB", "99999999999GiB", "-1"] {
-            assert!(size(bad).is_err(), "{bad}");
         }
     }
 }

@@ -9,39 +9,55 @@ use danso_checkers::find;
 use danso_vocab::certificate::{Certifier, Fingerprint, TxnCertificate};
 use danso_vocab::{Certificate, Checker, Finding, History, Limits, Results, Value, Verdict, codec};
 
-use crate::check::{Budget, within};
-use crate::exit::{Exit, usage};
-use crate::load::{self, Loaded};
-use crate::model::Selected;
-use crate::parts::exam;
-use crate::terminal::say_on_stderr;
+use crate::check::budget::Budget;
+use crate::check::checkers::within;
+use crate::check::load::Loaded;
+use crate::check::model::Selected;
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::plan::parts::stored_workload;
+
+/// Why a verdict has no certificate.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ProofError {
+    #[error("some updates have unknown values")]
+    UnknownValues,
+    /// The reason that the checker gave.
+    #[error("{0}")]
+    Undecided(String),
+    #[error("the proof was not complete within the time limit; raise --timeout")]
+    Timeout,
+    #[error("the proof needs more memory than the limit; raise --memory")]
+    OutOfMemory,
+    #[error("making one failed; please report this")]
+    Panicked,
+}
 
 /// The model that a run's verdict on linearizability or on isolation levels is about.
 ///
 /// # Errors
 /// If its checkers have no certificates.
-pub(crate) fn of_run(loaded: &Loaded) -> anyhow::Result<Selected> {
-    let Some(plan) = &loaded.plan else { return Err(none()) };
-    let (workload, params) = exam(plan)?;
+pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<Selected> {
+    let Some(plan) = &loaded.plan else { return Err(unsupported()) };
+    let (workload, params) = stored_workload(plan)?;
     let checkers = (workload.checkers)(&params);
     if let Some(certifier) = checkers.iter().find_map(|checker| checker.txn_certifier()) {
         return selected(certifier.model(), certifier.params());
     }
     let mut certifiers = checkers.iter().filter_map(|checker| checker.certifier());
-    selected(certifiers.next().map(Certifier::model).ok_or_else(none)?, BTreeMap::new())
+    selected(certifiers.next().map(Certifier::model).ok_or_else(unsupported)?, BTreeMap::new())
 }
 
 fn selected(model: &str, params: BTreeMap<String, Value>) -> anyhow::Result<Selected> {
-    Ok(Selected::new(find(model).ok_or_else(none)?, params)?)
+    Ok(Selected::new(find(model).ok_or_else(unsupported)?, params)?)
 }
 
-fn none() -> anyhow::Error {
+fn unsupported() -> anyhow::Error {
     usage("--certificate: only linearizability and isolation levels have certificates")
 }
 
-/// Writes a certificate of the verdict, completely or not at all. If it cannot
-/// be created, prints the reason to standard error and returns unknown: a verdict that requires a
-/// proof must not pass without one.
+/// Writes a certificate of the verdict, completely or not at all. Returns the verdict that it proves,
+/// or why there is no proof.
 ///
 /// # Errors
 /// If the checker has no proofs, or the file cannot be written.
@@ -51,19 +67,17 @@ pub(crate) fn write(
     selected: &Selected,
     results: &Results,
     budget: &Budget,
-) -> anyhow::Result<Exit> {
+) -> anyhow::Result<Result<Verdict, ProofError>> {
     let checker = selected.checker()?;
     if checker.certifier().is_none() && checker.txn_certifier().is_none() {
-        return Err(none());
+        return Err(unsupported());
     }
     if loaded.history.unrecorded().next().is_some() {
-        say_on_stderr!("note: no certificate was written: some updates have unknown values");
-        return Ok(Exit::Unknown);
+        return Ok(Err(ProofError::UnknownValues));
     }
     let found = results.findings.iter().find(|finding| finding.checker == checker.name());
     if let Some(finding) = found.filter(|finding| finding.verdict == Verdict::Unknown) {
-        say_on_stderr!("note: no certificate was written: {}", finding.reason);
-        return Ok(Exit::Unknown);
+        return Ok(Err(ProofError::Undecided(finding.reason.clone())));
     }
     let (selected, history, finding) = (selected.clone(), loaded.history.clone(), found.cloned());
     let prove = move |limits: &Limits| {
@@ -72,10 +86,7 @@ pub(crate) fn write(
     };
     let (verdict, bytes) = match within(budget, |limits| limits::enforce(limits, prove)) {
         Ok(proved) => proved,
-        Err(why) => {
-            say_on_stderr!("note: no certificate was written: {why}");
-            return Ok(Exit::Unknown);
-        }
+        Err(error) => return Ok(Err(error)),
     };
     if let Some(finding) = found.filter(|finding| finding.verdict != verdict) {
         anyhow::bail!(
@@ -83,9 +94,8 @@ pub(crate) fn write(
             finding.verdict
         );
     }
-    load::write_whole(file, &bytes).map_err(|e| usage(format!("--certificate: {e:#}")))?;
-    say_on_stderr!("certificate: {} ({verdict})", file.display());
-    Ok(Exit::Valid)
+    write_whole(file, &bytes).map_err(|e| usage(format!("--certificate: {e:#}")))?;
+    Ok(Ok(verdict))
 }
 
 /// The verdict, and a certificate of it as a file.

@@ -1,14 +1,13 @@
 //! Running checkers within limits of time and memory.
 
-mod clockless;
-
 use std::collections::BTreeMap;
 use std::sync::mpsc;
 
 use danso_vocab::{Checker, Finding, History, IsolationLevels, Limits, Name, Stop};
 
-pub(crate) use crate::budget::Budget;
-use crate::display;
+use super::clockless;
+use crate::check::budget::Budget;
+use crate::common::observer::Activity;
 
 /// The isolation levels that allow a history, by the checker that decided them.
 pub(crate) type Levels = BTreeMap<Name, IsolationLevels>;
@@ -33,7 +32,7 @@ pub(crate) fn check(
 pub(crate) fn within<T>(budget: &Budget, work: impl FnOnce(&Limits) -> T) -> T {
     let stop = Stop::new();
     let limits = budget.limits(stop.clone());
-    let _shown = budget.shown.then(|| display::Live::checking(limits.progress.clone()));
+    let _activity = budget.observer.begin(Activity::Checking(limits.progress.clone()));
     let (done, waiting) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
@@ -68,7 +67,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::args::LimitArgs;
+    use crate::common::observer::Silent;
 
     struct Panics;
 
@@ -107,8 +106,7 @@ mod tests {
 
     #[test]
     fn a_panic_is_unknown_and_time_runs_out() {
-        let args = LimitArgs { timeout: "30ms".to_owned(), ..LimitArgs::default() };
-        let budget = Budget::from_args(&args).unwrap();
+        let budget = Budget::new(Duration::from_millis(30), 1 << 30, None, &Silent);
         let checkers: [Box<dyn Checker>; 2] = [Box::new(Panics), Box::new(Obeys)];
         let (findings, _) = check(&History::default(), &checkers, &budget);
         assert!(findings.iter().all(|f| f.verdict == danso_vocab::Verdict::Unknown));
@@ -116,8 +114,7 @@ mod tests {
 
     #[test]
     fn work_shares_the_deadline_of_a_started_budget() {
-        let args = LimitArgs { timeout: "20ms".to_owned(), ..LimitArgs::default() };
-        let budget = Budget::silent(&args).unwrap();
+        let budget = Budget::new(Duration::from_millis(20), 1 << 30, None, &Silent);
         let started = budget.started();
         within(&started, |limits| Obeys.check(&History::default(), limits));
         assert_eq!((started.time_left(), budget.time_left()), (Duration::ZERO, budget.time));

@@ -7,20 +7,30 @@ mod stamp;
 mod store;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use danso_engine::site::Site;
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
-
-use crate::args::ReadArgs;
-use crate::budget::Budget;
-use crate::exit::usage;
 use limits::Input;
 
+use crate::check::budget::Budget;
+use crate::common::error::usage;
+
 pub(crate) use logs::{TIME_ZERO, logs, read_log};
+
+/// How to read histories that danso did not record.
+#[derive(Clone, Default)]
+pub(crate) struct LoadOptions {
+    pub(crate) read: ReadOptions,
+    /// Whether a compare-and-set that failed because of a mismatch has observed another value.
+    pub(crate) strict_fail: bool,
+    /// Whether several files are one history.
+    pub(crate) merge: bool,
+    /// The files after the first one.
+    pub(crate) more: Vec<PathBuf>,
+}
 
 /// A history and, if it came from a run, the data that belongs to it.
 pub(crate) struct Loaded {
@@ -60,7 +70,7 @@ impl Loaded {
 }
 
 /// Loads a run folder, a store folder, a history file, or `-`; `options` apply to files.
-fn load(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
+fn read_path(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
     if !path.is_dir() {
         return load_file(path, options);
     }
@@ -70,20 +80,24 @@ fn load(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
     }
 }
 
-/// Loads a history as the arguments say.
+/// Loads a history as the options say.
 ///
 /// # Errors
 /// If it cannot be read or is not a history: file, line, column and the fix.
-pub(crate) fn load_as(path: &Path, args: &ReadArgs) -> anyhow::Result<Loaded> {
-    read_as(path, args, &Stop::new())
+pub(crate) fn load_as(path: &Path, load: &LoadOptions) -> anyhow::Result<Loaded> {
+    read_as(path, load, &Stop::new())
 }
 
 /// Loads like [`load_as`], but gives up at the limits; see [`Loaded::unread`].
 ///
 /// # Errors
 /// As [`load_as`].
-pub(crate) fn load_within(path: &Path, args: &ReadArgs, budget: &Budget) -> anyhow::Result<Loaded> {
-    let limit = match limits::within(budget, |stop| read_as(path, args, stop))? {
+pub(crate) fn load_within(
+    path: &Path,
+    load: &LoadOptions,
+    budget: &Budget,
+) -> anyhow::Result<Loaded> {
+    let limit = match limits::within(budget, |stop| read_as(path, load, stop))? {
         Ok(loaded) => return Ok(loaded),
         Err(limit) => limit,
     };
@@ -95,16 +109,16 @@ pub(crate) fn load_within(path: &Path, args: &ReadArgs, budget: &Budget) -> anyh
     Ok(loaded)
 }
 
-fn read_as(path: &Path, args: &ReadArgs, stop: &Stop) -> anyhow::Result<Loaded> {
-    let mut options = args.options();
+fn read_as(path: &Path, load: &LoadOptions, stop: &Stop) -> anyhow::Result<Loaded> {
+    let mut options = load.read.clone();
     options.stop = stop.clone();
-    let mut loaded = if args.merge {
-        let paths = [&[path.to_owned()], args.more.as_slice()].concat();
+    let mut loaded = if load.merge {
+        let paths = [&[path.to_owned()], load.more.as_slice()].concat();
         of_file(merge::name(&paths), merge::read(&paths, &options)?)
-    } else if args.more.is_empty() {
-        load(path, &options)?
+    } else if load.more.is_empty() {
+        read_path(path, &options)?
     } else {
-        let files = args.more.len() + 1;
+        let files = load.more.len() + 1;
         return Err(usage(format!(
             "expected one history, got {files} files: add --merge to read them as one"
         )));
@@ -112,7 +126,7 @@ fn read_as(path: &Path, args: &ReadArgs, stop: &Stop) -> anyhow::Result<Loaded> 
     if options.process_order && loaded.history.has_real_time() {
         loaded.history = loaded.history.without_real_time();
     }
-    if args.strict_fail {
+    if load.strict_fail {
         let refused = loaded.history.failed_as_observed("cas", "mismatch", is_mismatch);
         let notice = format!("{refused} refused cas count as having seen another value");
         loaded.notices.push(notice);
@@ -226,20 +240,6 @@ fn no_run(path: &Path) -> String {
         None => "name a history, or add --merge to read all in this folder as one".to_owned(),
     };
     format!("{name}: not a run folder: it has no plan.json; {fix}")
-}
-
-/// Writes a file so that it exists completely or not at all.
-///
-/// # Errors
-/// If it cannot be written; the incomplete file is removed.
-pub(crate) fn write_whole(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let fresh = path.with_extension("new");
-    let written = std::fs::write(&fresh, bytes).and_then(|()| std::fs::rename(&fresh, path));
-    if written.is_err() {
-        // Half a file is worse than none; a failure to remove it is reported below.
-        let _ = std::fs::remove_file(&fresh);
-    }
-    written.with_context(|| format!("{} cannot be written", path.display()))
 }
 
 fn place(path: &Path, error: &ReadError) -> String {

@@ -2,77 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use clap::{Arg, Args};
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
 use danso_vocab::codec::history::Format;
 use danso_vocab::suggest::no_such;
-use danso_vocab::{History, Op, ParamError, Value, codec};
+use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};
 
-use crate::exit::usage;
+use crate::common::error::usage;
+use crate::plan::parts::{stored_workload, validate_params};
 
-/// The options that select a checker.
-#[derive(Args, Clone, Default)]
-pub(crate) struct ModelArgs {
-    /// The model or checker (see `danso list models`). Run folders contain theirs.
-    #[arg(long, value_name = "NAME")]
+/// The choice of a checker for a recorded history.
+#[derive(Clone, Default)]
+pub(crate) struct ModelOptions {
+    /// The name of the model or checker.
     pub(crate) model: Option<String>,
-    /// A parameter of the model, as in `--param lease=10ms` (see `danso list MODEL`). May be
-    /// repeated.
-    #[arg(long = "param", value_name = "NAME=VALUE")]
+    /// Its parameters as `NAME=VALUE`.
     pub(crate) params: Vec<String>,
-    /// Initial value of the object, as JSON. Default: nil, or the convention of the format or
-    /// model, which a note then reports.
-    #[arg(long, value_name = "VALUE")]
+    /// The initial value of the object, as JSON.
     pub(crate) initial: Option<String>,
-    #[command(flatten)]
-    isolation: IsolationArgs,
-}
-
-/// Short forms of parameters that models of transactions have, with the names of elle-cli.
-#[derive(Args, Clone, Default)]
-pub(crate) struct IsolationArgs {
-    /// Levels that the history must satisfy: isolation levels of transactions, as in
-    /// snapshot-isolation (default: strict-serializable), or consistency levels of other objects, as in
-    /// causal. `all` reports which levels hold (see `danso help isolation` and `danso help consistency`).
-    #[arg(long, visible_alias = "consistency-models", value_name = "LEVELS", help_heading = TRANSACTIONS)]
-    consistency: Option<String>,
-    /// Further anomalies that the history must not have, as in G-single,G1c.
-    #[arg(long, value_name = "NAMES", help_heading = TRANSACTIONS)]
-    anomalies: Option<String>,
-    /// Each register is linearizable: its versions follow real time.
-    #[arg(long, help_heading = TRANSACTIONS)]
-    linearizable_keys: bool,
-    /// Each register is sequentially consistent: its versions follow the order of each process.
-    #[arg(long, help_heading = TRANSACTIONS)]
-    sequential_keys: bool,
-    /// Writes follow reads: a transaction that reads a register and writes it installs a later
-    /// version.
-    #[arg(long, help_heading = TRANSACTIONS)]
-    wfr_keys: bool,
-}
-
-/// The heading of these options in `--help`.
-const TRANSACTIONS: &str = "Transactions";
-
-/// Hides the options for transactions from the help of a command that rejects transactions.
-pub(crate) fn without_transactions(arg: Arg) -> Arg {
-    if arg.get_help_heading() == Some(TRANSACTIONS) { arg.hide(true) } else { arg }
-}
-
-impl IsolationArgs {
-    /// The flags that were given, as parameters.
-    fn params(&self) -> impl Iterator<Item = (&'static str, Value)> {
-        let text = |text: &Option<String>| text.as_deref().map(Value::from);
-        let flag = |given: bool| given.then_some(Value::Bool(true));
-        let all = [
-            ("consistency", text(&self.consistency)),
-            ("anomalies", text(&self.anomalies)),
-            ("linearizable-keys", flag(self.linearizable_keys)),
-            ("sequential-keys", flag(self.sequential_keys)),
-            ("wfr-keys", flag(self.wfr_keys)),
-        ];
-        all.into_iter().filter_map(|(name, value)| Some((name, value?)))
-    }
+    /// Parameters that were given by a flag of the same name.
+    pub(crate) flags: Vec<(&'static str, Value)>,
 }
 
 /// A checker from the registry and its parameters.
@@ -84,7 +32,7 @@ pub(crate) struct Selected {
     initial: Option<Value>,
 }
 
-impl ModelArgs {
+impl ModelOptions {
     /// The selected checker, if there is one.
     ///
     /// # Errors
@@ -93,7 +41,7 @@ impl ModelArgs {
         self.model.as_deref().map(|name| self.select(name)).transpose()
     }
 
-    /// The checker of this name, with the parameters from these arguments.
+    /// The checker of this name, with the parameters from these options.
     ///
     /// # Errors
     /// If there is none, or it has no such parameter, or a value is invalid.
@@ -123,7 +71,7 @@ impl ModelArgs {
 
     /// The option that set this parameter.
     pub(crate) fn flag(&self, param: &str) -> String {
-        match self.isolation.params().any(|(name, _)| name == param) {
+        match self.flags.iter().any(|(name, _)| *name == param) {
             true => format!("--{param}"),
             false => "--param".to_owned(),
         }
@@ -145,7 +93,7 @@ impl ModelArgs {
                 return Err(wrong(format!("`{}` is given twice", name.trim())));
             }
         }
-        for (name, value) in self.isolation.params() {
+        for (name, value) in self.flags.iter().cloned() {
             if params.insert(name.to_owned(), value).is_some() {
                 return Err(usage(format!(
                     "--{name} is the parameter `{name}`, which is given, too"
@@ -159,7 +107,7 @@ impl ModelArgs {
     pub(crate) fn words(&self) -> Vec<String> {
         let param =
             |(name, value): (&str, Value)| format!("{name}={}", codec::json::to_string(&value));
-        let params = self.params.iter().cloned().chain(self.isolation.params().map(param));
+        let params = self.params.iter().cloned().chain(self.flags.iter().cloned().map(param));
         let params = params.flat_map(|param| ["--param".to_owned(), param]);
         let initial = self.initial.iter().flat_map(|value| ["--initial".to_owned(), value.clone()]);
         initial.chain(params).collect()
@@ -226,6 +174,24 @@ impl Selected {
     }
 }
 
+/// Changes parameters of a plan's workload, so that its history is checked with those in `options`.
+///
+/// # Errors
+/// If the workload has no such parameter, or a value is invalid.
+pub(crate) fn change_params(plan: &mut Plan, options: &ModelOptions) -> anyhow::Result<()> {
+    let given = options.params()?;
+    if given.is_empty() {
+        return Ok(());
+    }
+    let (workload, _) = stored_workload(plan)?;
+    let wrong =
+        |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.name));
+    Params::complete(workload.params, &given).map_err(wrong)?;
+    plan.workload.params.extend(given);
+    let params = Params::stored(plan.workload.params.clone());
+    validate_params(workload, &params, plan).map_err(wrong)
+}
+
 /// What a missing key reads as in Go: the zero value of the type that the history uses.
 fn zero_value(history: &History) -> (Value, &'static str) {
     let observed = |zero: &Value| {
@@ -244,7 +210,7 @@ fn zero_value(history: &History) -> (Value, &'static str) {
 }
 
 /// The parameter that an error is about.
-pub(crate) fn param(error: &ParamError) -> &str {
+fn param(error: &ParamError) -> &str {
     match error {
         ParamError::NoSuch { name, .. } | ParamError::Bad { name, .. } => name,
     }
@@ -395,11 +361,11 @@ mod tests {
     use super::*;
 
     fn selected(model: &str, params: &[&str], initial: Option<&str>) -> Result<Selected, String> {
-        let args = ModelArgs {
+        let args = ModelOptions {
             model: Some(model.to_owned()),
             params: params.iter().map(ToString::to_string).collect(),
             initial: initial.map(str::to_owned),
-            ..ModelArgs::default()
+            ..ModelOptions::default()
         };
         args.selected().map(|selected| selected.expect("a model")).map_err(|e| e.to_string())
     }
@@ -438,16 +404,15 @@ mod tests {
 
     #[test]
     fn errors_name_the_option_that_was_typed() {
-        let error = |args: ModelArgs| args.selected().err().unwrap().to_string();
+        let error = |args: ModelOptions| args.selected().err().unwrap().to_string();
         let args =
-            |model: &str| ModelArgs { model: Some(model.to_owned()), ..ModelArgs::default() };
-        let param = ModelArgs { params: vec!["lease=soon".to_owned()], ..args("lock") };
+            |model: &str| ModelOptions { model: Some(model.to_owned()), ..ModelOptions::default() };
+        let param = ModelOptions { params: vec!["lease=soon".to_owned()], ..args("lock") };
         assert!(error(param).starts_with("--param: lock: parameter `lease` is soon"));
-        let initial = ModelArgs { initial: Some("\"soon\"".to_owned()), ..args("lock") };
+        let initial = ModelOptions { initial: Some("\"soon\"".to_owned()), ..args("lock") };
         assert!(error(initial).starts_with("--initial: lock: parameter `lease` is"));
-        let consistency = Some("snap".to_owned());
-        let isolation = IsolationArgs { consistency, ..IsolationArgs::default() };
-        let level = ModelArgs { isolation, ..args("list-append") };
+        let flags = vec![("consistency", "snap".into())];
+        let level = ModelOptions { flags, ..args("list-append") };
         assert!(error(level).starts_with("--consistency: list-append: parameter `consistency`"));
     }
 

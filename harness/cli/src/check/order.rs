@@ -5,9 +5,9 @@ use danso_checkers::ties;
 use danso_vocab::codec::history::Disorder;
 use danso_vocab::{History, Verdict};
 
-use crate::budget::Budget;
-use crate::exit::usage;
-use crate::load::Loaded;
+use crate::check::budget::Budget;
+use crate::check::load::Loaded;
+use crate::common::error::usage;
 
 /// Decides a history. Where the order of its events is unclear, decides it in both orders; then
 /// `loaded` contains the history that the result refers to.

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use danso_reports::{NodeLog, Record};
 use danso_vocab::Results;
 
-use crate::load::{self, Loaded};
+use crate::check::load;
+use crate::check::load::Loaded;
 
 /// The entry of the environment with the warnings of a run, for readers of its results.
 pub(crate) const WARNINGS: &str = "warnings";

@@ -1,39 +1,49 @@
 //! `danso bench`: the overhead of danso itself, and the throughput of a healthy bundled cluster.
 
+use clap::Args;
 use danso_engine::network::{self, Choice, Spec as NetworkSpec};
 use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
 use danso_vocab::NodeId;
 use danso_vocab::history::Counts;
 
-use crate::args::{BenchArgs, LimitArgs, TestArgs};
-use crate::check::Budget;
-use crate::display;
-use crate::draw;
-use crate::exit::{Exit, usage};
-use crate::launch::{Launch, conclude};
-use crate::parts::Parts;
-use crate::spec::Spec;
+use crate::check::budget::Budget;
+use crate::commands::exit::Exit;
+use crate::commands::timed;
+use crate::common::error::usage;
+use crate::plan::options::TestOptions;
+use crate::plan::parts::Parts;
+use crate::plan::planner;
+use crate::plan::spec::Spec;
+use crate::run::launch::{Launch, conclude};
+use crate::terminal::Terminal;
 
 /// The cases: target, and the expected operations per second.
 const CASES: &[(&str, f64)] = &[("noop", 40_000.0), ("raft-kv", 3_000.0)];
 
+#[derive(Args)]
+pub(crate) struct BenchArgs {
+    /// Duration of each measurement.
+    #[arg(long, value_name = "TIME", default_value = "10s")]
+    time: String,
+}
+
 /// Measures and prints figures and ratios; a slow machine is not an error.
 pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
-    let prepared = network::prepare(Choice::Auto).map_err(|e| usage(e.to_string()))?;
-    let (exe, budget) = (std::env::current_exe()?, Budget::from_args(&LimitArgs::default())?);
+    let prepared = network::prepare(Choice::Auto).map_err(usage)?;
+    let (exe, budget) = (std::env::current_exe()?, Budget::with_defaults(&Terminal));
     let out = std::env::temp_dir().join(format!("danso-bench-{}", std::process::id()));
     println!("target    clients   ops/s   wanted   ratio   controller µs/op   ready     verdict");
     let mut worst = Exit::Valid;
     for (target, wanted) in CASES {
-        let test = TestArgs {
+        let test = TestOptions {
             test: (*target).to_owned(),
             faults: Some("none".to_owned()),
             time: Some(args.time.clone()),
             seed: Some(1),
-            ..TestArgs::default()
+            ..TestOptions::default()
         };
-        let plan = draw::draw(&Spec::from_args(&test)?, 1)?;
+        let plan = planner::draw(&Spec::from_options(&test)?, 1)?;
         let parts = Parts::new(&plan)?;
         let site = Site::create(&out, target, "bench")?;
         std::fs::write(site.plan(), danso_vocab::codec::plan::write(&plan))?;
@@ -50,10 +60,10 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
             watch: None,
             interrupt: Interrupt::default(),
             reproduce: String::new(),
-            shown: true,
+            observer: &Terminal,
         };
         let facts = launch.execute(&site, network)?;
-        let (results, checked) = display::timed(|| conclude(&site, &parts, &budget, None));
+        let (results, checked) = timed(|| conclude(&site, &parts, &budget, None));
         let (_, results) = results?;
         let ops: u64 = results.counts.values().copied().map(Counts::total).sum();
         let rate = ops as f64 / plan.load.time.as_secs_f64();

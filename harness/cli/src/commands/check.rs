@@ -1,39 +1,88 @@
 //! `danso check`: checks histories recorded by any tool.
 
-use std::path::Path;
+mod elle;
 
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
 use danso_vocab::{History, Op, Results, codec};
 use serde_json::json;
 
-use crate::args::{AlgorithmArg, CheckArgs};
-use crate::check::Budget;
-use crate::exit::{Exit, usage};
-use crate::launch;
-use crate::load::{self, Loaded};
-use crate::model::{self, Selected};
-use crate::parts::change_params;
-use crate::terminal::{say, say_on_stderr};
-use crate::{certificate, check as checking, display, judge, order, record, unrecorded};
+use self::elle::ElleArgs;
+use crate::check::budget::Budget;
+use crate::check::load::{self, Loaded};
+use crate::check::model::{self, Selected, change_params};
+use crate::check::{certificate, checkers, judge, order, recheck_run, record, unrecorded};
+use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs};
+use crate::commands::exit::Exit;
+use crate::commands::{command_line, timed};
+use crate::common::error::usage;
+use crate::common::{shell, text};
+use crate::terminal::{self, say, say_on_stderr, summary};
+
+#[derive(Args, Clone)]
+pub(crate) struct CheckArgs {
+    /// Histories in any known format, run folders, or store folders of Jepsen or Maelstrom; `-` is
+    /// standard input.
+    #[arg(required = true, value_name = "HISTORY|RUN")]
+    histories: Vec<PathBuf>,
+    #[command(flatten)]
+    select: ModelArgs,
+    #[command(flatten)]
+    read: ReadArgs,
+    /// The algorithm. `auto` uses a polynomial procedure if one applies, otherwise the search.
+    #[arg(long, value_enum, default_value = "auto")]
+    algorithm: AlgorithmArg,
+    /// Print results as JSON.
+    #[arg(long)]
+    json: bool,
+    /// Write an HTML report to this file (one history only).
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
+    /// Write a proof of the verdict for `danso verify` to this file (one history only). A valid
+    /// history without a proof counts as unknown.
+    #[arg(long, value_name = "FILE")]
+    certificate: Option<PathBuf>,
+    #[command(flatten)]
+    limits: LimitArgs,
+    #[command(flatten)]
+    elle: ElleArgs,
+}
+
+/// How to decide linearizability.
+#[derive(Clone, Copy, ValueEnum)]
+enum AlgorithmArg {
+    /// A polynomial procedure if one applies, otherwise the search.
+    Auto,
+    /// The search.
+    Search,
+    /// A polynomial procedure; unknown if none applies.
+    Polynomial,
+    /// Both; unknown if they disagree.
+    Both,
+}
 
 /// Checks each history; returns the worst exit.
 pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
-    let args = &args.merged();
+    // With --merge all files are one history.
+    let (histories, more) =
+        args.histories.split_at(if args.read.merge { 1 } else { args.histories.len() });
     args.elle.notes().for_each(|note| say_on_stderr!("note: {note}"));
-    let budget = Budget::from_args(&args.limits)?;
-    let selected = args.select.selected()?;
-    if args.certificate.is_some() && args.histories.len() > 1 {
+    let budget = args.limits.budget()?;
+    let selected = args.select.options().selected()?;
+    let many = histories.len() > 1;
+    if args.certificate.is_some() && many {
         return Err(usage("--certificate takes one history"));
     }
-    if args.report.is_some() && args.histories.len() > 1 {
+    if args.report.is_some() && many {
         return Err(usage("--report takes one history"));
     }
-    let many = args.histories.len() > 1;
     let mut worst = Exit::Valid;
     let mut documents = Vec::new();
-    for path in &args.histories {
+    for path in histories {
         let name = path.display().to_string();
-        let (exit, document) = match check_one(path, args, &budget, selected.clone()) {
+        let (exit, document) = match check_one(path, more, args, &budget, selected.clone()) {
             Ok((exit, results)) if many && args.json => {
                 let mut document: serde_json::Value =
                     serde_json::from_slice(&codec::results::write(&results))?;
@@ -43,9 +92,9 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
             Ok((exit, _)) => (exit, serde_json::Value::Null),
             // One bad file among many must not hide the others' verdicts.
             Err(error) if many => {
-                display::error(&error);
+                terminal::error(&error);
                 let document = json!({ "history": name, "error": format!("{error:#}") });
-                (crate::exit::of_error(&error), document)
+                (Exit::from_error(&error), document)
             }
             Err(error) => return Err(error),
         };
@@ -57,8 +106,8 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     }
     // The files of single clients look like this: reads of values that other files write.
     let is_doubtful = matches!(worst, Exit::Invalid | Exit::Unknown);
-    if many && is_doubtful && args.histories.iter().all(|path| !path.is_dir()) {
-        let files = args.histories.len();
+    if many && is_doubtful && histories.iter().all(|path| !path.is_dir()) {
+        let files = histories.len();
         say_on_stderr!(
             "note: {files} histories were checked; --merge reads the files as one history"
         );
@@ -80,12 +129,13 @@ impl From<AlgorithmArg> for Algorithm {
 /// Checks one history and prints the results, unless they become part of a larger document.
 fn check_one(
     path: &Path,
+    more: &[PathBuf],
     args: &CheckArgs,
     budget: &Budget,
     mut selected: Option<Selected>,
 ) -> anyhow::Result<(Exit, Results)> {
     let budget = &budget.started();
-    let mut loaded = load::load_within(path, &args.read, budget)?;
+    let mut loaded = load::load_within(path, &args.read.options(more), budget)?;
     let is_open = selected.as_ref().is_some_and(Selected::lacks_initial);
     if let Some(selected) = &mut selected {
         let notice = selected.begin_as_usual(loaded.format, &loaded.history);
@@ -100,14 +150,14 @@ fn check_one(
             let why = "--initial has no effect without --model: the workload of a run has its own";
             loaded.notices.push(why.to_owned());
         }
-        change_params(plan, &args.select)?;
+        change_params(plan, &args.select.options())?;
     }
     let decide = |loaded: &Loaded| match (&selected, &loaded.plan) {
         (Some(selected), plan) => {
             let mut checker = selected.checker()?;
             checker.decide_by(args.algorithm.into());
-            let checkers = [checker.into_checker()];
-            let (findings, mut levels) = checking::check(&loaded.history, &checkers, budget);
+            let selected = [checker.into_checker()];
+            let (findings, mut levels) = checkers::check(&loaded.history, &selected, budget);
             let before: Vec<_> = findings.iter().map(|finding| finding.verdict).collect();
             let findings = unrecorded::doubted(&loaded.history, findings);
             let doubted =
@@ -116,18 +166,16 @@ fn check_one(
             let results = judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
             Ok(Results { levels, ..results })
         }
-        (None, Some(_)) => launch::judged_again(loaded, budget),
+        (None, Some(_)) => recheck_run(loaded, budget),
         (None, None) => Err(usage(format!("{}: {}", loaded.name, model::which(&loaded.history)))),
     };
     let verdict = |results: &Results| results.verdict;
-    let (results, took) = display::timed(|| match loaded.results_if_unread() {
+    let (results, took) = timed(|| match loaded.results_if_unread() {
         Some(results) => Ok(results),
         None => order::decide(&mut loaded, budget, verdict, decide),
     });
     let mut results = results?;
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    results.reproduce =
-        display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str)));
+    results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
     if is_open && loaded.plan.is_none() {
         loaded.notices.extend(began_with(&loaded.history, &results));
@@ -142,13 +190,20 @@ fn check_one(
     if let (Some(file), None) = (&args.certificate, &loaded.unread) {
         let selected = match selected {
             Some(selected) => selected,
-            None => certificate::of_run(&loaded)?,
+            None => certificate::model_of_run(&loaded)?,
         };
-        exit = exit.max(certificate::write(file, &loaded, &selected, &results, budget)?);
+        match certificate::write(file, &loaded, &selected, &results, budget)? {
+            Ok(verdict) => say_on_stderr!("certificate: {} ({verdict})", file.display()),
+            Err(why) => {
+                say_on_stderr!("note: no certificate was written: {why}");
+                // A verdict that requires a proof must not pass without one.
+                exit = exit.max(Exit::Unknown);
+            }
+        }
     }
     if args.json {
         loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
-        if args.histories.len() == 1 {
+        if args.read.merge || args.histories.len() == 1 {
             print!("{}", String::from_utf8_lossy(&codec::results::write(&results)));
         }
     } else {
@@ -183,14 +238,14 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
     })?;
     let value = read.ret()?;
     let value = codec::json::to_string(&value);
-    let flag = display::shell(["--initial", &value]);
+    let flag = shell::quote(["--initial", &value]);
     Some(format!(
         "{read} came before any update; if the object held {value} before the first operation, say {flag}"
     ))
 }
 
 fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
-    let operations = display::count(loaded.history.len(), "operation");
+    let operations = text::count(loaded.history.len(), "operation");
     match loaded.unread {
         Some(_) => say!("{}: not checked", loaded.name),
         None => say!("{}: {operations}, checked in {took:.2?}", loaded.name),
@@ -198,5 +253,5 @@ fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
-    display::print_summary(loaded, results);
+    summary::print(loaded, results);
 }

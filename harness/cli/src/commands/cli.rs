@@ -2,17 +2,22 @@
 
 use clap::{Parser, Subcommand};
 
-use crate::args::{
-    BenchArgs, CheckArgs, DoctorArgs, Made, PlanArgs, ReportArgs, RunArgs, VerifyArgs,
-};
+use crate::commands::bench::BenchArgs;
+use crate::commands::check::CheckArgs;
 use crate::commands::compare::{self, CompareArgs};
+use crate::commands::doctor::DoctorArgs;
 use crate::commands::hunt::{self, HuntArgs};
 use crate::commands::list::{self, ListArgs};
 use crate::commands::maelstrom::MaelstromArgs;
+use crate::commands::new::Made;
+use crate::commands::plan::PlanArgs;
 use crate::commands::replay::{self, ReplayArgs};
+use crate::commands::report::ReportArgs;
+use crate::commands::run::RunArgs;
 use crate::commands::serve::{self, ServeArgs};
 use crate::commands::shrink::{self, ShrinkArgs};
 use crate::commands::suite::{self, SuiteArgs};
+use crate::commands::verify::VerifyArgs;
 
 /// Chaos testing and consistency checking in one binary.
 #[derive(Parser)]

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use danso_reports::browse::{Comparison, Measured, Run, Side};
 
-use crate::exit::Exit;
-use crate::load::{self, Loaded};
-use crate::terminal;
-use crate::{alive, record, serve};
+use crate::check::load::{self, Loaded};
+use crate::check::record;
+use crate::commands::exit::Exit;
+use crate::run::run_lock;
+use crate::serve;
+use crate::terminal::escape;
 
 /// Which runs.
 #[derive(Args)]
@@ -40,7 +42,7 @@ pub(crate) fn compare(args: &CompareArgs) -> anyhow::Result<Exit> {
     let comparison = Comparison { sides: [side(&runs[0], &one), side(&runs[1], &other)] };
     match args.json {
         true => println!("{:#}", comparison.json()),
-        false => println!("{}", terminal::lines(&comparison.text())),
+        false => println!("{}", escape::lines(&comparison.text())),
     }
     Ok(Exit::Valid)
 }
@@ -55,7 +57,7 @@ fn summary(path: &Path, loaded: &Loaded) -> anyhow::Result<Run> {
     let lasted = Some(loaded.history.end().since_start());
     match results {
         Some(_) => Ok(Run { lasted, ..run }),
-        None => Ok(run.unfinished(alive::lives(&File::open(folder)?)?, lasted)),
+        None => Ok(run.unfinished(run_lock::is_held(&File::open(folder)?)?, lasted)),
     }
 }
 

@@ -3,15 +3,27 @@
 mod clean;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use anyhow::Context;
+use clap::Args;
 use danso_engine::capabilities::{Capabilities, Need, Unavailable};
 use danso_engine::nemesis::{NEMESES, Nemesis};
 use danso_engine::network::{self, Backend, Choice};
 
-use crate::args::DoctorArgs;
-use crate::exit::{Exit, usage};
-use crate::record::machine;
+use crate::check::record::machine;
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+
+#[derive(Args)]
+pub(crate) struct DoctorArgs {
+    /// Remove everything that killed runs have left behind.
+    #[arg(long)]
+    clean: bool,
+    /// Folder with run folders.
+    #[arg(long, value_name = "DIR", default_value = "danso-runs")]
+    out: PathBuf,
+}
 
 /// Prints which faults work here. `--clean` reverts the changes that killed runs left behind.
 pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
@@ -38,7 +50,7 @@ pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
     }
     println!("\nwhat can be done to links");
     print!("{}", network::table_text());
-    let backend = network::choose(Choice::Auto).map_err(|e| usage(e.to_string()))?;
+    let backend = network::choose(Choice::Auto).map_err(usage)?;
     println!("\nfaults, over the network {}", backend.word());
     faults(backend);
     Ok(Exit::Valid)

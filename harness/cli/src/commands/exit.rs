@@ -4,6 +4,8 @@ use std::process::ExitCode;
 
 use danso_vocab::Verdict;
 
+use crate::common::error::is_usage;
+
 /// The exit of danso. Ordered: for several histories the worst counts, and an unknown never hides
 /// an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +32,11 @@ impl Exit {
         }
     }
 
+    /// The exit for an error.
+    pub(crate) fn from_error(error: &anyhow::Error) -> Exit {
+        if is_usage(error) { Exit::Usage } else { Exit::Internal }
+    }
+
     /// The exit code for the shell.
     pub(crate) fn code(self) -> ExitCode {
         ExitCode::from(match self {
@@ -42,56 +49,33 @@ impl Exit {
     }
 }
 
-/// An error caused by the user: bad usage or bad input. All other errors are internal.
-#[derive(Debug)]
-pub(crate) struct Usage(pub(crate) String);
-
-impl std::fmt::Display for Usage {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for Usage {}
-
-/// A usage error.
-pub(crate) fn usage(message: impl Into<String>) -> anyhow::Error {
-    anyhow::Error::new(Usage(message.into()))
-}
-
-/// The exit for an error.
-pub(crate) fn of_error(error: &anyhow::Error) -> Exit {
-    let users = error.chain().any(|cause| cause.is::<Usage>());
-    if users { Exit::Usage } else { Exit::Internal }
-}
-
 /// clap exits with 2 on bad usage, which would mean `unknown`.
-pub(crate) fn of_clap(error: &clap::Error) -> ExitCode {
+pub(crate) fn from_clap(error: &clap::Error) -> ExitCode {
     // A closed stderr cannot be handled.
     let _ = error.print();
     if error.use_stderr() { Exit::Usage.code() } else { ExitCode::SUCCESS }
 }
 
 /// The exit status that a shell reports for a process killed by SIGPIPE: 128 and its number.
-const NO_READER: i32 = 141;
+const KILLED_BY_SIGPIPE: i32 = 141;
 
 /// Ends the process once output fails. Printing panics then, which looks like a defect but is not
 /// one: either the reader of the output has exited, as in `danso check … | head`, and no message is
 /// needed; or the disk is full.
-pub(crate) fn in_order_when_printing_fails() {
-    let usual = std::panic::take_hook();
+pub(crate) fn on_failed_output() {
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        let said = panic.payload().downcast_ref::<String>();
-        let failed = said.filter(|said| said.starts_with("failed printing to std"));
-        if failed.is_some_and(|said| said.contains("Broken pipe")) {
-            std::process::exit(NO_READER);
+        let message = panic.payload().downcast_ref::<String>();
+        let failed = message.filter(|message| message.starts_with("failed printing to std"));
+        if failed.is_some_and(|message| message.contains("Broken pipe")) {
+            std::process::exit(KILLED_BY_SIGPIPE);
         }
-        if let Some(said) = failed {
+        if let Some(message) = failed {
             use std::io::Write as _;
             // If stderr is on the same full disk, nothing can be reported.
-            let _ = writeln!(std::io::stderr(), "error: {said}; free some space and try again");
+            let _ = writeln!(std::io::stderr(), "error: {message}; free some space and try again");
             std::process::exit(255);
         }
-        usual(panic);
+        default_hook(panic);
     }));
 }

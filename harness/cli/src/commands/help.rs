@@ -7,10 +7,13 @@ use clap::CommandFactory;
 use console::Term;
 use danso_vocab::suggest::similar;
 
-use crate::cli::Cli;
-use crate::exit::{Exit, usage};
-use crate::manual::{Page, pages, render};
-use crate::spec::no_such;
+use crate::commands::cli::Cli;
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+use crate::common::manual::Page;
+use crate::common::manual::pages;
+use crate::plan::spec::no_such;
+use crate::terminal::markdown::render;
 
 /// Columns of text that are comfortable to read.
 const WIDEST: usize = 100;

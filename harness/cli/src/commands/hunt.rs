@@ -5,10 +5,14 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 
-use crate::args::TestArgs;
-use crate::exit::{Exit, usage};
-use crate::hunt::{self, Options};
-use crate::spec::duration;
+use crate::commands::args::TestArgs;
+use crate::commands::exit::Exit;
+use crate::commands::{command_line, signals};
+use crate::common::error::usage;
+use crate::hunt::{Options, Prepared};
+use crate::plan::spec::duration;
+use crate::terminal;
+use crate::terminal::hunt::Screen;
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -65,7 +69,7 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
     if budget.is_zero() {
         return Err(usage("--budget 0s tests nothing: give it at least some seconds"));
     }
-    hunt::run(&Options {
+    let prepared = Prepared::new(Options {
         budget,
         shrink: time("--shrink", &args.shrink)?.min(budget / 2),
         jobs: args.jobs.map(usize::from),
@@ -73,6 +77,12 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
         guided: args.guide == Guide::Behaviour,
         until_found: args.until_found,
         out: args.out,
-        test: args.test,
-    })
+        test: args.test.options(),
+        command_line: command_line(),
+    })?;
+    // Only now: the network is chosen while the process has a single thread.
+    let interrupt = signals::listen()?;
+    let (hunt, folder) = prepared.run(&interrupt, &mut Screen::new())?;
+    terminal::hunt::summary(&hunt, &folder);
+    Ok(Exit::from_verdict(hunt.verdict))
 }

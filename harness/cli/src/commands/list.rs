@@ -5,8 +5,9 @@ mod entries;
 use self::entries::{Entry, Group, LISTS, List};
 use danso_vocab::suggest::similar;
 
-use crate::exit::{Exit, usage};
-use crate::spec::no_such;
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+use crate::plan::spec::no_such;
 
 /// Examples for `danso list --help`.
 pub(crate) const EXAMPLES: &str = "\

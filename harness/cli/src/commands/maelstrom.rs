@@ -5,15 +5,19 @@ mod flags;
 
 use std::path::Path;
 
-use danso_engine::progress::Interrupt;
 use danso_vocab::Verdict;
 
-pub(crate) use self::flags::MaelstromArgs;
-use crate::args::{LimitArgs, RunArgs, TestArgs};
-use crate::child::{self, Order};
-use crate::exit::{Exit, usage};
+use crate::commands::args::{LimitArgs, TestArgs};
+use crate::commands::exit::Exit;
+use crate::commands::run::RunArgs;
+use crate::commands::signals;
+use crate::common::error::usage;
+use crate::common::shell;
+use crate::plan::planner;
+use crate::run::child::{self, Order};
 use crate::terminal::say;
-use crate::{display, draw, signals};
+
+pub(crate) use self::flags::MaelstromArgs;
 
 /// Writes the test file, prints its name and runs it.
 pub(crate) fn test(args: &MaelstromArgs) -> anyhow::Result<Exit> {
@@ -46,9 +50,8 @@ pub(crate) fn test(args: &MaelstromArgs) -> anyhow::Result<Exit> {
 /// Runs the test several times, each in its own process and with its own seed, until one is not
 /// valid.
 fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
-    let interrupt = Interrupt::default();
-    signals::listen_for_signals(&interrupt)?;
-    let first = args.seed.map_or_else(draw::fresh_seed, Ok)?;
+    let interrupt = signals::listen()?;
+    let first = planner::seed_or_random(args.seed)?;
     for number in 0..args.test_count {
         let seed = first.wrapping_add(number.into());
         say!("test {} of {}, seed {seed}", number + 1, args.test_count);
@@ -67,7 +70,7 @@ fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
             (Some(254), _) => return Err(usage("the test could not be run: see above")),
             _ => {
                 let again = ["danso", "run"].into_iter().chain(words.iter().map(String::as_str));
-                anyhow::bail!("the test ended without a verdict: {}", display::shell(again));
+                anyhow::bail!("the test ended without a verdict: {}", shell::quote(again));
             }
         }
         if let Some(signal) = interrupt.raised() {

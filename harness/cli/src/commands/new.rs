@@ -5,14 +5,25 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use crate::args::Made;
-use crate::boxed;
-use crate::exit::{Exit, usage};
-use crate::spec::no_such;
+use clap::ValueEnum;
+
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+use crate::plan::embedded;
+use crate::plan::spec::no_such;
 
 const TARGET: &str = include_str!("new/target.toml");
 const WORKLOAD: &str = include_str!("new/workload.rs");
 const STORE: &str = include_str!("../../../../docs/examples/kv.py");
+
+/// What `new` writes.
+#[derive(Clone, Copy, ValueEnum)]
+pub(crate) enum Made {
+    /// A test file for your own system.
+    Target,
+    /// A workload and its model, in Rust.
+    Workload,
+}
 
 /// Writes a test file or a workload, or copies the test of a system.
 ///
@@ -64,14 +75,14 @@ pub(crate) fn new(made: Made, name: &str, from: Option<&str>) -> anyhow::Result<
 /// Copies the test of a system with its scripts. Copies of other tests may share these.
 fn copy(system: &str, name: &str) -> anyhow::Result<()> {
     let system = system.strip_suffix(".toml").unwrap_or(system);
-    let Some((test, parts)) = boxed::parts(system) else {
+    let Some((test, parts)) = embedded::parts(system) else {
         if danso_targets::find(system).is_ok() {
             return Err(usage(format!(
                 "--from {system}: this target is built into danso and has no files; `danso list \
                  targets` lists the real systems, which have"
             )));
         }
-        let known = boxed::systems();
+        let known = embedded::systems();
         let known: Vec<_> = known.iter().map(|(name, _)| name.as_str()).collect();
         return Err(usage(format!("--from: {}", no_such("system", system, &known))));
     };

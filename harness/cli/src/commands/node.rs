@@ -2,8 +2,9 @@
 
 use danso_engine::target::NodeError;
 
-use crate::draw;
-use crate::exit::{Exit, usage};
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+use crate::plan::lookup;
 
 /// Runs a node until it is stopped.
 pub(crate) fn node(target: &str, args: Vec<String>) -> anyhow::Result<Exit> {
@@ -11,7 +12,7 @@ pub(crate) fn node(target: &str, args: Vec<String>) -> anyhow::Result<Exit> {
     if let Some((_, run)) = stand_in {
         return ended(run(args));
     }
-    let spec = draw::target(target).map_err(usage)?;
+    let spec = lookup::target(target).map_err(usage)?;
     let Some(run) = spec.node else {
         return Err(usage(format!("{target} has no nodes of its own to run")));
     };

@@ -3,24 +3,31 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use clap::Args;
 use danso_vocab::{Nodes, Plan, Start, Value, codec};
 
-use crate::args::PlanArgs;
-use crate::display::{as_toml, headline};
-use crate::draw;
-use crate::exit::Exit;
-use crate::judge;
-use crate::spec::Spec;
+use crate::check::judge;
+use crate::commands::args::TestArgs;
+use crate::commands::exit::Exit;
+use crate::common::text::as_toml;
+use crate::plan::spec::Spec;
+use crate::plan::{headline, planner};
 use crate::terminal::say;
+
+#[derive(Args)]
+pub(crate) struct PlanArgs {
+    #[command(flatten)]
+    test: TestArgs,
+    /// Print the stored form, plan.json.
+    #[arg(long)]
+    json: bool,
+}
 
 /// Prints a plan.
 pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
-    let spec = Spec::from_args(&args.test)?;
-    let seed = match spec.seed {
-        Some(seed) => seed,
-        None => draw::fresh_seed()?,
-    };
-    let plan = draw::draw(&spec, seed)?;
+    let spec = Spec::from_options(&args.test.options())?;
+    let seed = planner::seed_or_random(spec.seed)?;
+    let plan = planner::draw(&spec, seed)?;
     if args.json {
         std::io::stdout().write_all(&codec::plan::write(&plan))?;
     } else {

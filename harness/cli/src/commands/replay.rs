@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use danso_engine::progress::Interrupt;
-use danso_vocab::{Plan, Results, Timestamp, codec};
+use danso_vocab::Results;
 use serde_json::json;
 
-use crate::exit::{Exit, usage};
-use crate::parts::Parts;
-use crate::repeat::{Attempt, Rate, Repeat, anomalies};
-use crate::terminal::say;
-use crate::{display, signals};
+use crate::commands::exit::Exit;
+use crate::commands::signals;
+use crate::plan::headline;
+use crate::run::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::run::stored;
+use crate::terminal::{Terminal, say};
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -51,16 +51,15 @@ pub(crate) struct ReplayArgs {
 
 /// Runs the plan again.
 pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
-    let (plan, original) = planned(&args.run)?;
-    runnable(&plan, &args.run)?;
+    let (plan, original) = stored::read(&args.run)?;
+    stored::ensure_runnable(&plan, &args.run)?;
     let wanted = original.as_ref().map(anomalies).unwrap_or_default();
     if !args.json {
-        say!("{}", display::headline(&plan));
+        say!("{}", headline(&plan));
         say!("{}", before(original.as_ref(), &wanted));
     }
-    let interrupt = Interrupt::default();
-    signals::listen_for_signals(&interrupt)?;
-    let out = folder(&args.out, "replay", &plan);
+    let interrupt = signals::listen()?;
+    let out = stored::repeats_folder(&args.out, "replay", &plan);
     let found = |attempt: &Attempt| {
         let names = attempt.anomalies();
         if wanted.is_empty() { !names.is_empty() } else { !names.is_disjoint(&wanted) }
@@ -71,6 +70,7 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
         jobs: args.jobs,
         out: &out,
         interrupt: &interrupt,
+        observer: &Terminal,
     };
     let shown = |attempt: &Attempt| {
         if !args.json {
@@ -89,43 +89,6 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     }
     let worst = attempts.iter().map(exit).max();
     worst.ok_or_else(|| anyhow::anyhow!("interrupted before the first run ended"))
-}
-
-/// The plan of a run folder, or a plan.json, and its results, if they are known.
-pub(crate) fn planned(run: &Path) -> anyhow::Result<(Plan, Option<Results>)> {
-    let read = |file: &Path, fix: &str| {
-        std::fs::read(file).map_err(|e| usage(format!("{}: {e}; {fix}", file.display())))
-    };
-    let file = match run.is_dir() {
-        true => run.join("plan.json"),
-        false => run.to_owned(),
-    };
-    const FIX: &str = "name a run folder, or its plan.json";
-    let bytes = read(&file, FIX)?;
-    let place = |e: codec::ReadError| usage(format!("{}: {e}; {FIX}", file.display()));
-    let plan = codec::plan::read(&bytes).map_err(place)?;
-    let results = run.join("results.json");
-    let results = match results.is_file() {
-        true => {
-            let bytes = read(&results, "make it readable, or remove it")?;
-            let place = |e: codec::ReadError| usage(format!("{}: {e}", results.display()));
-            Some(codec::results::read(&bytes).map_err(place)?)
-        }
-        false => None,
-    };
-    Ok((plan, results))
-}
-
-/// Fails if this danso cannot run a plan.
-pub(crate) fn runnable(plan: &Plan, run: &Path) -> anyhow::Result<()> {
-    let parts = Parts::new(plan).map_err(|e| e.context(run.display().to_string()))?;
-    parts.target.fits().map_err(usage)
-}
-
-/// A folder for this command only.
-pub(crate) fn folder(out: &Path, what: &str, plan: &Plan) -> PathBuf {
-    let stamp = Timestamp::now().compact();
-    out.join(format!("{what}-{stamp}-{}", plan.seed))
 }
 
 fn before(original: Option<&Results>, wanted: &BTreeSet<String>) -> String {
@@ -239,7 +202,7 @@ mod tests {
     use danso_vocab::{Anomaly, Finding, Verdict};
 
     use super::*;
-    use crate::child::Ended;
+    use crate::run::child::Ended;
 
     fn attempt(number: u32, names: &[&'static str], code: i32) -> Attempt {
         let anomaly = |name: &&'static str| Anomaly {

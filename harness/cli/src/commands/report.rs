@@ -1,14 +1,23 @@
 //! `danso report`: the report of a run folder, written again.
 
-use anyhow::Context;
+use std::path::PathBuf;
 
-use crate::args::{LimitArgs, ReportArgs};
-use crate::check::Budget;
-use crate::exit::Exit;
-use crate::launch;
-use crate::load;
-use crate::record::html;
-use crate::terminal::say;
+use anyhow::Context;
+use clap::Args;
+
+use crate::check::budget::Budget;
+use crate::check::record::html;
+use crate::check::{load, recheck_run};
+use crate::commands::exit::Exit;
+use crate::common::files::write_whole;
+use crate::terminal::{Terminal, say};
+
+#[derive(Args)]
+pub(crate) struct ReportArgs {
+    /// The run folder.
+    #[arg(value_name = "RUN")]
+    run: PathBuf,
+}
 
 /// Writes `report.html` again; checks first if there are no results yet.
 pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
@@ -18,11 +27,11 @@ pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
     }
     let results = match &loaded.results {
         Some(results) => results.clone(),
-        None => launch::judged_again(&loaded, &Budget::from_args(&LimitArgs::default())?)?,
+        None => recheck_run(&loaded, &Budget::with_defaults(&Terminal))?,
     };
     let site = loaded.site.as_ref().context("a run folder has a place")?;
     let html = html(&loaded, &results)?;
-    load::write_whole(&site.report(), html.as_bytes())?;
+    write_whole(&site.report(), html.as_bytes())?;
     say!("report: {}", site.report().display());
     Ok(Exit::Valid)
 }

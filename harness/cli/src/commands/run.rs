@@ -1,38 +1,65 @@
 //! `danso run`: start a cluster, run clients, inject faults, heal, check, report.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use danso_engine::network::{self, Choice, NetworkError};
-use danso_engine::progress::Interrupt;
+use clap::Args;
+use danso_engine::network::{self, Choice};
 use danso_engine::site::Site;
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
-use crate::args::{RunArgs, TestArgs};
-use crate::check::Budget;
-use crate::exit::{Exit, usage};
-use crate::launch::Launch;
-use crate::parts::Parts;
-use crate::spec::{Spec, is_test_file};
-use crate::suite::single;
-use crate::terminal::say;
-use crate::{display, draw, github, signals};
+use crate::commands::args::{LimitArgs, TestArgs};
+use crate::commands::exit::Exit;
+use crate::commands::{command_line, signals};
+use crate::common::error::usage;
+use crate::common::shell;
+use crate::plan::options::TestOptions;
+use crate::plan::parts::Parts;
+use crate::plan::spec::{Spec, is_test_file};
+use crate::plan::{headline, planner};
+use crate::run::junit;
+use crate::run::launch::Launch;
+use crate::run::watch::Watch;
+use crate::terminal::{Terminal, github, say, summary};
+
+#[derive(Args, Clone, Default)]
+pub(crate) struct RunArgs {
+    #[command(flatten)]
+    pub(crate) test: TestArgs,
+    /// Folder for run folders.
+    #[arg(long, value_name = "DIR", default_value = "danso-runs")]
+    pub(crate) out: PathBuf,
+    /// Capture the packets of each node in nodes/*.pcap.
+    #[arg(long)]
+    pub(crate) pcap: bool,
+    /// Record the sender, receiver, size and fate of messages in traffic.jsonl.
+    #[arg(long)]
+    pub(crate) traffic: bool,
+    /// Check during the run and end the load at the first violation. The complete history is
+    /// checked again after the run.
+    #[arg(long)]
+    pub(crate) check_live: bool,
+    /// Delete the data folders of the nodes after a valid run. History, logs and report stay.
+    #[arg(long)]
+    pub(crate) discard_data: bool,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
+}
 
 /// Runs a test.
 pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
-    let budget = Budget::from_args(&args.limits)?;
-    let plan = plan(&args.test)?;
+    let budget = args.limits.budget()?;
+    let plan = plan(&args.test.options())?;
     let parts = Parts::new(&plan)?;
-    say!("{}", display::headline(&plan));
+    say!("{}", headline(&plan));
     parts.target.fits().map_err(usage)?;
     for reason in &plan.left_out {
         say!("left out: {reason}");
     }
     // Before any thread is started: a rootless network moves this process into a namespace.
-    let choice: Choice = plan.network.parse().map_err(|e: NetworkError| usage(e.to_string()))?;
-    let prepared = network::prepare(choice).map_err(|e| usage(e.to_string()))?;
-    let watch = args.check_live.then(|| parts.watch(&budget)).transpose()?;
-    let interrupt = Interrupt::default();
-    signals::listen_for_signals(&interrupt)?;
+    let choice: Choice = plan.network.parse().map_err(usage)?;
+    let prepared = network::prepare(choice).map_err(usage)?;
+    let watch = args.check_live.then(|| Watch::from_parts(&parts, &budget)).transpose()?;
+    let interrupt = signals::listen()?;
     let mut ended = Launch {
         plan: &plan,
         parts: &parts,
@@ -44,16 +71,16 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         watch,
         interrupt,
         reproduce: reproduce(&plan),
-        shown: true,
+        observer: &Terminal,
     }
     .run(&prepared)?;
-    display::print_summary(&ended.loaded, &ended.results);
+    summary::print(&ended.loaded, &ended.results);
     ended.whole()?;
     say!("report      {}", ended.site.report().display());
     if args.discard_data && ended.results.verdict == Verdict::Valid {
         discard_data(&ended.site, &plan);
     }
-    let mut suite = single::of_run(&plan, &ended.loaded, &ended.results);
+    let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::tell(&suite)?;
     Ok(Exit::from_verdict(ended.results.verdict))
@@ -72,32 +99,24 @@ fn discard_data(site: &Site, plan: &Plan) {
 }
 
 /// The requested plan: drawn, or read from a plan.json.
-fn plan(args: &TestArgs) -> anyhow::Result<Plan> {
+fn plan(args: &TestOptions) -> anyhow::Result<Plan> {
     if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
-        let only_file = TestArgs { test: args.test.clone(), ..TestArgs::default() };
+        let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
         if *args != only_file {
             return Err(usage("a plan.json is complete: it takes no further settings"));
         }
         let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
         return codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)));
     }
-    let spec = Spec::from_args(args)?;
-    let seed = match spec.seed {
-        Some(seed) => seed,
-        None => draw::fresh_seed()?,
-    };
-    draw::draw(&spec, seed)
+    let spec = Spec::from_options(args)?;
+    let seed = planner::seed_or_random(spec.seed)?;
+    planner::draw(&spec, seed)
 }
 
 /// The command that reproduces the run.
 fn reproduce(plan: &Plan) -> String {
-    let mut words: Vec<String> = std::env::args().skip(1).collect();
-    // The words after `--` are arguments of a node's program.
-    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
-    let flags = &words[..end];
-    let is_plan = flags.iter().any(|w| w.ends_with(".json"));
-    if !is_plan && !flags.iter().any(|w| w == "--seed" || w.starts_with("--seed=")) {
-        words.splice(end..end, ["--seed".to_owned(), plan.seed.to_string()]);
-    }
-    display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str)))
+    let args = command_line();
+    // A plan has its own seed. The words after `--` are arguments of a node's program.
+    let is_plan = args.iter().take_while(|arg| *arg != "--").any(|arg| arg.ends_with(".json"));
+    if is_plan { shell::danso(&args) } else { shell::danso_with_seed(&args, plan.seed) }
 }

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::exit::{Exit, usage};
-use crate::serve::{self, Site};
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
+use crate::serve;
+use crate::serve::ServeOptions;
 
 /// Where from, and for whom.
 #[derive(Args)]
@@ -48,6 +50,15 @@ pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
             "{shown} is a run folder; serve the folder it lies in: `danso serve {above}`"
         )));
     }
-    serve::run(Site { folder, host: args.host, port: args.port })?;
+    let options = ServeOptions { folder, host: args.host, port: args.port };
+    serve::run(&options, |address| {
+        println!("serving {} at http://{address}/", options.folder.display());
+        if !options.host.is_loopback() {
+            eprintln!(
+                "warning: anyone who can reach {address} can read every run in this folder; there is no password"
+            );
+        }
+        println!("Ctrl-C ends it");
+    })?;
     Ok(Exit::Valid)
 }

@@ -9,16 +9,21 @@ use danso_vocab::certificate::Certifier;
 use danso_vocab::{Finding, Value, Verdict};
 use serde_json::json;
 
-use crate::args::{LimitArgs, ReadArgs};
-use crate::check::{Budget, within};
-use crate::exit::{Exit, usage};
-use crate::load::{self, Loaded};
-use crate::model::{self, ModelArgs, Selected};
-use crate::parts::exam;
+use crate::check::checkers::within;
+use crate::check::load::{self, Loaded};
+use crate::check::model::{self, ModelOptions, Selected};
+use crate::check::{judge, order, record, unrecorded};
+use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs, without_transactions};
+use crate::commands::exit::Exit;
+use crate::commands::{command_line, signals, timed};
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::common::{shell, text};
+use crate::plan::parts::stored_workload;
+use crate::plan::spec::duration;
 use crate::shrink::history::{Small, small};
-use crate::shrink::rerun::{self, RerunArgs};
-use crate::terminal::say;
-use crate::{display, judge, order, record, unrecorded};
+use crate::shrink::rerun::{self, RerunOptions};
+use crate::terminal::{Terminal, say};
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -36,7 +41,7 @@ and there is nothing to shrink, 2 if the verdict is unknown.";
 
 /// What to shrink, and how.
 #[derive(Args)]
-#[command(mut_args(model::without_transactions))]
+#[command(mut_args(without_transactions))]
 pub(crate) struct ShrinkArgs {
     /// A history in any known format, or a run folder; `-` is standard input.
     #[arg(value_name = "HISTORY|RUN")]
@@ -66,13 +71,54 @@ pub(crate) struct ShrinkArgs {
     limits: LimitArgs,
 }
 
+/// How to shrink a plan.
+#[derive(Args)]
+struct RerunArgs {
+    /// With --schedule: runs per plan. A smaller plan is accepted if the anomaly recurs in more than
+    /// half of them, or as often as with the original plan if that is less.
+    #[arg(long, value_name = "N", default_value_t = 3, requires = "schedule",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    tries: u32,
+    /// With --schedule: runs of the smallest plan that measure how often it shows the anomaly.
+    #[arg(long, value_name = "N", default_value_t = 5, requires = "schedule",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    confirm: u32,
+    /// With --schedule: time limit of the search, as in 5m; the confirmation follows.
+    #[arg(long, value_name = "TIME", default_value = "5m", requires = "schedule")]
+    budget: String,
+    /// With --schedule: start no run after this time, not even to confirm the result. The search
+    /// then takes at most two thirds of it.
+    #[arg(long, value_name = "TIME", requires = "schedule")]
+    time_limit: Option<String>,
+    /// With --schedule: the test file to write.
+    #[arg(long, value_name = "FILE.toml", default_value = "shrunk.toml", requires = "schedule")]
+    test: PathBuf,
+    /// With --schedule: folder for run folders. Those without the anomaly are deleted.
+    #[arg(long, value_name = "DIR", default_value = "danso-runs", requires = "schedule")]
+    runs: PathBuf,
+}
+
+/// Shrinks the plan of a run.
+fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
+    let time_limit = args.time_limit.as_deref().map(|limit| duration("--time-limit", limit));
+    let options = RerunOptions {
+        tries: args.tries,
+        confirm: args.confirm,
+        budget: duration("--budget", &args.budget).map_err(usage)?,
+        time_limit: time_limit.transpose().map_err(usage)?,
+        test: args.test.clone(),
+        runs: args.runs.clone(),
+    };
+    rerun::shrink(run, &options, &signals::listen()?, &Terminal).map(Exit::from_verdict)
+}
+
 /// Shrinks a history.
 pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     if args.schedule {
-        return rerun::shrink(&args.history, &args.rerun);
+        return shrink_plan(&args.history, &args.rerun);
     }
-    let budget = Budget::from_args(&args.limits)?.started();
-    let mut loaded = load::load_within(&args.history, &args.read.and(&args.more), &budget)?;
+    let budget = args.limits.budget()?.started();
+    let mut loaded = load::load_within(&args.history, &args.read.options(&args.more), &budget)?;
     if let Some(why) = &loaded.unread {
         say!("{}: the verdict is unknown: {why}", loaded.name);
         return Ok(Exit::Unknown);
@@ -83,7 +129,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             loaded.name
         )));
     }
-    let mut selected = selected(&args.select, &loaded)?;
+    let mut selected = selected(&args.select.options(), &loaded)?;
     loaded
         .notices
         .extend(selected.begin_as_usual(loaded.format, &loaded.history).map(str::to_owned));
@@ -106,7 +152,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             return Ok(Exit::Unknown);
         }
     }
-    let (made, took) = display::timed(|| small(&loaded.history, &checker, &budget));
+    let (made, took) = timed(|| small(&loaded.history, &checker, &budget));
     let small = match made? {
         Ok(small) => small,
         Err(Refusal::Valid) => {
@@ -122,7 +168,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             return Ok(Exit::Invalid);
         }
     };
-    load::write_whole(&args.out, &small.file)?;
+    write_whole(&args.out, &small.file)?;
     if args.json {
         println!("{:#}", as_json(&small, &args.out));
     } else {
@@ -136,20 +182,20 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
 }
 
 /// The checker to shrink by: the selected one, or that of the run's workload.
-fn selected(args: &ModelArgs, loaded: &Loaded) -> anyhow::Result<Selected> {
-    if let Some(selected) = args.selected()? {
+fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<Selected> {
+    if let Some(selected) = options.selected()? {
         return Ok(selected);
     }
     let Some(plan) = &loaded.plan else {
         return Err(usage(format!("{}: {}", loaded.name, model::which(&loaded.history))));
     };
-    let (workload, params) = exam(plan)?;
+    let (workload, params) = stored_workload(plan)?;
     let checkers = (workload.checkers)(&params);
     let mut models = checkers.iter().filter_map(|c| c.certifier()).map(Certifier::model);
     let known = models.find(|name| find(name).is_some());
     let own = || find(&plan.workload.name).map(|spec| spec.name);
     let name = known.or_else(own).ok_or_else(|| unnamed(&plan.workload.name))?;
-    args.select(name)
+    options.select(name)
 }
 
 /// A workload whose checkers have other names, or parameters that only the workload knows.
@@ -167,7 +213,7 @@ fn print(
     args: &ShrinkArgs,
     model: &str,
 ) {
-    say!("{}: {}", loaded.name, display::count(loaded.history.len(), "operation"));
+    say!("{}: {}", loaded.name, text::count(loaded.history.len(), "operation"));
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
@@ -194,11 +240,11 @@ fn print(
     say!("minimal     {}", small.claim());
     say!("shrunk      {}", args.out.display());
     let file = args.out.to_string_lossy();
-    let words = args.select.words();
+    let words = args.select.options().words();
     let words = ["danso", "check", &file, "--model", model]
         .into_iter()
         .chain(words.iter().map(String::as_str));
-    say!("check       {}", display::shell(words));
+    say!("check       {}", shell::quote(words));
 }
 
 fn as_json(small: &Small, out: &Path) -> serde_json::Value {
@@ -229,9 +275,7 @@ fn as_json(small: &Small, out: &Path) -> serde_json::Value {
 /// The report of the small history.
 fn report(args: &ShrinkArgs, small: Small) -> anyhow::Result<String> {
     let mut results = judge::judge(&small.history, None, &[], vec![small.finding], None);
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    results.reproduce =
-        display::shell(std::iter::once("danso").chain(words.iter().map(String::as_str)));
+    results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
     let loaded = load::of_history(args.out.display().to_string(), small.history);
     record::html(&loaded, &results)

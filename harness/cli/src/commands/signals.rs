@@ -4,9 +4,10 @@ use danso_engine::progress::Interrupt;
 use danso_engine::task;
 
 /// The first Ctrl-C (or SIGTERM) ends the run in an orderly way, the second immediately.
-pub(crate) fn listen_for_signals(interrupt: &Interrupt) -> anyhow::Result<()> {
+pub(super) fn listen() -> anyhow::Result<Interrupt> {
     use tokio::signal::unix::{SignalKind, signal};
-    let interrupt = interrupt.clone();
+    let interrupt = Interrupt::default();
+    let raised = interrupt.clone();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     task::spawn_thread("signals", move || {
         runtime.block_on(async move {
@@ -26,9 +27,9 @@ pub(crate) fn listen_for_signals(interrupt: &Interrupt) -> anyhow::Result<()> {
                     std::process::exit(255);
                 }
                 eprintln!("{name}: healing and stopping; once more to stop at once");
-                interrupt.raise(name);
+                raised.raise(name);
             }
         });
     })?;
-    Ok(())
+    Ok(interrupt)
 }

@@ -4,10 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use danso_reports::suite::{Outcome, State, Suite};
 
-use crate::exit::{Exit, usage};
-use crate::spec::duration;
-use crate::suite::{self, Options};
+use crate::commands::exit::Exit;
+use crate::commands::{command_line, signals};
+use crate::common::error::usage;
+use crate::plan::spec::duration;
+use crate::suite::{Options, Planned};
+use crate::terminal::suite::Screen;
+use crate::terminal::{self, github, say};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -107,6 +112,72 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         junit: args.junit.clone(),
         keep_passed: args.keep == Keep::All,
         discard_data: args.discard_data,
+        command_line: command_line(),
     };
-    if args.list { suite::list(&options) } else { suite::run(&options) }
+    let planned = Planned::new(&options)?;
+    if args.list {
+        list(&planned);
+        return Ok(Exit::Valid);
+    }
+    let (suite, folder) = planned.run(&options, &signals::listen()?, &mut Screen::new())?;
+    terminal::suite::summary(&suite, &folder);
+    github::tell(&suite)?;
+    Ok(exit(&suite))
+}
+
+/// Shows the tests without running them.
+fn list(planned: &Planned) {
+    let tests = planned.tests();
+    say!("suite {}: {} tests, seed {}", planned.name, tests.len(), planned.seed);
+    for test in tests {
+        say!("{}", test.name);
+        if test.outcome == Outcome::Skipped {
+            say!("    skipped: {}", test.reason);
+        } else {
+            say!("    {}", test.reproduce);
+            say!("    expects {}", test.expected);
+        }
+    }
+}
+
+/// The exit of a suite.
+fn exit(suite: &Suite) -> Exit {
+    let worst = suite.tests.iter().map(|test| match test.outcome {
+        Outcome::Error => Exit::Internal,
+        Outcome::Failed => Exit::Invalid,
+        Outcome::Unknown if !suite.unknown_passes => Exit::Unknown,
+        _ => Exit::Valid,
+    });
+    let ran = suite.tests.iter().any(|test| test.outcome.is_over());
+    // A test that was not run has not passed.
+    let whole = ran && suite.state == State::Ended;
+    worst.max().unwrap_or(Exit::Unknown).max(if whole { Exit::Valid } else { Exit::Unknown })
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_reports::suite::Test;
+
+    use super::*;
+
+    #[test]
+    fn the_exit_is_that_of_the_worst_test() {
+        let of = |outcomes: &[Outcome], state: State, unknown_passes: bool| {
+            let test = |outcome: &Outcome| Test { outcome: *outcome, ..Test::default() };
+            let tests = outcomes.iter().map(test).collect();
+            exit(&Suite { tests, state, unknown_passes, ..Suite::default() })
+        };
+        use Outcome::{Error, Failed, NotRun, Passed, Skipped, Unknown};
+        let ended = |outcomes: &[Outcome]| of(outcomes, State::Ended, false);
+        assert_eq!(ended(&[Passed, Skipped]), Exit::Valid);
+        assert_eq!(ended(&[Passed, Unknown]), Exit::Unknown);
+        assert_eq!(ended(&[Failed, Unknown]), Exit::Invalid);
+        assert_eq!(ended(&[Failed, Error]), Exit::Internal);
+        assert_eq!(ended(&[Skipped, Skipped]), Exit::Unknown, "nothing was run");
+        assert_eq!(ended(&[]), Exit::Unknown);
+        assert_eq!(of(&[Passed, Unknown], State::Ended, true), Exit::Valid);
+        let cut = || State::CutShort("SIGINT".to_owned());
+        assert_eq!(of(&[Passed, NotRun], cut(), true), Exit::Unknown);
+        assert_eq!(of(&[Failed, NotRun], cut(), false), Exit::Invalid);
+    }
 }

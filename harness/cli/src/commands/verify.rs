@@ -1,18 +1,41 @@
 //! `danso verify`: checks whether a certificate proves its verdict.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use danso_checkers::find;
 use danso_vocab::certificate::{Claim, Fingerprint, Proof, Rejected, TxnCertificate};
 use danso_vocab::{Certificate, History, OpId, Value, Verdict, codec};
 
-use crate::args::VerifyArgs;
-use crate::exit::{Exit, usage};
+use crate::check::{load, model, order};
+use crate::commands::args::ReadArgs;
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
 use crate::terminal::say;
-use crate::{load, model, order};
 
 /// The number of operations that are printed.
 const SHOWN: usize = 20;
+
+#[derive(Args)]
+pub(crate) struct VerifyArgs {
+    /// A file written by `danso check --certificate`.
+    #[arg(value_name = "CERTIFICATE")]
+    certificate: PathBuf,
+    /// The history or run folder that it proves; `-` reads standard input.
+    #[arg(value_name = "HISTORY|RUN")]
+    history: PathBuf,
+    /// More files of the same history, with --merge.
+    #[arg(value_name = "HISTORY")]
+    more: Vec<PathBuf>,
+    /// Require this model. Default: the one named in the certificate.
+    #[arg(long, value_name = "NAME")]
+    model: Option<String>,
+    /// Require this initial value. Default: the one named in the certificate.
+    #[arg(long, value_name = "VALUE")]
+    initial: Option<String>,
+    #[command(flatten)]
+    read: ReadArgs,
+}
 
 /// A certificate file.
 enum Stored {
@@ -55,7 +78,7 @@ impl Stored {
 /// Checks a certificate against a history. A proof of `invalid` that holds is a success.
 pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
     let certificate = read(&args.certificate)?;
-    let mut loaded = load::load_as(&args.history, &args.read.and(&args.more))?;
+    let mut loaded = load::load_as(&args.history, &args.read.options(&args.more))?;
     // The certificate contains the order in which events were taken.
     let proven = |history: &History| Fingerprint::new(history) == certificate.history();
     if !proven(&loaded.history)

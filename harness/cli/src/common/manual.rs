@@ -1,10 +1,6 @@
 //! The pages of `docs/`, which are part of the binary: an installed danso has no checkout.
 
-mod render;
-
 use include_dir::{Dir, include_dir};
-
-pub(crate) use self::render::render;
 
 static DOCS: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../docs");
 

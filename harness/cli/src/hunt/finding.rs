@@ -9,7 +9,7 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;
-use crate::child;
+use crate::run::child;
 
 /// How often the original plan and each smaller one are run, and the smallest one at the end.
 const TRIES: &str = "2";

@@ -9,10 +9,13 @@ use danso_vocab::{Finding, NodeId, Plan, Results, Verdict};
 
 use super::behaviour::Observed;
 use super::search::Proposal;
-use crate::child::{self, Order};
-use crate::judge;
-use crate::load::{self, Loaded, read_log};
-use crate::parts::exam;
+use crate::check::judge;
+use crate::check::load;
+use crate::check::load::Loaded;
+use crate::check::load::read_log;
+use crate::plan::parts::stored_workload;
+use crate::run::child;
+use crate::run::child::Order;
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
 const BESIDE_LOAD: Duration = Duration::from_secs(180);
@@ -89,7 +92,7 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
     if planned > 0 && plan.schedule.injections.is_empty() {
         return Ok(false);
     }
-    let (workload, params) = exam(&plan)?;
+    let (workload, params) = stored_workload(&plan)?;
     let checkers = (workload.checkers)(&params);
     let of_checker = |f: &&Finding| checkers.iter().any(|c| c.name() == f.checker);
     let findings = results.findings.iter().filter(of_checker).cloned().collect();

@@ -16,14 +16,13 @@ use super::finding::{self, Smallest, free_file};
 use super::jobs::Jobs;
 use super::lifetime::{self, Lifetime, Seen};
 use super::outcome::{self, Modes};
-use super::screen::Screen;
 use super::search::Search;
 use super::store::Store;
-use super::{Options, safe, tests_folder};
-use crate::display;
-use crate::exit::usage;
-use crate::load::write_whole;
-use crate::record::WARNINGS;
+use super::{HuntObserver, Options, tests_folder};
+use crate::check::record::WARNINGS;
+use crate::common::error::usage;
+use crate::common::files::{folder_name, write_whole};
+use crate::common::shell;
 
 /// How often the screen is refreshed.
 const TICK: Duration = Duration::from_millis(200);
@@ -51,6 +50,7 @@ pub(super) fn run(
     store: Option<&Store>,
     hunt: Hunt,
     interrupt: &Interrupt,
+    observer: &mut dyn HuntObserver,
 ) -> anyhow::Result<Hunt> {
     let mut round = Round {
         options,
@@ -58,7 +58,7 @@ pub(super) fn run(
         store,
         search,
         hunt,
-        screen: Screen::new(),
+        observer,
         since: Instant::now(),
         begun: 0,
         took: Duration::ZERO,
@@ -156,7 +156,7 @@ struct Round<'a> {
     store: Option<&'a Store>,
     search: Search,
     hunt: Hunt,
-    screen: Screen,
+    observer: &'a mut dyn HuntObserver,
     since: Instant,
     /// The number of lifetimes that have started.
     begun: u32,
@@ -181,17 +181,20 @@ impl Round<'_> {
             1 => String::new(),
             n => format!(" in {n} modes"),
         };
-        self.screen.print(&format!(
+        self.observer.message(&format!(
             "hunt in {}{modes}: seed {}, {:?}, {guide}, {jobs}, loads of {:?}",
             self.hunt.name,
             self.hunt.seed,
             options.budget,
             subject.load()
         ));
-        subject.left_out.iter().for_each(|mode| self.screen.print(&format!("left out: {mode}")));
+        subject
+            .left_out
+            .iter()
+            .for_each(|mode| self.observer.message(&format!("left out: {mode}")));
         if self.hunt.known > 0 {
             let (known, kept) = (self.hunt.known, self.search.corpus.kept.len());
-            self.screen.print(&format!("corpus      {kept} schedules, {known} behaviours"));
+            self.observer.message(&format!("corpus      {kept} schedules, {known} behaviours"));
         }
     }
 
@@ -242,7 +245,7 @@ impl Round<'_> {
         }
         let warnings = ended.results.as_ref().and_then(|results| results.environment.get(WARNINGS));
         if let Some(warnings) = warnings.filter(|_| !self.has_warned) {
-            self.screen.print(&format!("warning     lifetime {number}: {warnings}"));
+            self.observer.message(&format!("warning     lifetime {number}: {warnings}"));
             self.has_warned = true;
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
@@ -274,7 +277,7 @@ impl Round<'_> {
             after: self.hunt.took,
             lifetime: number,
             times: 1,
-            reproduce: display::shell(["danso", "replay", &shown]),
+            reproduce: shell::quote(["danso", "replay", &shown]),
             folder: Some(
                 folder
                     .strip_prefix(self.site.root())
@@ -284,7 +287,7 @@ impl Round<'_> {
             ),
             ..Found::default()
         };
-        self.screen.found(&found);
+        self.observer.found(&found);
         self.hunt.found.push(found);
         if !self.options.shrink.is_zero() {
             self.to_shrink.push_back(i);
@@ -323,7 +326,7 @@ impl Round<'_> {
     fn test_file(&self, i: usize) -> PathBuf {
         let name = self.hunt.found[i].anomalies.first().map_or("anomaly", |name| name);
         let name = name.split(':').next().unwrap_or(name);
-        let stem = safe(&format!("{}-{name}", self.hunt.name));
+        let stem = folder_name(&format!("{}-{name}", self.hunt.name), "hunt");
         free_file(&tests_folder(self.options, self.site), &stem)
     }
 
@@ -336,13 +339,13 @@ impl Round<'_> {
         found.history = history.map(|file| file.to_string_lossy().into_owned());
         if let Some(file) = smallest.file {
             let file = file.to_string_lossy().into_owned();
-            found.reproduce = display::shell(["danso", "run", &file]);
+            found.reproduce = shell::quote(["danso", "run", &file]);
             let recurs = Some(&*found.recurs).filter(|recurs| !recurs.is_empty());
             let recurs = recurs.unwrap_or("no time was left to confirm it");
-            self.screen.print(&format!("test        {file}: {recurs}"));
+            self.observer.message(&format!("test        {file}: {recurs}"));
             found.test = Some(file);
         } else {
-            self.screen.print(&format!("no test     {}", found.recurs));
+            self.observer.message(&format!("no test     {}", found.recurs));
         }
         remove(&self.site.root().join(format!("s{}", i + 1)))?;
         self.write()
@@ -354,7 +357,7 @@ impl Round<'_> {
             true => "looking for the smallest test".to_owned(),
             false => format!("{running} running"),
         };
-        self.screen.tick(&self.hunt, &doing);
+        self.observer.tick(&self.hunt, &doing);
     }
 
     fn finish(mut self, interrupt: &Interrupt) -> anyhow::Result<Hunt> {

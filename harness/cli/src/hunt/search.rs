@@ -134,14 +134,14 @@ mod tests {
 
     use super::super::corpus::tests::observed;
     use super::*;
-    use crate::args::TestArgs;
+    use crate::plan::options::TestOptions;
 
     fn search(seed: u64, guided: bool) -> Search {
-        let args = TestArgs {
+        let args = TestOptions {
             test: "raft-kv".to_owned(),
             // Available on every machine.
             faults: Some("kill,pause,stop".to_owned()),
-            ..TestArgs::default()
+            ..TestOptions::default()
         };
         Search::new(Subject::new(&args).unwrap(), Corpus::default(), guided, seed)
     }
@@ -159,8 +159,8 @@ mod tests {
     #[test]
     fn unknown_systems_lose_their_leader_for_long() {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/kv.toml");
-        let args = TestArgs { test: file.to_owned(), ..TestArgs::default() };
-        let kinds = TestArgs { faults: Some("kill,pause".to_owned()), ..args };
+        let args = TestOptions { test: file.to_owned(), ..TestOptions::default() };
+        let kinds = TestOptions { faults: Some("kill,pause".to_owned()), ..args };
         let mut search = Search::new(Subject::new(&kinds).unwrap(), Corpus::default(), true, 7);
         let plans: Vec<Plan> = (0..8).map(|_| search.propose().unwrap().plan).collect();
         let long = |plan: &Plan| {

@@ -13,9 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Kept};
 use super::faults::Role;
-use crate::alive::{RunLock, lives};
-use crate::exit::usage;
-use crate::load::write_whole;
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::run::run_lock::RunLock;
+use crate::run::run_lock::is_held;
 
 #[derive(Serialize, Deserialize)]
 struct StoredCorpus {
@@ -62,7 +63,7 @@ impl Store {
             usage(format!("--corpus: {shown}: {e}; name a folder that can be written"))
         };
         std::fs::create_dir_all(&folder).map_err(unusable)?;
-        if lives(&File::open(&folder).map_err(unusable)?).map_err(unusable)? {
+        if is_held(&File::open(&folder).map_err(unusable)?).map_err(unusable)? {
             return Err(usage(format!("--corpus: {shown}: another hunt is using it")));
         }
         let lock = RunLock::hold(&folder).map_err(unusable)?;

@@ -5,16 +5,18 @@ use std::time::Duration;
 
 use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
-use danso_engine::network::{self, Choice, NetworkError};
+use danso_engine::network::{self, Choice};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Verdict};
 
 use super::absence::absence;
-use crate::args::{LimitArgs, TestArgs};
-use crate::check::Budget;
-use crate::draw;
-use crate::exit::usage;
-use crate::parts::Parts;
-use crate::spec::{Faults, Spec, is_test_file};
+use crate::check::budget::Budget;
+use crate::common::error::usage;
+use crate::common::observer::Silent;
+use crate::plan::options::TestOptions;
+use crate::plan::parts::Parts;
+use crate::plan::planner;
+use crate::plan::spec::{Faults, Spec, is_test_file};
+use crate::run::watch::Watch;
 
 /// How long the load of a bundled target lasts.
 const LOAD: Duration = Duration::from_secs(10);
@@ -68,12 +70,12 @@ impl Subject {
     ///
     /// # Errors
     /// If they are invalid, or this machine lacks something.
-    pub(super) fn new(args: &TestArgs) -> anyhow::Result<Subject> {
+    pub(super) fn new(args: &TestOptions) -> anyhow::Result<Subject> {
         if args.test.to_lowercase().ends_with(".json") {
             let why = "a plan is a single run: `danso replay` repeats it";
             return Err(usage(format!("{}: {why}", args.test)));
         }
-        let mut spec = Spec::from_args(args)?;
+        let mut spec = Spec::from_options(args)?;
         let from_file = spec.declared || is_test_file(&args.test);
         // Whatever the file expects of its own schedule.
         spec.verdict = Verdict::Valid;
@@ -109,12 +111,11 @@ impl Subject {
     }
 
     fn add(&mut self, spec: Spec) -> anyhow::Result<()> {
-        let plan = draw::draw(&spec, 0)?;
+        let plan = planner::draw(&spec, 0)?;
         let parts = Parts::new(&plan)?;
         parts.target.fits().map_err(usage)?;
-        let choice: Choice =
-            plan.network.parse().map_err(|e: NetworkError| usage(e.to_string()))?;
-        let backend = network::choose(choice).map_err(|e| usage(e.to_string()))?;
+        let choice: Choice = plan.network.parse().map_err(usage)?;
+        let backend = network::choose(choice).map_err(usage)?;
         let capabilities = Capabilities::for_target(backend, &*parts.target);
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: spec.time };
@@ -129,7 +130,7 @@ impl Subject {
             }
         };
         self.kinds.extend(kinds.iter().cloned());
-        let live = parts.watch(&Budget::silent(&LimitArgs::default())?).is_ok();
+        let live = Watch::from_parts(&parts, &Budget::with_defaults(&Silent)).is_ok();
         self.modes.push(Mode { spec, capabilities, kinds, live });
         Ok(())
     }
@@ -172,11 +173,11 @@ impl Subject {
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
         if plain {
-            return draw::draw(usual, seed);
+            return planner::draw(usual, seed);
         }
         let varied = self.varied(mode, &mut rng.split("load"));
         // The load may be too short for the faults that were chosen.
-        draw::draw(&varied, seed).or_else(|_| draw::draw(usual, seed))
+        planner::draw(&varied, seed).or_else(|_| planner::draw(usual, seed))
     }
 
     /// Gives a plan long faults of the leader instead of its faults; the kinds take turns. `None` if
@@ -280,7 +281,7 @@ fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
 
 /// The ways to use the system: the modes of a bundled target, unless the user chooses settings; the
 /// file's for one that a file describes.
-fn modes(spec: &Spec, args: &TestArgs, from_file: bool) -> Vec<Spec> {
+fn modes(spec: &Spec, args: &TestOptions, from_file: bool) -> Vec<Spec> {
     let bug = args.bug.as_deref().is_some_and(|bug| bug != "none");
     let set = args.set.iter().any(|set| !set.starts_with("expect."));
     let chosen = bug || set || args.workload.is_some() || !args.params.is_empty();
@@ -301,23 +302,23 @@ fn modes(spec: &Spec, args: &TestArgs, from_file: bool) -> Vec<Spec> {
 mod tests {
     use super::*;
 
-    fn names(args: &TestArgs) -> Vec<String> {
-        let args = TestArgs { faults: Some("kill".to_owned()), ..args.clone() };
+    fn names(args: &TestOptions) -> Vec<String> {
+        let args = TestOptions { faults: Some("kill".to_owned()), ..args.clone() };
         let subject = Subject::new(&args).unwrap();
         subject.modes.iter().map(|mode| mode.spec.name.clone()).collect()
     }
 
     #[test]
     fn modes_vary_unless_the_user_chooses_one() {
-        let queue = TestArgs { test: "queue".to_owned(), ..TestArgs::default() };
+        let queue = TestOptions { test: "queue".to_owned(), ..TestOptions::default() };
         let all = ["queue", "queue-at-most-once", "queue-exactly-once"];
         assert_eq!(names(&queue), all);
-        assert_eq!(names(&TestArgs { bug: Some("none".to_owned()), ..queue.clone() }), all);
+        assert_eq!(names(&TestOptions { bug: Some("none".to_owned()), ..queue.clone() }), all);
         assert_eq!(
-            names(&TestArgs { bug: Some("phantom".to_owned()), ..queue.clone() }),
+            names(&TestOptions { bug: Some("phantom".to_owned()), ..queue.clone() }),
             ["queue"]
         );
         let set = vec!["params.partitions=2".to_owned()];
-        assert_eq!(names(&TestArgs { set, ..queue }), ["queue"]);
+        assert_eq!(names(&TestOptions { set, ..queue }), ["queue"]);
     }
 }

@@ -10,6 +10,14 @@ use include_dir::{Dir, DirEntry, include_dir};
 
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../targets/external");
 
+/// The embedded files cannot be written to their folder.
+#[derive(Debug, thiserror::Error)]
+#[error("{}: cannot unpack the bundled tests: {cause}; set TMPDIR to another folder", folder.display())]
+pub(crate) struct UnpackError {
+    folder: PathBuf,
+    cause: io::Error,
+}
+
 /// Names and descriptions: the first sentence of the comment at the start of each test file.
 pub(crate) fn systems() -> Vec<(String, String)> {
     let mut systems = Vec::new();
@@ -53,27 +61,25 @@ fn all(dir: &'static Dir<'_>, parts: &mut Vec<Part>) {
 ///
 /// # Errors
 /// If it cannot be unpacked: one line, with the fix.
-pub(crate) fn unpacked(name: &str) -> Result<Option<PathBuf>, String> {
+pub(crate) fn unpacked(name: &str) -> Result<Option<PathBuf>, UnpackError> {
     let file = PathBuf::from(format!("{name}.toml"));
     if file.components().count() != 1 || FILES.get_file(&file).is_none() {
         return Ok(None);
     }
     let folder = folder();
-    unpack(&folder).map(|()| Some(folder.join(file))).map_err(|error| {
-        let path = folder.display();
-        format!("{path}: the files of `{name}` cannot be unpacked: {error}; set TMPDIR elsewhere")
-    })
+    unpack(&folder)?;
+    Ok(Some(folder.join(file)))
 }
 
 /// Unpacks the files that a stored plan needs again, if their path is the one this binary uses.
 ///
 /// # Errors
 /// As [`unpacked`].
-pub(crate) fn restore(dir: &Path) -> Result<(), String> {
+pub(crate) fn restore(dir: &Path) -> Result<(), UnpackError> {
     if dir != folder() {
         return Ok(());
     }
-    unpack(dir).map_err(|e| format!("{}: cannot be unpacked: {e}", dir.display()))
+    unpack(dir)
 }
 
 /// The path: nodes that run as other users must be able to read it, so it is not in a home
@@ -99,9 +105,9 @@ fn fingerprint(dir: &Dir<'_>, basis: u64) -> u64 {
 
 const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
 
-fn unpack(folder: &Path) -> io::Result<()> {
-    private(folder)?;
-    write(&FILES, folder)
+fn unpack(folder: &Path) -> Result<(), UnpackError> {
+    let written = private(folder).and_then(|()| write(&FILES, folder));
+    written.map_err(|cause| UnpackError { folder: folder.to_owned(), cause })
 }
 
 /// Creates a folder that only this user can write to. Another user may have created it first: the
@@ -163,7 +169,7 @@ mod tests {
             let script = file.with_file_name("redis/node.sh");
             assert_eq!(std::fs::metadata(script).unwrap().mode() & 0o777, 0o755);
         }
-        assert_eq!(unpacked("../spec"), Ok(None));
-        assert_eq!(unpacked("nothing"), Ok(None));
+        assert_eq!(unpacked("../spec").unwrap(), None);
+        assert_eq!(unpacked("nothing").unwrap(), None);
     }
 }

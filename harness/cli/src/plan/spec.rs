@@ -15,14 +15,15 @@ use std::time::Duration;
 use danso_adapters::Mistake;
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
-pub(crate) use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 
 use self::places::Places;
-use crate::args::TestArgs;
-use crate::boxed;
-use crate::exit::usage;
+use crate::common::error::usage;
+use crate::plan::embedded;
+use crate::plan::options::TestOptions;
+
+pub(crate) use danso_vocab::suggest::no_such;
 
 /// The request. Names are not looked up yet.
 #[derive(Clone, Debug)]
@@ -59,7 +60,7 @@ pub(crate) struct Spec {
     /// The position in the file of each requested fault.
     requested: Vec<Vec<String>>,
     /// Where the kinds of faults were requested, if in the file.
-    chosen: Option<About>,
+    chosen: Option<ErrorSubject>,
     /// Settings from the command line.
     given: Vec<Given>,
 }
@@ -85,7 +86,7 @@ pub(crate) enum Faults {
 
 /// The subject of an error.
 #[derive(Clone, Debug)]
-pub(crate) enum About {
+pub(crate) enum ErrorSubject {
     Target,
     Workload,
     Fault(usize),
@@ -94,36 +95,37 @@ pub(crate) enum About {
     Setting(Vec<String>),
 }
 
-impl About {
+impl ErrorSubject {
     fn path(&self, requested: &[Vec<String>]) -> Vec<String> {
         let words: &[&str] = match self {
-            About::Target => &["target", "kind"],
-            About::Workload => &["workload"],
-            About::Schedule => &["schedule"],
-            About::Fault(i) => return requested.get(*i).cloned().unwrap_or_default(),
-            About::Setting(path) => return path.clone(),
+            ErrorSubject::Target => &["target", "kind"],
+            ErrorSubject::Workload => &["workload"],
+            ErrorSubject::Schedule => &["schedule"],
+            ErrorSubject::Fault(i) => return requested.get(*i).cloned().unwrap_or_default(),
+            ErrorSubject::Setting(path) => return path.clone(),
         };
         words.iter().map(ToString::to_string).collect()
     }
 }
 
 impl Spec {
-    /// The request in these arguments.
+    /// The request in these options.
     ///
     /// # Errors
     /// If a file cannot be read or contains an invalid setting.
-    pub(crate) fn from_args(args: &TestArgs) -> anyhow::Result<Spec> {
-        let mut spec = if is_test_file(&args.test) {
-            Spec::of_file(&args.test)?
-        } else if let Some(file) = boxed::unpacked(&args.test).map_err(usage)? {
-            Spec::of_file(&file.to_string_lossy())?
-        } else if Path::new(&args.test).is_file() && danso_targets::find(&args.test).is_err() {
-            let file = &args.test;
+    pub(crate) fn from_options(options: &TestOptions) -> anyhow::Result<Spec> {
+        let mut spec = if is_test_file(&options.test) {
+            Spec::from_file(&options.test)?
+        } else if let Some(file) = embedded::unpacked(&options.test).map_err(usage)? {
+            Spec::from_file(&file.to_string_lossy())?
+        } else if Path::new(&options.test).is_file() && danso_targets::find(&options.test).is_err()
+        {
+            let file = &options.test;
             return Err(usage(format!("{file}: the names of test files end in .toml: rename it")));
         } else {
-            Spec::bundled(&args.test)
+            Spec::bundled(&options.test)
         };
-        spec.apply(args)?;
+        spec.apply(options)?;
         Ok(spec)
     }
 
@@ -160,24 +162,24 @@ impl Spec {
     }
 
     /// The command line overrides the file.
-    fn apply(&mut self, args: &TestArgs) -> anyhow::Result<()> {
-        for set in &args.set {
+    fn apply(&mut self, options: &TestOptions) -> anyhow::Result<()> {
+        for set in &options.set {
             self.set(set)?;
         }
-        for param in &args.params {
+        for param in &options.params {
             self.set_param(param)?;
         }
-        if let Some(level) = &args.consistency {
+        if let Some(level) = &options.consistency {
             self.params.insert("consistency".to_owned(), level.as_str().into());
             self.given(&["params", "consistency"], Places::typed("--consistency", level));
         }
-        if let Some(faults) = &args.faults {
+        if let Some(faults) = &options.faults {
             self.choose(faults, None);
         }
-        if let Some(time) = &args.time {
+        if let Some(time) = &options.time {
             self.time = duration("--time", time).map_err(usage)?;
         }
-        if let Some(bug) = &args.bug {
+        if let Some(bug) = &options.bug {
             if self.declared {
                 let why = "--bug: a target described in a file has no planted bugs";
                 return Err(usage(why));
@@ -185,26 +187,26 @@ impl Spec {
             let bug = if bug == "none" { Value::Nil } else { bug.as_str().into() };
             self.options.insert("bug".to_owned(), bug);
         }
-        self.seed = args.seed.or(self.seed);
-        self.nodes = args.nodes.or(self.nodes);
-        self.processes = args.processes.unwrap_or(self.processes);
-        self.rate = args.rate.or(self.rate);
-        if let Some(workload) = &args.workload {
+        self.seed = options.seed.or(self.seed);
+        self.nodes = options.nodes.or(self.nodes);
+        self.processes = options.processes.unwrap_or(self.processes);
+        self.rate = options.rate.or(self.rate);
+        if let Some(workload) = &options.workload {
             self.workload = Some(workload.clone());
             self.given(&["workload"], Places::typed("--workload", workload));
         }
-        if let Some(ip) = &args.ip {
+        if let Some(ip) = &options.ip {
             self.ipv6 = ipv6(ip).map_err(usage)?;
         }
-        if let (Some(bug), None) = (&args.bug, &self.places) {
+        if let (Some(bug), None) = (&options.bug, &self.places) {
             self.select_mode_of(bug);
         }
-        self.network = args.network.clone().unwrap_or_else(|| self.network.clone());
-        self.sane().map_err(|e| self.blame(None, &e))
+        self.network = options.network.clone().unwrap_or_else(|| self.network.clone());
+        self.validate().map_err(|e| self.blame(None, &e))
     }
 
     /// Applies the value of `--faults` or `faults`.
-    fn choose(&mut self, faults: &str, about: Option<About>) {
+    fn choose(&mut self, faults: &str, about: Option<ErrorSubject>) {
         self.chosen = about;
         let mut kinds: Vec<_> = faults.split(',').map(|k| k.trim().to_owned()).collect();
         self.more_faults.clear();
@@ -225,7 +227,7 @@ impl Spec {
         };
     }
 
-    fn sane(&self) -> Result<(), String> {
+    fn validate(&self) -> Result<(), String> {
         if !(1..=10_000).contains(&self.processes) {
             return Err(format!("{} processes: from 1 to 10000 can work at once", self.processes));
         }
@@ -261,7 +263,7 @@ impl Spec {
     /// A mistake in a table of the file.
     fn mistaken(&self, mut mistake: Mistake, table: &[&str]) -> anyhow::Error {
         mistake.at.splice(..0, table.iter().map(ToString::to_string));
-        self.blame(Some(About::Setting(mistake.at)), &mistake.why)
+        self.blame(Some(ErrorSubject::Setting(mistake.at)), &mistake.why)
     }
 
     /// Records that the command line gave this setting.
@@ -271,7 +273,7 @@ impl Spec {
 
     /// An error about a part of the test, at its position in the file if it has one, or in the text
     /// that was typed.
-    pub(crate) fn blame(&self, about: Option<About>, message: &str) -> anyhow::Error {
+    pub(crate) fn blame(&self, about: Option<ErrorSubject>, message: &str) -> anyhow::Error {
         let path = about.map(|about| about.path(&self.requested)).unwrap_or_default();
         let names: Vec<&str> = path.iter().map(String::as_str).collect();
         let covers = |given: &&Given| {
@@ -294,14 +296,6 @@ pub(crate) fn is_test_file(name: &str) -> bool {
     Path::new(name).extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
 }
 
-/// The names of all targets: bundled ones, kinds a test file describes, bundled tests of real
-/// systems.
-pub(crate) fn targets() -> Vec<String> {
-    let names = danso_targets::TARGETS.iter().map(|t| t.name);
-    let names = names.chain(danso_adapters::KINDS.iter().map(|k| k.name)).map(str::to_owned);
-    names.chain(boxed::systems().into_iter().map(|(name, _)| name)).collect()
-}
-
 /// A duration with its unit.
 pub(crate) fn duration(name: &str, text: &str) -> Result<Duration, String> {
     parse_duration(text).map_err(|why| format!("{name} = {why}"))
@@ -321,8 +315,8 @@ fn verdict(word: &str) -> Result<Verdict, String> {
 }
 
 /// The subject of an error about a setting.
-fn setting(path: &[&str]) -> About {
-    About::Setting(path.iter().map(ToString::to_string).collect())
+fn setting(path: &[&str]) -> ErrorSubject {
+    ErrorSubject::Setting(path.iter().map(ToString::to_string).collect())
 }
 
 /// A message of several lines as one line.

@@ -15,12 +15,14 @@ use danso_vocab::{Plan, Results, codec};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::github;
-
 /// How long a child may take to heal and to write its report after SIGINT.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The polling interval.
 const TICK: Duration = Duration::from_millis(20);
+
+/// The variables by which a GitHub runner identifies itself and takes the summary. Runs that danso starts
+/// itself do not inherit them: their output goes to files, and their parent reports for them.
+const GITHUB_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
 /// What to run.
 pub(crate) struct Order<'a> {
@@ -83,7 +85,7 @@ pub(crate) fn command<'a>(
     let since = Instant::now();
     let mut command = Command::new(exe);
     command.args(words).stdin(Stdio::null()).stdout(output).stderr(errors);
-    for variable in github::VARIABLES {
+    for variable in GITHUB_VARIABLES {
         command.env_remove(variable);
     }
     // A Ctrl-C at the terminal goes to this process only, which forwards it once.

@@ -6,11 +6,11 @@ use danso_reports::suite::{State, Suite, Test, Try};
 use danso_vocab::{Plan, Results};
 
 use super::outcome::{anomalies, judged};
-use crate::judge::expectation::wanted;
-use crate::load::Loaded;
+use crate::check::judge::expectation::wanted;
+use crate::check::load::Loaded;
 
 /// A finished run.
-pub(crate) fn of_run(plan: &Plan, loaded: &Loaded, results: &Results) -> Suite {
+pub(crate) fn from_run(plan: &Plan, loaded: &Loaded, results: &Results) -> Suite {
     let (outcome, reason) = judged(plan, results, None);
     let took = std::time::Duration::from_nanos(loaded.history.end().0);
     let injections = plan.schedule.injections.iter();

@@ -15,21 +15,18 @@ use danso_engine::progress::{Interrupt, Monitor};
 use danso_engine::site::Site;
 use danso_engine::{Facts, RunError, Setup};
 use danso_vocab::event::note;
-use danso_vocab::{
-    History, NodeId, Params, Plan, Results, Timestamp, Value, Workload, codec, warning,
-};
+use danso_vocab::{History, NodeId, Plan, Results, Timestamp, Value, codec, warning};
 
-use crate::alive::RunLock;
-use crate::args::ReadArgs;
-use crate::check::Budget;
-use crate::exit::usage;
-use crate::load::{Loaded, TIME_ZERO};
-use crate::parts::{Parts, exam};
-use crate::record;
-use crate::suite::single;
-use crate::terminal::say;
-use crate::watch::Watch;
-use crate::{check, display, judge, load, log};
+use crate::check::budget::Budget;
+use crate::check::load::{self, LoadOptions, Loaded, TIME_ZERO};
+use crate::check::{check_run, judge, record};
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::common::observer::{Activity, Observer};
+use crate::plan::parts::Parts;
+use crate::run::run_lock::RunLock;
+use crate::run::watch::Watch;
+use crate::run::{junit, log, run_name};
 
 /// Everything a run needs except the network.
 pub(crate) struct Launch<'a> {
@@ -46,8 +43,7 @@ pub(crate) struct Launch<'a> {
     pub(crate) interrupt: Interrupt,
     /// The command that reproduces the run.
     pub(crate) reproduce: String,
-    /// Whether to show progress on screen.
-    pub(crate) shown: bool,
+    pub(crate) observer: &'a dyn Observer,
 }
 
 /// A finished run.
@@ -75,12 +71,6 @@ impl Ended {
 }
 
 impl Launch<'_> {
-    fn say(&self, words: impl FnOnce() -> String) {
-        if self.shown {
-            say!("{}", words());
-        }
-    }
-
     /// Runs the plan, checks the history, and stores the results.
     ///
     /// # Errors
@@ -88,10 +78,10 @@ impl Launch<'_> {
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<Ended> {
         fits(self.plan, self.parts, prepared.backend)?;
         let site = site(self.out, self.plan)?;
-        let _alive =
+        let _lock =
             RunLock::hold(site.root()).with_context(|| site.root().display().to_string())?;
-        let _log = log::start(&site)?;
-        prepared.notes.iter().for_each(|note| self.say(|| format!("network: {note}")));
+        let _log = log::start(&site, self.observer)?;
+        prepared.notes.iter().for_each(|note| self.observer.message(&format!("network: {note}")));
         let wiring = self.wiring(&site);
         let network = match self.parts.target.hosts() {
             Some(hosts) => hosts.open(&wiring)?,
@@ -104,7 +94,7 @@ impl Launch<'_> {
             }
             false => (network.backend().word(), network.describe()),
         };
-        self.say(|| format!("network: {word}: {about}"));
+        self.observer.message(&format!("network: {word}: {about}"));
         let carrier = network.clone();
         if let Some(watch) = &mut self.watch {
             watch.follow(site.root())?;
@@ -116,19 +106,20 @@ impl Launch<'_> {
             Err(error) => return Err(error).with_context(|| site.root().display().to_string()),
         };
         if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {
-            self.say(|| format!("left on hosts: {left}; `danso doctor --clean` removes it"));
+            self.observer
+                .message(&format!("left on hosts: {left}; `danso doctor --clean` removes it"));
         }
         let watched = self.watch.take().map(Watch::finish);
-        watched.iter().for_each(|said| self.say(|| format!("live check  {said}")));
-        self.say(|| "checking…".to_owned());
+        watched.iter().for_each(|said| self.observer.message(&format!("live check  {said}")));
+        self.observer.message("checking…");
         // The cause of the interruption may have prevented its record in the history.
         let interrupted = self.interrupt.raised();
         let (loaded, mut results) = conclude(&site, self.parts, self.budget, interrupted)?;
-        loaded.notices.iter().for_each(|notice| self.say(|| format!("note: {notice}")));
+        loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
         results.environment =
             environment(&about, (!elsewhere).then_some(&*carrier), facts.as_ref());
         if let Some(found) = opening(&loaded.history) {
-            self.say(|| format!("system: {found}"));
+            self.observer.message(&format!("system: {found}"));
             results.environment.insert("system before the load".to_owned(), found);
         }
         drop(carrier);
@@ -173,7 +164,7 @@ impl Launch<'_> {
             stop_load: self.watch.as_ref().map(Watch::stop_load).unwrap_or_default(),
             monitor: monitor.clone(),
         };
-        let _live = self.shown.then(|| display::Live::new(monitor));
+        let _activity = self.observer.begin(Activity::Running(monitor));
         danso_engine::run(self.plan, setup)
     }
 
@@ -217,7 +208,7 @@ fn site(out: &Path, plan: &Plan) -> anyhow::Result<Site> {
     let unwritable = |e: std::io::Error| {
         usage(format!("--out {}: {e}; name a folder that can be written", out.display()))
     };
-    let name = crate::run_name::folder(out, plan);
+    let name = run_name::folder(out, plan);
     let site = Site::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
     std::fs::write(site.plan(), codec::plan::write(plan)).map_err(unwritable)?;
     Ok(site)
@@ -234,48 +225,22 @@ pub(crate) fn conclude(
     interrupted: Option<String>,
 ) -> anyhow::Result<(Loaded, Results)> {
     let budget = &budget.started();
-    let loaded = load::load_within(site.root(), &ReadArgs::default(), budget)?;
+    let loaded = load::load_within(site.root(), &LoadOptions::default(), budget)?;
     if let Some(results) = loaded.results_if_unread() {
         return Ok((loaded, results));
     }
-    let results = judged(&loaded, parts.workload, &parts.params, budget, interrupted);
+    let results = check_run(&loaded, parts.workload, &parts.params, budget, interrupted);
     Ok((loaded, results))
-}
-
-/// Checks a loaded run with its workload's own checkers.
-pub(crate) fn judged(
-    loaded: &Loaded,
-    workload: &Workload,
-    params: &Params,
-    budget: &Budget,
-    interrupted: Option<String>,
-) -> Results {
-    let checkers = (workload.checkers)(params);
-    let (findings, levels) = check::check(&loaded.history, &checkers, budget);
-    let plan = loaded.plan.as_ref();
-    let results = judge::judge(&loaded.history, plan, workload.ops, findings, interrupted);
-    Results { levels, ..results }
-}
-
-/// Checks a loaded run with the checkers that its plan names.
-///
-/// # Errors
-/// If it has no plan, or the plan has an unknown name.
-pub(crate) fn judged_again(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Results> {
-    let plan = loaded.plan.as_ref().context("a run folder has a plan")?;
-    let (workload, params) = exam(plan)?;
-    Ok(judged(loaded, workload, &params, budget, None))
 }
 
 /// Stores results, report and junit.xml; each completely or not at all.
 fn store(site: &Site, loaded: &Loaded, results: &Results) -> anyhow::Result<()> {
-    let stored = load::write_whole(&site.results(), &codec::results::write(results));
+    let stored = write_whole(&site.results(), &codec::results::write(results));
     let html = record::html(loaded, results);
-    let stored =
-        stored.and(html.and_then(|html| load::write_whole(&site.report(), html.as_bytes())));
+    let stored = stored.and(html.and_then(|html| write_whole(&site.report(), html.as_bytes())));
     let Some(plan) = &loaded.plan else { return stored };
-    let junit = danso_reports::junit(&single::of_run(plan, loaded, results));
-    stored.and(load::write_whole(&site.root().join("junit.xml"), junit.as_bytes()))
+    let junit = danso_reports::junit(&junit::from_run(plan, loaded, results));
+    stored.and(write_whole(&site.root().join("junit.xml"), junit.as_bytes()))
 }
 
 /// The recorded state of a system that was not started for the run.

@@ -13,6 +13,8 @@ use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use crate::common::observer::Observer;
+
 /// The logs being written, by number.
 static OPEN: Mutex<Vec<(u64, File)>> = Mutex::new(Vec::new());
 
@@ -33,14 +35,23 @@ impl Drop for Log {
 ///
 /// # Errors
 /// If it cannot be created.
-pub(crate) fn start(site: &Site) -> anyhow::Result<Log> {
+pub(crate) fn start(site: &Site, observer: &dyn Observer) -> anyhow::Result<Log> {
     static SUBSCRIBED: OnceLock<bool> = OnceLock::new();
     let mut file = File::create(site.log())
         .with_context(|| format!("{} cannot be made", site.log().display()))?;
+    let mut ignored = None;
     let ours = SUBSCRIBED.get_or_init(|| {
+        let filter = filter().unwrap_or_else(|note| {
+            observer.notice(&note);
+            ignored = Some(note);
+            default_filter()
+        });
         let lines = fmt::layer().with_ansi(false).with_writer(|| Copies);
-        tracing_subscriber::registry().with(lines).with(filter()).try_init().is_ok()
+        tracing_subscriber::registry().with(lines).with(filter).try_init().is_ok()
     });
+    if let Some(note) = ignored {
+        writeln!(file, "{note}")?;
+    }
     if !ours {
         writeln!(file, "the program that runs danso collects its log itself: it has these lines")?;
     }
@@ -51,13 +62,18 @@ pub(crate) fn start(site: &Site) -> anyhow::Result<Log> {
 }
 
 /// What is logged: `DANSO_LOG`, as in `debug` or `danso_engine=trace,info`.
-fn filter() -> Targets {
-    let usual = || Targets::new().with_default(LevelFilter::INFO);
-    let Ok(wanted) = std::env::var("DANSO_LOG") else { return usual() };
-    wanted.parse().unwrap_or_else(|error| {
-        eprintln!("note: DANSO_LOG={wanted}: {error}; write a level, as in DANSO_LOG=debug");
-        usual()
+///
+/// # Errors
+/// A note for the user if the variable cannot be parsed.
+fn filter() -> Result<Targets, String> {
+    let Ok(wanted) = std::env::var("DANSO_LOG") else { return Ok(default_filter()) };
+    wanted.parse().map_err(|error| {
+        format!("note: DANSO_LOG={wanted}: {error}; write a level, as in DANSO_LOG=debug")
     })
+}
+
+fn default_filter() -> Targets {
+    Targets::new().with_default(LevelFilter::INFO)
 }
 
 /// Writes to all open logs, without secrets.

@@ -10,8 +10,8 @@ use std::time::Duration;
 use danso_engine::progress::Interrupt;
 use danso_vocab::{Plan, Results};
 
-use crate::child::{self, Ended, Order};
-use crate::display::Live;
+use crate::common::observer::{Activity, Observer};
+use crate::run::child::{self, Ended, Order};
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
 const BESIDE_LOAD: Duration = Duration::from_secs(180);
@@ -46,6 +46,7 @@ pub(crate) struct Repeat<'a> {
     /// A folder for the plan and the run folders.
     pub(crate) out: &'a Path,
     pub(crate) interrupt: &'a Interrupt,
+    pub(crate) observer: &'a dyn Observer,
 }
 
 impl Repeat<'_> {
@@ -66,7 +67,8 @@ impl Repeat<'_> {
         let (next, over) = (AtomicU32::new(1), AtomicBool::new(false));
         let done = Mutex::new(BTreeMap::new());
         let count = Arc::new(AtomicU32::new(0));
-        let _live = Live::runs(count.clone(), self.times);
+        let _activity =
+            self.observer.begin(Activity::Repeating { done: count.clone(), total: self.times });
         let one = |number: u32| -> anyhow::Result<()> {
             let order = Order {
                 args: &args,

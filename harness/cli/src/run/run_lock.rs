@@ -1,4 +1,4 @@
-//! Whether a run's controller is alive: it holds a lock on its run folder until all is stored.
+//! [`RunLock`]: the lock that a controller holds on its run folder until everything is stored.
 
 use std::fs::File;
 use std::io;
@@ -28,7 +28,7 @@ impl RunLock {
 ///
 /// # Errors
 /// If the lock cannot be tested.
-pub(crate) fn lives(folder: &File) -> io::Result<bool> {
+pub(crate) fn is_held(folder: &File) -> io::Result<bool> {
     match Flock::lock(folder.try_clone()?, FlockArg::LockSharedNonblock) {
         // Dropping the lock releases it.
         Ok(_) => Ok(false),
@@ -42,13 +42,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_lives_as_long_as_its_controller() {
+    fn a_run_is_locked_until_its_controller_ends() {
         let folder = tempfile::tempdir().unwrap();
-        let lives = || lives(&File::open(folder.path()).unwrap()).unwrap();
-        assert!(!lives());
+        let is_held = || is_held(&File::open(folder.path()).unwrap()).unwrap();
+        assert!(!is_held());
         let held = RunLock::hold(folder.path()).unwrap();
-        assert!(lives() && lives());
+        assert!(is_held() && is_held());
         drop(held);
-        assert!(!lives());
+        assert!(!is_held());
     }
 }

@@ -14,10 +14,11 @@ use danso_engine::progress::Interrupt;
 use danso_engine::task;
 use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 
-use crate::check::Budget;
-use crate::exit::usage;
-use crate::load;
-use crate::terminal::say_on_stderr;
+use crate::check::budget::Budget;
+use crate::check::load;
+use crate::common::error::usage;
+use crate::common::observer::Observer;
+use crate::plan::parts::Parts;
 
 /// The shortest pause between two checks.
 const REST: Duration = Duration::from_millis(250);
@@ -36,6 +37,7 @@ pub(crate) struct Watch {
     checkers: Vec<Box<dyn Checker>>,
     limits: Limits,
     stop_load: Interrupt,
+    observer: &'static dyn Observer,
     following: Option<Following>,
 }
 
@@ -66,7 +68,21 @@ impl Watch {
         let limits = budget.limits(Stop::new());
         let memory = limits.memory.min(MEMORY);
         let limits = Limits { memory, states: STATES, threads: 1, ..limits };
-        Ok(Watch { checkers: can, limits, stop_load: Interrupt::default(), following: None })
+        Ok(Watch {
+            checkers: can,
+            limits,
+            stop_load: Interrupt::default(),
+            observer: budget.observer,
+            following: None,
+        })
+    }
+
+    /// Live checking with the checkers of a run's workload.
+    ///
+    /// # Errors
+    /// As [`Watch::new`].
+    pub(crate) fn from_parts(parts: &Parts, budget: &Budget) -> anyhow::Result<Watch> {
+        Watch::new((parts.workload.checkers)(&parts.params), budget)
     }
 
     /// Raised at the first violation.
@@ -83,7 +99,8 @@ impl Watch {
         let checkers = std::mem::take(&mut self.checkers);
         let (limits, stop_load, run) =
             (self.limits.clone(), self.stop_load.clone(), run.to_owned());
-        let follow = move || follow(&checkers, &limits, &run, &over, &stop_load);
+        let observer = self.observer;
+        let follow = move || follow(&checkers, &limits, &run, &over, &stop_load, observer);
         let thread = task::spawn_thread("live check", follow);
         let thread = thread.context("cannot start a thread for --check-live")?;
         self.following = Some(Following { running, thread });
@@ -108,6 +125,7 @@ fn follow(
     run: &Path,
     over: &mpsc::Receiver<()>,
     stop_load: &Interrupt,
+    observer: &dyn Observer,
 ) -> String {
     let (mut rest, mut said) = (REST, "no violation in 0 operations".to_owned());
     while over.recv_timeout(rest) == Err(RecvTimeoutError::Timeout) {
@@ -122,7 +140,7 @@ fn follow(
         match seen {
             Ok(reason) => {
                 stop_load.raise(&reason);
-                say_on_stderr!("{reason}");
+                observer.notice(&reason);
                 return reason;
             }
             // An interrupted check has not covered all of it.
@@ -150,10 +168,10 @@ mod tests {
     use danso_vocab::{Call, Event, Outcome, Process, Time, Value};
 
     use super::*;
-    use crate::args::LimitArgs;
+    use crate::common::observer::Silent;
 
     fn start(checker: Box<dyn Checker>) -> anyhow::Result<Watch> {
-        Watch::new(vec![checker], &Budget::from_args(&LimitArgs::default()).unwrap())
+        Watch::new(vec![checker], &Budget::with_defaults(&Silent))
     }
 
     fn register() -> Box<dyn Checker> {

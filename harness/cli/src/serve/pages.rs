@@ -19,8 +19,8 @@ use super::files::{self, Body};
 use super::live::Followers;
 use super::root::{Found, Place, Root, entries};
 use super::runs::{self, Runs};
-use crate::load;
-use crate::record;
+use crate::check::load;
+use crate::check::record;
 
 /// The number of runs on a page.
 const PAGE: usize = 100;

@@ -11,7 +11,7 @@ use danso_vocab::codec::{self, json};
 use danso_vocab::{Plan, Results, Timestamp};
 
 use super::root::{Entry, Found, Place, Root, entries};
-use crate::alive;
+use crate::run::run_lock;
 
 /// The maximum number of bytes of a plan or of results.
 const MOST: u64 = 64 << 20;
@@ -122,7 +122,7 @@ impl Runs {
         let folder = self.root.folder(place)?;
         let plan = self.root.file(&place.join("plan.json"))?.1;
         // Checked before the results are searched: the run can at most end in between.
-        let lives = alive::lives(&folder)?;
+        let lives = run_lock::is_held(&folder)?;
         let results = self.root.file(&place.join("results.json")).ok().map(|(_, about)| about);
         let stamp = Stamp { plan: written(&plan), results: results.as_ref().map(written) };
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);

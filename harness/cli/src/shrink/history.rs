@@ -5,8 +5,9 @@ use danso_checkers::shrink::{Refusal, Restricted, Shrunk, Without, restrict, shr
 use danso_vocab::codec::jsonl::{self, Tail, Writer};
 use danso_vocab::{Anomaly, Event, Finding, History, Op, Time, Verdict};
 
-use crate::check::{Budget, within};
-use crate::exit::usage;
+use crate::check::budget::Budget;
+use crate::check::checkers::within;
+use crate::common::error::usage;
 
 /// A witness and its file.
 pub(crate) struct Small {
@@ -47,7 +48,7 @@ pub(crate) fn small(
     let timed = part.history.end() != Time::ZERO
         && shrunk.rows.iter().all(|row| is_recorded(history.row(*row as usize)));
     let (file, shift) = written(&part, timed)?;
-    let history = jsonl::read(&file, Tail::Strict).map_err(|e| usage(e.to_string()))?.history;
+    let history = jsonl::read(&file, Tail::Strict).map_err(usage)?.history;
     // Shrinking may have used all the time, and its result is worth keeping.
     let finding = within(&budget.started(), |limits| checker.check(&history, limits));
     let small = Small { shrunk, history, file, finding, shift, timed };

@@ -5,58 +5,53 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use clap::Args;
 use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, History, Plan, Results, Timestamp, Value, Verdict};
 
 use super::schedule::{Answer, described, in_milliseconds, minimize};
 use super::test_file;
-use crate::commands::replay;
-use crate::exit::{Exit, usage};
-use crate::repeat::{Attempt, Rate, Repeat, anomalies};
-use crate::terminal::{say, say_on_stderr};
-use crate::{child, display, load, signals, spec};
+use crate::check::load;
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::common::observer::Observer;
+use crate::common::shell;
+use crate::plan::headline;
+use crate::run::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::run::{child, stored};
 
 /// How to shrink a plan.
-#[derive(Args)]
-pub(crate) struct RerunArgs {
-    /// With --schedule: runs per plan. A smaller plan is accepted if the anomaly recurs in more than
-    /// half of them, or as often as with the original plan if that is less.
-    #[arg(long, value_name = "N", default_value_t = 3, requires = "schedule",
-          value_parser = clap::value_parser!(u32).range(1..))]
-    tries: u32,
-    /// With --schedule: runs of the smallest plan that measure how often it shows the anomaly.
-    #[arg(long, value_name = "N", default_value_t = 5, requires = "schedule",
-          value_parser = clap::value_parser!(u32).range(1..))]
-    confirm: u32,
-    /// With --schedule: time limit of the search, as in 5m; the confirmation follows.
-    #[arg(long, value_name = "TIME", default_value = "5m", requires = "schedule")]
-    budget: String,
-    /// With --schedule: start no run after this time, not even to confirm the result. The search
-    /// then takes at most two thirds of it.
-    #[arg(long, value_name = "TIME", requires = "schedule")]
-    time_limit: Option<String>,
-    /// With --schedule: the test file to write.
-    #[arg(long, value_name = "FILE.toml", default_value = "shrunk.toml", requires = "schedule")]
-    test: PathBuf,
-    /// With --schedule: folder for run folders. Those without the anomaly are deleted.
-    #[arg(long, value_name = "DIR", default_value = "danso-runs", requires = "schedule")]
-    runs: PathBuf,
+pub(crate) struct RerunOptions {
+    /// Runs of each plan.
+    pub(crate) tries: u32,
+    /// Runs of the smallest plan, which measure how often it shows the anomaly.
+    pub(crate) confirm: u32,
+    /// The time limit of the search; the confirmation follows.
+    pub(crate) budget: Duration,
+    /// The time after which no run starts.
+    pub(crate) time_limit: Option<Duration>,
+    /// The test file to write.
+    pub(crate) test: PathBuf,
+    /// The parent of run folders.
+    pub(crate) runs: PathBuf,
 }
 
-/// Shrinks the plan of a run and writes a test file that draws this plan.
+/// Shrinks the plan of a run and writes a test file that draws this plan. Returns `unknown` if the
+/// anomaly does not recur.
 ///
 /// # Errors
 /// If the run has no plan or no anomaly, or the plan cannot be run here.
-pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
-    let budget = spec::duration("--budget", &args.budget).map_err(usage)?;
-    let limit = args.time_limit.as_deref().map(|limit| spec::duration("--time-limit", limit));
-    let limit = limit.transpose().map_err(usage)?;
+pub(crate) fn shrink(
+    run: &Path,
+    options: &RerunOptions,
+    interrupt: &Interrupt,
+    observer: &dyn Observer,
+) -> anyhow::Result<Verdict> {
+    let (budget, limit) = (options.budget, options.time_limit);
     let began = Instant::now();
-    if args.test.extension().is_none_or(|extension| extension != "toml") {
-        return Err(usage(format!("--test {}: test files end in .toml", args.test.display())));
+    if options.test.extension().is_none_or(|extension| extension != "toml") {
+        return Err(usage(format!("--test {}: test files end in .toml", options.test.display())));
     }
-    let (original, results) = replay::planned(run)?;
+    let (original, results) = stored::read(run)?;
     let results = results.ok_or_else(|| {
         let run = run.display();
         usage(format!("{run}: its result is unknown; `danso report {run}` checks it again"))
@@ -66,18 +61,21 @@ pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         let (run, verdict) = (run.display(), results.verdict);
         return Err(usage(format!("{run}: its verdict is {verdict}: there is no anomaly to keep")));
     }
-    replay::runnable(&original, run)?;
-    say!("{}", display::headline(&original));
-    say!("to recur    {}", wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or "));
-    let interrupt = Interrupt::default();
-    signals::listen_for_signals(&interrupt)?;
-    let out = replay::folder(&args.runs, "shrink", &original);
+    stored::ensure_runnable(&original, run)?;
+    observer.message(&headline(&original));
+    observer.message(&format!(
+        "to recur    {}",
+        wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or ")
+    ));
+
+    let out = stored::repeats_folder(&options.runs, "shrink", &original);
     let mut runner = Runner {
         wanted: &wanted,
-        tries: args.tries,
-        needed: args.tries,
+        tries: options.tries,
+        needed: options.tries,
         out: &out,
-        interrupt: &interrupt,
+        interrupt,
+        observer,
         until: began + budget,
         deadline: limit.map(|limit| began + limit),
         count: 0,
@@ -87,26 +85,26 @@ pub(crate) fn shrink(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
     let plan = in_milliseconds(&original);
     // Without the time to find out, the plan of the run is still a test.
     if !runner.begin(&plan)? && !runner.is_late() {
-        say!(
+        observer.message(&format!(
             "the plan as it is did not show it again in {} runs: raise --tries, or see how often \
              it does with `danso replay {}`",
-            args.tries,
-            display::shell([run.to_string_lossy().as_ref()])
-        );
-        return Ok(Exit::Unknown);
+            options.tries,
+            shell::quote([run.to_string_lossy().as_ref()])
+        ));
+        return Ok(Verdict::Unknown);
     }
     let search_ends = limit.map(|limit| began + limit * 2 / 3);
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| came_to_light(folder, names));
     let smallest = minimize(&plan, at, |plan| runner.answer(plan))?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
-    say!("smallest    {}{why}", described(&smallest));
-    let Confirmed { plan: mut small, rate, folder } = runner.confirm(smallest, args.confirm)?;
+    observer.message(&format!("smallest    {}{why}", described(&smallest)));
+    let Confirmed { plan: mut small, rate, folder } = runner.confirm(smallest, options.confirm)?;
     expect(&mut small, &wanted);
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
-    stored(&small, args, &heading)?;
-    Ok(Exit::Invalid)
+    write_test(&small, options, &heading, observer)?;
+    Ok(Verdict::Invalid)
 }
 
 /// Runs plans and looks for the anomaly.
@@ -117,6 +115,7 @@ struct Runner<'a> {
     needed: u32,
     out: &'a Path,
     interrupt: &'a Interrupt,
+    observer: &'a dyn Observer,
     /// When the search ends.
     until: Instant,
     /// No run starts after this.
@@ -170,7 +169,8 @@ impl Runner<'_> {
         self.count += 1;
         let out = self.out.join(format!("plan-{}", self.count));
         let (tries, interrupt) = (self.tries, self.interrupt);
-        let repeat = Repeat { plan, times: tries, jobs: 1, out: &out, interrupt };
+        let repeat =
+            Repeat { plan, times: tries, jobs: 1, out: &out, interrupt, observer: self.observer };
         let since = Instant::now();
         let found = |attempt: &Attempt| !attempt.anomalies().is_disjoint(self.wanted);
         let (hits, misses) = (AtomicU32::new(0), AtomicU32::new(0));
@@ -196,7 +196,7 @@ impl Runner<'_> {
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
         let often = hit.len() as u32;
         let word = if said.is_empty() { "gone".to_owned() } else { said.join(", ") };
-        say!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}");
+        self.observer.message(&format!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}"));
         let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
         match folder.filter(|_| often >= self.needed || all) {
             Some(folder) => {
@@ -219,7 +219,8 @@ impl Runner<'_> {
         // The folder of the plan they belong to.
         let plan = folder.ancestors().find(|above| above.parent() == Some(&out));
         if let Some(Err(error)) = plan.map(std::fs::remove_dir_all) {
-            say_on_stderr!("note: {}: {error}: remove it by hand", folder.display());
+            self.observer
+                .notice(&format!("note: {}: {error}: remove it by hand", folder.display()));
         }
     }
 
@@ -231,7 +232,7 @@ impl Runner<'_> {
         let mut candidate = best.plan.clone();
         for step in 0..=TAKEN_BACK {
             let Some((rate, folder)) = self.confirmed(&candidate, times, step)? else { break };
-            say!("recurs in   {rate}: {}", described(&candidate));
+            self.observer.message(&format!("recurs in   {rate}: {}", described(&candidate)));
             if best.rate.is_none_or(|before| before.share() < rate.share()) {
                 best = Confirmed { plan: candidate, rate: Some(rate), folder };
             }
@@ -239,7 +240,7 @@ impl Runner<'_> {
                 break;
             }
             let Some(before) = self.accepted.pop() else { break };
-            say!("that is too rarely for a test: taking back the last step");
+            self.observer.message("that is too rare for a test: reverting the last step");
             candidate = before;
         }
         Ok(best)
@@ -257,11 +258,19 @@ impl Runner<'_> {
             return Ok(None);
         }
         let out = self.out.join(format!("confirmed-{}", step + 1));
-        let repeat = Repeat { plan, times, jobs: 1, out: &out, interrupt: self.interrupt };
+        let repeat = Repeat {
+            plan,
+            times,
+            jobs: 1,
+            out: &out,
+            interrupt: self.interrupt,
+            observer: self.observer,
+        };
         let found = |names: &BTreeSet<String>| !names.is_disjoint(self.wanted);
         let shown = |attempt: &Attempt| {
             let word = if found(&attempt.anomalies()) { "recurred" } else { "gone" };
-            say!("  confirming, run {} of {times}: {word}", attempt.number);
+            self.observer
+                .message(&format!("  confirming, run {} of {times}: {word}", attempt.number));
         };
         let attempts = repeat.run(shown, |_| self.is_late())?;
         let counted = attempts.iter().filter(|attempt| attempt.ended.results.is_some());
@@ -343,22 +352,35 @@ fn heading(
 }
 
 /// Writes the test file, or the plan if a test file cannot express it.
-fn stored(small: &Plan, args: &RerunArgs, heading: &[String]) -> anyhow::Result<()> {
-    match test_file::write(small, &args.test, heading) {
+fn write_test(
+    small: &Plan,
+    options: &RerunOptions,
+    heading: &[String],
+    observer: &dyn Observer,
+) -> anyhow::Result<()> {
+    match test_file::write(small, &options.test, heading) {
         Ok(text) => {
-            load::write_whole(&args.test, text.as_bytes())?;
-            say!("test file   {}", args.test.display());
-            say!("run         {}", display::shell(["danso", "run", &args.test.to_string_lossy()]));
+            write_whole(&options.test, text.as_bytes())?;
+            observer.message(&format!("test file   {}", options.test.display()));
+            observer.message(&format!(
+                "run         {}",
+                shell::quote(["danso", "run", &options.test.to_string_lossy()])
+            ));
         }
         Err(why) => {
-            let file = args.test.with_extension("json");
+            let file = options.test.with_extension("json");
             child::write_plan(small, &file)?;
-            say!("note: no test file: {why:#}");
+            observer.message(&format!("note: no test file: {why:#}"));
             if let Some(dir) = small.target.options.get("dir").and_then(Value::str) {
-                say!("note: its paths begin at {dir}: a test file in there could say it (--test)");
+                observer.message(&format!(
+                    "note: its paths begin at {dir}: a test file in there could say it (--test)"
+                ));
             }
-            say!("plan        {}", file.display());
-            say!("run         {}", display::shell(["danso", "run", &file.to_string_lossy()]));
+            observer.message(&format!("plan        {}", file.display()));
+            observer.message(&format!(
+                "run         {}",
+                shell::quote(["danso", "run", &file.to_string_lossy()])
+            ));
         }
     }
     Ok(())

@@ -10,10 +10,10 @@ use anyhow::Context;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
-use crate::args::TestArgs;
-use crate::display::as_toml;
-use crate::draw;
-use crate::spec::Spec;
+use crate::common::text::as_toml;
+use crate::plan::options::TestOptions;
+use crate::plan::planner;
+use crate::plan::spec::Spec;
 
 /// The content of a test file, by table; faults one by one.
 #[derive(Clone, Default)]
@@ -77,8 +77,8 @@ impl Trial<'_> {
         let shown = || self.path.display().to_string();
         std::fs::write(&self.path, text(said)).with_context(shown)?;
         let test = self.path.to_string_lossy().into_owned();
-        let spec = Spec::from_args(&TestArgs { test, ..TestArgs::default() });
-        let drawn = spec.and_then(|spec| draw::draw(&spec, self.plan.seed));
+        let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() });
+        let drawn = spec.and_then(|spec| planner::draw(&spec, self.plan.seed));
         std::fs::remove_file(&self.path).with_context(shown)?;
         drawn
     }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use danso_vocab::Rng;
 
-use crate::args::TestArgs;
-use crate::display::shell;
-use crate::spec::is_test_file;
+use crate::common::shell;
+use crate::plan::options::TestOptions;
+use crate::plan::spec::is_test_file;
 
 /// One run of a suite.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub(super) struct Case {
     /// The kinds of faults, as in `partition+kill`.
     pub(super) faults: String,
     pub(super) seed: u64,
-    pub(super) args: TestArgs,
+    pub(super) args: TestOptions,
     pub(super) expected: String,
     /// Its timeout, if the file gives one.
     pub(super) timeout: Option<Duration>,
@@ -56,7 +56,7 @@ impl Case {
     /// The command that runs it alone.
     pub(super) fn reproduce(&self) -> String {
         let words = self.words();
-        shell(["danso", self.command()].into_iter().chain(words.iter().map(String::as_str)))
+        shell::quote(["danso", self.command()].into_iter().chain(words.iter().map(String::as_str)))
     }
 
     /// The same case with another seed.
@@ -81,7 +81,7 @@ pub(super) fn drawn_seed(suite: u64, i: u32) -> u64 {
 }
 
 /// The command-line form of these arguments of `danso run`.
-fn words(args: &TestArgs) -> Vec<String> {
+fn words(args: &TestOptions) -> Vec<String> {
     let mut words = vec![args.test.clone()];
     let mut add = |flag: &str, value: Option<String>| {
         words.extend(value.map(|value| [format!("--{flag}"), value]).into_iter().flatten());

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::exit::usage;
-use crate::spec::places::Places;
-use crate::spec::{duration, text};
+use crate::common::error::usage;
+use crate::plan::spec::duration;
+use crate::plan::spec::places::Places;
+use crate::plan::spec::text;
 
 /// A suite file.
 #[derive(Debug, Deserialize)]

@@ -10,11 +10,12 @@ use danso_reports::suite::{Outcome, Try};
 use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
 use serde::Deserialize;
 
-use super::outcome::{anomalies, judged};
-use crate::args::TestArgs;
-use crate::child::{self, Order};
-use crate::draw;
-use crate::spec::Spec;
+use crate::plan::options::TestOptions;
+use crate::plan::planner;
+use crate::plan::spec::Spec;
+use crate::run::child;
+use crate::run::child::Order;
+use crate::run::outcome::{anomalies, judged};
 
 /// What a suite needs of hunt.json.
 #[derive(Deserialize)]
@@ -35,7 +36,7 @@ struct StoredFound {
 /// If it cannot be started, or its folder cannot be written.
 pub(super) fn run(
     order: &Order<'_>,
-    args: &TestArgs,
+    args: &TestOptions,
     root: &Path,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Try> {
@@ -53,8 +54,8 @@ pub(super) fn run(
     let results = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(results);
     let (outcome, reason) = match &results {
         Some(results) => {
-            let spec = Spec::from_args(args)?;
-            let plan: Plan = draw::draw(&spec, args.seed.unwrap_or_default())?;
+            let spec = Spec::from_options(args)?;
+            let plan: Plan = planner::draw(&spec, args.seed.unwrap_or_default())?;
             judged(&plan, results, cut)
         }
         None => {

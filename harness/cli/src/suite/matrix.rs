@@ -11,10 +11,11 @@ use danso_vocab::Plan;
 
 use super::cases::{Case, drawn_seed};
 use super::file::{Entry, Faults, Read, Seeds, Settings};
-use crate::args::TestArgs;
-use crate::exit::{Exit, of_error};
-use crate::spec::{Spec, is_test_file};
-use crate::{draw, judge};
+use crate::check::judge;
+use crate::common::error::is_usage;
+use crate::plan::options::TestOptions;
+use crate::plan::spec::{Spec, is_test_file, no_such};
+use crate::plan::{lookup, planner};
 
 /// All runs of a suite, in the order of the file.
 ///
@@ -64,10 +65,10 @@ impl Combination {
     /// exists without the suite, too, and must not be reported as a skipped test.
     fn was_put_together(&self, error: &anyhow::Error, seed: u64) -> bool {
         let chosen = self.workload.is_some() || self.faults.is_some();
-        let alone = TestArgs { test: self.test.clone(), ..TestArgs::default() };
-        let alone = Spec::from_args(&alone).and_then(|spec| draw::draw(&spec, seed));
+        let alone = TestOptions { test: self.test.clone(), ..TestOptions::default() };
+        let alone = Spec::from_options(&alone).and_then(|spec| planner::draw(&spec, seed));
         let same = alone.is_err_and(|alone| alone.to_string() == error.to_string());
-        chosen && !same && of_error(error) == Exit::Usage
+        chosen && !same && is_usage(error)
     }
 }
 
@@ -167,13 +168,13 @@ impl Reader<'_> {
     fn known(&self, workloads: &[Option<String>], faults: &[Option<String>]) -> anyhow::Result<()> {
         let several = !self.entry.workloads.is_empty();
         for workload in workloads.iter().flatten().filter(|_| several) {
-            draw::workload(workload).map_err(|e| self.blame("workloads", &e))?;
+            lookup::workload(workload).map_err(|e| self.blame("workloads", &e.to_string()))?;
         }
         for target in self.entry.targets.iter().filter(|t| !is_test_file(t)) {
-            let known = crate::spec::targets();
+            let known = lookup::target_names();
             let known: Vec<&str> = known.iter().map(String::as_str).collect();
             if !known.contains(&target.as_str()) {
-                let why = crate::spec::no_such("target", target, &known);
+                let why = no_such("target", target, &known);
                 return Err(self.blame("targets", &why));
             }
         }
@@ -214,7 +215,7 @@ impl Reader<'_> {
         for seed in seeds {
             let mut args = args.clone();
             args.seed = Some(seed);
-            match Spec::from_args(&args).and_then(|spec| draw::draw(&spec, seed)) {
+            match Spec::from_options(&args).and_then(|spec| planner::draw(&spec, seed)) {
                 Ok(plan) => cases.push(self.case(of, args, &plan, arm)?),
                 Err(error) if matrix && of.was_put_together(&error, seed) => {
                     cases.push(self.skipped(of, args, &error.to_string(), arm));
@@ -229,10 +230,10 @@ impl Reader<'_> {
     }
 
     /// The arguments of `danso run`.
-    fn args(&self, of: &Combination) -> TestArgs {
+    fn args(&self, of: &Combination) -> TestOptions {
         let settings = &self.settings;
         let expect = settings.expect.iter().flat_map(super::file::Expect::sets);
-        TestArgs {
+        TestOptions {
             test: of.test.clone(),
             workload: of.workload.clone(),
             faults: of.faults.clone(),
@@ -257,7 +258,7 @@ impl Reader<'_> {
     fn case(
         &self,
         of: &Combination,
-        args: TestArgs,
+        args: TestOptions,
         plan: &Plan,
         arm: usize,
     ) -> anyhow::Result<Case> {
@@ -304,7 +305,7 @@ impl Reader<'_> {
         })
     }
 
-    fn skipped(&self, of: &Combination, args: TestArgs, why: &str, arm: usize) -> Case {
+    fn skipped(&self, of: &Combination, args: TestOptions, why: &str, arm: usize) -> Case {
         Case {
             name: self.name(of, &args, None),
             target: of.target.clone(),
@@ -323,7 +324,7 @@ impl Reader<'_> {
     }
 
     /// `raft-kv/register/partition+kill/seed-7`, or the given name and the values from lists.
-    fn name(&self, of: &Combination, args: &TestArgs, workload: Option<&str>) -> String {
+    fn name(&self, of: &Combination, args: &TestOptions, workload: Option<&str>) -> String {
         let entry = self.entry;
         let (named, file) = (entry.name.is_some(), is_test_file(&args.test));
         let mut parts: Vec<String> = entry.name.iter().cloned().collect();
@@ -354,14 +355,14 @@ impl Reader<'_> {
         };
         let target = self.path(pattern).to_string_lossy().into_owned();
         let of = Combination { test: target.clone(), target, workload: None, faults: None };
-        let args = TestArgs { test: of.test.clone(), ..TestArgs::default() };
+        let args = TestOptions { test: of.test.clone(), ..TestOptions::default() };
         Ok(self.skipped(&of, args, "no file has such a name", arm))
     }
 }
 
 /// The seed in a test file.
-fn own_seed(args: &TestArgs) -> Option<u64> {
-    Spec::from_args(args).ok().and_then(|spec| spec.seed)
+fn own_seed(args: &TestOptions) -> Option<u64> {
+    Spec::from_options(args).ok().and_then(|spec| spec.seed)
 }
 
 /// The folders of a pattern before its first wildcard.

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use danso_reports::suite::{Outcome, Try};
-use danso_vocab::{Plan, Results, Verdict, codec};
+use danso_vocab::{Verdict, codec};
 
-use crate::child::Ended;
-use crate::judge::expectation::expectation;
+use crate::run::child::Ended;
+use crate::run::outcome::{anomalies, judged};
 
 /// The record of a try, from the result of its child; `root` is the folder of the suite.
 pub(super) fn tried(ended: &Ended, root: &Path) -> Try {
@@ -30,39 +30,12 @@ pub(super) fn tried(ended: &Ended, root: &Path) -> Try {
     Try { outcome, reason, verdict, anomalies, took: ended.took, folder }
 }
 
-/// The anomalies found, each name once.
-pub(super) fn anomalies(results: &Results) -> Vec<String> {
-    let mut names = Vec::new();
-    for anomaly in results.findings.iter().flat_map(|f| &f.anomalies) {
-        let name = anomaly.name.to_string();
-        if !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    names
-}
-
 /// The exit code of `danso run`.
 fn code(verdict: Verdict) -> i32 {
     match verdict {
         Verdict::Valid => 0,
         Verdict::Invalid => 1,
         Verdict::Unknown => 2,
-    }
-}
-
-/// The outcome of a run, given its plan; `cut` is the reason if it was interrupted.
-pub(super) fn judged(plan: &Plan, results: &Results, cut: Option<&str>) -> (Outcome, String) {
-    let reason = &results.reason;
-    match (expectation(plan, results), results.verdict, cut) {
-        // An interrupted run has no verdict of its own.
-        (_, Verdict::Unknown, Some(cut)) => (Outcome::Unknown, format!("{cut}: {reason}")),
-        (Ok(()), ..) => (Outcome::Passed, reason.clone()),
-        (Err(_), Verdict::Unknown, None) => (Outcome::Unknown, reason.clone()),
-        (Err(_), Verdict::Invalid, _) if plan.expect.verdict == Verdict::Valid => {
-            (Outcome::Failed, reason.clone())
-        }
-        (Err(why), ..) => (Outcome::Failed, format!("{why}: {reason}")),
     }
 }
 

@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
 
+use super::SuiteObserver;
 use super::cases::Case;
 use super::queue::Queue;
-use super::screen::Screen;
 use super::store::Store;
 use super::{Options, Planned, hunts, outcome, record, test};
-use crate::child;
-use crate::record::WARNINGS;
+use crate::check::record::WARNINGS;
+use crate::run::child;
 
 /// How often the screen is refreshed.
 const TICK: Duration = Duration::from_millis(200);
@@ -40,6 +40,7 @@ pub(super) fn run(
     previous: Option<&Suite>,
     store: &Store,
     interrupt: &Interrupt,
+    observer: &mut dyn SuiteObserver,
 ) -> anyhow::Result<Suite> {
     let mut suite = record(options, &planned);
     let queue = match options.budget {
@@ -47,12 +48,12 @@ pub(super) fn run(
         Some(_) => Queue::by_budget(planned.cases, planned.seed, previous),
     };
     store.write(&mut suite)?;
-    let screen = Screen::new(&suite, options);
+    observer.started(&suite, options);
     let since = Instant::now();
     let (say, said) = mpsc::channel();
     let running = BTreeMap::new();
     let keep_passed = options.keep_passed;
-    let mut round = Round { store, suite, queue, screen, running, keep_passed };
+    let mut round = Round { store, suite, queue, observer, running, keep_passed };
     let mut broken = None;
     std::thread::scope(|scope| {
         let mut stop = None::<String>;
@@ -78,7 +79,7 @@ pub(super) fn run(
             let heard = match said.recv_timeout(TICK) {
                 Ok(Said::Tried(i, tried)) => round.tried(i, tried),
                 Ok(Said::Warned(i, warnings)) => {
-                    round.screen.warned(&round.suite.tests[i], &warnings);
+                    round.observer.warned(&round.suite.tests[i], &warnings);
                     Ok(())
                 }
                 Ok(Said::Over(i)) => round.over(i).map(|bad| {
@@ -91,7 +92,7 @@ pub(super) fn run(
                     Err(error)
                 }
                 Err(_) => {
-                    round.screen.tick(&round.suite, &round.running);
+                    round.observer.tick(&round.suite, &round.running);
                     Ok(())
                 }
             };
@@ -104,7 +105,6 @@ pub(super) fn run(
         }
         round.suite.state = stop.map_or(State::Ended, State::CutShort);
     });
-    drop(round.screen);
     store.write(&mut round.suite)?;
     match broken {
         Some(error) => Err(error),
@@ -117,7 +117,7 @@ struct Round<'a> {
     store: &'a Store,
     suite: Suite,
     queue: Queue,
-    screen: Screen,
+    observer: &'a mut dyn SuiteObserver,
     /// Running tests, and when they started.
     running: BTreeMap<usize, Instant>,
     keep_passed: bool,
@@ -132,7 +132,7 @@ impl Round<'_> {
         test.outcome = Outcome::Running;
         test.chosen = why;
         self.running.insert(i, Instant::now());
-        self.screen.begun(&self.suite.tests[i]);
+        self.observer.begun(&self.suite.tests[i]);
         self.store.write(&mut self.suite)
     }
 
@@ -157,7 +157,7 @@ impl Round<'_> {
         let worst = test.tries.iter().map(|t| t.outcome).max();
         test.outcome = worst.unwrap_or(Outcome::Error);
         test.reason = test.decisive().map(|t| t.reason.clone()).unwrap_or_default();
-        self.screen.ended(&self.suite.tests[i]);
+        self.observer.ended(&self.suite.tests[i]);
         self.store.write(&mut self.suite)?;
         Ok(self.suite.is_bad(self.suite.tests[i].outcome))
     }

@@ -9,7 +9,8 @@ use danso_engine::site::Site;
 use danso_reports::suite::{self, Suite};
 use danso_vocab::Timestamp;
 
-use crate::load::write_whole;
+use crate::common::error::usage;
+use crate::common::files::{folder_name, write_whole};
 
 /// The folder of a suite.
 pub(super) struct Store {
@@ -25,9 +26,9 @@ impl Store {
     /// If it cannot be created.
     pub(super) fn create(out: &Path, name: &str, junit: Option<PathBuf>) -> anyhow::Result<Store> {
         let stamp = Timestamp::now().compact();
-        let site = Site::create(out, &safe(name), &stamp).map_err(|e| {
+        let site = Site::create(out, &folder_name(name, "suite"), &stamp).map_err(|e| {
             let out = out.display();
-            crate::exit::usage(format!("--out {out}: {e}; name a folder that can be written"))
+            usage(format!("--out {out}: {e}; name a folder that can be written"))
         })?;
         Ok(Store { site, junit, since: Instant::now() })
     }
@@ -77,17 +78,8 @@ impl Store {
 
 /// The newest earlier suite of this name, if there is one.
 pub(super) fn previous(out: &Path, name: &str) -> Option<Suite> {
-    let folders = std::fs::read_dir(out.join(safe(name))).ok()?;
+    let folders = std::fs::read_dir(out.join(folder_name(name, "suite"))).ok()?;
     let mut files: Vec<_> = folders.flatten().map(|f| f.path().join("suite.json")).collect();
     files.sort();
     files.iter().rev().find_map(|file| suite::read(&std::fs::read(file).ok()?).ok())
-}
-
-/// A name that is valid for a folder.
-fn safe(name: &str) -> String {
-    let safe: String = name
-        .chars()
-        .map(|c| if c.is_alphanumeric() || "-_.+".contains(c) { c } else { '-' })
-        .collect();
-    if safe.trim_matches('.').is_empty() { "suite".to_owned() } else { safe }
 }

@@ -30,6 +30,7 @@ fn options(file: &Path) -> Options {
         junit: None,
         keep_passed: true,
         discard_data: false,
+        command_line: Vec::new(),
     }
 }
 
@@ -192,25 +193,4 @@ fn mistakes_name_file_line_and_column() {
         "[[test]]\ntarget = \"raft-kv\"\nexpect = { verdict = \"bad\" }\n",
         &["bad", "invalid"],
     );
-}
-
-#[test]
-fn the_exit_is_that_of_the_worst_test() {
-    let of = |outcomes: &[Outcome], state: State, unknown_passes: bool| {
-        let test = |outcome: &Outcome| Test { outcome: *outcome, ..Test::default() };
-        let tests = outcomes.iter().map(test).collect();
-        exit(&Suite { tests, state, unknown_passes, ..Suite::default() })
-    };
-    use Outcome::{Error, Failed, NotRun, Passed, Skipped, Unknown};
-    let ended = |outcomes: &[Outcome]| of(outcomes, State::Ended, false);
-    assert_eq!(ended(&[Passed, Skipped]), Exit::Valid);
-    assert_eq!(ended(&[Passed, Unknown]), Exit::Unknown);
-    assert_eq!(ended(&[Failed, Unknown]), Exit::Invalid);
-    assert_eq!(ended(&[Failed, Error]), Exit::Internal);
-    assert_eq!(ended(&[Skipped, Skipped]), Exit::Unknown, "nothing was run");
-    assert_eq!(ended(&[]), Exit::Unknown);
-    assert_eq!(of(&[Passed, Unknown], State::Ended, true), Exit::Valid);
-    let cut = || State::CutShort("SIGINT".to_owned());
-    assert_eq!(of(&[Passed, NotRun], cut(), true), Exit::Unknown);
-    assert_eq!(of(&[Failed, NotRun], cut(), false), Exit::Invalid);
 }

@@ -1,21 +1,9 @@
-//! Prints text that may come from a file or from the system under test. Terminals execute escape
+//! Escapes text that may come from a file or from the system under test. Terminals execute escape
 //! sequences, and CI runners execute commands that they find in the output of a job.
 
 use std::fmt::Display;
 
 use danso_engine::redact;
-
-/// Like `println!`, for one line that may contain foreign text.
-macro_rules! say {
-    ($($argument:tt)*) => { println!("{}", $crate::terminal::line(format_args!($($argument)*))) };
-}
-
-/// Like `eprintln!`, for one line that may contain foreign text.
-macro_rules! say_on_stderr {
-    ($($argument:tt)*) => { eprintln!("{}", $crate::terminal::line(format_args!($($argument)*))) };
-}
-
-pub(crate) use {say, say_on_stderr};
 
 /// The commands that the runners of GitHub, Azure Pipelines and TeamCity accept anywhere in a
 /// line, without their final `[`.
@@ -35,13 +23,12 @@ pub(crate) fn line(text: impl Display) -> String {
     line
 }
 
-/// The same for each line of a text.
+/// Applies [`line`] to each line of a text.
 pub(crate) fn lines(text: &str) -> String {
     text.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// The same for a message, whose further lines are indented so that they cannot pass for other
-/// output.
+/// Escapes a message, and indents its further lines so that they cannot pass for other output.
 pub(crate) fn message(text: &str) -> String {
     let indented = text.trim_end().lines().enumerate().map(|(number, text)| {
         let indentation = if number == 0 || text.starts_with("  ") { "" } else { "  " };

@@ -16,10 +16,6 @@ fn is_here() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true")
 }
 
-/// The variables by which a runner identifies itself and takes the summary. Runs that danso starts
-/// itself do not inherit them: their output goes to files, and their parent reports for them.
-pub(crate) const VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
-
 /// Where to print the commands that stop and resume workflow commands.
 #[derive(Clone, Copy)]
 pub(crate) enum Stream {

@@ -7,8 +7,9 @@ use std::time::Duration;
 use danso_reports::hunt::{Found, Hunt};
 use danso_reports::inert_line;
 
-use crate::status_line::StatusLine;
-use crate::terminal::{self, say};
+use crate::hunt::HuntObserver;
+use crate::terminal::status_line::StatusLine;
+use crate::terminal::{escape, say};
 
 /// How often a line is printed if the output is not a terminal.
 const LINE: Duration = Duration::from_secs(30);
@@ -18,26 +19,30 @@ const REASON: usize = 400;
 const NAMED: usize = 6;
 
 /// See the [module](self).
-pub(super) struct Screen(StatusLine);
+pub(crate) struct Screen(StatusLine);
 
 impl Screen {
-    pub(super) fn new() -> Screen {
+    pub(crate) fn new() -> Screen {
         Screen(StatusLine::new(LINE))
     }
+}
 
-    pub(super) fn print(&self, line: &str) {
-        self.0.print(&terminal::line(line));
+impl HuntObserver for Screen {
+    fn message(&self, line: &str) {
+        self.0.print(&escape::line(line));
     }
 
-    pub(super) fn found(&self, found: &Found) {
+    fn found(&self, found: &Found) {
         let (names, after) = (found.anomalies.join(", "), found.after.as_secs_f64());
         let (names, reason) = (inert_line(&names, REASON), inert_line(&found.reason, REASON));
-        self.print(&format!("found       {names} after {after:.1} s, lifetime {}", found.lifetime));
-        self.print(&format!("            {reason}"));
+        self.message(&format!(
+            "found       {names} after {after:.1} s, lifetime {}",
+            found.lifetime
+        ));
+        self.message(&format!("            {reason}"));
     }
 
-    /// Shows the progress; called regularly. `doing` is what is running.
-    pub(super) fn tick(&mut self, hunt: &Hunt, doing: &str) {
+    fn tick(&mut self, hunt: &Hunt, doing: &str) {
         self.0.show(|| progress(hunt, doing));
     }
 }
@@ -64,7 +69,7 @@ fn behaviours(hunt: &Hunt) -> String {
 }
 
 /// The result.
-pub(super) fn summary(hunt: &Hunt, root: &Path) {
+pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     println!();
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), REASON);

@@ -246,7 +246,7 @@ mod tests {
 
     #[test]
     fn no_page_loses_a_word() {
-        for page in crate::manual::pages() {
+        for page in crate::common::manual::pages() {
             let shown = plain(page.text, 80);
             let words = page.text.split(|c: char| !c.is_alphanumeric()).filter(|w| w.len() > 12);
             for word in words.filter(|word| !page.text.contains(&format!("/{word}"))) {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::terminal::{self, say_on_stderr};
+use crate::terminal::{escape, say_on_stderr};
 
 /// See the [module](self). Where stderr is not a terminal, it becomes a new line now and then.
 pub(crate) struct StatusLine {
@@ -39,7 +39,7 @@ impl StatusLine {
             return;
         }
         if self.moving {
-            self.bar.set_message(terminal::line(text()));
+            self.bar.set_message(escape::line(text()));
             self.bar.tick();
         } else {
             say_on_stderr!("{}", text());

@@ -2,15 +2,15 @@
 //! the end, where users look first.
 
 use std::collections::BTreeMap;
-use std::io::IsTerminal;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use console::Style;
 use danso_reports::suite::{Outcome, State, Suite, Test};
 
-use super::Options;
-use crate::status_line::StatusLine;
-use crate::terminal::{self, say};
+use crate::suite::{Options, SuiteObserver};
+use crate::terminal::status_line::StatusLine;
+use crate::terminal::{escape, say};
 
 /// How often a line is printed if the output is not a terminal.
 const LINE: Duration = Duration::from_secs(30);
@@ -18,13 +18,19 @@ const LINE: Duration = Duration::from_secs(30);
 const REASON: usize = 160;
 
 /// The display of a running suite.
-pub(super) struct Screen {
+pub(crate) struct Screen {
     status: StatusLine,
     since: Instant,
 }
 
 impl Screen {
-    pub(super) fn new(suite: &Suite, options: &Options) -> Screen {
+    pub(crate) fn new() -> Screen {
+        Screen { status: StatusLine::new(LINE), since: Instant::now() }
+    }
+}
+
+impl SuiteObserver for Screen {
+    fn started(&mut self, suite: &Suite, options: &Options) {
         let budget = options.budget.map_or_else(String::new, |b| format!(", for {b:?}"));
         say!(
             "suite {}: {} tests, seed {}, {} at once{budget}",
@@ -36,11 +42,9 @@ impl Screen {
         for test in suite.tests.iter().filter(|t| t.outcome == Outcome::Skipped) {
             println!("{}", line(test));
         }
-        Screen { status: StatusLine::new(LINE), since: Instant::now() }
     }
 
-    /// A test has started.
-    pub(super) fn begun(&mut self, test: &Test) {
+    fn begun(&mut self, test: &Test) {
         if let Some(why) = &test.chosen {
             self.status.print(&format!(
                 "chosen   {:>7}    {}  {}",
@@ -51,20 +55,17 @@ impl Screen {
         }
     }
 
-    /// A run of a test has warnings.
-    pub(super) fn warned(&mut self, test: &Test, warnings: &str) {
-        let warnings = terminal::line(danso_reports::inert_line(warnings, 1000));
+    fn warned(&mut self, test: &Test, warnings: &str) {
+        let warnings = escape::line(danso_reports::inert_line(warnings, 1000));
         self.status.print(&format!("warning  {:>7}    {}  {warnings}", "", shown(&test.name)));
     }
 
-    /// A test is over.
-    pub(super) fn ended(&mut self, test: &Test) {
+    fn ended(&mut self, test: &Test) {
         self.status.postpone();
         self.status.print(&line(test));
     }
 
-    /// Called regularly while no test starts or ends.
-    pub(super) fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>) {
+    fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>) {
         if !self.status.is_due() {
             return;
         }
@@ -88,7 +89,7 @@ fn line(test: &Test) -> String {
     let flaky = test.flakiness().map_or_else(String::new, |flaky| format!("  {flaky}:"));
     let reason = match test.outcome {
         Outcome::Passed => String::new(),
-        _ => terminal::line(format_args!(
+        _ => escape::line(format_args!(
             "{flaky}  {}",
             danso_reports::inert_line(&test.reason, REASON)
         )),
@@ -105,24 +106,21 @@ fn word(outcome: Outcome) -> String {
         Outcome::Skipped => "skip",
         other => other.word(),
     };
-    let colour = match outcome {
-        Outcome::Passed => "32",
-        Outcome::Failed | Outcome::Error => "1;31",
-        Outcome::Unknown => "33",
-        _ => "2",
+    let style = match outcome {
+        Outcome::Passed => Style::new().green(),
+        Outcome::Failed | Outcome::Error => Style::new().red().bold(),
+        Outcome::Unknown => Style::new().yellow(),
+        _ => Style::new().dim(),
     };
-    match std::io::stdout().is_terminal() {
-        true => format!("\u{1b}[{colour}m{word:<7}\u{1b}[0m"),
-        false => format!("{word:<7}"),
-    }
+    style.apply_to(format!("{word:<7}")).to_string()
 }
 
 fn shown(text: &str) -> String {
-    terminal::line(danso_reports::inert_line(text, 200))
+    escape::line(danso_reports::inert_line(text, 200))
 }
 
 /// The last lines: failures come last.
-pub(super) fn summary(suite: &Suite, root: &Path) {
+pub(crate) fn summary(suite: &Suite, root: &Path) {
     println!();
     for test in suite.bad().into_iter().rev() {
         println!("{} {}", word(test.outcome), shown(&test.name));

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use danso_vocab::{Results, Verdict};
 
-use crate::launch::Ended;
+use crate::run::launch::Ended;
 
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use danso_vocab::Limits;
 
-const LATE: &str = "the proof was not complete within the time limit; raise --timeout";
-const LARGE: &str = "the proof needs more memory than the limit; raise --memory";
+use super::ProofError;
 
 /// How often the limits are compared.
 const INTERVAL: Duration = Duration::from_millis(10);
@@ -23,20 +22,20 @@ const STACK: usize = 8 << 20;
 pub(super) fn enforce<T: Send + 'static>(
     limits: &Limits,
     work: impl FnOnce(&Limits) -> Result<T, String> + Send + 'static,
-) -> Result<T, String> {
+) -> Result<T, ProofError> {
     let (before, own) = (resident(), limits.clone());
     let (sender, results) = mpsc::channel();
     // The receiver is gone only if the result is no longer needed.
     let thread = std::thread::Builder::new().stack_size(STACK);
-    thread.spawn(move || _ = sender.send(work(&own))).map_err(|error| error.to_string())?;
+    thread
+        .spawn(move || _ = sender.send(work(&own)))
+        .map_err(|error| ProofError::Undecided(error.to_string()))?;
     loop {
         match results.recv_timeout(INTERVAL) {
             Ok(Ok(result)) => return Ok(result),
-            _ if limits.stop.is_tripped() => return Err(LATE.to_owned()),
-            Ok(Err(why)) => return Err(why),
-            Err(RecvTimeoutError::Disconnected) => {
-                return Err("making one failed; please report this".to_owned());
-            }
+            _ if limits.stop.is_tripped() => return Err(ProofError::Timeout),
+            Ok(Err(why)) => return Err(ProofError::Undecided(why)),
+            Err(RecvTimeoutError::Disconnected) => return Err(ProofError::Panicked),
             Err(RecvTimeoutError::Timeout) => {}
         }
         if before
@@ -44,7 +43,7 @@ pub(super) fn enforce<T: Send + 'static>(
             .is_some_and(|(before, now)| now > before.saturating_add(limits.memory))
         {
             limits.stop.trip();
-            return Err(LARGE.to_owned());
+            return Err(ProofError::OutOfMemory);
         }
     }
 }
@@ -67,7 +66,7 @@ mod tests {
             limits.stop.trip();
             blocked.recv().map_err(|error| error.to_string())
         });
-        assert_eq!(result, Err(LATE.to_owned()));
+        assert_eq!(result, Err(ProofError::Timeout));
     }
 
     #[test]
@@ -81,15 +80,18 @@ mod tests {
             }
             Err::<(), _>(format!("{} blocks", blocks.len()))
         });
-        assert_eq!(result, Err(LARGE.to_owned()));
+        assert_eq!(result, Err(ProofError::OutOfMemory));
     }
 
     #[test]
     fn results_errors_and_panics_are_passed_on() {
         let limits = Limits::default();
         assert_eq!(enforce(&limits, |_| Ok(1)), Ok(1));
-        assert_eq!(enforce::<()>(&limits, |_| Err("no".to_owned())), Err("no".to_owned()));
+        assert_eq!(
+            enforce::<()>(&limits, |_| Err("no".to_owned())),
+            Err(ProofError::Undecided("no".to_owned()))
+        );
         let failed = enforce::<()>(&limits, |_| panic!("on purpose"));
-        assert!(failed.unwrap_err().contains("please report this"));
+        assert!(failed.unwrap_err().to_string().contains("please report this"));
     }
 }

@@ -2,10 +2,10 @@
 
 use danso_vocab::{Anomaly, Finding, History, Plan, Status};
 
+use crate::plan::planner::expect::UNAVAILABLE;
+
 /// Reasons with this prefix are danso's own: the operation cannot be expressed and was never sent.
 const UNSENT: &str = "unsupported";
-/// The anomaly of a system that refuses too many operations.
-pub(super) const UNAVAILABLE: &str = "unavailable";
 /// At most this many of the operations that did not succeed are shown.
 const SHOWN: usize = 10;
 

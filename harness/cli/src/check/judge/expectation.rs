@@ -1,62 +1,8 @@
-//! Whether a run ended as its plan expects, and whether it can.
+//! Whether a run ended as its plan expects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use danso_checkers::linearizable::{ANOMALIES, OTHER_ANOMALIES};
-use danso_checkers::{CHECKERS, isolation};
-use danso_vocab::plan::Expect;
-use danso_vocab::suggest::no_such;
-use danso_vocab::{Checker, Params, Plan, Results, Verdict, Workload};
-
-use super::{availability, faults};
-
-/// Replaces other names of the expected anomalies by those in results.
-///
-/// # Errors
-/// The index of an anomaly that no checker can report, and why. One that only checkers of other
-/// workloads can report is accepted beside others, because a suite has one list for all of its
-/// workloads.
-pub(crate) fn resolve(
-    mut expect: Expect,
-    workload: &Workload,
-    params: &Params,
-) -> Result<Expect, (usize, String)> {
-    let checkers = (workload.checkers)(params);
-    let of_runs = [faults::CRASHED, availability::UNAVAILABLE];
-    let usual = checkers.iter().flat_map(|checker| checker.anomalies()).copied();
-    let usual: Vec<&str> = usual.chain(of_runs).collect();
-    let is_possible = |name: &str| {
-        usual.contains(&name) || checkers.iter().any(|checker| can_report(&**checker, name))
-    };
-    let is_known = |name: &str| {
-        let all = CHECKERS.iter().filter_map(|spec| spec.checker(&BTreeMap::new()).ok());
-        all.into_iter().any(|checker| can_report(&*checker, name))
-    };
-    for (i, name) in expect.anomalies.iter_mut().enumerate() {
-        match isolation::anomaly(name).filter(|name| is_possible(name)) {
-            _ if is_possible(name) => {}
-            Some(known) => known.clone_into(name),
-            None if is_known(name) => {}
-            None => return Err((i, no_such("anomaly", name, &usual))),
-        }
-    }
-    let first = expect.anomalies.first().filter(|_| expect.verdict == Verdict::Invalid);
-    if let Some(first) = first
-        && !expect.anomalies.iter().any(|name| is_possible(name))
-    {
-        let (name, usual) = (workload.name, usual.join(", "));
-        return Err((0, format!("no checker of {name} reports `{first}`; they report {usual}")));
-    }
-    Ok(expect)
-}
-
-/// Whether a checker can report this anomaly.
-fn can_report(checker: &dyn Checker, name: &str) -> bool {
-    // The search reports anomalies of registers for other objects, too.
-    let is_linearizable = checker.name() == "linearizable";
-    let others = || [ANOMALIES, OTHER_ANOMALIES].concat();
-    checker.anomalies().contains(&name) || is_linearizable && others().contains(&name)
-}
+use danso_vocab::{Plan, Results, Verdict};
 
 /// Whether `results` match the expectations of `plan`: its verdict and, if that is `invalid` and it
 /// names anomalies, one of these.

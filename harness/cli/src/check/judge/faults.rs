@@ -11,8 +11,7 @@ use danso_vocab::{
     Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Start, Time, Value,
 };
 
-/// The anomaly of a node that terminated without a fault.
-pub(super) const CRASHED: &str = "node-crashed";
+use crate::plan::planner::expect::CRASHED;
 
 /// A fault may terminate a node up to this long after it was healed.
 const AFTERMATH: Duration = Duration::from_secs(2);

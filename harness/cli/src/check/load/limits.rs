@@ -13,7 +13,7 @@ use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::resource::{Resource, getrlimit};
 
-use crate::budget::Budget;
+use crate::check::budget::Budget;
 
 /// Milliseconds between two checks of the limits.
 const INTERVAL: u8 = 10;

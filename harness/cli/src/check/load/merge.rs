@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use danso_vocab::codec::history::{self, MergeError, ReadOptions, read_merged};
 
 use super::place;
-use crate::exit::usage;
+use crate::common::error::usage;
 
 /// The file of each client in the results of etcd's robustness tests.
 const ETCD: &str = "operations.json";

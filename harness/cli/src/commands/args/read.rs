@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use danso_vocab::codec::history::{FieldRole, FileFormat, Order, ReadOptions, TimeUnit};
 
+use crate::check::load::LoadOptions;
+
 /// How to read histories that danso did not record.
 #[derive(Args, Clone, Default)]
 pub(crate) struct ReadArgs {
@@ -47,9 +49,6 @@ pub(crate) struct ReadArgs {
     /// folder stands for all histories in it.
     #[arg(long)]
     pub(crate) merge: bool,
-    /// The files after the first one.
-    #[arg(skip)]
-    pub(crate) more: Vec<PathBuf>,
 }
 
 /// The argument of `--order`.
@@ -61,8 +60,8 @@ pub(crate) enum OrderArg {
 }
 
 impl ReadArgs {
-    /// The options of the readers.
-    pub(crate) fn options(&self) -> ReadOptions {
+    /// The options for loading a history; `more` are its files after the first one.
+    pub(crate) fn options(&self, more: &[PathBuf]) -> LoadOptions {
         let mut options = ReadOptions::default();
         options.format = self.format;
         options.lenient = self.lenient;
@@ -76,12 +75,12 @@ impl ReadArgs {
         options.time_unit = self.time_unit;
         options.rename = self.rename.clone();
         options.fields = self.fields.clone();
-        options
-    }
-
-    /// The same with more files to read.
-    pub(crate) fn and(&self, more: &[PathBuf]) -> ReadArgs {
-        ReadArgs { more: more.to_owned(), ..self.clone() }
+        LoadOptions {
+            read: options,
+            strict_fail: self.strict_fail,
+            merge: self.merge,
+            more: more.to_owned(),
+        }
     }
 }
 

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use danso_engine::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
 use danso_vocab::Value;
 
-use crate::exit::{Exit, usage};
+use crate::commands::exit::Exit;
+use crate::common::error::usage;
 
 /// Cleans up behind every dead run under `out`.
 pub(super) fn clean(out: &Path) -> anyhow::Result<Exit> {

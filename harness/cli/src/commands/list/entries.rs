@@ -8,7 +8,7 @@ use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{ParamSpec, Params, Workload};
 use danso_workloads::WORKLOADS;
 
-use crate::boxed;
+use crate::plan::embedded;
 
 /// A list.
 pub(super) struct List {
@@ -67,7 +67,7 @@ fn pairs(title: &'static str, pairs: &[(&str, &str)]) -> Group {
 
 fn targets() -> Vec<Group> {
     let bundled = TARGETS.iter().map(|t| entry(t.name, t.about, target(t)));
-    let systems = boxed::systems().into_iter().map(|(name, about)| {
+    let systems = embedded::systems().into_iter().map(|(name, about)| {
         let copy = format!("danso new target my-{name} --from {name}: copies its test file");
         entry(name, about, vec![copy])
     });

@@ -10,8 +10,9 @@ use serde::{Deserialize, Deserializer};
 
 use super::places::Places;
 use super::values::values;
-use super::{Faults, Spec, duration, ipv6, no_such, one_line, setting, targets, text, verdict};
-use crate::exit::usage;
+use super::{Faults, Spec, duration, ipv6, no_such, one_line, setting, text, verdict};
+use crate::common::error::usage;
+use crate::plan::lookup;
 
 /// All settings of a test file. For `--set`, only the given ones are present.
 #[derive(Deserialize)]
@@ -137,7 +138,7 @@ impl Spec {
     ///
     /// # Errors
     /// If it cannot be read or contains an error.
-    pub(super) fn of_file(path: &str) -> anyhow::Result<Spec> {
+    pub(super) fn from_file(path: &str) -> anyhow::Result<Spec> {
         let places = text::read(path)?;
         let mut file: File = text::parse(&places)?;
         let stem = Path::new(path).file_stem().map(|s| s.to_string_lossy().into_owned());
@@ -308,7 +309,7 @@ impl Spec {
             })?;
             return Ok(());
         }
-        let known = targets();
+        let known = lookup::target_names();
         let known: Vec<_> = known.iter().map(String::as_str).collect();
         if !known.contains(&self.target.as_str()) {
             let why = no_such("target", &self.target, &known);

@@ -41,13 +41,13 @@ mod tests {
     use danso_targets::TARGETS;
 
     use super::*;
-    use crate::args::TestArgs;
-    use crate::draw;
+    use crate::plan::options::TestOptions;
+    use crate::plan::planner;
 
     /// The test of this bug, or of this target.
     fn spec(test: &str, bug: Option<&str>) -> Spec {
         let (test, bug) = (test.to_owned(), bug.map(str::to_owned));
-        Spec::from_args(&TestArgs { test, bug, ..TestArgs::default() }).unwrap()
+        Spec::from_options(&TestOptions { test, bug, ..TestOptions::default() }).unwrap()
     }
 
     #[test]
@@ -58,7 +58,7 @@ mod tests {
                 spec.select(mode);
                 // Not every machine can change clocks.
                 spec.faults = Faults::Kinds(Vec::new());
-                let plan = draw::draw(&spec, 1);
+                let plan = planner::draw(&spec, 1);
                 let plan = plan.unwrap_or_else(|e| panic!("{} {}: {e}", target.name, mode.name));
                 assert_eq!(plan.workload.name, mode.workload);
                 for (name, value) in mode.options {
@@ -96,15 +96,15 @@ mod tests {
     #[test]
     fn what_the_user_gives_takes_precedence() {
         let given = |set: &[&str], workload: Option<&str>, faults: Option<&str>| {
-            let args = TestArgs {
+            let args = TestOptions {
                 test: "raft-kv".to_owned(),
                 bug: Some("lease-no-skew".to_owned()),
                 set: set.iter().map(ToString::to_string).collect(),
                 workload: workload.map(str::to_owned),
                 faults: faults.map(str::to_owned),
-                ..TestArgs::default()
+                ..TestOptions::default()
             };
-            Spec::from_args(&args).unwrap()
+            Spec::from_options(&args).unwrap()
         };
         let spec = given(&["options.reads=index", "params.values=5"], None, Some("kill"));
         assert_eq!(spec.options["reads"], "index".into());

@@ -9,7 +9,7 @@ use danso_workloads::WORKLOADS;
 use super::places::Places;
 use super::values::value_of;
 use super::{Faults, Spec};
-use crate::exit::usage;
+use crate::common::error::usage;
 
 impl Spec {
     /// Applies the setting of `--set PATH=VALUE`.

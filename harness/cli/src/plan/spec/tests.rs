@@ -5,7 +5,7 @@ fn of_text(text: &str) -> anyhow::Result<Spec> {
     let path = dir.path().join("t.toml");
     std::fs::write(&path, text)?;
     let test = path.display().to_string();
-    Spec::from_args(&TestArgs { test, ..TestArgs::default() })
+    Spec::from_options(&TestOptions { test, ..TestOptions::default() })
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn a_test_file_says_everything() {
     assert_eq!(spec.verdict, Verdict::Invalid);
     let Faults::Requests(requests) = &spec.faults else { panic!() };
     assert_eq!(requests[0].kind, "kill");
-    let blamed = spec.blame(Some(About::Fault(0)), "no").to_string();
+    let blamed = spec.blame(Some(ErrorSubject::Fault(0)), "no").to_string();
     assert!(blamed.ends_with("t.toml:10:9: no"), "{blamed}");
 }
 
@@ -64,19 +64,20 @@ fn mistakes_name_file_line_and_column() {
 
 #[test]
 fn settings_override() {
-    let args = |set: &[&str]| TestArgs {
+    let args = |set: &[&str]| TestOptions {
         test: "raft-kv".to_owned(),
         set: set.iter().map(ToString::to_string).collect(),
-        ..TestArgs::default()
+        ..TestOptions::default()
     };
-    let spec = Spec::from_args(&args(&["params.keys=4", "load.timeout=200ms", "options.bug=x-y"]))
-        .unwrap();
+    let spec =
+        Spec::from_options(&args(&["params.keys=4", "load.timeout=200ms", "options.bug=x-y"]))
+            .unwrap();
     assert_eq!(spec.params["keys"], 4.into());
     assert_eq!(spec.timeout, Duration::from_millis(200));
     assert_eq!(spec.options["bug"], "x-y".into());
     let expect =
         ["expect.ok-rate=0.5", "expect.verdict=invalid", "expect.anomaly=stale-read,lost-write"];
-    let spec = Spec::from_args(&args(&expect)).unwrap();
+    let spec = Spec::from_options(&args(&expect)).unwrap();
     assert_eq!((spec.ok_rate, spec.verdict), (0.5, Verdict::Invalid));
     assert_eq!(spec.anomalies, ["stale-read", "lost-write"]);
     for bad in [
@@ -87,7 +88,7 @@ fn settings_override() {
         "expect.verdict=bad",
         "expect.ok-rate=x",
     ] {
-        assert!(Spec::from_args(&args(&[bad])).is_err(), "{bad}");
+        assert!(Spec::from_options(&args(&[bad])).is_err(), "{bad}");
     }
 }
 
@@ -103,7 +104,7 @@ fn the_nearest_name_is_offered() {
 
 fn typed(set: &[&str]) -> anyhow::Result<Spec> {
     let set = set.iter().map(ToString::to_string).collect();
-    Spec::from_args(&TestArgs { test: "raft-kv".to_owned(), set, ..TestArgs::default() })
+    Spec::from_options(&TestOptions { test: "raft-kv".to_owned(), set, ..TestOptions::default() })
 }
 
 #[test]
@@ -169,7 +170,7 @@ fn mistakes_in_what_was_typed_are_found_in_it() {
         assert!(error.contains(say), "{set}: {error}");
     }
     let spec = typed(&[r#"fault=[{kind="kill"}, {kind="kil"}]"#]).unwrap();
-    let blamed = spec.blame(Some(About::Fault(1)), "no").to_string();
+    let blamed = spec.blame(Some(ErrorSubject::Fault(1)), "no").to_string();
     assert_eq!(blamed, "--set fault, column 23: no");
 }
 
@@ -182,7 +183,7 @@ fn the_faults_of_a_file_can_be_changed_one_by_one() {
     std::fs::write(&path, text).unwrap();
     let set = ["fault.0.args.nodes=all", "faults.mine.every=9s"].map(str::to_owned).to_vec();
     let test = path.display().to_string();
-    let spec = Spec::from_args(&TestArgs { test, set, ..TestArgs::default() }).unwrap();
+    let spec = Spec::from_options(&TestOptions { test, set, ..TestOptions::default() }).unwrap();
     let Faults::Requests(requests) = &spec.faults else { panic!() };
     assert_eq!(requests[0].args["nodes"], "all".into());
     assert_eq!(requests[0].args["for"], "1s".into());

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use super::one_line;
 use super::places::{Places, place};
-use crate::exit::usage;
+use crate::common::error::usage;
 
 /// Reads a text file.
 ///

@@ -5,8 +5,8 @@ fn plan(dir: &Path, test: &str) -> Plan {
     let file = dir.join("original.toml");
     std::fs::write(&file, test).unwrap();
     let test = file.to_string_lossy().into_owned();
-    let spec = Spec::from_args(&TestArgs { test, ..TestArgs::default() }).unwrap();
-    crate::shrink::schedule::in_milliseconds(&draw::draw(&spec, 7).unwrap())
+    let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() }).unwrap();
+    crate::shrink::schedule::in_milliseconds(&planner::draw(&spec, 7).unwrap())
 }
 
 #[test]
@@ -46,8 +46,8 @@ fn what_is_written_draws_to_the_same_plan() {
         assert!(!text.contains(leaves_out), "{text}");
         std::fs::write(&file, &text).unwrap();
         let test = file.to_string_lossy().into_owned();
-        let spec = Spec::from_args(&TestArgs { test, ..TestArgs::default() }).unwrap();
-        let again = draw::draw(&spec, spec.seed.unwrap()).unwrap();
+        let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() }).unwrap();
+        let again = planner::draw(&spec, spec.seed.unwrap()).unwrap();
         assert_eq!((&again.target, &again.load), (&plan.target, &plan.load), "{text}");
         assert!(same_schedule(&again, &plan), "{text}");
     }

@@ -1,0 +1,44 @@
+//! From a history to its [`Results`]: reading, checking, and the verdict of a whole run.
+
+pub(crate) mod budget;
+pub(crate) mod certificate;
+pub(crate) mod checkers;
+mod clockless;
+pub(crate) mod judge;
+pub(crate) mod load;
+pub(crate) mod model;
+pub(crate) mod order;
+pub(crate) mod record;
+pub(crate) mod unrecorded;
+
+use anyhow::Context;
+use danso_vocab::{Params, Results, Workload};
+
+use self::budget::Budget;
+use self::load::Loaded;
+use crate::plan::parts::stored_workload;
+
+/// Checks a loaded run with its workload's own checkers.
+pub(crate) fn check_run(
+    loaded: &Loaded,
+    workload: &Workload,
+    params: &Params,
+    budget: &Budget,
+    interrupted: Option<String>,
+) -> Results {
+    let own = (workload.checkers)(params);
+    let (findings, levels) = checkers::check(&loaded.history, &own, budget);
+    let plan = loaded.plan.as_ref();
+    let results = judge::judge(&loaded.history, plan, workload.ops, findings, interrupted);
+    Results { levels, ..results }
+}
+
+/// Checks a loaded run with the checkers that its plan names.
+///
+/// # Errors
+/// If it has no plan, or the plan has an unknown name.
+pub(crate) fn recheck_run(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Results> {
+    let plan = loaded.plan.as_ref().context("a run folder has a plan")?;
+    let (workload, params) = stored_workload(plan)?;
+    Ok(check_run(loaded, workload, &params, budget, None))
+}

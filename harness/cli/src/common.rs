@@ -1,0 +1,8 @@
+//! What all stages share.
+
+pub(crate) mod error;
+pub(crate) mod files;
+pub(crate) mod manual;
+pub(crate) mod observer;
+pub(crate) mod shell;
+pub(crate) mod text;

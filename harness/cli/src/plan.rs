@@ -1,0 +1,31 @@
+//! The first stage: from a test file and options to a [`Plan`]. Nothing is started here.
+
+pub(crate) mod embedded;
+pub(crate) mod lookup;
+pub(crate) mod options;
+pub(crate) mod parts;
+pub(crate) mod planner;
+pub(crate) mod spec;
+
+use danso_vocab::Plan;
+
+use crate::common::text::count;
+
+/// The plan as one line.
+pub(crate) fn headline(plan: &Plan) -> String {
+    let bug = match plan.target.options.get("bug").and_then(|b| b.str()) {
+        Some(bug) => format!(" --bug {bug}"),
+        None => String::new(),
+    };
+    let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
+    format!(
+        "seed {}: {} of {}{bug}, {} doing {} at {rate} for {:?}, {}",
+        plan.seed,
+        count(plan.target.nodes().into(), "node"),
+        plan.system(),
+        count(plan.load.workers() as usize, "client"),
+        plan.workload.name,
+        plan.load.time,
+        count(plan.schedule.injections.len(), "fault"),
+    )
+}

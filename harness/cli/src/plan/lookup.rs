@@ -1,0 +1,87 @@
+//! Finds targets and workloads by name.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use danso_engine::target::Target;
+use danso_targets::{TARGETS, TargetSpec};
+use danso_vocab::plan::TargetPlan;
+use danso_vocab::suggest::no_such;
+use danso_vocab::{Value, Workload};
+use danso_workloads::WORKLOADS;
+
+use super::embedded::{self, UnpackError};
+use crate::common::manual::pages;
+
+/// The page of the manual about test files.
+const TEST_FILE_TOPIC: &str = "testing-your-system";
+
+/// Why a name does not lead to a target or workload.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum LookupError {
+    #[error("{}", no_such(what, name, &known.iter().map(String::as_str).collect::<Vec<_>>()))]
+    Unknown { what: &'static str, name: String, known: Vec<String> },
+    #[error(
+        "a target of the kind `{kind}` needs a test file that describes it; `danso new target \
+         my-system` writes one, and `danso help {topic}` explains it"
+    )]
+    NeedsTestFile { kind: String, topic: &'static str },
+    /// The target rejected its options.
+    #[error("{0}")]
+    InvalidOptions(String),
+    #[error(transparent)]
+    Unpack(#[from] UnpackError),
+}
+
+/// The names of all targets: bundled ones, kinds a test file describes, bundled tests of real
+/// systems.
+pub(crate) fn target_names() -> Vec<String> {
+    let names = danso_targets::TARGETS.iter().map(|t| t.name);
+    let names = names.chain(danso_adapters::KINDS.iter().map(|k| k.name)).map(str::to_owned);
+    names.chain(embedded::systems().into_iter().map(|(name, _)| name)).collect()
+}
+
+/// The bundled target called `name`.
+pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
+    TARGETS.iter().find(|t| t.name == name).ok_or_else(|| {
+        if danso_adapters::find(name).is_none() {
+            let known = target_names();
+            return LookupError::Unknown { what: "target", name: name.to_owned(), known };
+        }
+        let topic = pages().into_iter().map(|page| page.topic).find(|topic| *topic == name);
+        LookupError::NeedsTestFile {
+            kind: name.to_owned(),
+            topic: topic.unwrap_or(TEST_FILE_TOPIC),
+        }
+    })
+}
+
+/// Builds the target of a plan.
+///
+/// # Errors
+/// If there is no such target, or its options are invalid.
+pub(crate) fn build_target(plan: &TargetPlan) -> Result<Arc<dyn Target>, LookupError> {
+    let Some(kind) = danso_adapters::find(&plan.name) else {
+        return (target(&plan.name)?.build)(&plan.options).map_err(invalid_options);
+    };
+    if let Some(dir) = plan.options.get("dir").and_then(Value::str) {
+        embedded::restore(Path::new(dir))?;
+    }
+    let mut settings = plan.options.clone();
+    let seeds = plan.seeds.iter().map(|seed| Value::Int(seed.cast_signed())).collect();
+    settings.insert(danso_adapters::SEEDS.to_owned(), Value::List(seeds));
+    let declared = (kind.build)(&settings, Some(plan.nodes()));
+    declared.map(|declared| declared.target).map_err(invalid_options)
+}
+
+fn invalid_options(error: impl ToString) -> LookupError {
+    LookupError::InvalidOptions(error.to_string())
+}
+
+/// The workload called `name`.
+pub(crate) fn workload(name: &str) -> Result<&'static Workload, LookupError> {
+    WORKLOADS.iter().copied().find(|w| w.name == name).ok_or_else(|| {
+        let known = WORKLOADS.iter().map(|w| w.name.to_owned()).collect();
+        LookupError::Unknown { what: "workload", name: name.to_owned(), known }
+    })
+}

@@ -1,0 +1,100 @@
+//! Completes the settings of a bundled target and its workload.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::{ParamSpec, Params, Value};
+
+use super::{Overrides, ResolvedTest, choose_workload};
+use crate::plan::lookup;
+use crate::plan::spec::{ErrorSubject, Spec};
+
+/// Resolves a bundled target.
+pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTest> {
+    let about_target = |e: String| spec.blame(Some(ErrorSubject::Target), &e);
+    let target = lookup::target(&spec.target).map_err(|e| about_target(e.to_string()))?;
+    let nodes = spec.nodes.unwrap_or(target.nodes[0]);
+    if !target.nodes.contains(&nodes) {
+        let sizes: Vec<_> = target.nodes.iter().map(u16::to_string).collect();
+        return Err(about_target(format!(
+            "{} runs with {} nodes, not with {nodes}",
+            target.name,
+            sizes.join(", ")
+        )));
+    }
+    let about_workload = |e: String| spec.blame(Some(ErrorSubject::Workload), &e);
+    let workload = choose_workload(spec, own, Some(target.workloads[0]))?;
+    // A supplied workload or client is taken to fit the target.
+    let vouched = own.workload.is_some() || own.connect.is_some();
+    if !vouched && !target.workloads.contains(&workload.name) {
+        let (target, known) = (target.name, target.workloads.join(", "));
+        return Err(about_workload(format!(
+            "{target} does not support the workload `{}`; it supports {known}",
+            workload.name
+        )));
+    }
+    let (mut options, mut params) = (spec.options.clone(), spec.params.clone());
+    for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == workload.name) {
+        let (given, name) = match name.strip_prefix("options.") {
+            Some(option) => (&mut options, option),
+            None => (&mut params, *name),
+        };
+        given.entry(name.to_owned()).or_insert_with(value);
+    }
+    share_settings(target.options, workload.params, &mut options, &mut params)
+        .map_err(about_target)?;
+    let options = Params::complete(target.options, &options)
+        .map_err(|e| about_target(format!("{}: {e}", target.name)))?;
+    let recipe = (target.build)(options.all()).map_err(about_target)?;
+    let options = options.all().clone();
+    Ok(ResolvedTest { target: recipe, nodes, options, workload, params, network: "auto" })
+}
+
+/// Settings that target and workload share must be equal, or a system would be checked against
+/// settings that it never received: a setting given to one of them applies to both.
+///
+/// # Errors
+/// If they are given different values.
+fn share_settings(
+    options: &[ParamSpec],
+    params: &[ParamSpec],
+    of_target: &mut BTreeMap<String, Value>,
+    of_workload: &mut BTreeMap<String, Value>,
+) -> Result<(), String> {
+    for name in options.iter().map(|o| o.name).filter(|o| params.iter().any(|p| p.name == *o)) {
+        match (of_target.get(name).cloned(), of_workload.get(name).cloned()) {
+            (None, None) => {}
+            (Some(value), None) => drop(of_workload.insert(name.to_owned(), value)),
+            (None, Some(value)) => drop(of_target.insert(name.to_owned(), value)),
+            (Some(one), Some(other)) if one == other => {}
+            (Some(one), Some(other)) => {
+                return Err(format!(
+                    "options.{name} is {one}, but params.{name} is {other}: give one of them"
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parameter_of_one_holds_for_both() {
+        const SPECS: &[ParamSpec] =
+            &[ParamSpec { name: "total", about: "", default: || Value::Nil }];
+        let given = |total: i64| BTreeMap::from([("total".to_owned(), Value::Int(total))]);
+        let none = BTreeMap::new();
+        for (of_target, of_workload) in
+            [(given(7), none.clone()), (none, given(7)), (given(7), given(7))]
+        {
+            let (mut of_target, mut of_workload) = (of_target, of_workload);
+            share_settings(SPECS, SPECS, &mut of_target, &mut of_workload).unwrap();
+            assert_eq!((of_target, of_workload), (given(7), given(7)));
+        }
+        assert!(share_settings(SPECS, SPECS, &mut given(7), &mut given(8)).is_err());
+        let mut of_target = given(7);
+        share_settings(SPECS, &[], &mut of_target, &mut BTreeMap::new()).unwrap();
+    }
+}

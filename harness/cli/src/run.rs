@@ -1,0 +1,12 @@
+//! From a plan to a run folder: a run in this process ([`launch`]), or in another one ([`child`]).
+
+pub(crate) mod child;
+pub(crate) mod junit;
+pub(crate) mod launch;
+mod log;
+pub(crate) mod outcome;
+pub(crate) mod repeat;
+pub(crate) mod run_lock;
+mod run_name;
+pub(crate) mod stored;
+pub(crate) mod watch;
