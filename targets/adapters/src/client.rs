@@ -1,10 +1,11 @@
 //! The client protocols: `[client]`.
 //!
-//! To add one: a file here with its [`Row`], a line in [`CLIENTS`], a table of its outcomes in its
+//! To add one: a file here with its [`ClientKind`], a line in [`CLIENTS`], a table of its outcomes in its
 //! own documentation.
 
 mod amqp;
 mod command;
+mod drain;
 mod http;
 #[cfg(feature = "mysql")]
 mod mysql;
@@ -15,55 +16,57 @@ mod postgres;
 #[cfg(feature = "redis")]
 mod redis;
 mod rust;
+mod socket;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod sql;
 mod steps;
-mod taken;
 mod tcp_line;
 mod txn;
-mod wire;
 mod zookeeper;
 
 use std::sync::Arc;
 
 use danso_engine::target::Client;
 use danso_vocab::{Call, Value};
+use schemars::{Schema, SchemaGenerator};
 
-use crate::mistake::no_such;
-use crate::place::Place;
+use crate::cluster_view::ClusterView;
+use crate::config::no_such;
 use crate::template::plain;
-use crate::{Mistake, Settings};
+use crate::{ConfigError, Settings};
 
 /// A protocol.
 #[derive(Clone, Copy, Debug)]
-pub struct Row {
+pub struct ClientKind {
     /// Its name, as in `kind = "http"`.
     pub name: &'static str,
     /// A description in one line.
     pub about: &'static str,
     /// Makes it from `[client]` without `kind` and `role`. The other settings are the target's.
     build: Build,
+    /// The JSON Schema of these keys.
+    pub(crate) schema: fn(&mut SchemaGenerator) -> Schema,
 }
 
-type Build = fn(&Value, &Settings) -> Result<Arc<dyn ClientProtocol>, Mistake>;
+type Build = fn(&Value, &Settings) -> Result<Arc<dyn ClientProtocol>, ConfigError>;
 
 /// All protocols.
-pub const CLIENTS: &[Row] = &[
+pub const CLIENTS: &[ClientKind] = &[
     // Generic protocols.
-    http::ROW,
-    command::ROW,
-    tcp_line::ROW,
-    rust::ROW,
+    http::KIND,
+    command::KIND,
+    tcp_line::KIND,
+    rust::KIND,
     // Protocols of one system each.
-    amqp::ROW,
-    nats::ROW,
+    amqp::KIND,
+    nats::KIND,
     #[cfg(feature = "redis")]
-    redis::ROW,
+    redis::KIND,
     #[cfg(feature = "postgres")]
-    postgres::ROW,
+    postgres::KIND,
     #[cfg(feature = "mysql")]
-    mysql::ROW,
-    zookeeper::ROW,
+    mysql::KIND,
+    zookeeper::KIND,
 ];
 
 /// The client that is not defined here, but supplied in Rust.
@@ -85,37 +88,38 @@ pub(crate) trait ClientProtocol: Send + Sync {
     }
 
     /// A client. Cheap and without I/O: a connection is opened at the first call.
-    fn client(&self, place: Place) -> Box<dyn Client>;
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client>;
 }
 
 /// The dialect of `[client]`, and the role whose nodes receive its requests, if it is limited to
 /// one.
 pub(crate) fn build(
     settings: &Settings,
-) -> Result<(Arc<dyn ClientProtocol>, Option<String>), Mistake> {
-    let known = || CLIENTS.iter().map(|row| row.name).collect::<Vec<_>>().join(", ");
+) -> Result<(Arc<dyn ClientProtocol>, Option<String>), ConfigError> {
+    let known =
+        || CLIENTS.iter().map(|client_kind| client_kind.name).collect::<Vec<_>>().join(", ");
     let Some(table) = settings.get("client").and_then(Value::map) else {
         let why =
             format!("[client] is missing: it describes the protocol; kind is one of {}", known());
-        return Err(Mistake::new(why));
+        return Err(ConfigError::new(why));
     };
     let mut table = table.clone();
     let (kind, role) = (table.remove("kind"), table.remove("role"));
     let unknown = |kind: &Value| {
-        let known: Vec<_> = CLIENTS.iter().map(|row| row.name).collect();
+        let known: Vec<_> = CLIENTS.iter().map(|client_kind| client_kind.name).collect();
         no_such("client", &plain(kind), &known)
     };
-    let of = |why: String, at: &str| Mistake::new(why).at(at).at("client");
+    let of = |why: String, at: &str| ConfigError::new(why).at(at).at("client");
     let kind = kind.ok_or_else(|| of(format!("kind is missing: one of {}", known()), "kind"))?;
-    let row = CLIENTS
+    let client_kind = CLIENTS
         .iter()
-        .find(|row| kind.str() == Some(row.name))
+        .find(|client_kind| kind.str() == Some(client_kind.name))
         .ok_or_else(|| of(unknown(&kind), "kind"))?;
     let role = match role {
         None => None,
         Some(Value::Str(role)) => Some(role),
         Some(other) => return Err(of(format!("{other} is not a role's name"), "role")),
     };
-    let dialect = (row.build)(&Value::Map(table), settings).map_err(|m| m.at("client"))?;
-    Ok((dialect, role))
+    let protocol = (client_kind.build)(&Value::Map(table), settings).map_err(|m| m.at("client"))?;
+    Ok((protocol, role))
 }

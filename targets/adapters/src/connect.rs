@@ -11,12 +11,12 @@ use futures_util::stream::FuturesUnordered;
 use tokio::time::{sleep, timeout};
 
 /// The share of an operation's timeout that connecting may take.
-const SHARE: f64 = 0.9;
+const TIMEOUT_SHARE: f64 = 0.9;
 /// The limit for requests that are not operations of the load.
-const OTHERWISE: Duration = Duration::from_secs(9);
+const DEFAULT_LIMIT: Duration = Duration::from_secs(9);
 
 fn limit(deadline: Option<Deadline>) -> Duration {
-    deadline.map_or(OTHERWISE, |deadline| deadline.timeout.mul_f64(SHARE))
+    deadline.map_or(DEFAULT_LIMIT, |deadline| deadline.timeout.mul_f64(TIMEOUT_SHARE))
 }
 
 /// The time that the current operation has left for connecting.

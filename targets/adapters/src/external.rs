@@ -10,66 +10,88 @@ use danso_engine::shell;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::ask::Ask;
 use crate::client::{self, ClientProtocol};
-use crate::earlier::Earlier;
-use crate::mistake::read;
+use crate::cluster_view::{ClusterView, Host};
+use crate::config;
+use crate::keyspace::Keyspace;
 use crate::names;
-use crate::place::{Host, Place};
-use crate::process::duration;
-use crate::setting::Strings;
+use crate::probe::Probe;
+use crate::process::READY_TIMEOUT;
+use crate::setting::{Strings, Timeout};
 use crate::template::Template;
-use crate::{Declared, Kind, Mistake, Settings, own};
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, split_settings};
 
 /// The registry's row.
-pub(crate) const KIND: Kind = Kind {
+pub(crate) const KIND: TargetKind = TargetKind {
     name: "external",
     about: "a system that is already running, reached at its addresses",
     network: "none",
     build: |settings, nodes| {
-        build_with(settings, nodes, MoreNames::default()).map_err(Mistake::in_target)
+        build_with(settings, nodes, ExtraNames::default()).map_err(ConfigError::in_target)
     },
+    schema: ExternalConfig::json_schema,
 };
 
 /// How long a setup command may take.
-const SETUP: Duration = Duration::from_secs(100);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 /// How long the reads before the load may take.
-const PATIENCE: Duration = Duration::from_secs(10);
+const INITIAL_READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before a failed read is retried.
-const AGAIN: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Names in addition to those of addresses.
 const NAMES: &[&str] = &["dir", "prefix"];
 
 /// The value of a name for a node.
-type ValueOf = Arc<dyn Fn(&str, NodeId) -> Value + Send + Sync>;
+type Lookup = Arc<dyn Fn(&str, NodeId) -> Value + Send + Sync>;
 
 /// Names that another kind of target adds to [`NAMES`], and their values.
 #[derive(Clone, Default)]
-pub(crate) struct MoreNames {
+pub(crate) struct ExtraNames {
     pub(crate) names: &'static [&'static str],
-    pub(crate) value: Option<ValueOf>,
+    pub(crate) value: Option<Lookup>,
 }
 
 /// `[target]` of kind `external`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(transform = config::READY_TIMEOUT.alias())]
+struct ExternalConfig {
     // Parsed earlier, and listed here so that errors about misspelled names suggest it.
     #[serde(rename = "kind")]
+    #[schemars(skip)]
     _kind: Option<IgnoredAny>,
     #[serde(rename = "nodes")]
+    #[schemars(skip)]
     _nodes: Option<IgnoredAny>,
+    /// The address of each node, as `host:port`.
+    #[schemars(extend("examples" = [["db1.example.org:8080", "db2.example.org:8080"]]))]
     addresses: Vec<String>,
+    /// The probe that succeeds when a node serves requests: `GET URL`, `tcp ADDRESS` or
+    /// `run COMMAND`, optionally followed by ` => ` and steps that read the response.
+    #[schemars(extend("examples" = ["GET http://{addr}/health"]))]
     ready: Option<String>,
+    /// The probe that succeeds only on the primary, written like `ready`. Faults with `nodes =
+    /// "primaries"` need it.
+    #[schemars(extend("examples" = ["GET http://{addr}/role => json | at /role | expect leader"]))]
     primary: Option<String>,
-    patience: Option<String>,
+    /// How long a node may take to become ready.
+    #[serde(alias = "patience")]
+    #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
+    ready_timeout: Option<Timeout>,
+    /// A shell command, or a list of them, that runs in the folder of the test file when all nodes
+    /// are ready. If one fails, the run ends with an error.
     #[serde(default)]
+    #[schemars(extend("examples" = ["psql -h {ip} -f schema.sql"]))]
     setup: Strings,
+    /// A shell command, or a list of them, that runs at the end of the run, also after Ctrl-C. If
+    /// one fails, the report has a warning.
     #[serde(default)]
+    #[schemars(extend("examples" = [["./dump.sh {ip}"]]))]
     teardown: Strings,
 }
 
@@ -77,22 +99,22 @@ struct External {
     dir: PathBuf,
     /// Host and port of each node.
     addresses: Vec<(String, u16)>,
-    ready: Option<Ask>,
-    primary: Option<Ask>,
-    patience: Duration,
+    ready: Option<Probe>,
+    primary: Option<Probe>,
+    ready_timeout: Duration,
     setup: Vec<Template>,
     teardown: Vec<Template>,
-    dialect: Arc<dyn ClientProtocol>,
-    earlier: Earlier,
+    protocol: Arc<dyn ClientProtocol>,
+    keyspace: Keyspace,
     /// Whether keys begin with the id of the run.
     prefix: bool,
     /// Whether all runs use the same queue, whatever its key is.
     one_queue: bool,
-    more: MoreNames,
+    more: ExtraNames,
 }
 
 /// The settings without `client.prefix`, and its value.
-fn prefix(settings: &Settings) -> Result<(Settings, bool), Mistake> {
+fn prefix(settings: &Settings) -> Result<(Settings, bool), ConfigError> {
     let mut settings = settings.clone();
     let given = match settings.get_mut("client") {
         Some(Value::Map(client)) => client.remove("prefix"),
@@ -103,7 +125,7 @@ fn prefix(settings: &Settings) -> Result<(Settings, bool), Mistake> {
         Some(Value::Bool(prefix)) => Ok((settings, prefix)),
         Some(other) => {
             let why = format!("invalid prefix {other}: expected true or false");
-            Err(Mistake::new(why).at("prefix").at("client"))
+            Err(ConfigError::new(why).at("prefix").at("client"))
         }
     }
 }
@@ -122,11 +144,11 @@ fn one_queue(settings: &Settings) -> bool {
 pub(crate) fn build_with(
     settings: &Settings,
     nodes: Option<u16>,
-    more: MoreNames,
-) -> Result<Declared, Mistake> {
+    more: ExtraNames,
+) -> Result<DeclaredTarget, ConfigError> {
     let (settings, prefix) = prefix(settings)?;
-    let (dir, own) = own(&settings);
-    let table: Table = read(&own)?;
+    let (dir, own) = split_settings(&settings);
+    let table: ExternalConfig = config::parse(&own)?;
     let mut addresses = Vec::new();
     for address in &table.addresses {
         let read = address.rsplit_once(':').and_then(|(host, port)| {
@@ -135,51 +157,51 @@ pub(crate) fn build_with(
             Some((host.to_owned(), port.parse().ok()?))
         });
         addresses.push(read.ok_or_else(|| {
-            Mistake::new(format!("`{address}` is not an address: write host:port")).at("addresses")
+            ConfigError::new(format!("`{address}` is not an address: write host:port"))
+                .at("addresses")
         })?);
     }
     let count = u16::try_from(addresses.len()).unwrap_or(u16::MAX);
     if !(1..=100).contains(&count) {
-        return Err(Mistake::new("from 1 to 100 addresses can be given").at("addresses"));
+        return Err(ConfigError::new("from 1 to 100 addresses can be given").at("addresses"));
     }
     if let Some(nodes) = nodes.filter(|nodes| *nodes != count) {
-        return Err(Mistake::new(format!("{nodes} nodes, but {count} addresses")).at("addresses"));
+        return Err(
+            ConfigError::new(format!("{nodes} nodes, but {count} addresses")).at("addresses")
+        );
     }
     let others = [NAMES, more.names].concat();
     let known = |name: &str| names::known_to_running(name, count.into(), &others);
-    let ask = |text: &Option<String>, at: &str| {
-        let new = |text: &String| Ask::new(text, &known)?.secured(&settings);
-        let ask = text.as_ref().map(new).transpose();
-        ask.map_err(|e| Mistake::new(e).at(at))
+    let probe = |text: &Option<String>, at: &str| {
+        let new = |text: &String| Probe::new(text, &known)?.secured(&settings);
+        let probe = text.as_ref().map(new).transpose();
+        probe.map_err(|e| ConfigError::new(e).at(at))
     };
-    let commands = |list: &[String], at: &str| -> Result<Vec<Template>, Mistake> {
-        let read = |text| Template::new(text, &known).map_err(|e| Mistake::new(e).at(at));
+    let commands = |list: &[String], at: &str| -> Result<Vec<Template>, ConfigError> {
+        let read = |text| Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at));
         list.iter().map(|text| read(text)).collect()
     };
-    let patience = table.patience.as_ref().map(|text| duration(text)).transpose();
-    let (dialect, role) = client::build(&settings)?;
+    let (protocol, role) = client::build(&settings)?;
     if role.is_some() {
         let why = "a system that runs already has no roles: leave it out";
-        return Err(Mistake::new(why).at("role").at("client"));
+        return Err(ConfigError::new(why).at("role").at("client"));
     }
-    let speaks = dialect.speaks();
+    let speaks = protocol.speaks();
     let target = External {
-        ready: ask(&table.ready, "ready")?,
-        primary: ask(&table.primary, "primary")?,
-        patience: patience
-            .map_err(|e| Mistake::new(e).at("patience"))?
-            .unwrap_or(Duration::from_secs(15)),
+        ready: probe(&table.ready, "ready")?,
+        primary: probe(&table.primary, "primary")?,
+        ready_timeout: table.ready_timeout.map_or(READY_TIMEOUT, |timeout| timeout.0),
         setup: commands(table.setup.as_slice(), "setup")?,
         teardown: commands(table.teardown.as_slice(), "teardown")?,
         dir,
         addresses,
-        dialect,
-        earlier: Earlier::default(),
+        protocol,
+        keyspace: Keyspace::default(),
         prefix,
         one_queue: one_queue(&settings),
         more: more.clone(),
     };
-    Ok(Declared { target: Arc::new(target), nodes: count, speaks })
+    Ok(DeclaredTarget { target: Arc::new(target), nodes: count, speaks })
 }
 
 impl External {
@@ -189,7 +211,7 @@ impl External {
         }
         Ok(match name {
             "dir" => Value::Str(self.dir.to_string_lossy().into_owned()),
-            "prefix" => Value::Str(self.earlier.prefix()),
+            "prefix" => Value::Str(self.keyspace.prefix()),
             _ => match &self.more.value {
                 Some(value) if self.more.names.contains(&name) => value(name, node),
                 _ => return Err(format!("there is no `{{{name}}}`")),
@@ -197,38 +219,39 @@ impl External {
         })
     }
 
-    async fn ask(&self, ask: &Ask, node: NodeId) -> Result<(), String> {
-        ask.of(None, &self.dir, &|name| self.value(name, node)).await
+    async fn probe(&self, probe: &Probe, node: NodeId) -> Result<(), String> {
+        probe.of(None, &self.dir, &|name| self.value(name, node)).await
     }
 
-    fn place(&self, node: NodeId, process: Process) -> Place {
+    fn cluster(&self, node: NodeId, process: Process) -> ClusterView {
         let hosts = self.addresses.iter().zip(1..);
-        let hosts = hosts.map(|((host, port), id)| Host::theirs(NodeId(id), host, *port)).collect();
-        Place { hosts, home: node.index(), process }
+        let hosts =
+            hosts.map(|((host, port), id)| Host::external(NodeId(id), host, *port)).collect();
+        ClusterView { hosts, home: node.index(), process }
     }
 
     /// The first response of `node` to `question`.
-    async fn answer(&self, node: NodeId, question: &Call) -> Result<Value, String> {
-        let mut client = self.dialect.client(self.place(node, Process(0)));
-        let deadline = Instant::now() + PATIENCE;
+    async fn initial_read(&self, node: NodeId, call: &Call) -> Result<Value, String> {
+        let mut client = self.protocol.client(self.cluster(node, Process(0)));
+        let deadline = Instant::now() + INITIAL_READ_TIMEOUT;
         loop {
-            let why = match timeout(PATIENCE, client.invoke(question)).await {
-                Ok(Outcome::Ok(answer)) => return Ok(answer),
+            let why = match timeout(INITIAL_READ_TIMEOUT, client.invoke(call)).await {
+                Ok(Outcome::Ok(initial_read)) => return Ok(initial_read),
                 Ok(Outcome::Fail(why) | Outcome::Info(why)) => why.to_string(),
-                Err(_) => format!("no answer within {PATIENCE:?}"),
+                Err(_) => format!("no answer within {INITIAL_READ_TIMEOUT:?}"),
             };
             if Instant::now() >= deadline {
                 return Err(format!("{node}: {why}"));
             }
-            sleep(AGAIN).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
     async fn run(&self, commands: &[Template]) -> Result<(), String> {
         for command in commands {
             let command = command.fill(None, &|name| self.value(name, NodeId(1)))?;
-            let said = shell::run(&command, &[], Some(&self.dir), SETUP).await?;
-            tracing::info!(command, said, "ran");
+            let output = shell::run(&command, &[], Some(&self.dir), COMMAND_TIMEOUT).await?;
+            tracing::info!(command, output, "ran");
         }
         Ok(())
     }
@@ -244,7 +267,7 @@ impl Target for External {
     }
 
     fn fits(&self) -> Result<(), String> {
-        self.dialect.fits()
+        self.protocol.fits()
     }
 
     fn starts(&self) -> bool {
@@ -256,48 +279,48 @@ impl Target for External {
     }
 
     fn patience(&self) -> Duration {
-        self.patience
+        self.ready_timeout
     }
 
     fn setup<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
-            self.earlier.begin(self.prefix)?;
-            tracing::info!(prefix = self.earlier.prefix(), "keys of this run");
+            self.keyspace.begin(self.prefix)?;
+            tracing::info!(prefix = self.keyspace.prefix(), "keys of this run");
             self.run(&self.setup).await
         })
     }
 
     fn opening<'a>(
         &'a self,
-        question: Option<&'a Call>,
+        call: Option<&'a Call>,
     ) -> Fut<'a, Result<BTreeMap<String, Value>, String>> {
         Box::pin(async move {
             let mut facts = BTreeMap::new();
             // The only object of a workload has no key.
-            if self.prefix && question.is_none() {
-                facts.insert("keys begin with".to_owned(), self.earlier.prefix().into());
+            if self.prefix && call.is_none() {
+                facts.insert("keys begin with".to_owned(), self.keyspace.prefix().into());
             }
             if self.one_queue {
                 let why = "its name has no {key}, so messages of earlier runs are consumed as well";
                 facts.insert("queue:".to_owned(), why.into());
             }
-            let speaks = self.dialect.speaks();
+            let speaks = self.protocol.speaks();
             let known =
                 |call: &&Call| speaks.as_ref().is_none_or(|s| s.iter().any(|f| call.f == *f));
-            if let Some(question) = question.filter(known) {
+            if let Some(call) = call.filter(known) {
                 let nodes = (1..=self.addresses.len()).map(|id| NodeId(id as u16));
-                let answers = nodes.map(|node| self.answer(node, question));
+                let answers = nodes.map(|node| self.initial_read(node, call));
                 let answers = futures_util::future::join_all(answers).await;
                 let (answers, errors): (Vec<_>, Vec<_>) =
                     answers.into_iter().partition(Result::is_ok);
                 if let (true, Some(Err(why))) = (answers.is_empty(), errors.first()) {
                     return Err(format!(
                         "the {} before the load, for data of earlier runs, failed: {why}",
-                        question.f
+                        call.f
                     ));
                 }
                 let answers: Vec<Value> = answers.into_iter().flatten().collect();
-                facts.extend(self.earlier.found(&answers)?);
+                facts.extend(self.keyspace.found(&answers)?);
             }
             Ok(facts)
         })
@@ -310,7 +333,7 @@ impl Target for External {
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
             match &self.ready {
-                Some(ask) => self.ask(ask, node.id).await,
+                Some(probe) => self.probe(probe, node.id).await,
                 None => Ok(()),
             }
         })
@@ -321,7 +344,7 @@ impl Target for External {
     }
 
     fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        Some(Box::pin(self.ask(self.primary.as_ref()?, node.id)))
+        Some(Box::pin(self.probe(self.primary.as_ref()?, node.id)))
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
@@ -329,7 +352,7 @@ impl Target for External {
     }
 
     fn connect(&self, _: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
-        self.earlier.client(self.dialect.client(self.place(node, process)))
+        self.keyspace.client(self.protocol.client(self.cluster(node, process)))
     }
 }
 

@@ -31,27 +31,30 @@ use std::time::Duration;
 use danso_engine::platform::Platform;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_vocab::{Call, NodeId, Process, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::access::Access;
+use self::access::Kubectl;
 pub use self::mesh::clean;
 use self::platform::Pods;
 use self::pods::Selection;
-use crate::external::{self, MoreNames};
-use crate::mistake::read;
+use crate::config::{self, READY_TIMEOUT};
+use crate::external::{self, ExtraNames};
+use crate::schema;
 use crate::template::Template;
-use crate::{Declared, Kind, Mistake, Settings, own};
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, split_settings};
 
 /// The registry's row.
-pub(crate) const KIND: Kind = Kind {
+pub(crate) const KIND: TargetKind = TargetKind {
     name: "kubernetes",
     about: "pods of a Kubernetes cluster; Chaos Mesh injects most faults",
     network: "none",
     build: |settings, nodes| build(settings, nodes),
+    schema: json_schema,
 };
 
 /// The settings in addition to those of kind `external`.
-const OWN: [&str; 9] = [
+const KEYS: [&str; 9] = [
     "statefulset",
     "selector",
     "port",
@@ -63,21 +66,48 @@ const OWN: [&str; 9] = [
     "volume",
 ];
 /// How long a pod may take to become ready by default.
-const PATIENCE: &str = "60s";
+const DEFAULT_READY_TIMEOUT: &str = "60s";
 
-/// Those settings.
-#[derive(Debug, Deserialize)]
+/// The keys in addition to those of kind `external`.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct KubernetesConfig {
+    /// The StatefulSet whose pods are the nodes. Give either this or `selector`.
+    #[schemars(extend("examples" = ["db"]))]
     statefulset: Option<String>,
+    /// The labels of the pods that are the nodes. Give either this or `statefulset`.
+    #[schemars(extend("examples" = ["app=db,tier=data"]))]
     selector: Option<String>,
+    /// The port on which pods serve clients; `kubectl port-forward` makes it available on this
+    /// machine. Give either this or `address`.
+    #[schemars(extend("examples" = [7000]))]
     port: Option<u16>,
+    /// The address at which clients reach each pod directly. `{index}` counts from 0, `{id}` from
+    /// 1.
+    #[schemars(extend("examples" = ["db-{index}.db.shop.svc:7000"]))]
     address: Option<String>,
+    /// The namespace of the pods. The default is that of the context.
+    #[schemars(extend("examples" = ["shop"]))]
     namespace: Option<String>,
+    /// The context of the kubeconfig file. The default is the current one.
+    #[schemars(extend("examples" = ["staging"]))]
     context: Option<String>,
+    /// The kubeconfig file, relative to the test file. The default is that of `kubectl`.
+    #[schemars(extend("examples" = ["staging.yaml"]))]
     kubeconfig: Option<String>,
+    /// The container that is the node. The default is the first one of each pod.
+    #[schemars(extend("examples" = ["server"]))]
     container: Option<String>,
+    /// The path of the data in the container, for disk faults. The default is the mount point of
+    /// its first persistent volume.
+    #[schemars(extend("examples" = ["/var/lib/db"]))]
     volume: Option<String>,
+}
+
+fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+    let inherited = schema::without((external::KIND.schema)(generator), "addresses");
+    let inherited = schema::with_default(inherited, READY_TIMEOUT.new, DEFAULT_READY_TIMEOUT);
+    schema::merge(inherited, KubernetesConfig::json_schema(generator))
 }
 
 struct Kubernetes {
@@ -86,43 +116,47 @@ struct Kubernetes {
     pods: Arc<Pods>,
 }
 
-fn build(settings: &Settings, nodes: Option<u16>) -> Result<Declared, Mistake> {
+fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
     let (mine, mut others): (Settings, Settings) =
-        settings.clone().into_iter().partition(|(name, _)| OWN.contains(&name.as_str()));
-    let table: Table = read(&Value::Map(mine)).map_err(Mistake::in_target)?;
+        settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
+    let table: KubernetesConfig =
+        config::parse(&Value::Map(mine)).map_err(ConfigError::in_target)?;
     if others.contains_key("addresses") {
         let why = "clients reach pods through port-forwarding, or at the `address` of each pod";
-        return Err(Mistake::new(why).at("addresses").in_target());
+        return Err(ConfigError::new(why).at("addresses").in_target());
     }
-    let selection = selection(&table).map_err(Mistake::in_target)?;
-    let access = Arc::new(access(&table, &own(settings).0));
+    let selection = selection(&table).map_err(ConfigError::in_target)?;
+    let access = Arc::new(access(&table, &split_settings(settings).0));
     let count = match nodes {
         Some(nodes) => nodes,
-        None => pods::count(&access, &selection).map_err(|e| Mistake::new(e).in_target())?,
+        None => pods::count(&access, &selection).map_err(|e| ConfigError::new(e).in_target())?,
     };
-    let (addresses, forwards) = addresses(&table, count).map_err(Mistake::in_target)?;
+    let (addresses, forwards) = addresses(&table, count).map_err(ConfigError::in_target)?;
     if !forwards.is_empty() && settings.get("client").is_some_and(|c| c.get("port").is_some()) {
         let why = "the port that is forwarded is `port` of [target]: leave this one out";
-        return Err(Mistake::new(why).at("port").at("client"));
+        return Err(ConfigError::new(why).at("port").at("client"));
     }
     others.insert("addresses".to_owned(), addresses.into());
-    others.entry("patience".to_owned()).or_insert_with(|| PATIENCE.into());
-    let Table { container, volume, .. } = table;
+    if !others.contains_key(READY_TIMEOUT.old) {
+        others.entry(READY_TIMEOUT.new.to_owned()).or_insert_with(|| DEFAULT_READY_TIMEOUT.into());
+    }
+    let KubernetesConfig { container, volume, .. } = table;
     let pods = Arc::new(Pods::new(access, selection, count, container, volume, forwards));
     let named = pods.clone();
-    let names = MoreNames {
+    let names = ExtraNames {
         names: &["pod", "namespace"],
         value: Some(Arc::new(move |name, node| named.value(name, node))),
     };
-    let inner = external::build_with(&others, Some(count), names).map_err(Mistake::in_target)?;
-    Ok(Declared { target: Arc::new(Kubernetes { inner: inner.target, pods }), ..inner })
+    let inner =
+        external::build_with(&others, Some(count), names).map_err(ConfigError::in_target)?;
+    Ok(DeclaredTarget { target: Arc::new(Kubernetes { inner: inner.target, pods }), ..inner })
 }
 
-fn selection(table: &Table) -> Result<Selection, Mistake> {
+fn selection(table: &KubernetesConfig) -> Result<Selection, ConfigError> {
     let word = |text: &String, at: &str| {
         let odd = |c: char| c.is_whitespace() || c.is_control() || "/?#%".contains(c);
         let wrong = text.is_empty() || (at == "statefulset" && text.contains(odd));
-        if wrong { Err(Mistake::new(format!("invalid name `{text}`")).at(at)) } else { Ok(()) }
+        if wrong { Err(ConfigError::new(format!("invalid name `{text}`")).at(at)) } else { Ok(()) }
     };
     match (&table.statefulset, &table.selector) {
         (Some(name), None) => {
@@ -133,29 +167,34 @@ fn selection(table: &Table) -> Result<Selection, Mistake> {
             word(labels, "selector")?;
             Ok(Selection::Labels(labels.clone()))
         }
-        _ => {
-            Err(Mistake::new("name the pods: either statefulset = \"db\" or selector = \"app=db\""))
-        }
+        _ => Err(ConfigError::new(
+            "name the pods: either statefulset = \"db\" or selector = \"app=db\"",
+        )),
     }
 }
 
-fn access(table: &Table, dir: &Path) -> Access {
+fn access(table: &KubernetesConfig, dir: &Path) -> Kubectl {
     let mut options = Vec::new();
     if let Some(file) = &table.kubeconfig {
         options.push(format!("--kubeconfig={}", dir.join(file).display()));
     }
     options.extend(table.context.as_ref().map(|context| format!("--context={context}")));
-    Access::new(options, table.namespace.clone())
+    Kubectl::new(options, table.namespace.clone())
 }
 
 /// The addresses of the nodes as clients see them, and the local ports to forward.
-fn addresses(table: &Table, count: u16) -> Result<(Vec<String>, Vec<forward::Ports>), Mistake> {
-    let wrong = |why: String, at: &str| Mistake::new(why).at(at);
+fn addresses(
+    table: &KubernetesConfig,
+    count: u16,
+) -> Result<(Vec<String>, Vec<forward::Ports>), ConfigError> {
+    let wrong = |why: String, at: &str| ConfigError::new(why).at(at);
     match (&table.address, table.port) {
         (Some(_), Some(_)) => {
             Err(wrong("the port is part of `address`: leave it out".to_owned(), "port"))
         }
-        (None, None) => Err(Mistake::new("port is missing: the port on which pods serve clients")),
+        (None, None) => {
+            Err(ConfigError::new("port is missing: the port on which pods serve clients"))
+        }
         (None, Some(port)) => {
             let ports = forward::choose(count, port).map_err(|e| wrong(e, "port"))?;
             let address = |ports: &forward::Ports| format!("127.0.0.1:{}", ports.local);

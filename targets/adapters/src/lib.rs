@@ -12,22 +12,23 @@
 //! | `ask` | `GET …`, `tcp …`, `log …`, `run …`: questions to a node |
 //!
 //! The whole description of a system in a test file is in the plan, as options of the target:
-//! `client` is its `[client]`, `dir` the folder of the file. A [`Mistake`] names the setting it
+//! `client` is its `[client]`, `dir` the folder of the file. A [`ConfigError`] names the setting it
 //! belongs to.
 
-mod ask;
 pub mod client;
+mod cluster_view;
+mod config;
 mod connect;
-mod earlier;
 mod external;
+mod keyspace;
 mod kubernetes;
 mod maelstrom;
-mod mistake;
 mod names;
-mod place;
+mod pipeline;
+mod probe;
 mod process;
 mod program;
-mod reading;
+pub mod schema;
 mod secret;
 mod setting;
 mod ssh;
@@ -41,15 +42,18 @@ use std::sync::Arc;
 
 use danso_engine::target::{RunNode, Target};
 use danso_vocab::Value;
+use schemars::{Schema, SchemaGenerator};
 
+pub use self::config::{ConfigError, remove_other_spelling, reword_serde_error};
 pub use self::kubernetes::clean as clean_cluster;
 pub use self::maelstrom::availability;
-pub use self::mistake::{Mistake, nearest};
 pub use self::ssh::{clean as clean_hosts, disconnect as disconnect_hosts};
+pub use self::{ConfigError as Mistake, TargetKind as Kind}; // Former names.
+pub use self::{reword_serde_error as nearest, workload_aliases as spoken}; // Former names.
 
 /// A kind of target that a test file can describe.
 #[derive(Clone, Copy, Debug)]
-pub struct Kind {
+pub struct TargetKind {
     /// Its name, as in `kind = "process"`.
     pub name: &'static str,
     /// A description in one line.
@@ -57,7 +61,9 @@ pub struct Kind {
     /// Its default network.
     pub network: &'static str,
     /// Creates the target from its settings and the requested number of nodes.
-    pub build: fn(&Settings, Option<u16>) -> Result<Declared, Mistake>,
+    pub build: fn(&Settings, Option<u16>) -> Result<DeclaredTarget, ConfigError>,
+    /// The JSON Schema of its keys, without `kind` and `nodes`.
+    schema: fn(&mut SchemaGenerator) -> Schema,
 }
 
 /// The description of a system in a test file: `[target]` without `kind` and `nodes`, and beside it
@@ -69,7 +75,7 @@ pub const SEEDS: &str = "node seeds";
 
 /// A target as described.
 #[derive(Clone)]
-pub struct Declared {
+pub struct DeclaredTarget {
     /// The recipe.
     pub target: Arc<dyn Target>,
     /// How many nodes it has.
@@ -79,7 +85,7 @@ pub struct Declared {
 }
 
 /// The folder of the test file, and the settings of `[target]` itself.
-fn own(settings: &Settings) -> (PathBuf, Value) {
+fn split_settings(settings: &Settings) -> (PathBuf, Value) {
     let mut own = settings.clone();
     own.remove("client");
     own.remove(SEEDS);
@@ -89,11 +95,11 @@ fn own(settings: &Settings) -> (PathBuf, Value) {
 }
 
 /// All kinds.
-pub const KINDS: &[Kind] =
+pub const KINDS: &[TargetKind] =
     &[process::KIND, external::KIND, ssh::KIND, kubernetes::KIND, maelstrom::KIND];
 
 /// The kind of this name.
-pub fn find(name: &str) -> Option<&'static Kind> {
+pub fn find(name: &str) -> Option<&'static TargetKind> {
     KINDS.iter().find(|kind| kind.name == name)
 }
 
@@ -115,8 +121,8 @@ pub struct WorkloadAlias {
 
 /// The workloads for which targets of this kind have names of their own; none if the test file
 /// describes clients. The target receives the name in the setting `workload`.
-pub fn spoken(kind: &str) -> &'static [WorkloadAlias] {
-    if kind == maelstrom::KIND.name { maelstrom::SPOKEN } else { &[] }
+pub fn workload_aliases(kind: &str) -> &'static [WorkloadAlias] {
+    if kind == maelstrom::KIND.name { maelstrom::WORKLOADS } else { &[] }
 }
 
 /// Stand-ins for nodes of external systems: `danso node NAME`.

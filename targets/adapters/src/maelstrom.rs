@@ -10,12 +10,13 @@
 //! | [`node`] | the stand-in: routes the messages of its program |
 //! | [`link`] | messages to other nodes, one datagram each |
 //! | [`client`] | clients: a call is a message, its response another |
-//! | [`words`] | the workloads, as messages |
+//! | [`format`] | the workloads, as messages |
 //! | [`errors`] | the meaning of error codes |
 //! | [`services`] | `lin-kv`, `seq-kv`, `lww-kv`, `lin-tso`: in the controller, which no fault disconnects |
 
 mod client;
 mod errors;
+mod format;
 mod json;
 mod lines;
 mod link;
@@ -26,7 +27,6 @@ pub(crate) mod node;
 mod pace;
 mod services;
 mod topology;
-mod words;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -36,101 +36,151 @@ use std::time::Duration;
 use danso_engine::network::{Backend, Party};
 use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
 use danso_vocab::{NodeId, Process, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use self::format::MessageFormat;
 use self::naming::Naming;
 use self::services::Services;
-use self::words::Words;
-use crate::mistake::read;
-use crate::{Declared, Kind, Mistake, Settings, process};
+use crate::config;
+use crate::schema;
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, process};
 
-pub(crate) use self::words::SPOKEN;
+pub(crate) use self::format::WORKLOADS;
 
 /// The registry's row.
-pub(crate) const KIND: Kind = Kind {
+pub(crate) const KIND: TargetKind = TargetKind {
     name: "maelstrom",
     about: "programs written for Maelstrom: messages as lines of JSON on their standard streams",
     network: "auto",
     build: |settings, nodes| build(settings, nodes),
+    schema: json_schema,
 };
 
 /// The settings it has in addition to those of kind `process`.
-const OWN: [&str; 6] = ["topology", "first", "names", "definite", "availability", "workload"];
+const KEYS: &[&str] = &[
+    "topology",
+    "first-id",
+    "first",
+    "names",
+    "definite-errors",
+    "definite",
+    "availability",
+    "workload",
+];
 /// How long a node may take until it serves: it may take 10 s to respond to `init`, and the same
 /// again for its topology.
-const PATIENCE: Duration = Duration::from_secs(25);
+const MIN_READY_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// The settings of `[target]` in addition to those of kind `process`.
-#[derive(Debug, Deserialize)]
+/// The keys of `[target]` in addition to those of kind `process`.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(transform = config::FIRST_ID.alias())]
+#[schemars(transform = config::DEFINITE_ERRORS.alias())]
+struct MaelstromConfig {
     /// The workload, by Maelstrom's name. It comes from the plan.
+    #[schemars(skip)]
     workload: String,
+    /// The neighbours that each node receives in the workload `broadcast`.
     #[serde(default)]
-    topology: topology::Shape,
-    /// The number in the first node's name.
-    first: Option<u16>,
-    /// The names of all nodes, if they are not `n` and a number.
+    #[schemars(extend("default" = "grid", "examples" = ["tree4"]))]
+    topology: topology::Topology,
+    /// The number in the name of the first node: 1, or 0 as in Maelstrom.
+    #[serde(alias = "first")]
+    #[schemars(extend("default" = 1, "examples" = [0]))]
+    first_id: Option<u16>,
+    /// The names of the nodes in messages, instead of `n` and a number.
+    #[schemars(extend("examples" = [["a", "b", "c"]]))]
     names: Option<Vec<String>>,
-    /// The share of operations that must succeed: `total`, or a number from 0 to 1 as text. It is
-    /// checked after the run, see [`availability`].
+    /// The share of operations that must succeed, or the run is invalid: `"total"`, or a number
+    /// from 0 to 1 in quotes.
     #[serde(rename = "availability")]
+    #[schemars(with = "Option<Availability>")]
+    #[schemars(extend("examples" = ["0.95"]))]
     _availability: Option<IgnoredAny>,
-    /// The user's own error codes that mean that nothing happened.
-    #[serde(default)]
-    definite: BTreeSet<i64>,
+    /// Your own error codes, from 1000, that mean that an operation did not and will not take
+    /// effect.
+    #[serde(default, alias = "definite")]
+    #[schemars(with = "Vec<i64>")]
+    #[schemars(extend("examples" = [[1000]]))]
+    definite_errors: BTreeSet<i64>,
 }
 
-fn build(settings: &Settings, nodes: Option<u16>) -> Result<Declared, Mistake> {
+/// The types that [`availability`] reads after the run.
+#[derive(JsonSchema)]
+#[schemars(untagged, inline)]
+#[expect(dead_code, reason = "only its schema is used")]
+enum Availability {
+    Text(String),
+    Number(u8),
+}
+
+fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+    let timeout = format!("{}s", MIN_READY_TIMEOUT.as_secs());
+    let inherited = (process::KIND.schema)(generator);
+    let inherited = schema::with_default(inherited, config::READY_TIMEOUT.new, &timeout);
+    schema::merge(inherited, MaelstromConfig::json_schema(generator))
+}
+
+fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
     if settings.contains_key("client") {
         let why = "nodes of Maelstrom's kind are asked in their own protocol: leave [client] out";
-        return Err(Mistake::new(why).at("client"));
+        return Err(ConfigError::new(why).at("client"));
     }
     let (own, others): (Settings, Settings) =
-        settings.clone().into_iter().partition(|(name, _)| OWN.contains(&name.as_str()));
-    let table: Table = read(&Value::Map(own)).map_err(Mistake::in_target)?;
-    let words = words::find(&table.workload).map_err(|e| Mistake::new(e).at("workload"))?;
-    if let Some(code) = table.definite.iter().find(|code| **code < errors::OWN) {
+        settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
+    let table: MaelstromConfig = config::parse(&Value::Map(own)).map_err(ConfigError::in_target)?;
+    let format = format::find(&table.workload).map_err(|e| ConfigError::new(e).at("workload"))?;
+    if let Some(code) = table.definite_errors.iter().find(|code| **code < errors::FIRST_USER_CODE) {
         let why = format!("the meaning of {code} is fixed; codes of your own begin with 1000");
-        return Err(Mistake::new(why).at("definite").in_target());
+        return Err(ConfigError::new(why)
+            .at(config::DEFINITE_ERRORS.spelling(settings))
+            .in_target());
     }
-    let of = |why: String, at: &str| Mistake::new(why).at(at).in_target();
+    let of = |why: String, at: &str| ConfigError::new(why).at(at).in_target();
     if let Some(given) = settings.get("availability") {
         availability(given).map_err(|why| of(why, "availability"))?;
     }
     let named = table.names.as_ref().map(Vec::len);
-    let naming = match (table.first, table.names) {
+    let first_id = config::FIRST_ID.spelling(settings);
+    let naming = match (table.first_id, table.names) {
         (Some(_), Some(_)) => {
-            return Err(of("first and names exclude each other: leave one out".into(), "first"));
+            return Err(of(
+                format!("{first_id} and names exclude each other: leave one out"),
+                first_id,
+            ));
         }
         (Some(first @ 2..), None) => {
             let why = format!("the first node is n{first}: expected 1, or 0 as in Maelstrom");
-            return Err(of(why, "first"));
+            return Err(of(why, first_id));
         }
-        (first, None) => Naming::From(first.unwrap_or(1)),
-        (None, Some(names)) => Naming::these(names).map_err(|why| of(why, "names"))?,
+        (first, None) => Naming::Numbered(first.unwrap_or(1)),
+        (None, Some(names)) => Naming::from_names(names).map_err(|why| of(why, "names"))?,
     };
     let nodes = nodes.or(named.and_then(|count| u16::try_from(count).ok()));
-    let speech =
-        client::RequestCodec { words, naming: naming.clone(), definite: Arc::new(table.definite) };
+    let codec = client::RequestCodec {
+        format,
+        naming: naming.clone(),
+        definite: Arc::new(table.definite_errors),
+    };
     let roles = others.get("role").and_then(Value::list).unwrap_or_default();
     if roles.iter().any(|role| role.get("ports").is_some()) {
         return Err(of("all nodes use one port: leave `ports` out of the roles".into(), "role"));
     }
-    let inner = process::build_with(&others, nodes, |_| Ok((Arc::new(speech), None)))?;
+    let inner = process::build_with(&others, nodes, |_| Ok((Arc::new(codec), None)))?;
     if let Some(named) = named.filter(|named| *named != usize::from(inner.nodes)) {
         return Err(of(format!("{named} names, but {} nodes", inner.nodes), "names"));
     }
     let target = Maelstrom {
         inner: inner.target,
-        words,
+        format,
         naming,
         topology: table.topology,
         services: Arc::default(),
         served: Mutex::default(),
     };
-    Ok(Declared { target: Arc::new(target), nodes: inner.nodes, speaks: None })
+    Ok(DeclaredTarget { target: Arc::new(target), nodes: inner.nodes, speaks: None })
 }
 
 /// The share of operations that must succeed, from 0 to 1, from the setting `availability`.
@@ -152,9 +202,9 @@ pub fn availability(given: &Value) -> Result<f64, String> {
 struct Maelstrom {
     /// How the user's program is started.
     inner: Arc<dyn Target>,
-    words: Words,
+    format: MessageFormat,
     naming: Naming,
-    topology: topology::Shape,
+    topology: topology::Topology,
     services: Arc<Mutex<Services>>,
     /// The nodes that are connected to the services.
     served: Mutex<BTreeSet<NodeId>>,
@@ -181,7 +231,7 @@ impl Maelstrom {
         let listen = node.listen(port).to_string();
         let more = ["--listen", &listen, "--peers", &peers.join(","), "--carry", carry];
         flags.extend(more.map(ToOwned::to_owned));
-        if self.words == Words::Broadcast {
+        if self.format == MessageFormat::Broadcast {
             let topology = self.topology.of(&names);
             flags.extend(["--topology".to_owned(), topology.to_string()]);
         }
@@ -223,11 +273,11 @@ impl Target for Maelstrom {
     }
 
     fn patience(&self) -> Duration {
-        self.inner.patience().max(PATIENCE)
+        self.inner.patience().max(MIN_READY_TIMEOUT)
     }
 
     fn patience_of(&self, node: NodeId) -> Duration {
-        self.inner.patience_of(node).max(PATIENCE)
+        self.inner.patience_of(node).max(MIN_READY_TIMEOUT)
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {

@@ -22,25 +22,25 @@ use danso_engine::target::Member;
 use danso_vocab::{NodeId, Value};
 
 use crate::Settings;
-use crate::mistake::near;
+use crate::config::similar;
 use crate::template::Template;
 
 /// Names of a node itself.
-pub(crate) const OWN: &[&str] = &[
+pub(crate) const NODE_NAMES: &[&str] = &[
     "id", "name", "role", "index", "ip", "port", "addr", "peers", "all", "data", "conf", "dir",
     "nodes", "seed",
 ];
 /// The available values of another node.
-const OF: &[&str] = &["id", "name", "ip", "port", "addr"];
+const PEER_NAMES: &[&str] = &["id", "name", "ip", "port", "addr"];
 
 /// The nodes of a described target, by role.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Roster {
+pub(crate) struct Roles {
     /// Roles in order, each with how many nodes it has.
     pub(crate) roles: Vec<(String, u16)>,
 }
 
-impl Roster {
+impl Roles {
     /// All nodes together.
     pub(crate) fn count(&self) -> u16 {
         self.roles.iter().map(|(_, count)| count).sum()
@@ -70,20 +70,20 @@ impl Roster {
     /// If not: the known names.
     pub(crate) fn knows(&self, name: &str, lists: &[String]) -> Result<(), String> {
         let (word, _) = name.split_once(':').unwrap_or((name, ""));
-        let own = OWN.contains(&name) || lists.iter().any(|l| l == name);
+        let own = NODE_NAMES.contains(&name) || lists.iter().any(|l| l == name);
         let port = matches!(word, "port" | "addr") && number(name, ':').is_some();
         if own || port {
             return Ok(());
         }
         if let Some((_, of)) = self.other(name) {
             let (of, port) = of.split_once(':').unwrap_or((of, "1"));
-            if OF.contains(&of) && port.parse::<u16>().is_ok() {
+            if PEER_NAMES.contains(&of) && port.parse::<u16>().is_ok() {
                 return Ok(());
             }
         }
         let known: Vec<&str> =
-            OWN.iter().copied().chain(lists.iter().map(String::as_str)).collect();
-        let hint = match near(name, &known) {
+            NODE_NAMES.iter().copied().chain(lists.iter().map(String::as_str)).collect();
+        let hint = match similar(name, &known) {
             Some(near) => format!("did you mean `{{{near}}}`? There"),
             None => "there".to_owned(),
         };
@@ -124,7 +124,7 @@ pub(crate) struct List {
 pub(crate) struct Names {
     /// The folder of the test file.
     pub(crate) dir: PathBuf,
-    pub(crate) roster: Roster,
+    pub(crate) roster: Roles,
     /// The first port of each role.
     pub(crate) first_ports: Vec<u16>,
     /// The seed of each node, if the target is built for a run.
@@ -226,7 +226,7 @@ pub(crate) fn known_to_running(name: &str, nodes: usize, more: &[&str]) -> Resul
 }
 
 /// Checks that the settings of a client program can have this name: `dir`, or one that
-/// [`Place::value`](crate::place::Place::value) has.
+/// [`ClusterView::value`](crate::cluster_view::Place::value) has.
 ///
 /// # Errors
 /// If not: the known names.
@@ -242,7 +242,7 @@ pub(crate) fn known_to_client(settings: &Settings, name: &str) -> Result<(), Str
         _ => vec![("node".to_owned(), count(settings.get("nodes")).unwrap_or(1))],
     };
     let lists = settings.get("lists").and_then(Value::map).into_iter().flat_map(BTreeMap::keys);
-    Roster { roles }.knows(name, &lists.cloned().collect::<Vec<_>>())
+    Roles { roles }.knows(name, &lists.cloned().collect::<Vec<_>>())
 }
 
 /// What `{text}` stands for, if `text` is a name that is `known`, with or without filters.

@@ -1,6 +1,7 @@
 //! Kind `process`: programs that danso starts, one per node, with arguments from templates.
 
-mod table;
+mod build;
+mod config;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,45 +13,48 @@ use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
 };
 use danso_vocab::{NodeId, Process, Value};
+use schemars::JsonSchema;
 
-use self::table::Order;
-pub(crate) use self::table::build_with;
-use crate::ask::Ask;
+pub(crate) use self::build::build_with;
+use self::config::{ProcessConfig, StartOrder};
 use crate::client::{self, ClientProtocol};
+use crate::cluster_view::{ClusterView, Host};
 use crate::names::{self, Names};
-use crate::place::{Host, Place};
+use crate::probe::Probe;
 use crate::template::Template;
-use crate::{Kind, program};
-pub(crate) use danso_vocab::time::parse_duration as duration;
+use crate::{TargetKind, program};
 
 /// The registry's row.
-pub(crate) const KIND: Kind = Kind {
+pub(crate) const KIND: TargetKind = TargetKind {
     name: "process",
     about: "programs that danso starts, one per node",
     network: "auto",
     build: |settings, nodes| build_with(settings, nodes, client::build),
+    schema: ProcessConfig::json_schema,
 };
 
+/// How long a node may take to become ready, unless the test file says otherwise.
+pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a setup command may take.
-const SETUP: Duration = Duration::from_secs(100);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 
 /// The settings for the nodes of one role.
-struct Recipe {
+struct RoleSpec {
     command: Vec<Template>,
     env: Vec<(String, Template)>,
     workdir: Option<Template>,
     files: Vec<(String, Template)>,
-    ready: Option<Ask>,
-    primary: Option<Ask>,
+    ready: Option<Probe>,
+    primary: Option<Probe>,
     ports: Vec<u16>,
-    patience: Duration,
+    ready_timeout: Duration,
     stop: StopPolicy,
     /// The user that runs the program.
     user: Option<String>,
     logs: Vec<Template>,
 }
 
-impl Recipe {
+impl RoleSpec {
     /// The id of the user; `None` if it is the current one.
     fn uid(&self) -> Result<Option<u32>, String> {
         let Some(name) = &self.user else { return Ok(None) };
@@ -69,24 +73,24 @@ impl Recipe {
     }
 }
 
-struct Described {
+struct ProcessTarget {
     names: Arc<Names>,
     /// The ports of all roles.
     ports: Vec<u16>,
-    order: Order,
-    recipes: Vec<Recipe>,
+    order: StartOrder,
+    recipes: Vec<RoleSpec>,
     setup: Vec<Template>,
     teardown: Vec<Template>,
     /// The commands of the actions that nodes support.
     hooks: Vec<(&'static str, Template)>,
     hook_names: &'static [&'static str],
     private_tmp: bool,
-    dialect: Arc<dyn ClientProtocol>,
+    protocol: Arc<dyn ClientProtocol>,
     clients_of: Option<usize>,
 }
 
-impl Described {
-    fn recipe(&self, node: NodeId) -> &Recipe {
+impl ProcessTarget {
+    fn recipe(&self, node: NodeId) -> &RoleSpec {
         &self.recipes[self.names.roster.role(node).0]
     }
 
@@ -96,12 +100,12 @@ impl Described {
     }
 
     /// A template filled in for `node` itself to read.
-    fn reported(&self, template: &Template, node: &Member) -> Result<String, String> {
+    fn fill_for_node(&self, template: &Template, node: &Member) -> Result<String, String> {
         template.fill(None, &|name| self.names.value(name, node, Party::Node(node.id)))
     }
 
-    async fn ask(&self, ask: &Ask, node: &Member) -> Result<(), String> {
-        ask.of(Some(node), &self.names.dir, &|name| self.value(name, node)).await
+    async fn probe(&self, probe: &Probe, node: &Member) -> Result<(), String> {
+        probe.of(Some(node), &self.names.dir, &|name| self.value(name, node)).await
     }
 
     /// Runs commands one after another, as seen from the first node by the controller.
@@ -109,14 +113,14 @@ impl Described {
         let Some(first) = nodes.first() else { return Ok(()) };
         for command in commands {
             let command = command.fill(None, &|name| self.value(name, first))?;
-            let said = shell::run(&command, &[], Some(&self.names.dir), SETUP).await?;
-            tracing::info!(command, said, "ran");
+            let output = shell::run(&command, &[], Some(&self.names.dir), COMMAND_TIMEOUT).await?;
+            tracing::info!(command, output, "ran");
         }
         Ok(())
     }
 }
 
-impl Target for Described {
+impl Target for ProcessTarget {
     fn name(&self) -> &str {
         KIND.name
     }
@@ -140,7 +144,7 @@ impl Target for Described {
             }
             recipe.uid().map_err(|e| format!("target.user: {e}"))?;
         }
-        self.dialect.fits()
+        self.protocol.fits()
     }
 
     /// Nodes contact each other if they receive each other's addresses.
@@ -163,12 +167,14 @@ impl Target for Described {
         let recipe = self.recipe(node.id);
         let mut words = Vec::new();
         for word in &recipe.command {
-            words.push(self.reported(word, node)?);
+            words.push(self.fill_for_node(word, node)?);
         }
         let program = program::resolve(&words.remove(0), &self.names.dir);
-        let env =
-            recipe.env.iter().map(|(name, text)| Ok((name.clone(), self.reported(text, node)?)));
-        let dir = recipe.workdir.as_ref().map(|text| self.reported(text, node)).transpose()?;
+        let env = recipe
+            .env
+            .iter()
+            .map(|(name, text)| Ok((name.clone(), self.fill_for_node(text, node)?)));
+        let dir = recipe.workdir.as_ref().map(|text| self.fill_for_node(text, node)).transpose()?;
         Ok(Some(NodeCommand {
             program,
             args: words,
@@ -180,23 +186,27 @@ impl Target for Described {
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
         let files = self.recipe(node.id).files.iter();
-        files.map(|(name, text)| Ok((node.conf.join(name), self.reported(text, node)?))).collect()
+        files
+            .map(|(name, text)| Ok((node.conf.join(name), self.fill_for_node(text, node)?)))
+            .collect()
     }
 
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
         match self.order {
-            Order::Together => vec![nodes.to_vec()],
-            Order::OneByOne => nodes.iter().map(|n| vec![*n]).collect(),
-            Order::ByRole => (0..self.recipes.len()).map(|r| self.names.roster.of(r)).collect(),
+            StartOrder::Together => vec![nodes.to_vec()],
+            StartOrder::OneByOne => nodes.iter().map(|n| vec![*n]).collect(),
+            StartOrder::ByRole => {
+                (0..self.recipes.len()).map(|r| self.names.roster.of(r)).collect()
+            }
         }
     }
 
     fn patience(&self) -> Duration {
-        self.recipes.iter().map(|recipe| recipe.patience).max().unwrap_or_default()
+        self.recipes.iter().map(|recipe| recipe.ready_timeout).max().unwrap_or_default()
     }
 
     fn patience_of(&self, node: NodeId) -> Duration {
-        self.recipe(node).patience
+        self.recipe(node).ready_timeout
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
@@ -215,7 +225,7 @@ impl Target for Described {
 
     fn logs(&self, node: &Member) -> Vec<String> {
         let logs = self.recipe(node.id).logs.iter();
-        logs.filter_map(|text| self.reported(text, node).ok()).collect()
+        logs.filter_map(|text| self.fill_for_node(text, node).ok()).collect()
     }
 
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -229,7 +239,7 @@ impl Target for Described {
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
             match &self.recipe(node.id).ready {
-                Some(ask) => self.ask(ask, node).await,
+                Some(probe) => self.probe(probe, node).await,
                 None => Ok(()),
             }
         })
@@ -240,7 +250,7 @@ impl Target for Described {
     }
 
     fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        Some(Box::pin(self.ask(self.recipe(node.id).primary.as_ref()?, node)))
+        Some(Box::pin(self.probe(self.recipe(node.id).primary.as_ref()?, node)))
     }
 
     fn hooks(&self) -> &'static [&'static str] {
@@ -257,7 +267,7 @@ impl Target for Described {
             let command = self.hooks.iter().find(|(name, _)| *name == hook);
             let (_, command) = command.ok_or_else(|| format!("target.hooks has no `{hook}`"))?;
             let command = command.fill(None, &|name| self.value(name, node))?;
-            shell::run(&command, &[], Some(&self.names.dir), SETUP).await
+            shell::run(&command, &[], Some(&self.names.dir), COMMAND_TIMEOUT).await
         })
     }
 
@@ -267,9 +277,9 @@ impl Target for Described {
 
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
         let members = nodes.iter().filter(|member| self.has_clients(member.id));
-        let hosts: Vec<Host> = members.map(|member| Host::ours(member, &self.names)).collect();
+        let hosts: Vec<Host> = members.map(|member| Host::managed(member, &self.names)).collect();
         let home = hosts.iter().position(|host| host.id == node);
         let home = home.expect("the engine connects clients only to nodes that have clients");
-        self.dialect.client(Place { hosts, home, process })
+        self.protocol.client(ClusterView { hosts, home, process })
     }
 }

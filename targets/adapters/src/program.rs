@@ -42,12 +42,12 @@ mod tests {
     fn programs_are_found_or_missed_in_one_line() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("text"), "x").unwrap();
-        let said = |word: &str| exists(&resolve(word, dir.path()), None);
-        assert_eq!(said("sh"), Ok(()));
-        assert_eq!(said("/bin/sh"), Ok(()));
-        assert!(said("no-such-program").unwrap_err().contains("./no-such-program"));
-        assert!(said("./nothing").unwrap_err().contains("No such file"));
-        assert!(said("./text").unwrap_err().contains("chmod +x"));
+        let output = |word: &str| exists(&resolve(word, dir.path()), None);
+        assert_eq!(output("sh"), Ok(()));
+        assert_eq!(output("/bin/sh"), Ok(()));
+        assert!(output("no-such-program").unwrap_err().contains("./no-such-program"));
+        assert!(output("./nothing").unwrap_err().contains("No such file"));
+        assert!(output("./text").unwrap_err().contains("chmod +x"));
         assert!(exists(Path::new("sh"), Some("/nowhere")).is_err());
     }
 }

@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use danso_engine::redact;
 use danso_vocab::Value;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de};
 
 use crate::template::{self, Filter, Part, Template};
@@ -19,7 +20,8 @@ use crate::template::{self, Filter, Part, Template};
 const ENV: &str = "env:";
 
 /// Text with the values of environment variables filled in. Its `Debug` output shows their names.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, JsonSchema)]
+#[schemars(inline, with = "String")]
 pub(crate) struct Secret {
     /// As in the test file.
     written: String,

@@ -1,10 +1,16 @@
 //! Settings that can be written in more than one way.
 
+use std::time::Duration;
+
+use danso_vocab::time::parse_duration;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 /// A text, for which a number or boolean can be written without quotes.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(from = "Scalar")]
+// The reader of test files converts fractions in `env` to text.
+#[schemars(inline, !from, extend("type" = ["string", "number", "boolean"]))]
 pub(crate) struct Text(pub(crate) String);
 
 #[derive(Deserialize)]
@@ -26,8 +32,9 @@ impl From<Scalar> for Text {
 }
 
 /// One string, or a list of them.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected a string or a list of strings")]
+#[schemars(inline)]
 pub(crate) enum Strings {
     One(String),
     List(Vec<String>),
@@ -45,5 +52,19 @@ impl Strings {
             Strings::One(one) => std::slice::from_ref(one),
             Strings::List(list) => list,
         }
+    }
+}
+
+/// A duration with its unit, such as `"1m 30s"`.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[serde(try_from = "String")]
+#[schemars(inline)]
+pub(crate) struct Timeout(pub(crate) Duration);
+
+impl TryFrom<String> for Timeout {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Timeout, String> {
+        parse_duration(&text).map(Timeout)
     }
 }

@@ -35,68 +35,84 @@ use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
 };
 use danso_vocab::{NodeId, Process, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::hosts::Named;
+use self::hosts::HostList;
 pub use self::hosts::{clean, disconnect};
 use self::login::Login;
-use crate::mistake::read;
-use crate::{Declared, Kind, Mistake, Settings, process};
+use crate::config;
+use crate::schema;
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, process};
 
 /// The registry's row.
-pub(crate) const KIND: Kind = Kind {
+pub(crate) const KIND: TargetKind = TargetKind {
     name: "ssh",
     about: "programs that danso starts on other machines, one per machine",
     network: "hosts",
     build: |settings, nodes| build(settings, nodes),
+    schema: json_schema,
 };
 
 /// The settings in addition to those of kind `process`.
-const OWN: [&str; 4] = ["hosts", "addresses", "ssh", "folder"];
+const KEYS: [&str; 4] = ["hosts", "addresses", "ssh", "folder"];
 
-/// Those settings.
-#[derive(Debug, Deserialize)]
+/// The keys in addition to those of kind `process`.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct SshConfig {
+    /// The machine of each node: `user@host`, or a name from your ssh configuration.
+    #[schemars(extend("examples" = [["root@db1", "root@db2", "root@db3"]]))]
     hosts: Vec<String>,
+    /// The address at which nodes and clients reach each host, if it differs from `hosts`.
     #[serde(default)]
+    #[schemars(extend("examples" = [["10.0.0.1", "10.0.0.2", "10.0.0.3"]]))]
     addresses: Vec<String>,
+    /// Options of the `ssh` command, for all hosts.
     #[serde(default)]
+    #[schemars(extend("examples" = [["-p", "2222", "-i", "key"]]))]
     ssh: Vec<String>,
+    /// The absolute path under which danso creates its temporary folder on each host.
+    #[schemars(extend("default" = "/tmp", "examples" = ["/var/tmp"]))]
     folder: Option<String>,
+}
+
+fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+    let inherited = schema::without((process::KIND.schema)(generator), "user");
+    schema::merge(inherited, SshConfig::json_schema(generator))
 }
 
 struct Ssh {
     /// The target whose commands run on the hosts, as if it were local.
     inner: Arc<dyn Target>,
-    named: Arc<Named>,
+    host_list: Arc<HostList>,
     /// The folder of the test file.
     dir: PathBuf,
 }
 
-fn build(settings: &Settings, nodes: Option<u16>) -> Result<Declared, Mistake> {
+fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
     let (own, others): (Settings, Settings) =
-        settings.clone().into_iter().partition(|(name, _)| OWN.contains(&name.as_str()));
-    let table: Table = read(&Value::Map(own)).map_err(Mistake::in_target)?;
-    let named = named(&table).map_err(Mistake::in_target)?;
-    let count = named.logins.len() as u16;
+        settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
+    let table: SshConfig = config::parse(&Value::Map(own)).map_err(ConfigError::in_target)?;
+    let host_list = host_list(&table).map_err(ConfigError::in_target)?;
+    let count = host_list.logins.len() as u16;
     if let Some(nodes) = nodes.filter(|nodes| *nodes != count) {
         let why = format!("{nodes} nodes, but {count} hosts: a host has one node");
-        return Err(Mistake::new(why).at("nodes").in_target());
+        return Err(ConfigError::new(why).at("nodes").in_target());
     }
     let roles = others.get("role").and_then(Value::list).unwrap_or_default().iter();
     if others.contains_key("user") || roles.into_iter().any(|role| role.get("user").is_some()) {
         let why = "programs run as the user who is logged in: name that one in `hosts`";
-        return Err(Mistake::new(why).at("user").in_target());
+        return Err(ConfigError::new(why).at("user").in_target());
     }
     let inner = (process::KIND.build)(&others, Some(count))?;
     let dir = others.get("dir").and_then(Value::str).unwrap_or_default().into();
-    let target = Ssh { inner: inner.target, named: named.shared(), dir };
-    Ok(Declared { target: Arc::new(target), ..inner })
+    let target = Ssh { inner: inner.target, host_list: host_list.shared(), dir };
+    Ok(DeclaredTarget { target: Arc::new(target), ..inner })
 }
 
-fn named(table: &Table) -> Result<Named, Mistake> {
-    let wrong = |why: String, at: &str| Err(Mistake::new(why).at(at));
+fn host_list(table: &SshConfig) -> Result<HostList, ConfigError> {
+    let wrong = |why: String, at: &str| Err(ConfigError::new(why).at(at));
     for host in &table.hosts {
         let odd = |c: char| c.is_whitespace() || c.is_control();
         if host.is_empty() || host.starts_with('-') || host.contains(odd) {
@@ -120,12 +136,12 @@ fn named(table: &Table) -> Result<Named, Mistake> {
     }
     let login = |to: &String| Login { to: to.clone(), options: table.ssh.clone() };
     let logins = table.hosts.iter().map(login).collect();
-    Ok(Named::new(logins, table.addresses.clone(), folder))
+    Ok(HostList::new(logins, table.addresses.clone(), folder))
 }
 
 impl Ssh {
     /// The member as seen on its host.
-    fn there(&self, node: &Member) -> Result<(Member, Arc<dyn Remote>), String> {
+    fn on_host(&self, node: &Member) -> Result<(Member, Arc<dyn Remote>), String> {
         let remote = node.network.remote().ok_or("its host is not connected")?;
         let folder = remote.folder(node.id);
         let (data, conf) = (folder.join("data"), folder.join("conf"));
@@ -133,18 +149,18 @@ impl Ssh {
     }
 
     fn all(&self, nodes: &[Member]) -> Result<Vec<Member>, String> {
-        nodes.iter().map(|node| Ok(self.there(node)?.0)).collect()
+        nodes.iter().map(|node| Ok(self.on_host(node)?.0)).collect()
     }
 
     /// The command that runs on the host. A program or folder with a path relative to the test
     /// file's folder is searched in the node's folder.
-    fn order(&self, there: &Member) -> Result<Option<NodeCommand>, String> {
-        let Some(mut command) = self.inner.command(there)? else { return Ok(None) };
+    fn remote_command(&self, on_host: &Member) -> Result<Option<NodeCommand>, String> {
+        let Some(mut command) = self.inner.command(on_host)? else { return Ok(None) };
         if let Ok(rest) = command.program.strip_prefix(&self.dir) {
             command.program = Path::new(".").join(rest);
         }
         if let Some(rest) = command.dir.as_ref().and_then(|d| d.strip_prefix(&self.dir).ok()) {
-            command.dir = Some(there.data.join(rest));
+            command.dir = Some(on_host.data.join(rest));
         }
         Ok(Some(command))
     }
@@ -164,18 +180,18 @@ impl Target for Ssh {
     }
 
     fn hosts(&self) -> Option<Arc<dyn Hosts>> {
-        Some(self.named.clone())
+        Some(self.host_list.clone())
     }
 
     fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        let (_, remote) = self.there(node)?;
+        let (_, remote) = self.on_host(node)?;
         Ok(Some(remote.stand_in(node.id, &Self::script(node))))
     }
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
-        let (there, remote) = self.there(node)?;
-        let Some(command) = self.order(&there)? else { return Ok(Vec::new()) };
-        let files = self.inner.files(&there)?.into_iter();
+        let (on_host, remote) = self.on_host(node)?;
+        let Some(command) = self.remote_command(&on_host)? else { return Ok(Vec::new()) };
+        let files = self.inner.files(&on_host)?.into_iter();
         let files: Vec<_> = files.map(|(p, t)| (p.to_string_lossy().into_owned(), t)).collect();
         let script = script::node(&remote.folder(node.id), &command, &files);
         Ok(vec![(Self::script(node), script)])
@@ -198,11 +214,11 @@ impl Target for Ssh {
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        self.inner.placeholder(name, &self.there(node).ok()?.0)
+        self.inner.placeholder(name, &self.on_host(node).ok()?.0)
     }
 
     fn logs(&self, node: &Member) -> Vec<String> {
-        self.there(node).map(|(there, _)| self.inner.logs(&there)).unwrap_or_default()
+        self.on_host(node).map(|(on_host, _)| self.inner.logs(&on_host)).unwrap_or_default()
     }
 
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -214,7 +230,7 @@ impl Target for Ssh {
     }
 
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
-        Box::pin(async { self.inner.ready(&self.there(node)?.0).await })
+        Box::pin(async { self.inner.ready(&self.on_host(node)?.0).await })
     }
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
@@ -225,8 +241,8 @@ impl Target for Ssh {
         // Whether the node has a probe does not depend on its folders.
         drop(self.inner.is_primary(node)?);
         Some(Box::pin(async {
-            let (there, _) = self.there(node)?;
-            self.inner.is_primary(&there).ok_or("it has no probe")?.await
+            let (on_host, _) = self.on_host(node)?;
+            self.inner.is_primary(&on_host).ok_or("it has no probe")?.await
         }))
     }
 
@@ -240,7 +256,7 @@ impl Target for Ssh {
         node: &'a Member,
         all: &'a [Member],
     ) -> Fut<'a, Result<String, String>> {
-        Box::pin(async { self.inner.hook(hook, &self.there(node)?.0, &self.all(all)?).await })
+        Box::pin(async { self.inner.hook(hook, &self.on_host(node)?.0, &self.all(all)?).await })
     }
 
     fn has_clients(&self, node: NodeId) -> bool {

@@ -9,7 +9,7 @@ use danso_vocab::Value;
 use danso_vocab::codec::json;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::mistake::no_such;
+use crate::config::no_such;
 
 /// Text with names to be filled in.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,6 +5,7 @@
 //! each entry is optional, and files are relative to the folder of the test file. `verify-name = false`
 //! accepts a certificate that `ca` has signed whatever its name is.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io;
 use std::path::Path;
@@ -17,6 +18,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::{Deserialize, Deserializer, de};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -25,23 +27,37 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use self::verifier::{AnyCertificate, Trusted, is_wrong_name};
-use crate::Mistake;
+use crate::ConfigError;
 
 mod verifier;
 
 /// The setting `tls`: use this type for a field. The default is a plain connection.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tls(Option<Table>);
+pub(crate) struct Tls(Option<TlsConfig>);
 
-/// `tls = { … }`.
-#[derive(Clone, Debug, Default, Deserialize)]
+/// The details of TLS. Files are in PEM format, and relative to the test file.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(rename = "Tls")]
+struct TlsConfig {
+    /// A file with the certificates to trust, instead of the root certificates of this machine.
+    #[schemars(extend("examples" = ["ca.pem"]))]
     ca: Option<String>,
+    /// `false` accepts any certificate.
+    #[schemars(extend("default" = true, "examples" = [false]))]
     verify: Option<bool>,
+    /// `false` accepts a certificate that `ca` has signed whatever its name is, like
+    /// `sslmode=verify-ca`.
+    #[schemars(extend("default" = true, "examples" = [false]))]
     verify_name: Option<bool>,
+    /// The name in the server's certificate, if it is not the address that clients connect to.
+    #[schemars(extend("examples" = ["db.example.org"]))]
     server_name: Option<String>,
+    /// A file with the client's certificate. It needs `key`.
+    #[schemars(extend("examples" = ["client.pem"]))]
     cert: Option<String>,
+    /// A file with the private key of the client's certificate.
+    #[schemars(extend("examples" = ["client.key"]))]
     key: Option<String>,
 }
 
@@ -56,21 +72,36 @@ impl<'de> Deserialize<'de> for Tls {
             }
 
             fn visit_bool<E: de::Error>(self, on: bool) -> Result<Tls, E> {
-                Ok(Tls(on.then(Table::default)))
+                Ok(Tls(on.then(TlsConfig::default)))
             }
 
             fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Tls, A::Error> {
-                Table::deserialize(MapAccessDeserializer::new(map)).map(|table| Tls(Some(table)))
+                TlsConfig::deserialize(MapAccessDeserializer::new(map))
+                    .map(|table| Tls(Some(table)))
             }
         }
         from.deserialize_any(Visitor)
     }
 }
 
+impl JsonSchema for Tls {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        "TlsSetting".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [{ "type": "boolean" }, generator.subschema_for::<TlsConfig>()] })
+    }
+}
+
 impl Tls {
     /// `tls = true`.
     pub(crate) fn system() -> Tls {
-        Tls(Some(Table::default()))
+        Tls(Some(TlsConfig::default()))
     }
 
     /// The settings for connections, with all files read; `None` for plain connections. `dir` is
@@ -78,9 +109,9 @@ impl Tls {
     ///
     /// # Errors
     /// If a file cannot be used; the mistake names the setting.
-    pub(crate) fn connector(&self, dir: &Path) -> Result<Option<Connector>, Mistake> {
+    pub(crate) fn connector(&self, dir: &Path) -> Result<Option<Connector>, ConfigError> {
         let Some(table) = &self.0 else { return Ok(None) };
-        Connector::new(table, dir).map(Some).map_err(|mistake| mistake.at("tls"))
+        Connector::new(table, dir).map(Some).map_err(|error| error.at("tls"))
     }
 }
 
@@ -93,25 +124,26 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    fn new(table: &Table, dir: &Path) -> Result<Connector, Mistake> {
+    fn new(table: &TlsConfig, dir: &Path) -> Result<Connector, ConfigError> {
         let provider = Arc::new(provider());
-        let unusable = |error: rustls::Error| Mistake::new(format!("TLS is not usable: {error}"));
+        let unusable =
+            |error: rustls::Error| ConfigError::new(format!("TLS is not usable: {error}"));
         let builder = ClientConfig::builder_with_provider(provider.clone());
         let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?;
         let verify = table.verify.unwrap_or(true);
         let verify_name = table.verify_name.unwrap_or(verify);
         if verify_name && !verify {
             let why = "`verify = false` verifies no name: remove one of the two";
-            return Err(Mistake::new(why).at("verify-name"));
+            return Err(ConfigError::new(why).at("verify-name"));
         }
         if verify && !verify_name && table.ca.is_none() {
             let why = "any certificate of a public authority would be accepted: add ca = \"FILE\"";
-            return Err(Mistake::new(why).at("verify-name"));
+            return Err(ConfigError::new(why).at("verify-name"));
         }
         let roots = match &table.ca {
             Some(_) if !verify => {
                 let why = "`verify = false` ignores this file: remove one of the two";
-                return Err(Mistake::new(why).at("ca"));
+                return Err(ConfigError::new(why).at("ca"));
             }
             Some(ca) => certificates(&dir.join(ca)).map_err(|m| m.at("ca"))?,
             None if verify => system_roots()?,
@@ -120,11 +152,12 @@ impl Connector {
         let builder = if verify {
             let mut store = RootCertStore::empty();
             for root in &roots {
-                let wrong = |error| Mistake::new(format!("not usable: {error}")).at("ca");
+                let wrong = |error| ConfigError::new(format!("not usable: {error}")).at("ca");
                 store.add(root.clone()).map_err(wrong)?;
             }
             let inner = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider);
-            let inner = inner.build().map_err(|error| Mistake::new(error.to_string()).at("ca"))?;
+            let inner =
+                inner.build().map_err(|error| ConfigError::new(error.to_string()).at("ca"))?;
             let own = if table.ca.is_some() { roots.clone() } else { Vec::new() };
             let trusted = Arc::new(Trusted { inner, own, verify_name });
             builder.dangerous().with_custom_certificate_verifier(trusted)
@@ -137,11 +170,11 @@ impl Connector {
             (Some(cert), Some(key)) => Some((dir.join(cert), dir.join(key))),
             (Some(_), None) => {
                 let why = "the key of this certificate is missing: add key = \"FILE\"";
-                return Err(Mistake::new(why).at("cert"));
+                return Err(ConfigError::new(why).at("cert"));
             }
             (None, Some(_)) => {
                 let why = "the certificate of this key is missing: add cert = \"FILE\"";
-                return Err(Mistake::new(why).at("key"));
+                return Err(ConfigError::new(why).at("key"));
             }
         };
         let config = match &identity {
@@ -150,12 +183,12 @@ impl Connector {
                 let chain = certificates(cert).map_err(|m| m.at("cert"))?;
                 let read = PrivateKeyDer::from_pem_file(key);
                 let private = read.map_err(|error| unreadable(key, &error).at("key"))?;
-                let wrong = |error| Mistake::new(format!("not usable: {error}")).at("cert");
+                let wrong = |error| ConfigError::new(format!("not usable: {error}")).at("cert");
                 builder.with_client_auth_cert(chain, private).map_err(wrong)?
             }
         };
         if let Some(name) = &table.server_name {
-            server_name(name).map_err(|e| Mistake::new(e.to_string()).at("server-name"))?;
+            server_name(name).map_err(|e| ConfigError::new(e.to_string()).at("server-name"))?;
         }
         Ok(Connector { config: Arc::new(config), server_name: table.server_name.clone() })
     }
@@ -195,7 +228,7 @@ fn server_name(name: &str) -> io::Result<ServerName<'static>> {
 }
 
 /// The root certificates of this machine.
-fn system_roots() -> Result<Vec<CertificateDer<'static>>, Mistake> {
+fn system_roots() -> Result<Vec<CertificateDer<'static>>, ConfigError> {
     let mut roots = rustls_native_certs::load_native_certs().certs;
     // Some machines have root certificates that no library accepts.
     let mut store = RootCertStore::empty();
@@ -203,22 +236,22 @@ fn system_roots() -> Result<Vec<CertificateDer<'static>>, Mistake> {
     if roots.is_empty() {
         let why = "this machine has no root certificates: install the package ca-certificates, \
                    or name a file, as in tls = { ca = \"ca.pem\" }";
-        return Err(Mistake::new(why));
+        return Err(ConfigError::new(why));
     }
     Ok(roots)
 }
 
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Mistake> {
+fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
     let certificates: Vec<_> = read.map_err(|error| unreadable(file, &error))?;
     if certificates.is_empty() {
-        return Err(Mistake::new(format!("{}: no certificate in PEM format", file.display())));
+        return Err(ConfigError::new(format!("{}: no certificate in PEM format", file.display())));
     }
     Ok(certificates)
 }
 
-fn unreadable(file: &Path, error: &rustls::pki_types::pem::Error) -> Mistake {
-    Mistake::new(format!("{}: {error}", file.display()))
+fn unreadable(file: &Path, error: &rustls::pki_types::pem::Error) -> ConfigError {
+    ConfigError::new(format!("{}: {error}", file.display()))
 }
 
 /// A connection, plain or secured.
@@ -335,13 +368,13 @@ pub(crate) mod stand_in {
     }
 
     /// The setting `tls` from its JSON form.
-    pub(crate) fn setting(json: &str) -> Result<Tls, Mistake> {
+    pub(crate) fn setting(json: &str) -> Result<Tls, ConfigError> {
         let value: Value = danso_vocab::codec::json::from_str(json).unwrap();
         #[derive(Deserialize)]
         struct Client {
             tls: Tls,
         }
-        crate::mistake::read::<Client>(&Value::from_entries([("tls", value)]))
+        crate::config::parse::<Client>(&Value::from_entries([("tls", value)]))
             .map(|client| client.tls)
     }
 }
@@ -366,13 +399,13 @@ mod tests {
                 let _ = stream.read(&mut [0]).await;
             }
         });
-        let tls = setting(json).unwrap().connector(dir).map_err(|mistake| mistake.to_string())?;
+        let tls = setting(json).unwrap().connector(dir).map_err(|error| error.to_string())?;
         let connected = Stream::connect(&address, tls.as_ref()).await;
         let mut stream = connected.map_err(|error| error.to_string())?;
-        let mut said = [0; 5];
-        stream.read_exact(&mut said).await.map_err(|error| error.to_string())?;
+        let mut output = [0; 5];
+        stream.read_exact(&mut output).await.map_err(|error| error.to_string())?;
         assert_eq!(stream.try_read(&mut [0]).unwrap_err().kind(), io::ErrorKind::WouldBlock);
-        Ok(String::from_utf8_lossy(&said).into_owned())
+        Ok(String::from_utf8_lossy(&output).into_owned())
     }
 
     #[tokio::test]

@@ -93,14 +93,17 @@ impl Transport {
 ///
 /// # Errors
 /// `info`: the reason why it cannot be read.
-pub(crate) async fn text(response: Response<Incoming>, most: u64) -> Result<String, Outcome> {
+pub(crate) async fn text(
+    response: Response<Incoming>,
+    max_response: u64,
+) -> Result<String, Outcome> {
     let (mut body, mut bytes) = (response.into_body(), Vec::new());
     while let Some(frame) =
         std::future::poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await
     {
         let frame = frame.map_err(|_| Outcome::Info("broken-response".into()))?;
         bytes.extend_from_slice(frame.data_ref().map(AsRef::as_ref).unwrap_or_default());
-        if bytes.len() as u64 > most {
+        if bytes.len() as u64 > max_response {
             return Err(Outcome::Info("response-too-long".into()));
         }
     }

@@ -6,8 +6,8 @@
 //! settling its delivery first returns it to the queue, as if the client had died.
 //!
 //! `drain` returns the unsettled deliveries of other clients of the run to the queue, then takes
-//! and acknowledges messages until none has arrived for `quiet`. AMQP does not report which
-//! messages are held for broken connections, so `quiet` must be longer than the server takes to
+//! and acknowledges messages until none has arrived for `drain-idle-timeout`. AMQP does not report which
+//! messages are held for broken connections, so `drain-idle-timeout` must be longer than the server takes to
 //! detect one: about five seconds after the last data. `dead-letters` reads the messages that the
 //! queue dead-lettered, see `dead`.
 //!
@@ -20,12 +20,12 @@
 //! | no connection, or the queue cannot be declared | `fail`: nothing was sent |
 //! | channel or connection closed with 404 or 405 in response to `dequeue` | `fail`: no such queue now |
 //! | a `drain` or `dead-letters` that is interrupted | `fail`: the next one reports what it took, see `taken` |
-//! | closed for another reason, a connection that breaks, no response within `patience` | `info` |
+//! | closed for another reason, a connection that breaks, no response within `response-timeout` | `info` |
 //!
 //! The client implements the protocol itself: the available libraries have threads or tasks of
 //! their own that send and receive in the background, and do not limit what they read.
 
-mod dead;
+mod dead_letters;
 mod frame;
 mod session;
 #[cfg(test)]
@@ -39,54 +39,83 @@ use std::time::Duration;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::dead::{PRECONDITION_FAILED, Queues};
-use self::session::{Confirmed, Login, Message, Session, Trouble, closed};
-use super::taken::{Taken, drained};
-use super::wire::{self, broken, nonsense};
-use super::{ClientProtocol, Row};
-use crate::mistake::read;
-use crate::place::Place;
-use crate::process::duration;
+use self::dead_letters::{PRECONDITION_FAILED, Queues};
+use self::session::{AmqpError, Confirmation, Login, Message, Session, closed};
+use super::drain::{DrainedMessages, drain_outcome};
+use super::socket::{self, broken, protocol_error};
+use super::{ClientKind, ClientProtocol};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::secret::Secret;
+use crate::setting::Timeout;
 use crate::tls::{Connector, Tls};
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "amqp",
     about: "RabbitMQ, AMQP 0-9-1: a queue for each partition, with publisher confirms",
     build: |table, settings| Ok(Arc::new(Amqp::new(table, settings)?)),
+    schema: AmqpConfig::json_schema,
 };
 
+/// The default of `response-timeout`.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The default of `drain-idle-timeout`.
+const DRAIN_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 /// The interval at which a drain polls a queue that seems empty.
-const ASK_AGAIN: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long no dead letter may arrive before all count as read. The original queue has been quiet
 /// for longer by then.
-const BURIED: Duration = Duration::from_secs(1);
+const DEAD_LETTER_IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// `[client]` of kind `amqp`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(transform = config::RESPONSE_TIMEOUT.alias())]
+#[schemars(transform = config::DRAIN_IDLE_TIMEOUT.alias())]
+struct AmqpConfig {
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [5672]))]
     port: Option<u16>,
+    /// The user that logs in.
+    #[schemars(extend("default" = "guest", "examples" = ["danso"]))]
     user: Option<Secret>,
+    /// The password of the user. `{env:NAME}` reads it from the environment.
+    #[schemars(extend("default" = "guest", "examples" = ["{env:AMQP_PASSWORD}"]))]
     password: Option<Secret>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
+    /// The virtual host.
+    #[schemars(extend("default" = "/", "examples" = ["test"]))]
     vhost: Option<String>,
-    patience: Option<String>,
-    quiet: Option<String>,
+    /// How long a client waits for a response. An operation without one is `info`.
+    #[serde(alias = "patience")]
+    #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
+    response_timeout: Option<Timeout>,
+    /// How long a queue must stay empty before it counts as drained. It must be longer than the
+    /// server takes to detect a broken connection, about five seconds.
+    #[serde(alias = "quiet")]
+    #[schemars(extend("default" = "8s", "examples" = ["15s"]))]
+    drain_idle_timeout: Option<Timeout>,
+    /// The arguments of the queues that danso declares.
     #[serde(default)]
-    arguments: BTreeMap<String, Argument>,
+    #[schemars(extend("examples" = [{ "x-queue-type": "quorum" }]))]
+    arguments: BTreeMap<String, QueueArgument>,
 }
 
 /// The settings of a queue.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "a queue's argument is a text, an integer, true or false")]
-enum Argument {
+#[schemars(inline)]
+enum QueueArgument {
     Bool(bool),
     Int(i64),
     Text(String),
@@ -102,9 +131,9 @@ struct Shared {
     login: Login,
     tls: Option<Connector>,
     queues: Queues,
-    taken: Taken,
-    patience: Duration,
-    quiet: Duration,
+    taken: DrainedMessages,
+    response_timeout: Duration,
+    idle_timeout: Duration,
     /// The next number for a client or a session.
     next: AtomicU64,
     /// Sessions that no call uses, by client.
@@ -112,17 +141,14 @@ struct Shared {
 }
 
 impl Amqp {
-    fn new(table: &Value, settings: &Settings) -> Result<Amqp, Mistake> {
-        let table: Table = read(table)?;
-        let time = |given: Option<String>, usual: &str, at: &str| {
-            duration(given.as_deref().unwrap_or(usual)).map_err(|why| Mistake::new(why).at(at))
-        };
+    fn new(table: &Value, settings: &Settings) -> Result<Amqp, ConfigError> {
+        let table: AmqpConfig = config::parse(table)?;
         let guest = Secret::new("guest")?;
         let arguments = table.arguments.into_iter().map(|(name, argument)| {
             let value = match argument {
-                Argument::Bool(truth) => Value::Bool(truth),
-                Argument::Int(number) => Value::Int(number),
-                Argument::Text(text) => Value::Str(text),
+                QueueArgument::Bool(truth) => Value::Bool(truth),
+                QueueArgument::Int(number) => Value::Int(number),
+                QueueArgument::Text(text) => Value::Str(text),
             };
             (name, value)
         });
@@ -132,11 +158,11 @@ impl Amqp {
                 password: table.password.unwrap_or(guest),
                 vhost: table.vhost.unwrap_or_else(|| "/".to_owned()),
             },
-            tls: table.tls.connector(&own(settings).0)?,
+            tls: table.tls.connector(&split_settings(settings).0)?,
             queues: Queues::new(arguments.collect())?,
-            taken: Taken::default(),
-            patience: time(table.patience, "2s", "patience")?,
-            quiet: time(table.quiet, "8s", "quiet")?,
+            taken: DrainedMessages::default(),
+            response_timeout: table.response_timeout.map_or(RESPONSE_TIMEOUT, |timeout| timeout.0),
+            idle_timeout: table.drain_idle_timeout.map_or(DRAIN_IDLE_TIMEOUT, |timeout| timeout.0),
             next: AtomicU64::new(0),
             idle: Mutex::default(),
         };
@@ -150,8 +176,8 @@ impl ClientProtocol for Amqp {
         Some(queue.map(str::to_owned).to_vec())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        let address = place.hosts.get(place.home).map(|host| host.address(self.port));
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         let address = address.unwrap_or_default();
         let number = self.shared.number();
         Box::new(Connection { address, number, shared: self.shared.clone() })
@@ -187,8 +213,9 @@ impl Client for Connection {
                 None => {
                     let number = self.shared.number();
                     let login = self.shared.login.clone();
-                    let greet = |wire| Session::open(wire, login, number);
-                    match wire::connect(&self.address, self.shared.tls.as_ref(), greet).await {
+                    let handshake = |socket| Session::open(socket, login, number);
+                    match socket::connect(&self.address, self.shared.tls.as_ref(), handshake).await
+                    {
                         Ok(session) => session,
                         Err(outcome) => return outcome,
                     }
@@ -202,7 +229,7 @@ impl Client for Connection {
                 Err(outcome) => outcome,
             };
             match &*call.f {
-                "drain" | "dead-letters" => drained(outcome),
+                "drain" | "dead-letters" => drain_outcome(outcome),
                 _ => outcome,
             }
         })
@@ -264,15 +291,15 @@ impl Shared {
             }
             session.declare(&declared).await
         };
-        match timeout(self.patience, declaring).await {
+        match timeout(self.response_timeout, declaring).await {
             Ok(Ok(())) => {}
-            Ok(Err(Trouble::Closed(code))) => {
+            Ok(Err(AmqpError::Closed(code))) => {
                 if code == PRECONDITION_FAILED {
                     self.queues.refuse(&queue);
                 }
                 return Err(unsent(closed(code).to_string()));
             }
-            Ok(Err(Trouble::Broken(error))) => return Err(unsent(error.to_string())),
+            Ok(Err(AmqpError::Broken(error))) => return Err(unsent(error.to_string())),
             Err(_) => return Err(unsent("no answer".to_owned())),
         }
         match &*call.f {
@@ -281,10 +308,13 @@ impl Shared {
             "drain" => {
                 // Dropping a session closes its connection.
                 self.idle().retain(|_, other| other.held.is_none());
-                self.drain(session, &queue, self.quiet).await
+                self.drain(session, &queue, self.idle_timeout).await
             }
             "dead-letters" => match dead {
-                Some(dead) => self.drain(session, &dead.name, BURIED.min(self.quiet)).await,
+                Some(dead) => {
+                    self.drain(session, &dead.name, DEAD_LETTER_IDLE_TIMEOUT.min(self.idle_timeout))
+                        .await
+                }
                 None if self.queues.limited() => {
                     let why =
                         "the queue exists with other arguments: its dead letters are not read";
@@ -296,15 +326,15 @@ impl Shared {
         }
     }
 
-    /// Waits no longer than the clients' `patience`.
+    /// Waits no longer than the clients' `response-timeout`.
     async fn wait<T>(
         &self,
-        work: impl Future<Output = Result<T, Trouble>>,
+        work: impl Future<Output = Result<T, AmqpError>>,
     ) -> Result<Result<T, u16>, Outcome> {
-        match timeout(self.patience, work).await {
+        match timeout(self.response_timeout, work).await {
             Ok(Ok(answer)) => Ok(Ok(answer)),
-            Ok(Err(Trouble::Closed(code))) => Ok(Err(code)),
-            Ok(Err(Trouble::Broken(error))) => Err(broken(&error)),
+            Ok(Err(AmqpError::Closed(code))) => Ok(Err(code)),
+            Ok(Err(AmqpError::Broken(error))) => Err(broken(&error)),
             Err(_) => Err(Outcome::Info("no-answer".into())),
         }
     }
@@ -317,9 +347,9 @@ impl Shared {
     ) -> Result<Outcome, Outcome> {
         let body = json::to_string(value);
         match self.wait(session.publish(queue, body.as_bytes())).await? {
-            Ok(Confirmed::Taken) => Ok(Outcome::Ok(Value::Nil)),
-            Ok(Confirmed::Nacked) => Ok(Outcome::Info("nacked".into())),
-            Ok(Confirmed::Returned) => Err(Outcome::Fail("unroutable".into())),
+            Ok(Confirmation::DrainedMessages) => Ok(Outcome::Ok(Value::Nil)),
+            Ok(Confirmation::Nacked) => Ok(Outcome::Info("nacked".into())),
+            Ok(Confirmation::Returned) => Err(Outcome::Fail("unroutable".into())),
             Err(code) => Err(Outcome::Info(closed(code))),
         }
     }
@@ -345,16 +375,16 @@ impl Shared {
         &self,
         session: &mut Session,
         queue: &str,
-        quiet: Duration,
+        idle_timeout: Duration,
     ) -> Result<Outcome, Outcome> {
         let mut last = Instant::now();
-        while last.elapsed() < quiet {
+        while last.elapsed() < idle_timeout {
             let Some(message) = self.get(session, queue).await? else {
-                sleep(ASK_AGAIN).await;
+                sleep(POLL_INTERVAL).await;
                 continue;
             };
             let value = value(&message)?;
-            self.taken.add(queue, value.to_string(), message.again, value);
+            self.taken.add(queue, value.to_string(), message.redelivered, value);
             session.ack(message.tag).await.map_err(|error| broken(&error))?;
             last = Instant::now();
         }
@@ -363,6 +393,7 @@ impl Shared {
 }
 
 fn value(message: &Message) -> Result<Value, Outcome> {
-    let text = std::str::from_utf8(&message.body).map_err(|_| broken(&nonsense("no UTF-8")))?;
-    json::from_str(text).map_err(|_| broken(&nonsense("no value of danso's")))
+    let text =
+        std::str::from_utf8(&message.body).map_err(|_| broken(&protocol_error("no UTF-8")))?;
+    json::from_str(text).map_err(|_| broken(&protocol_error("no value of danso's")))
 }

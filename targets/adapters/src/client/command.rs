@@ -29,42 +29,52 @@ use danso_engine::target::{Client, Fut, Startup};
 use danso_engine::task;
 use danso_vocab::{Call, Outcome, Process, Value};
 use nix::sys::signal::Signal;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{ChildStderr, Command};
 use tokio::time::Instant;
 
-use self::running::{DIED, Running};
-use super::{ClientProtocol, Row};
-use crate::mistake::read;
-use crate::place::Place;
+use self::running::{ClientProcess, DIED};
+use super::{ClientKind, ClientProtocol};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::setting::Text;
 use crate::template::Template;
-use crate::{Mistake, Settings, names, program};
+use crate::{ConfigError, Settings, names, program};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "command",
     about: "a program in any language: a JSON line in for each operation, a JSON line out",
     build: |table, settings| Ok(Arc::new(Commands::new(table, settings)?)),
+    schema: CommandConfig::json_schema,
 };
 
 /// The number of bytes of standard error that go to danso's log, of all programs of a run together.
-const LOGGED: u64 = 1 << 20;
+const MAX_LOGGED_BYTES: u64 = 1 << 20;
 /// The maximum number of bytes of it that are handled as one line.
-const LOG_LINE: u64 = 4 << 10;
+const MAX_LOG_LINE: u64 = 4 << 10;
 /// The pause after a program died: doubled each time until one responds.
-const REST: Duration = Duration::from_millis(50);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 /// The longest pause.
-const LONGEST_REST: Duration = Duration::from_secs(2);
+const MAX_BACKOFF: Duration = Duration::from_secs(2);
 
 /// `[client]` of kind `command`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct CommandConfig {
+    /// The program and its arguments. danso starts it once for each client, and exchanges a line of
+    /// JSON with it for each operation.
+    #[schemars(extend("examples" = [["python3", "{dir}/client.py"]]))]
     command: Vec<String>,
+    /// Variables to add to the environment of the program.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "DATABASE": "{db:1.addr}" }]))]
     env: BTreeMap<String, Text>,
+    /// The port in the addresses that the program receives. The default is the first port of each
+    /// node.
+    #[schemars(extend("examples" = [8080]))]
     port: Option<u16>,
 }
 
@@ -77,7 +87,7 @@ struct Shared {
     env: BTreeMap<String, Template>,
     dir: PathBuf,
     port: Option<u16>,
-    deaths: Mutex<Deaths>,
+    crashes: Mutex<Crashes>,
     /// Whether a program has printed a ready line.
     announces: Arc<AtomicBool>,
     /// The number of bytes of standard error that may still be logged.
@@ -86,21 +96,21 @@ struct Shared {
 
 /// Programs that died since the last response.
 #[derive(Default)]
-struct Deaths {
+struct Crashes {
     count: u32,
     /// The earliest time to start the next one.
-    rest: Option<Instant>,
+    backoff: Option<Instant>,
     /// How the last one died.
-    how: String,
+    reason: String,
 }
 
 impl Commands {
-    fn new(table: &Value, settings: &Settings) -> Result<Commands, Mistake> {
-        let table: Table = read(table)?;
+    fn new(table: &Value, settings: &Settings) -> Result<Commands, ConfigError> {
+        let table: CommandConfig = config::parse(table)?;
         let dir = PathBuf::from(settings.get("dir").and_then(Value::str).unwrap_or("."));
         let template = |text: &str, at: &str| {
             let template = Template::new(text, &|name| names::known_to_client(settings, name));
-            template.map_err(|e| Mistake::new(e).at(at))
+            template.map_err(|e| ConfigError::new(e).at(at))
         };
         let word = |(i, word): (usize, &String)| {
             template(word, &i.to_string()).map_err(|m| m.at("command"))
@@ -108,7 +118,7 @@ impl Commands {
         let words = table.command.iter().enumerate().map(word);
         let mut words = words.collect::<Result<Vec<_>, _>>()?;
         if words.is_empty() {
-            return Err(Mistake::new("the program is missing").at("command"));
+            return Err(ConfigError::new("the program is missing").at("command"));
         }
         let env = table.env.iter().map(|(name, text)| {
             Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
@@ -116,12 +126,12 @@ impl Commands {
         Ok(Commands(Arc::new(Shared {
             program: words.remove(0),
             args: words,
-            env: env.collect::<Result<_, Mistake>>()?,
+            env: env.collect::<Result<_, ConfigError>>()?,
             dir,
             port: table.port,
-            deaths: Mutex::default(),
+            crashes: Mutex::default(),
             announces: Arc::default(),
-            log: AtomicU64::new(LOGGED),
+            log: AtomicU64::new(MAX_LOGGED_BYTES),
         })))
     }
 }
@@ -139,45 +149,45 @@ impl ClientProtocol for Commands {
             .map_err(|e| format!("client.command: {e}"))
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        Box::new(Asker { shared: self.0.clone(), place, running: None })
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        Box::new(ProgramClient { shared: self.0.clone(), cluster, running: None })
     }
 }
 
 impl Shared {
     /// A word of the command or a variable, for the client at `place`.
-    fn fill(&self, text: &Template, place: Option<&Place>) -> Result<String, String> {
+    fn fill(&self, text: &Template, cluster: Option<&ClusterView>) -> Result<String, String> {
         text.fill(None, &|name| match name {
             "dir" => Ok(Value::Str(self.dir.to_string_lossy().into())),
-            _ => place.ok_or("the node is not known yet")?.value(name),
+            _ => cluster.ok_or("the node is not known yet")?.value(name),
         })
     }
 
-    fn deaths(&self) -> MutexGuard<'_, Deaths> {
-        self.deaths.lock().unwrap_or_else(PoisonError::into_inner)
+    fn crashes(&self) -> MutexGuard<'_, Crashes> {
+        self.crashes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How the last program died, if none may be started yet.
-    fn resting(&self) -> Option<String> {
-        let deaths = self.deaths();
-        deaths.rest.filter(|until| Instant::now() < *until).map(|_| deaths.how.clone())
+    fn backoff_reason(&self) -> Option<String> {
+        let crashes = self.crashes();
+        crashes.backoff.filter(|until| Instant::now() < *until).map(|_| crashes.reason.clone())
     }
 
-    fn died(&self, how: &str) {
-        let mut deaths = self.deaths();
-        let rest = REST * (1 << deaths.count.min(10));
-        deaths.count = deaths.count.saturating_add(1);
-        deaths.rest = Some(Instant::now() + rest.min(LONGEST_REST));
-        how.clone_into(&mut deaths.how);
+    fn record_crash(&self, reason: &str) {
+        let mut crashes = self.crashes();
+        let backoff = INITIAL_BACKOFF * (1 << crashes.count.min(10));
+        crashes.count = crashes.count.saturating_add(1);
+        crashes.backoff = Some(Instant::now() + backoff.min(MAX_BACKOFF));
+        reason.clone_into(&mut crashes.reason);
     }
 
     fn answered(&self) {
-        *self.deaths() = Deaths::default();
+        *self.crashes() = Crashes::default();
     }
 
     /// Starts a program. It does not outlive the controller.
-    fn start(self: &Arc<Self>, place: &Place) -> Result<Running, String> {
-        let fill = |text| self.fill(text, Some(place));
+    fn start(self: &Arc<Self>, cluster: &ClusterView) -> Result<ClientProcess, String> {
+        let fill = |text| self.fill(text, Some(cluster));
         let mut command = Command::new(program::resolve(&fill(&self.program)?, &self.dir));
         for arg in &self.args {
             command.arg(fill(arg)?);
@@ -199,21 +209,22 @@ impl Shared {
         }
         let mut child = command.spawn().map_err(|e| e.to_string())?;
         if let Some(errors) = child.stderr.take() {
-            task::spawn(log(errors, place.process, self.clone()));
+            task::spawn(log(errors, cluster.process, self.clone()));
         }
-        Running::new(child, self.announces.clone()).ok_or_else(|| "it has no pipes".to_owned())
+        ClientProcess::new(child, self.announces.clone())
+            .ok_or_else(|| "it has no pipes".to_owned())
     }
 }
 
 /// One client.
-struct Asker {
+struct ProgramClient {
     shared: Arc<Shared>,
-    place: Place,
+    cluster: ClusterView,
     /// The program, unless it owes a response.
-    running: Option<Running>,
+    running: Option<ClientProcess>,
 }
 
-impl Client for Asker {
+impl Client for ProgramClient {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
             // Taken out: if this future is dropped, the program is killed with it.
@@ -221,7 +232,7 @@ impl Client for Asker {
                 Ok(running) => running,
                 Err(outcome) => return outcome,
             };
-            match running.ask(call, &self.place, self.shared.port).await {
+            match running.request(call, &self.cluster, self.shared.port).await {
                 Ok(outcome) => {
                     self.shared.answered();
                     self.running = Some(running);
@@ -229,9 +240,9 @@ impl Client for Asker {
                 }
                 Err(why) => {
                     if why.starts_with(DIED) {
-                        self.shared.died(&why);
+                        self.shared.record_crash(&why);
                     }
-                    tracing::warn!(process = %self.place.process, why, "a client's program");
+                    tracing::warn!(process = %self.cluster.process, why, "a client's program");
                     Outcome::Info(why.into())
                 }
             }
@@ -245,19 +256,19 @@ impl Client for Asker {
     }
 }
 
-impl Asker {
+impl ProgramClient {
     /// Takes out the running program, or starts one.
-    fn take_program(&mut self) -> Result<Running, Outcome> {
-        if let Some(running) = self.running.take().and_then(Running::usable) {
+    fn take_program(&mut self) -> Result<ClientProcess, Outcome> {
+        if let Some(running) = self.running.take().and_then(ClientProcess::usable) {
             return Ok(running);
         }
-        if let Some(how) = self.shared.resting() {
-            return Err(Outcome::Fail(format!("unasked after {how}").into()));
+        if let Some(reason) = self.shared.backoff_reason() {
+            return Err(Outcome::Fail(format!("unasked after {reason}").into()));
         }
-        self.shared.start(&self.place).map_err(|error| {
-            let how = format!("client-not-started: {error}");
-            self.shared.died(&how);
-            Outcome::Fail(how.into())
+        self.shared.start(&self.cluster).map_err(|error| {
+            let reason = format!("client-not-started: {error}");
+            self.shared.record_crash(&reason);
+            Outcome::Fail(reason.into())
         })
     }
 }
@@ -268,15 +279,15 @@ async fn log(pipe: ChildStderr, process: Process, shared: Arc<Shared>) {
     let mut line = Vec::new();
     loop {
         line.clear();
-        match (&mut pipe).take(LOG_LINE).read_until(b'\n', &mut line).await {
+        match (&mut pipe).take(MAX_LOG_LINE).read_until(b'\n', &mut line).await {
             Ok(0) | Err(_) => return,
             Ok(count) => {
                 let room = shared.log.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                     left.checked_sub(count as u64)
                 });
                 if room.is_ok() {
-                    let said = String::from_utf8_lossy(&line);
-                    tracing::info!(%process, said = said.trim_end(), "a client's program");
+                    let output = String::from_utf8_lossy(&line);
+                    tracing::info!(%process, output = output.trim_end(), "a client's program");
                 }
             }
         }

@@ -21,72 +21,93 @@ use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::step::{Step, StepTable, headers};
-use self::txn::Txn;
+use self::step::{HttpStep, HttpStepConfig, headers};
+use self::txn::HttpTxn;
 use super::steps::{self, Saved};
 use super::txn::{TXN, speaks, split};
-use super::{ClientProtocol, Row};
-use crate::mistake::read;
-use crate::place::Place;
+use super::{ClientKind, ClientProtocol};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::tls::{Connector, Tls};
 use crate::transport::Transport;
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "http",
     about: "HTTP/1.1: a request for each operation, a table of statuses",
     build: |table, settings| Ok(Arc::new(Http::new(table, settings)?)),
+    schema: HttpConfig::json_schema,
 };
 
 /// The default maximum number of bytes of a response.
-const ANSWER: u64 = 1 << 20;
+const DEFAULT_MAX_RESPONSE: u64 = 1 << 20;
 
 /// `[client]` of kind `http`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct HttpConfig {
+    /// Headers of all requests. Their values can contain placeholders.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "Authorization": "Bearer {env:TOKEN}" }]))]
     headers: BTreeMap<String, String>,
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [8080]))]
     port: Option<u16>,
+    /// The maximum size of a response in bytes. An operation with a longer one is `info`.
+    #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
     max_response: Option<u64>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
-    /// Read by [`steps::ops`].
-    #[allow(dead_code, reason = "read by another name")]
+    /// The request for each operation of the workload, by its name.
+    #[allow(dead_code, reason = "`steps::ops` reads it")]
+    #[schemars(schema_with = "operations_schema")]
+    #[schemars(extend(
+        "examples" = [{ "read": { "send": "GET /kv/{key}", "ok": { "200": "int" } } }]
+    ))]
     ops: BTreeMap<String, serde::de::IgnoredAny>,
 }
 
+fn operations_schema(generator: &mut SchemaGenerator) -> Schema {
+    let forms = steps::schemas::<HttpStepConfig>(generator);
+    let example = serde_json::json!({ "send": "POST /txn {value|json}", "ok": { "200": "json" } });
+    super::txn::operations_schema::<txn::HttpTxnConfig>(forms, example, generator)
+}
+
 struct Http {
-    ops: Arc<BTreeMap<String, Vec<Step>>>,
-    txn: Option<Arc<Txn>>,
+    ops: Arc<BTreeMap<String, Vec<HttpStep>>>,
+    txn: Option<Arc<HttpTxn>>,
     port: Option<u16>,
-    most: u64,
+    max_response: u64,
     tls: Option<Connector>,
 }
 
 impl Http {
-    fn new(client: &Value, settings: &Settings) -> Result<Http, Mistake> {
+    fn new(client: &Value, settings: &Settings) -> Result<Http, ConfigError> {
         let (client, txn) = split(client);
-        let table: Table = read(&client)?;
+        let table: HttpConfig = config::parse(&client)?;
         // An error in the headers of all steps does not belong to a step.
         let mut wrong = None;
-        let ops = steps::ops(&client, |step: &StepTable, saved| {
+        let ops = steps::ops(&client, |step: &HttpStepConfig, saved| {
             let common = headers(&table.headers, saved);
-            let common = common.inspect_err(|mistake| wrong = Some(mistake.clone()))?;
-            Step::new(step, common, saved)
+            let common = common.inspect_err(|error| wrong = Some(error.clone()))?;
+            HttpStep::new(step, common, saved)
         });
-        let ops = ops.map_err(|mistake| wrong.unwrap_or(mistake))?;
+        let ops = ops.map_err(|error| wrong.unwrap_or(error))?;
         let txn = txn.map(|txn| {
             let common = headers(&table.headers, &BTreeSet::new())?;
-            Txn::new(&txn, &common).map_err(|mistake| mistake.at(TXN).at("ops"))
+            HttpTxn::new(&txn, &common).map_err(|error| error.at(TXN).at("ops"))
         });
         let txn = txn.transpose()?.map(Arc::new);
-        let most = table.max_response.unwrap_or(ANSWER);
-        let tls = table.tls.connector(&own(settings).0)?;
-        Ok(Http { ops: Arc::new(ops), txn, port: table.port, most, tls })
+        let max_response = table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE);
+        let tls = table.tls.connector(&split_settings(settings).0)?;
+        Ok(Http { ops: Arc::new(ops), txn, port: table.port, max_response, tls })
     }
 }
 
@@ -96,20 +117,20 @@ impl ClientProtocol for Http {
         Some(self.ops.keys().cloned().chain(txn).collect())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        let address = place.hosts.get(place.home).map(|host| host.address(self.port));
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         let http = Transport::new(address.unwrap_or_default(), self.tls.clone());
-        let (ops, txn, most) = (self.ops.clone(), self.txn.clone(), self.most);
-        Box::new(Connection { http, place, ops, txn, most, saved: Saved::default() })
+        let (ops, txn, max_response) = (self.ops.clone(), self.txn.clone(), self.max_response);
+        Box::new(Connection { http, cluster, ops, txn, max_response, saved: Saved::default() })
     }
 }
 
 struct Connection {
     http: Transport,
-    place: Place,
-    ops: Arc<BTreeMap<String, Vec<Step>>>,
-    txn: Option<Arc<Txn>>,
-    most: u64,
+    cluster: ClusterView,
+    ops: Arc<BTreeMap<String, Vec<HttpStep>>>,
+    txn: Option<Arc<HttpTxn>>,
+    max_response: u64,
     saved: Saved,
 }
 
@@ -117,7 +138,7 @@ impl Client for Connection {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
             if let Some(txn) = self.txn.as_ref().filter(|_| call.f == TXN) {
-                let run = txn.run(call, self.place.process, &self.http, self.most).await;
+                let run = txn.run(call, self.cluster.process, &self.http, self.max_response).await;
                 return run.map_or_else(|outcome| outcome, Outcome::Ok);
             }
             let ops = self.ops.clone();
@@ -126,9 +147,9 @@ impl Client for Connection {
             };
             let (mut begun, mut result) = (false, Value::Nil);
             for step in steps {
-                match self.take(step, call).await {
+                match self.perform(step, call).await {
                     Ok(value) => result = value,
-                    Err(outcome) => return steps::whole(outcome, begun, step.effect),
+                    Err(outcome) => return steps::operation_outcome(outcome, begun, step.effect),
                 }
                 begun |= step.effect;
             }
@@ -139,10 +160,18 @@ impl Client for Connection {
 
 impl Connection {
     /// Performs one step: returns its result, or the outcome without one.
-    async fn take(&mut self, step: &Step, call: &Call) -> Result<Value, Outcome> {
-        let value = |name: &str| self.saved.value(name, call, self.place.process);
+    async fn perform(&mut self, step: &HttpStep, call: &Call) -> Result<Value, Outcome> {
+        let value = |name: &str| self.saved.value(name, call, self.cluster.process);
         let unsent = |why: String| Outcome::Fail(why.into());
         let request = step.request(&self.http, &value).map_err(unsent)?;
-        step.ask(&self.http, request, self.most, &mut self.saved, call, self.place.process).await
+        step.send(
+            &self.http,
+            request,
+            self.max_response,
+            &mut self.saved,
+            call,
+            self.cluster.process,
+        )
+        .await
     }
 }

@@ -21,17 +21,18 @@
 //! `fail`.
 //!
 //! No error is definite if the operation has a statement that may commit on its own. That is every
-//! statement that is not in [`UNDONE`]: a procedure commits each of its statements, and `CREATE`,
+//! statement that is not in [`ATOMIC_STATEMENTS`]: a procedure commits each of its statements, and `CREATE`,
 //! `LOCK TABLES` and many others commit the transaction around them.
 
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
+use schemars::JsonSchema;
 
 use self::connection::{Connection, Error};
 use self::warnings::Remains;
-use super::Row;
-use super::sql::{self, Answer, Database, Login, Session, Trouble, keyword};
+use super::ClientKind;
+use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
 use crate::template::plain;
 
 mod connection;
@@ -40,10 +41,11 @@ mod tunnel;
 mod warnings;
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "mysql",
     about: "MySQL and MariaDB: statements and transactions in SQL",
-    build: sql::dialect::<MySql>,
+    build: sql::protocol::<MySql>,
+    schema: sql::SqlConfig::json_schema,
 };
 
 /// Errors that prove that a request had no effect.
@@ -51,11 +53,11 @@ const DEFINITE: &[u16] = &[1213, 1205, 1020, 1047, 1290, 1792, 1836, 1054, 1064,
 /// The error of a Galera node that rejects all statements.
 const NOT_READY: u16 = 1047;
 /// Statements that cannot commit on their own, by their first keyword.
-const UNDONE: &[&str] =
+const ATOMIC_STATEMENTS: &[&str] =
     &["SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "SHOW"];
 
 /// The settings of every session, because a server may have other defaults.
-const SESSION: &[&str] = &[
+const SESSION_SETTINGS: &[&str] = &[
     // Text is sent and received as UTF-8.
     "NAMES utf8mb4",
     // A statement outside of a transaction is committed when it succeeds, …
@@ -82,7 +84,7 @@ const SETTINGS: &str = "SHOW SESSION VARIABLES WHERE Variable_name IN (\
 struct MySql(Login);
 
 impl Database for MySql {
-    type Session = Open;
+    type Session = MySqlSession;
 
     fn new(login: Login) -> MySql {
         MySql(login)
@@ -92,12 +94,15 @@ impl Database for MySql {
         "?".to_owned()
     }
 
-    fn undoes(sql: &str, _: bool) -> bool {
-        UNDONE.contains(&keyword::first(sql).as_str()) || sets_a_name(sql)
+    fn is_atomic(sql: &str, _: bool) -> bool {
+        ATOMIC_STATEMENTS.contains(&keyword::first(sql).as_str()) || sets_a_name(sql)
     }
 
-    async fn open(&self, address: &str) -> Result<Open, Trouble> {
-        Ok(Open { connection: Connection::open(address, &self.0).await?, changes_remain: false })
+    async fn open(&self, address: &str) -> Result<MySqlSession, SqlError> {
+        Ok(MySqlSession {
+            connection: Connection::open(address, &self.0).await?,
+            changes_remain: false,
+        })
     }
 }
 
@@ -110,33 +115,35 @@ fn sets_a_name(sql: &str) -> bool {
         && !sql.contains("autocommit")
 }
 
-impl From<Error> for Trouble {
-    fn from(error: Error) -> Trouble {
+impl From<Error> for SqlError {
+    fn from(error: Error) -> SqlError {
         match error {
-            Error::Refused(code, why) => {
-                Trouble::Refused { code: code.to_string(), why, undone: DEFINITE.contains(&code) }
-            }
-            Error::Broken(why) => Trouble::Broken(why),
+            Error::Refused(code, why) => SqlError::Refused {
+                code: code.to_string(),
+                why,
+                no_effect: DEFINITE.contains(&code),
+            },
+            Error::Broken(why) => SqlError::Broken(why),
         }
     }
 }
 
 /// An open session.
-struct Open {
+struct MySqlSession {
     connection: Connection,
     /// Whether changes of the transaction may remain after its error, whatever `ROLLBACK` says.
     changes_remain: bool,
 }
 
-impl Session for Open {
+impl Session for MySqlSession {
     const ATOMIC: bool = false;
 
-    async fn normalize(&mut self, level: Option<&str>) -> Result<(), Trouble> {
-        match self.command(&format!("SET {}", SESSION.join(", "))).await {
-            Err(Trouble::Refused { code, .. }) if code == UNKNOWN_VARIABLE => {
-                for setting in SESSION {
+    async fn normalize(&mut self, level: Option<&str>) -> Result<(), SqlError> {
+        match self.command(&format!("SET {}", SESSION_SETTINGS.join(", "))).await {
+            Err(SqlError::Refused { code, .. }) if code == UNKNOWN_VARIABLE => {
+                for setting in SESSION_SETTINGS {
                     match self.command(&format!("SET {setting}")).await {
-                        Err(Trouble::Refused { code, .. }) if code == UNKNOWN_VARIABLE => {}
+                        Err(SqlError::Refused { code, .. }) if code == UNKNOWN_VARIABLE => {}
                         done => done?,
                     }
                 }
@@ -149,79 +156,82 @@ impl Session for Open {
         }
     }
 
-    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+    async fn isolate(&mut self, level: &str) -> Result<(), SqlError> {
         self.command(&format!("SET SESSION TRANSACTION ISOLATION LEVEL {level}")).await
     }
 
-    async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
+    async fn settings(&mut self) -> Result<Vec<(String, String)>, SqlError> {
         let mut settings = self.show(SETTINGS).await?;
         settings.sort_by_key(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
         Ok(settings)
     }
 
-    async fn prepare(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn prepare(&mut self, sql: &str) -> Result<(), SqlError> {
         Ok(self.connection.prepare(sql).await?)
     }
 
-    async fn run(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Trouble> {
+    async fn run(&mut self, sql: &str, args: &[Value]) -> Result<SqlResponse, SqlError> {
         let result = self.connection.execute(sql, args).await;
         self.with_warnings(result).await
     }
 
-    async fn command(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn command(&mut self, sql: &str) -> Result<(), SqlError> {
         self.connection.query(sql).await?;
         Ok(())
     }
 
-    async fn begin(&mut self) -> Result<(), Trouble> {
+    async fn begin(&mut self) -> Result<(), SqlError> {
         self.changes_remain = false;
         self.command("BEGIN").await
     }
 
-    async fn commit(&mut self) -> Result<(), Trouble> {
+    async fn commit(&mut self) -> Result<(), SqlError> {
         let result = self.connection.query("COMMIT").await;
         self.with_warnings(result).await.map(drop)
     }
 
-    async fn rollback(&mut self) -> Result<bool, Trouble> {
+    async fn rollback(&mut self) -> Result<bool, SqlError> {
         self.command("ROLLBACK").await?;
         Ok(!self.connection.has_warnings() && !self.changes_remain)
     }
 
-    async fn primary(&mut self) -> Result<bool, Trouble> {
+    async fn primary(&mut self) -> Result<bool, SqlError> {
         let answer = self.run("SELECT @@global.read_only", &[]).await?;
         Ok(answer.rows.first().and_then(|row| row.first()).is_some_and(writable))
     }
 
-    async fn position(&mut self) -> Result<Option<String>, Trouble> {
+    async fn position(&mut self) -> Result<Option<String>, SqlError> {
         Ok(self.galera().await?.map(|(cluster, number)| format!("{cluster}:{number}")))
     }
 
-    async fn reached(&mut self, position: &str) -> Result<bool, Trouble> {
+    async fn reached(&mut self, position: &str) -> Result<bool, SqlError> {
         let Some((cluster, number)) = self.galera().await? else { return Ok(false) };
         let wanted = position.strip_prefix(&format!("{cluster}:")).and_then(|n| n.parse().ok());
         // Positions in another cluster's history cannot be compared: that cluster started later.
         Ok(wanted.is_none_or(|wanted: u64| number >= wanted))
     }
 
-    fn doubt(&self) -> Option<String> {
+    fn uncertainty(&self) -> Option<String> {
         self.connection
             .is_in_transaction()
             .then(|| "uncommitted: the server has left a transaction open".to_owned())
     }
 }
 
-impl Open {
+impl MySqlSession {
     /// The result of a request that may write. Its error is not definite if changes may remain.
-    async fn with_warnings(&mut self, result: Result<Answer, Error>) -> Result<Answer, Trouble> {
+    async fn with_warnings(
+        &mut self,
+        result: Result<SqlResponse, Error>,
+    ) -> Result<SqlResponse, SqlError> {
         match result {
             Err(Error::Refused(code, why)) if code != NOT_READY => {
                 // Without the list nothing is proven.
                 let listed = self.connection.query("SHOW WARNINGS").await.unwrap_or_default();
                 let remains = warnings::remains(code, &listed.rows);
                 self.changes_remain |= remains == Remains::Transaction;
-                let undone = DEFINITE.contains(&code) && remains == Remains::Nothing;
-                Err(Trouble::Refused { code: code.to_string(), why, undone })
+                let no_effect = DEFINITE.contains(&code) && remains == Remains::Nothing;
+                Err(SqlError::Refused { code: code.to_string(), why, no_effect })
             }
             result => Ok(result?),
         }
@@ -229,7 +239,7 @@ impl Open {
 
     /// The pairs that `SHOW` returns. A Galera node executes it even while it rejects everything
     /// else.
-    async fn show(&mut self, sql: &str) -> Result<Vec<(String, String)>, Trouble> {
+    async fn show(&mut self, sql: &str) -> Result<Vec<(String, String)>, SqlError> {
         let rows = self.connection.query(sql).await?.rows;
         let pair = |row: Vec<Value>| Some((plain(row.first()?), plain(row.get(1)?)));
         Ok(rows.into_iter().filter_map(pair).collect())
@@ -237,7 +247,7 @@ impl Open {
 
     /// The id of the Galera cluster's history, and the position up to which this node has applied
     /// it.
-    async fn galera(&mut self) -> Result<Option<(String, u64)>, Trouble> {
+    async fn galera(&mut self) -> Result<Option<(String, u64)>, SqlError> {
         let sql = "SHOW GLOBAL STATUS WHERE Variable_name IN (\
             'wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed')";
         let status: BTreeMap<_, _> = self.show(sql).await?.into_iter().collect();

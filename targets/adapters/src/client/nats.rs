@@ -19,7 +19,7 @@
 //! | no connection; no stream or consumer could be created yet | `fail`: nothing was sent |
 //! | 409 to a `dequeue`: no message is delivered | `fail` |
 //! | a `drain` that is interrupted | `fail`: the next one reports what it took, see `taken` |
-//! | any other error, no response within `patience`, a connection that breaks | `info` |
+//! | any other error, no response within `response-timeout`, a connection that breaks | `info` |
 //!
 //! The client implements the protocol itself, which consists of lines of text: with a library that
 //! reconnects and resends in the background, danso could not know what was sent.
@@ -40,86 +40,123 @@ use std::time::Duration;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 use self::nkey::Nkey;
-use self::queue::{CONSUMER, Queue, refusal, settle};
-use self::registers::Reads;
+use self::queue::{CONSUMER, Queue, jetstream_error, settle};
+use self::registers::ReadMode;
 use self::session::{Login, Session};
-use super::taken::{Taken, drained};
-use super::wire::{self, broken};
-use super::{ClientProtocol, Row};
-use crate::mistake::read;
-use crate::place::Place;
-use crate::process::duration;
+use super::drain::{DrainedMessages, drain_outcome};
+use super::socket::{self, broken};
+use super::{ClientKind, ClientProtocol};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::secret::Secret;
+use crate::setting::Timeout;
 use crate::tls::{Connector, Tls};
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "nats",
     about: "NATS JetStream: a stream and a durable consumer for each partition of a queue; registers in a key-value bucket",
     build: |table, settings| Ok(Arc::new(Nats::new(table, settings)?)),
+    schema: NatsConfig::json_schema,
 };
 
+/// The default of `response-timeout`.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The default of `ack-wait`.
+const ACK_WAIT: Duration = Duration::from_secs(2);
+
 /// `[client]` of kind `nats`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(transform = config::RESPONSE_TIMEOUT.alias())]
+struct NatsConfig {
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [4222]))]
     port: Option<u16>,
+    /// The number of replicas of streams and consumers. The default is the number of nodes, at most
+    /// 5.
+    #[schemars(extend("examples" = [3]))]
     replicas: Option<u16>,
+    /// Where streams keep their messages.
+    #[schemars(extend("default" = "file", "examples" = ["memory"]))]
     storage: Option<Storage>,
-    ack_wait: Option<String>,
-    patience: Option<String>,
+    /// The time after which a message that is not acknowledged is delivered again.
+    #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
+    ack_wait: Option<Timeout>,
+    /// How long a client waits for a response. An operation without one is `info`.
+    #[serde(alias = "patience")]
+    #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
+    response_timeout: Option<Timeout>,
+    /// `confirmed` waits until the server confirms each acknowledgement; `sent` does not.
     #[serde(default)]
-    acks: Acks,
-    /// Given for registers instead of queues.
-    reads: Option<Reads>,
+    #[schemars(extend("default" = "confirmed", "examples" = ["sent"]))]
+    acks: AckMode,
+    /// Selects registers in a key-value bucket instead of queues. With `direct` any replica answers
+    /// a read, with `leader` only the leader.
+    #[schemars(extend("examples" = ["leader"]))]
+    reads: Option<ReadMode>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
+    /// The user that logs in with `password`.
+    #[schemars(extend("examples" = ["danso"]))]
     user: Option<Secret>,
+    /// The password of the user. `{env:NAME}` reads it from the environment.
+    #[schemars(extend("examples" = ["{env:NATS_PASSWORD}"]))]
     password: Option<Secret>,
+    /// A token to log in with, instead of a user.
+    #[schemars(extend("examples" = ["{env:NATS_TOKEN}"]))]
     token: Option<Secret>,
+    /// The seed of a user's NKey to log in with; it begins with `SU`.
+    #[schemars(extend("examples" = ["{env:NATS_SEED}"]))]
     nkey: Option<Secret>,
 }
 
-impl Table {
+impl NatsConfig {
     /// The credentials for the server.
-    fn login(&self) -> Result<Login, Mistake> {
+    fn login(&self) -> Result<Login, ConfigError> {
         let ways = [self.user.is_some(), self.token.is_some(), self.nkey.is_some()];
         if ways.into_iter().filter(|given| *given).count() > 1 {
             let why = "give one of `user` with `password`, `token` and `nkey`";
-            return Err(Mistake::new(why));
+            return Err(ConfigError::new(why));
         }
         Ok(match (&self.user, &self.password, &self.token, &self.nkey) {
             (Some(user), Some(password), ..) => Login::User(user.clone(), password.clone()),
             (Some(_), None, ..) => {
-                return Err(Mistake::new("a user needs a password: add one").at("user"));
+                return Err(ConfigError::new("a user needs a password: add one").at("user"));
             }
             (None, Some(_), ..) => {
-                return Err(Mistake::new("whose password is this? Add `user`").at("password"));
+                return Err(ConfigError::new("whose password is this? Add `user`").at("password"));
             }
             (.., Some(token), _) => Login::Token(token.clone()),
-            (.., Some(seed)) => {
-                Login::Nkey(Nkey::new(seed.reveal()).map_err(|why| Mistake::new(why).at("nkey"))?)
-            }
-            _ => Login::Anyone,
+            (.., Some(seed)) => Login::Nkey(
+                Nkey::new(seed.reveal()).map_err(|why| ConfigError::new(why).at("nkey"))?,
+            ),
+            _ => Login::Anonymous,
         })
     }
 }
 
 /// Whether an acknowledgement waits for a response.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-enum Acks {
+#[schemars(inline)]
+enum AckMode {
     #[default]
     Confirmed,
     Sent,
 }
 
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
 enum Storage {
     File,
     Memory,
@@ -135,36 +172,33 @@ struct Shared {
     replicas: Option<u16>,
     storage: &'static str,
     ack_wait: u64,
-    acks: Acks,
-    reads: Option<Reads>,
-    patience: Duration,
+    acks: AckMode,
+    reads: Option<ReadMode>,
+    response_timeout: Duration,
     login: Login,
     tls: Option<Connector>,
-    taken: Taken,
+    taken: DrainedMessages,
     /// Numbers for inboxes.
     inboxes: AtomicU64,
     /// The streams that are known to exist.
-    made: Mutex<BTreeSet<String>>,
+    created: Mutex<BTreeSet<String>>,
 }
 
 impl Shared {
-    fn made(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.made.lock().unwrap_or_else(PoisonError::into_inner)
+    fn created(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.created.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Nats {
-    fn new(table: &Value, settings: &Settings) -> Result<Nats, Mistake> {
-        let table: Table = read(table)?;
-        let wait = duration(table.ack_wait.as_deref().unwrap_or("2s"));
-        let wait = wait.map_err(|why| Mistake::new(why).at("ack-wait"))?;
-        let patience = duration(table.patience.as_deref().unwrap_or("2s"));
-        let patience = patience.map_err(|why| Mistake::new(why).at("patience"))?;
+    fn new(table: &Value, settings: &Settings) -> Result<Nats, ConfigError> {
+        let table: NatsConfig = config::parse(table)?;
+        let wait = table.ack_wait.map_or(ACK_WAIT, |timeout| timeout.0);
         let shared = Shared {
-            patience,
+            response_timeout: table.response_timeout.map_or(RESPONSE_TIMEOUT, |timeout| timeout.0),
             login: table.login()?,
-            tls: table.tls.connector(&own(settings).0)?,
-            taken: Taken::default(),
+            tls: table.tls.connector(&split_settings(settings).0)?,
+            taken: DrainedMessages::default(),
             replicas: table.replicas,
             storage: match table.storage {
                 Some(Storage::Memory) => "memory",
@@ -174,7 +208,7 @@ impl Nats {
             reads: table.reads,
             ack_wait: u64::try_from(wait.as_nanos()).unwrap_or(u64::MAX),
             inboxes: AtomicU64::new(0),
-            made: Mutex::default(),
+            created: Mutex::default(),
         };
         Ok(Nats { port: table.port, shared: Arc::new(shared) })
     }
@@ -187,9 +221,9 @@ impl ClientProtocol for Nats {
         Some(ops.iter().map(|op| (*op).to_owned()).collect())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        let address = place.hosts.get(place.home).map(|host| host.address(self.port));
-        let nodes = u16::try_from(place.hosts.len()).unwrap_or(u16::MAX);
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
+        let nodes = u16::try_from(cluster.hosts.len()).unwrap_or(u16::MAX);
         Box::new(Connection {
             address: address.unwrap_or_default(),
             // More than five replicas are not possible.
@@ -218,12 +252,13 @@ impl Client for Connection {
                     let inbox = format!("_INBOX.danso-{}-{number}", std::process::id());
                     let shared = self.shared.clone();
                     let host = self.address.rsplit_once(':').map_or("", |(host, _)| host);
-                    let greet = |wire| async move {
+                    let handshake = |socket| async move {
                         let tls = shared.tls.as_ref().map(|tls| (tls, host));
-                        Session::open(wire, tls, &shared.login, inbox, shared.patience).await
+                        Session::open(socket, tls, &shared.login, inbox, shared.response_timeout)
+                            .await
                     };
                     // The server begins in plain text, with or without TLS.
-                    match wire::connect(&self.address, None, greet).await {
+                    match socket::connect(&self.address, None, handshake).await {
                         Ok(session) => session,
                         Err(outcome) => return outcome,
                     }
@@ -244,7 +279,7 @@ impl Client for Connection {
             };
             let done = self.perform(&mut session, &queue, call).await;
             if !matches!(done, Ok(Outcome::Ok(_))) {
-                self.shared.made().remove(&queue.stream);
+                self.shared.created().remove(&queue.stream);
             }
             let outcome = match done {
                 Ok(outcome) => {
@@ -253,7 +288,7 @@ impl Client for Connection {
                 }
                 Err(error) => broken(&error),
             };
-            if call.f == "drain" { drained(outcome) } else { outcome }
+            if call.f == "drain" { drain_outcome(outcome) } else { outcome }
         })
     }
 }
@@ -265,7 +300,7 @@ impl Connection {
         queue: &Queue,
         call: &Call,
     ) -> io::Result<Outcome> {
-        if let Err(outcome) = self.make(session, queue).await? {
+        if let Err(outcome) = self.ensure_created(session, queue).await? {
             return Ok(outcome);
         }
         match &*call.f {
@@ -281,8 +316,12 @@ impl Connection {
 
     /// Creates the stream and its consumer if they do not exist yet. `fail` if that is not
     /// possible.
-    async fn make(&self, session: &mut Session, queue: &Queue) -> io::Result<Result<(), Outcome>> {
-        if self.shared.made().contains(&queue.stream) {
+    async fn ensure_created(
+        &self,
+        session: &mut Session,
+        queue: &Queue,
+    ) -> io::Result<Result<(), Outcome>> {
+        if self.shared.created().contains(&queue.stream) {
             return Ok(Ok(()));
         }
         let stream = Value::from_entries([
@@ -307,18 +346,19 @@ impl Connection {
         ];
         for (what, config) in steps {
             let subject = format!("$JS.API.{what}");
-            let answer = session.ask(&subject, &json::to_string(&config)).await;
+            let response = session.request(&subject, &json::to_string(&config)).await;
             // Nothing of the operation was sent.
-            let unmade = |why: String| Ok(Err(Outcome::Fail(format!("no-queue: {why}").into())));
-            let answer = match answer {
-                Ok(answer) => answer,
-                Err(_) => return unmade("no answer".to_owned()),
+            let not_created =
+                |why: String| Ok(Err(Outcome::Fail(format!("no-queue: {why}").into())));
+            let response = match response {
+                Ok(response) => response,
+                Err(_) => return not_created("no answer".to_owned()),
             };
-            if let Some(error) = refusal(&answer)? {
-                return unmade(error.to_string());
+            if let Some(error) = jetstream_error(&response)? {
+                return not_created(error.to_string());
             }
         }
-        self.shared.made().insert(queue.stream.clone());
+        self.shared.created().insert(queue.stream.clone());
         Ok(Ok(()))
     }
 }

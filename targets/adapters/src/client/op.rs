@@ -2,8 +2,8 @@
 
 use danso_vocab::{Call, Process, Value};
 
-use crate::mistake::near;
-use crate::reading::Reading;
+use crate::config::similar;
+use crate::pipeline::Pipeline;
 use crate::secret;
 use crate::template::Template;
 
@@ -38,8 +38,8 @@ pub(crate) fn template(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Templa
 ///
 /// # Errors
 /// If they are invalid, or use an unknown name.
-pub(crate) fn reading(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Reading, String> {
-    Reading::parse(text, &|text| template(text, more))
+pub(crate) fn pipeline(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Pipeline, String> {
+    Pipeline::parse(text, &|text| template(text, more))
 }
 
 /// Fails if there is no such name.
@@ -51,7 +51,7 @@ fn check(name: &str, more: &dyn Fn(&str) -> bool) -> Result<(), String> {
         return Ok(());
     }
     let names: Vec<_> = NAMES.iter().map(|(name, _)| *name).collect();
-    if let Some(near) = near(name, &names) {
+    if let Some(near) = similar(name, &names) {
         return Err(format!("there is no `{{{name}}}`; did you mean `{{{near}}}`?"));
     }
     let known: Vec<String> =

@@ -21,7 +21,7 @@
 //! is `info`, too. Functions that warn for other reasons make their calls `info`.
 //!
 //! None of these errors is definite if the statement may commit on its own before it fails: a
-//! procedure, a `DO` block, `VACUUM` and everything else that is not in [`UNDONE`]. In a
+//! procedure, a `DO` block, `VACUUM` and everything else that is not in [`ATOMIC_STATEMENTS`]. In a
 //! transaction PostgreSQL does not allow them to commit.
 //!
 //! A role, a database or a server may suppress warnings to clients: sessions enable them. Behind a
@@ -34,6 +34,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use danso_engine::task;
 use danso_vocab::Value;
 use futures_util::{StreamExt, pin_mut};
+use schemars::JsonSchema;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
@@ -44,8 +45,8 @@ use tokio_postgres::{AsyncMessage, Config, Connection, NoTls, Statement};
 use self::cell::{Cell, Parameter};
 use self::metered::Metered;
 use self::pool::Pool;
-use super::Row;
-use super::sql::{self, Answer, Database, Login, Session, Trouble, keyword};
+use super::ClientKind;
+use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
 use crate::template::plain;
 use crate::tls::{Connector, Stream};
 
@@ -54,14 +55,15 @@ mod metered;
 mod pool;
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "postgres",
     about: "PostgreSQL: statements and transactions in SQL",
-    build: sql::dialect::<Postgres>,
+    build: sql::protocol::<Postgres>,
+    schema: sql::SqlConfig::json_schema,
 };
 
 /// Statements that have no effect when they fail, by their first keyword.
-const UNDONE: &[&str] = &[
+const ATOMIC_STATEMENTS: &[&str] = &[
     "SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "UPSERT", "WITH", "VALUES", "TABLE", "SHOW",
     "TRUNCATE",
 ];
@@ -76,11 +78,11 @@ const SETTINGS: &str = "SELECT name, setting FROM pg_settings WHERE name IN (\
 struct Postgres {
     config: Config,
     tls: Option<Connector>,
-    most: u64,
+    max_response: u64,
 }
 
 impl Database for Postgres {
-    type Session = Open;
+    type Session = PostgresSession;
 
     fn new(login: Login) -> Postgres {
         let mut config = Config::new();
@@ -89,38 +91,46 @@ impl Database for Postgres {
         if let Some(password) = &login.password {
             config.password(password.reveal());
         }
-        Postgres { config, tls: login.tls, most: login.most }
+        Postgres { config, tls: login.tls, max_response: login.max_response }
     }
 
     fn parameter(number: usize) -> String {
         format!("${number}")
     }
 
-    fn undoes(sql: &str, listed: bool) -> bool {
-        listed || UNDONE.contains(&keyword::first(sql).as_str())
+    fn is_atomic(sql: &str, listed: bool) -> bool {
+        listed || ATOMIC_STATEMENTS.contains(&keyword::first(sql).as_str())
     }
 
-    async fn open(&self, address: &str) -> Result<Open, Trouble> {
+    async fn open(&self, address: &str) -> Result<PostgresSession, SqlError> {
         let stream = TcpStream::connect(address).await;
-        let stream = stream.map_err(|_| Trouble::Broken("refused".to_owned()))?;
+        let stream = stream.map_err(|_| SqlError::Broken("refused".to_owned()))?;
         // Without it responses only arrive a little later.
         let _ = stream.set_nodelay(true);
         let stream = match &self.tls {
             Some(tls) => secure(stream, tls, address).await?,
             None => Stream::Plain(stream),
         };
-        let seen = Arc::new(Seen::default());
-        seen.left.store(self.most, Ordering::Relaxed);
-        let stream = Metered::new(stream, seen.clone());
+        let state = Arc::new(ConnectionState::default());
+        state.left.store(self.max_response, Ordering::Relaxed);
+        let stream = Metered::new(stream, state.clone());
         let connected = self.config.connect_raw(stream, NoTls).await;
-        let (client, connection) = connected.map_err(|error| seen.trouble(&error))?;
-        let driver = task::spawn(drive(connection, seen.clone())).abort_handle();
-        let (most, prepared) = (self.most, Vec::new());
-        let mut open = Open { client, driver, seen, most, prepared, level: None, pool: None };
+        let (client, connection) = connected.map_err(|error| state.sql_error(&error))?;
+        let driver = task::spawn(drive(connection, state.clone())).abort_handle();
+        let (max_response, prepared) = (self.max_response, Vec::new());
+        let mut open = PostgresSession {
+            client,
+            driver,
+            state,
+            max_response,
+            prepared,
+            level: None,
+            pool: None,
+        };
         open.mark();
-        open.pool = match Pool::detect(&open.client).await.map_err(|e| open.seen.trouble(&e)) {
+        open.pool = match Pool::detect(&open.client).await.map_err(|e| open.state.sql_error(&e)) {
             // A database with PostgreSQL's protocol that does not know these functions or settings.
-            Err(Trouble::Refused { code, .. }) if is_unknown(&code) => None,
+            Err(SqlError::Refused { code, .. }) if is_unknown(&code) => None,
             pool => pool?,
         };
         Ok(open)
@@ -131,11 +141,11 @@ impl Database for Postgres {
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
 /// Requests TLS from the server, and fails if it does not support it.
-async fn secure(mut stream: TcpStream, tls: &Connector, address: &str) -> Result<Stream, Trouble> {
-    let broken = |error: std::io::Error| Trouble::Broken(error.to_string());
+async fn secure(mut stream: TcpStream, tls: &Connector, address: &str) -> Result<Stream, SqlError> {
+    let broken = |error: std::io::Error| SqlError::Broken(error.to_string());
     stream.write_all(&SSL_REQUEST).await.map_err(broken)?;
     if stream.read_u8().await.map_err(broken)? != b'S' {
-        return Err(Trouble::Broken("the server does not offer TLS".to_owned()));
+        return Err(SqlError::Broken("the server does not offer TLS".to_owned()));
     }
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     tls.secure(stream, host).await.map_err(broken)
@@ -143,7 +153,7 @@ async fn secure(mut stream: TcpStream, tls: &Connector, address: &str) -> Result
 
 /// What the connection records besides responses.
 #[derive(Debug, Default)]
-struct Seen {
+struct ConnectionState {
     /// The number of bytes that may still be read of this response.
     left: AtomicU64,
     /// Whether the response exceeded the limit.
@@ -152,21 +162,21 @@ struct Seen {
     warned: AtomicBool,
 }
 
-impl Seen {
-    fn trouble(&self, error: &tokio_postgres::Error) -> Trouble {
-        let Some(said) = error.as_db_error() else {
+impl ConnectionState {
+    fn sql_error(&self, error: &tokio_postgres::Error) -> SqlError {
+        let Some(output) = error.as_db_error() else {
             let over = self.over.load(Ordering::Acquire);
             let word = if over { "response-too-long" } else { "connection-lost" };
-            return Trouble::Broken(word.to_owned());
+            return SqlError::Broken(word.to_owned());
         };
-        let (code, why) = (said.code().code().to_owned(), said.message().to_owned());
-        match said.parsed_severity() {
+        let (code, why) = (output.code().code().to_owned(), output.message().to_owned());
+        match output.parsed_severity() {
             Some(Severity::Error) => {
-                let undone = definite(&code);
-                Trouble::Refused { code, why, undone }
+                let no_effect = definite(&code);
+                SqlError::Refused { code, why, no_effect }
             }
             // FATAL ends the session, PANIC the server.
-            _ => Trouble::Broken(Trouble::Refused { code, why, undone: false }.word()),
+            _ => SqlError::Broken(SqlError::Refused { code, why, no_effect: false }.reason()),
         }
     }
 }
@@ -185,7 +195,7 @@ fn is_unknown(code: &str) -> bool {
 /// Transfers messages until the session is dropped.
 async fn drive(
     mut connection: Connection<Metered<Stream>, tokio_postgres::tls::NoTlsStream>,
-    seen: Arc<Seen>,
+    state: Arc<ConnectionState>,
 ) {
     let mut next = std::pin::pin!(futures_util::stream::poll_fn(move |context| {
         connection.poll_message(context)
@@ -193,21 +203,21 @@ async fn drive(
     while let Some(Ok(message)) = next.next().await {
         // A notice arrives before the end of its response, so it is recorded before the response is
         // complete.
-        if let AsyncMessage::Notice(said) = message {
+        if let AsyncMessage::Notice(output) = message {
             let mild = [Severity::Notice, Severity::Info, Severity::Log, Severity::Debug];
-            if !said.parsed_severity().is_some_and(|severity| mild.contains(&severity)) {
-                seen.warned.store(true, Ordering::Release);
+            if !output.parsed_severity().is_some_and(|severity| mild.contains(&severity)) {
+                state.warned.store(true, Ordering::Release);
             }
         }
     }
 }
 
 /// An open session.
-struct Open {
+struct PostgresSession {
     client: tokio_postgres::Client,
     driver: AbortHandle,
-    seen: Arc<Seen>,
-    most: u64,
+    state: Arc<ConnectionState>,
+    max_response: u64,
     /// Statements that the server has prepared, by their text.
     prepared: Vec<(String, Statement)>,
     /// The isolation level, once it is known.
@@ -215,23 +225,23 @@ struct Open {
     pool: Option<Pool>,
 }
 
-impl Drop for Open {
+impl Drop for PostgresSession {
     fn drop(&mut self) {
         // The connection closes at once, even if a response is outstanding.
         self.driver.abort();
     }
 }
 
-impl Open {
+impl PostgresSession {
     /// The error of a statement, with the fix if the cause is a transaction that danso has added.
-    fn trouble(&self, error: &tokio_postgres::Error) -> Trouble {
-        match self.seen.trouble(error) {
-            Trouble::Refused { code, why, undone }
+    fn sql_error(&self, error: &tokio_postgres::Error) -> SqlError {
+        match self.state.sql_error(error) {
+            SqlError::Refused { code, why, no_effect }
                 if matches!(&*code, "2D000" | "25001") && self.needs_transaction(true) =>
             {
                 let fix = "behind a pool, set default_transaction_isolation and \
                     client_min_messages for the role";
-                Trouble::Refused { code, why: format!("{why}; {fix}"), undone }
+                SqlError::Refused { code, why: format!("{why}; {fix}"), no_effect }
             }
             trouble => trouble,
         }
@@ -239,15 +249,15 @@ impl Open {
 
     /// Resets the limit and the warning before a request is sent.
     fn mark(&self) {
-        self.seen.left.store(self.most, Ordering::Release);
-        self.seen.warned.store(false, Ordering::Release);
+        self.state.left.store(self.max_response, Ordering::Release);
+        self.state.warned.store(false, Ordering::Release);
     }
 }
 
-impl Session for Open {
+impl Session for PostgresSession {
     const ATOMIC: bool = true;
 
-    async fn normalize(&mut self, level: Option<&str>) -> Result<(), Trouble> {
+    async fn normalize(&mut self, level: Option<&str>) -> Result<(), SqlError> {
         self.level = level.map(str::to_owned);
         if self.pool.is_some() {
             return Ok(());
@@ -255,7 +265,7 @@ impl Session for Open {
         let isolate = level.map(isolate).unwrap_or_default();
         match self.command(&format!("SET client_min_messages = warning; {isolate}")).await {
             // A database with PostgreSQL's protocol that does not know this setting.
-            Err(Trouble::Refused { code, .. }) if code == "42704" => match level {
+            Err(SqlError::Refused { code, .. }) if code == "42704" => match level {
                 Some(level) => self.isolate(level).await,
                 None => Ok(()),
             },
@@ -263,7 +273,7 @@ impl Session for Open {
         }
     }
 
-    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+    async fn isolate(&mut self, level: &str) -> Result<(), SqlError> {
         self.level = Some(level.to_owned());
         if self.pool.is_some() { Ok(()) } else { self.command(&isolate(level)).await }
     }
@@ -274,29 +284,29 @@ impl Session for Open {
             .is_some_and(|pool| pool.needs_transaction(self.level.as_deref(), partial))
     }
 
-    async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
+    async fn settings(&mut self) -> Result<Vec<(String, String)>, SqlError> {
         let rows = self.run(SETTINGS, &[]).await?.rows;
         let pair = |row: Vec<Value>| Some((plain(row.first()?), plain(row.get(1)?)));
         Ok(rows.into_iter().filter_map(pair).collect())
     }
 
-    async fn prepare(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn prepare(&mut self, sql: &str) -> Result<(), SqlError> {
         if self.pool.is_some() || self.prepared.iter().any(|(text, _)| text == sql) {
             return Ok(());
         }
         self.mark();
-        let statement = self.client.prepare(sql).await.map_err(|e| self.seen.trouble(&e))?;
+        let statement = self.client.prepare(sql).await.map_err(|e| self.state.sql_error(&e))?;
         if let Some(column) = statement.columns().iter().find(|c| !cell::read(c.type_())) {
-            return Err(unread(column.name(), column.type_()));
+            return Err(unsupported_column(column.name(), column.type_()));
         }
         self.prepared.push((sql.to_owned(), statement));
         Ok(())
     }
 
-    async fn run(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Trouble> {
+    async fn run(&mut self, sql: &str, args: &[Value]) -> Result<SqlResponse, SqlError> {
         self.prepare(sql).await?;
         self.mark();
-        let trouble = |error| self.trouble(&error);
+        let trouble = |error| self.sql_error(&error);
         let args = args.iter().map(Parameter);
         let rows = match self.prepared.iter().find(|(text, _)| text == sql) {
             Some((_, statement)) => self.client.query_raw(statement, args).await,
@@ -308,13 +318,15 @@ impl Session for Open {
         };
         let rows = rows.map_err(trouble)?;
         pin_mut!(rows);
-        let mut answer = Answer::default();
+        let mut answer = SqlResponse::default();
         // Reads to the end: a statement that commits on its own has done so only then.
         while let Some(row) = rows.next().await {
             let row = row.map_err(trouble)?;
             // Only an unnamed statement gets this far with such a column, and it has run.
             if let Some(column) = row.columns().iter().find(|c| !cell::read(c.type_())) {
-                return Err(Trouble::Broken(unread(column.name(), column.type_()).word()));
+                return Err(SqlError::Broken(
+                    unsupported_column(column.name(), column.type_()).reason(),
+                ));
             }
             let cells = (0..row.len()).map(|i| row.try_get::<_, Cell>(i).map(|cell| cell.0));
             answer.rows.push(cells.collect::<Result<_, _>>().map_err(trouble)?);
@@ -323,48 +335,48 @@ impl Session for Open {
         Ok(answer)
     }
 
-    async fn command(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn command(&mut self, sql: &str) -> Result<(), SqlError> {
         self.mark();
-        self.client.batch_execute(sql).await.map_err(|e| self.seen.trouble(&e))
+        self.client.batch_execute(sql).await.map_err(|e| self.state.sql_error(&e))
     }
 
-    async fn begin(&mut self) -> Result<(), Trouble> {
+    async fn begin(&mut self) -> Result<(), SqlError> {
         let level = self.level.as_ref().map(|level| format!(" ISOLATION LEVEL {level}"));
         let warn =
             if self.pool.is_some() { "; SET LOCAL client_min_messages = warning" } else { "" };
         let begun = self.command(&format!("BEGIN{}{warn}", level.unwrap_or_default())).await;
         // A standby that rejects the level leaves a failed transaction open.
-        if let Err(Trouble::Refused { .. }) = begun {
-            self.command("ROLLBACK").await.map_err(|trouble| Trouble::Broken(trouble.word()))?;
+        if let Err(SqlError::Refused { .. }) = begun {
+            self.command("ROLLBACK").await.map_err(|trouble| SqlError::Broken(trouble.reason()))?;
         }
         begun
     }
 
-    async fn rollback(&mut self) -> Result<bool, Trouble> {
+    async fn rollback(&mut self) -> Result<bool, SqlError> {
         self.command("ROLLBACK").await.map(|()| true)
     }
 
-    async fn primary(&mut self) -> Result<bool, Trouble> {
+    async fn primary(&mut self) -> Result<bool, SqlError> {
         let answer = self.run("SELECT pg_is_in_recovery()", &[]).await?;
         Ok(answer.rows == [[Value::Bool(false)]])
     }
 
-    async fn position(&mut self) -> Result<Option<String>, Trouble> {
+    async fn position(&mut self) -> Result<Option<String>, SqlError> {
         match self.run("SELECT pg_current_wal_lsn()::text", &[]).await {
             Ok(answer) => Ok(answer.rows.first().and_then(|row| row.first()).map(plain)),
             // Other databases with this protocol have no such log.
-            Err(Trouble::Refused { .. }) => Ok(None),
+            Err(SqlError::Refused { .. }) => Ok(None),
             Err(broken) => Err(broken),
         }
     }
 
-    async fn reached(&mut self, position: &str) -> Result<bool, Trouble> {
+    async fn reached(&mut self, position: &str) -> Result<bool, SqlError> {
         let sql = "SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= $1::text::pg_lsn";
         Ok(self.run(sql, &[position.into()]).await?.rows == [[Value::Bool(true)]])
     }
 
-    fn doubt(&self) -> Option<String> {
-        let warned = self.seen.warned.load(Ordering::Acquire);
+    fn uncertainty(&self) -> Option<String> {
+        let warned = self.state.warned.load(Ordering::Acquire);
         warned.then(|| "warned: the server has doubts about the commit".to_owned())
     }
 }
@@ -375,14 +387,14 @@ fn isolate(level: &str) -> String {
 }
 
 /// The error for a column whose type has no counterpart in [`Value`].
-fn unread(column: &str, kind: &Type) -> Trouble {
+fn unsupported_column(column: &str, kind: &Type) -> SqlError {
     let why = format!("column {column} is {kind}: cast it to bigint, text or boolean");
-    Trouble::Refused { code: "unread".to_owned(), why, undone: true }
+    SqlError::Refused { code: "unread".to_owned(), why, no_effect: true }
 }
 
-impl fmt::Debug for Open {
+impl fmt::Debug for PostgresSession {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Open").field("seen", &self.seen).finish_non_exhaustive()
+        out.debug_struct("Open").field("seen", &self.state).finish_non_exhaustive()
     }
 }
 

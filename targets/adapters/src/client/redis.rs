@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | a reply | `ok` with the result of the steps under `ok` for it; `fail` if `expect` fails; `info` if it is invalid |
 //! | an error that begins with a word listed under `fail` | `fail`: the user asserts that nothing happened |
-//! | an error that means that the command did not start, and it is not a script | `fail`; the words are `REFUSED` in `command` |
+//! | an error that means that the command did not start, and it is not a script | `fail`; the words are `DEFINITE_ERRORS` in `command` |
 //! | nil to `EXEC`: a watched key has changed | `fail`: the transaction had no effect |
 //! | any other error | `info` |
 //! | no connection was established, or the reply to a command of `connect` was not OK | `fail`: nothing was sent |
@@ -32,87 +32,113 @@ use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::command::{Command, CommandTable, Words, login};
-use self::link::{Greeting, Link};
-use self::resp::{Reply, pack};
-use self::sentinel::{Monitor, Sentinels, SentinelsTable};
-use self::txn::Txn;
+use self::command::{Command, CommandLine, RedisStepConfig, login};
+use self::link::{Handshake, Link};
+use self::resp::{Reply, encode};
+use self::sentinel::{Monitor, Sentinels, SentinelsConfig};
+use self::txn::RedisTxn;
 use super::steps::{self, Saved};
 use super::txn::{TXN, split};
-use super::{ClientProtocol, Row};
-use crate::mistake::read;
-use crate::place::Place;
+use super::{ClientKind, ClientProtocol};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::secret::Secret;
 use crate::tls::Tls;
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "redis",
     about: "Redis and Valkey (RESP): commands for each operation; Sentinel",
     build: |table, settings| Ok(Arc::new(Redis::new(table, settings)?)),
+    schema: RedisConfig::json_schema,
 };
 
 /// The default maximum number of bytes of a reply.
-const REPLY: u64 = 16 << 20;
+const DEFAULT_MAX_RESPONSE: u64 = 16 << 20;
 
 /// `[client]` of kind `redis`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct RedisConfig {
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [6379]))]
     port: Option<u16>,
+    /// The maximum size of a reply in bytes. An operation with a longer one is `info`.
+    #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
     max_response: Option<u64>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
+    /// The user that logs in with `password`.
+    #[schemars(extend("examples" = ["danso"]))]
     user: Option<Secret>,
+    /// The password for `AUTH`. `{env:NAME}` reads it from the environment.
+    #[schemars(extend("examples" = ["{env:REDIS_PASSWORD}"]))]
     password: Option<Secret>,
-    /// Commands that are sent first on every connection, such as SELECT.
+    /// Commands that are sent first on every connection. Each must reply `OK`.
     #[serde(default)]
-    connect: Vec<Words>,
-    /// Errors of any command that mean that nothing happened.
+    #[schemars(extend("examples" = [["SELECT 1"]]))]
+    connect: Vec<CommandLine>,
+    /// The prefixes of errors, of any command, that guarantee that nothing happened. Errors such as
+    /// `READONLY` and `LOADING` count as that already, except in scripts.
     #[serde(default)]
+    #[schemars(extend("examples" = [["BUSY"]]))]
     fail: Vec<String>,
-    sentinels: Option<SentinelsTable>,
-    /// Read by [`steps::ops`].
-    #[allow(dead_code, reason = "read by another name")]
+    /// Makes clients ask Redis Sentinel for the primary, instead of using their own node.
+    #[schemars(extend("examples" = [{ "port": 26379, "master": "mymaster" }]))]
+    sentinels: Option<SentinelsConfig>,
+    /// The command for each operation of the workload, by its name.
+    #[allow(dead_code, reason = "`steps::ops` reads it")]
+    #[schemars(schema_with = "operations_schema")]
+    #[schemars(extend("examples" = [{ "read": { "send": "GET {key}", "ok": "int" } }]))]
     ops: BTreeMap<String, serde::de::IgnoredAny>,
+}
+
+fn operations_schema(generator: &mut SchemaGenerator) -> Schema {
+    let forms = steps::schemas::<RedisStepConfig>(generator);
+    let example = serde_json::json!({ "read": { "send": "GET {key}", "ok": "int" } });
+    super::txn::operations_schema::<txn::RedisTxnConfig>(forms, example, generator)
 }
 
 struct Redis {
     ops: Arc<BTreeMap<String, Vec<Command>>>,
-    txn: Option<Arc<Txn>>,
-    greeting: Arc<Greeting>,
+    txn: Option<Arc<RedisTxn>>,
+    handshake: Arc<Handshake>,
     port: Option<u16>,
-    most: u64,
+    max_response: u64,
     monitor: Option<Arc<Monitor>>,
 }
 
 impl Redis {
-    fn new(client: &Value, settings: &Settings) -> Result<Redis, Mistake> {
+    fn new(client: &Value, settings: &Settings) -> Result<Redis, ConfigError> {
         let (client, txn) = split(client);
-        let table: Table = read(&client)?;
-        let (dir, _) = own(settings);
-        let txn = txn.map(|txn| Txn::new(&txn, &table.fail)).transpose();
-        let txn = txn.map_err(|mistake| mistake.at(TXN).at("ops"))?;
-        let ops = steps::ops(&client, |step: &CommandTable, saved| {
+        let table: RedisConfig = config::parse(&client)?;
+        let (dir, _) = split_settings(settings);
+        let txn = txn.map(|txn| RedisTxn::new(&txn, &table.fail)).transpose();
+        let txn = txn.map_err(|error| error.at(TXN).at("ops"))?;
+        let ops = steps::ops(&client, |step: &RedisStepConfig, saved| {
             Command::new(step, &table.fail, saved)
         })?;
-        let first = table.connect.iter().map(Words::packed).collect::<Result<Vec<_>, _>>();
-        let first = first.map_err(|why| Mistake::new(why).at("connect"))?;
+        let first = table.connect.iter().map(CommandLine::encoded).collect::<Result<Vec<_>, _>>();
+        let first = first.map_err(|why| ConfigError::new(why).at("connect"))?;
         let login = login(table.user.as_ref(), table.password.as_ref())?;
         let commands = login.into_iter().chain(first).collect();
-        let greeting = Greeting { tls: table.tls.connector(&dir)?, commands };
+        let handshake = Handshake { tls: table.tls.connector(&dir)?, commands };
         let monitor = table.sentinels.map(|table| {
-            Monitor::new(&table, greeting.tls.as_ref(), &dir).map_err(|m| m.at("sentinels"))
+            Monitor::new(&table, handshake.tls.as_ref(), &dir).map_err(|m| m.at("sentinels"))
         });
         Ok(Redis {
             ops: Arc::new(ops),
             txn: txn.map(Arc::new),
-            greeting: Arc::new(greeting),
+            handshake: Arc::new(handshake),
             port: table.port,
-            most: table.max_response.unwrap_or(REPLY),
+            max_response: table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE),
             monitor: monitor.transpose()?.map(Arc::new),
         })
     }
@@ -124,17 +150,17 @@ impl ClientProtocol for Redis {
         Some(self.ops.keys().cloned().chain(txn).collect())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
         let monitor = self.monitor.clone();
-        let home = place.hosts.get(place.home).map(|host| host.address(self.port));
+        let home = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         Box::new(Connection {
             ops: self.ops.clone(),
             txn: self.txn.clone(),
-            greeting: self.greeting.clone(),
-            most: self.most,
+            handshake: self.handshake.clone(),
+            max_response: self.max_response,
             server: home.unwrap_or_default(),
-            sentinels: monitor.map(|monitor| Sentinels::new(monitor, &place)),
-            place,
+            sentinels: monitor.map(|monitor| Sentinels::new(monitor, &cluster)),
+            cluster,
             saved: Saved::default(),
             link: None,
             own: None,
@@ -144,13 +170,13 @@ impl ClientProtocol for Redis {
 
 struct Connection {
     ops: Arc<BTreeMap<String, Vec<Command>>>,
-    txn: Option<Arc<Txn>>,
-    greeting: Arc<Greeting>,
-    most: u64,
+    txn: Option<Arc<RedisTxn>>,
+    handshake: Arc<Handshake>,
+    max_response: u64,
     /// The server to connect to, unless sentinels name another.
     server: String,
     sentinels: Option<Sentinels>,
-    place: Place,
+    cluster: ClusterView,
     saved: Saved,
     /// Present only while no reply is outstanding: each call takes it out.
     link: Option<Link>,
@@ -178,18 +204,18 @@ impl Connection {
         let mut link = link.map_err(|why| Outcome::Fail(why.into()))?;
         let (mut begun, mut result) = (false, Value::Nil);
         for command in commands {
-            let end = |outcome: Outcome| steps::whole(outcome, begun, command.effect);
-            let value = |name: &str| self.saved.value(name, call, self.place.process);
+            let end = |outcome: Outcome| steps::operation_outcome(outcome, begun, command.effect);
+            let value = |name: &str| self.saved.value(name, call, self.cluster.process);
             let words = command.words(&value).map_err(|why| end(Outcome::Fail(why.into())))?;
-            let reply = link.ask(&words, self.most).await;
+            let reply = link.request(&words, self.max_response).await;
             let reply = reply.map_err(|why| end(Outcome::Info(why.into())))?;
             let begins = command.begins(&reply);
-            match command.read(reply, &mut self.saved, call, self.place.process) {
+            match command.read(reply, &mut self.saved, call, self.cluster.process) {
                 Ok(value) => result = value,
                 Err(outcome) => {
                     // A server that is not a primary may know a new one. And between MULTI and EXEC
                     // no other query is possible on this connection.
-                    self.sentinels.iter_mut().for_each(Sentinels::doubt);
+                    self.sentinels.iter_mut().for_each(Sentinels::invalidate);
                     *self.slot(at_home) = (commands.len() == 1).then_some(link);
                     return Err(end(outcome));
                 }
@@ -207,25 +233,25 @@ impl Connection {
     /// A connection to the server of the process' own node, with no reply outstanding.
     async fn own_link(&mut self) -> Result<Link, String> {
         if let Some(mut link) = self.own.take()
-            && link.stands()
+            && link.is_usable()
         {
             return Ok(link);
         }
-        Link::new(&self.server, &self.greeting, self.most).await
+        Link::new(&self.server, &self.handshake, self.max_response).await
     }
 
-    async fn transaction(&mut self, txn: &Txn, call: &Call) -> Outcome {
+    async fn transaction(&mut self, txn: &RedisTxn, call: &Call) -> Outcome {
         let mut link = match self.link().await {
             Ok(link) => link,
             Err(why) => return Outcome::Fail(why.into()),
         };
-        match txn.run(call, self.place.process, &mut link, self.most).await {
+        match txn.run(call, self.cluster.process, &mut link, self.max_response).await {
             Ok(value) => {
                 self.link = Some(link);
                 Outcome::Ok(value)
             }
             Err(outcome) => {
-                self.sentinels.iter_mut().for_each(Sentinels::doubt);
+                self.sentinels.iter_mut().for_each(Sentinels::invalidate);
                 outcome
             }
         }
@@ -234,31 +260,31 @@ impl Connection {
     /// A connection to the current server, with no reply outstanding.
     async fn link(&mut self) -> Result<Link, String> {
         let mut link = self.link.take();
-        if !link.as_mut().is_some_and(Link::stands) {
+        if !link.as_mut().is_some_and(Link::is_usable) {
             link = None;
         }
         let Some(sentinels) = &mut self.sentinels else {
             return match link {
                 Some(link) => Ok(link),
-                None => Link::new(&self.server, &self.greeting, self.most).await,
+                None => Link::new(&self.server, &self.handshake, self.max_response).await,
             };
         };
         if link.is_none() {
             // A demoted primary closes the connections of its clients so that they query the
             // sentinels.
-            sentinels.doubt();
+            sentinels.invalidate();
         }
-        let primary = sentinels.primary(self.most).await?;
+        let primary = sentinels.primary(self.max_response).await?;
         if let Some(link) = link.filter(|link| link.server() == primary) {
             return Ok(link);
         }
-        let mut link = Link::new(primary, &self.greeting, self.most).await?;
+        let mut link = Link::new(primary, &self.handshake, self.max_response).await?;
         // It may have been demoted since, and the sentinel may not know that yet.
-        let role = link.ask(&pack(&["ROLE"]), self.most).await?;
+        let role = link.request(&encode(&["ROLE"]), self.max_response).await?;
         if let Reply::List(words) = &role
             && !matches!(words.first(), Some(Reply::Bytes(role)) if role == b"master")
         {
-            sentinels.doubt();
+            sentinels.invalidate();
             return Err("not-primary".to_owned());
         }
         Ok(link)

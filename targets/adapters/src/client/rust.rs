@@ -6,30 +6,31 @@ use std::sync::Arc;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome};
 
-use super::{ClientProtocol, RUST, Row};
-use crate::place::Place;
+use super::{ClientKind, ClientProtocol, RUST};
+use crate::cluster_view::ClusterView;
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: RUST,
     about: "a client in Rust that a program passes to danso::Test::client",
-    build: |_, _| Ok(Arc::new(Elsewhere)),
+    build: |_, _| Ok(Arc::new(Unavailable)),
+    schema: |_| schemars::json_schema!({ "type": "object" }),
 };
 
 /// A dialect that only the test's own program implements.
-struct Elsewhere;
+struct Unavailable;
 
-impl ClientProtocol for Elsewhere {
+impl ClientProtocol for Unavailable {
     fn speaks(&self) -> Option<Vec<String>> {
         None
     }
 
-    fn client(&self, _: Place) -> Box<dyn Client> {
-        Box::new(Elsewhere)
+    fn client(&self, _: ClusterView) -> Box<dyn Client> {
+        Box::new(Unavailable)
     }
 }
 
-impl Client for Elsewhere {
+impl Client for Unavailable {
     fn invoke<'a>(&'a mut self, _: &'a Call) -> Fut<'a, Outcome> {
         let why = "the client of this test is written in Rust: run the program that has it";
         Box::pin(async move { Outcome::Fail(why.into()) })

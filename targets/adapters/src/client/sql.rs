@@ -29,10 +29,10 @@
 //!
 //! The definite errors of each database are in a table in its own module.
 
-mod entry;
 #[cfg(test)]
 mod fake;
 pub(super) mod keyword;
+mod login;
 #[cfg(test)]
 #[cfg(all(feature = "mysql", feature = "postgres"))]
 mod outcomes;
@@ -50,47 +50,85 @@ use std::sync::{Arc, OnceLock};
 
 use danso_engine::target::Client;
 use danso_vocab::Value;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::entry::{Shared, To};
-pub(super) use self::session::{Database, Login, Session, Trouble};
-pub(super) use self::statement::Answer;
-use self::statement::{Op, OpTable};
-use self::transaction::Txn;
+use self::login::{Routing, Shared};
+pub(super) use self::session::{Database, Login, Session, SqlError};
+pub(super) use self::statement::SqlResponse;
+use self::statement::{SqlOp, SqlOpConfig};
+use self::transaction::SqlTxn;
 use self::worker::Worker;
 use super::{ClientProtocol, txn};
-use crate::mistake::read;
-use crate::place::Place;
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::secret::Secret;
 use crate::tls::Tls;
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The default maximum number of bytes of a response.
-const ANSWER: u64 = 1 << 24;
+const DEFAULT_MAX_RESPONSE: u64 = 1 << 24;
 
-/// `[client]`.
-#[derive(Debug, Deserialize)]
+/// `[client]` of kinds `postgres` and `mysql`.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+pub(super) struct SqlConfig {
+    /// The user that logs in.
+    #[schemars(extend("examples" = ["danso"]))]
     user: Secret,
+    /// The password of the user. `{env:NAME}` reads it from the environment.
+    #[schemars(extend("examples" = ["{env:DB_PASSWORD}"]))]
     password: Option<Secret>,
+    /// The database to use. With PostgreSQL the default is the name of the user.
+    #[schemars(extend("examples" = ["test"]))]
     database: Option<Secret>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [5432]))]
     port: Option<u16>,
+    /// The node that receives operations: the client's own (`home`), or the first one that accepts
+    /// writes (`primary`).
     #[serde(default)]
-    to: To,
+    #[schemars(extend("default" = "home", "examples" = ["primary"]))]
+    to: Routing,
+    /// The isolation level of all transactions. The default is the server's.
+    #[schemars(extend("examples" = ["serializable"]))]
     isolation: Option<Isolation>,
+    /// Statements that the first client runs once, before any operation.
     #[serde(default)]
+    #[schemars(extend(
+        "examples" = [["CREATE TABLE IF NOT EXISTS kv (k bigint PRIMARY KEY, v bigint)"]]
+    ))]
     init: Vec<String>,
+    /// The maximum size of a response in bytes. An operation with a longer one is `info`.
+    #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
     max_response: Option<u64>,
+    /// More error codes that guarantee that nothing happened. The word `mismatch` asserts the same
+    /// of a single statement whose `expect` fails.
     #[serde(default)]
+    #[schemars(extend("examples" = [["1062"]]))]
     fail: Vec<String>,
-    ops: BTreeMap<String, OpTable>,
+    /// The SQL for each operation of the workload, by its name.
+    #[schemars(schema_with = "operations_schema")]
+    #[schemars(extend(
+        "examples" = [{ "read": { "send": "SELECT v FROM kv WHERE k = {key}", "ok": "int" } }]
+    ))]
+    ops: BTreeMap<String, SqlOpConfig>,
+}
+
+fn operations_schema(generator: &mut SchemaGenerator) -> Schema {
+    let forms = vec![generator.subschema_for::<SqlOpConfig>()];
+    let example = serde_json::json!({ "read": { "send": "SELECT v FROM kv WHERE k = {key}" } });
+    super::txn::operations_schema::<transaction::SqlTxnConfig>(forms, example, generator)
 }
 
 /// The isolation level of all transactions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[schemars(inline)]
 enum Isolation {
     #[serde(rename = "read uncommitted")]
     ReadUncommitted,
@@ -127,24 +165,24 @@ impl Isolation {
 }
 
 /// The dialect of `[client]`.
-pub(super) fn dialect<D: Database>(
+pub(super) fn protocol<D: Database>(
     table: &Value,
     settings: &Settings,
-) -> Result<Arc<dyn ClientProtocol>, Mistake> {
+) -> Result<Arc<dyn ClientProtocol>, ConfigError> {
     let (table, micro) = txn::split(table);
-    let table: Table = read(&table)?;
+    let table: SqlConfig = config::parse(&table)?;
     let mut ops = BTreeMap::new();
     for (f, op) in &table.ops {
-        ops.insert(f.clone(), Op::new::<D>(op).map_err(|m| m.at(f).at("ops"))?);
+        ops.insert(f.clone(), SqlOp::new::<D>(op).map_err(|m| m.at(f).at("ops"))?);
     }
-    let micro = micro.as_ref().map(Txn::new::<D>).transpose();
-    let micro = micro.map_err(|mistake| mistake.at(txn::TXN).at("ops"))?;
+    let micro = micro.as_ref().map(SqlTxn::new::<D>).transpose();
+    let micro = micro.map_err(|error| error.at(txn::TXN).at("ops"))?;
     let database = D::new(Login {
         user: table.user,
         password: table.password,
         database: table.database,
-        tls: table.tls.connector(&own(settings).0)?,
-        most: table.max_response.unwrap_or(ANSWER),
+        tls: table.tls.connector(&split_settings(settings).0)?,
+        max_response: table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE),
     });
     Ok(Arc::new(Sql(Arc::new(Shared {
         database,
@@ -164,11 +202,11 @@ struct Sql<D>(Arc<Shared<D>>);
 
 impl<D: Database> ClientProtocol for Sql<D> {
     fn speaks(&self) -> Option<Vec<String>> {
-        let txn = self.0.txn.iter().flat_map(Txn::speaks);
+        let txn = self.0.txn.iter().flat_map(SqlTxn::speaks);
         Some(self.0.ops.keys().cloned().chain(txn).collect())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        Box::new(Worker::new(self.0.clone(), place))
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        Box::new(Worker::new(self.0.clone(), cluster))
     }
 }

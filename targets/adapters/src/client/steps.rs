@@ -14,26 +14,39 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::op;
-use crate::Mistake;
-use crate::mistake::read;
-use crate::reading::{Reading, Unread};
+use crate::ConfigError;
+use crate::config;
+use crate::pipeline::{Pipeline, ReadError};
 
 /// A step as written in a test file.
-pub(super) trait StepTable: DeserializeOwned {
+pub(super) trait StepConfig: DeserializeOwned + JsonSchema {
+    /// A list of steps for the reference of the test file.
+    fn example() -> serde_json::Value;
+
     /// The values of the response that later steps and operations may refer to, and how to read
     /// them.
     fn saves(&self) -> &BTreeMap<String, String>;
 }
 
 /// An operation of several steps.
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Several<T> {
+#[schemars(rename = "{T}List", bound = "T: StepConfig")]
+struct StepList<T> {
+    /// The steps, in order. The operation ends at the first one that is not `ok`; otherwise its
+    /// result is that of the last one.
+    #[schemars(example = T::example())]
     steps: Vec<T>,
+}
+
+/// The schemas of an operation with one step, and with several.
+pub(super) fn schemas<T: StepConfig>(generator: &mut SchemaGenerator) -> Vec<Schema> {
+    vec![generator.subschema_for::<T>(), generator.subschema_for::<StepList<T>>()]
 }
 
 /// Parses `ops` in the settings of a client: each is one step, or several. `make` creates a step
@@ -41,16 +54,16 @@ struct Several<T> {
 ///
 /// # Errors
 /// If a step is invalid: the reason, and which step.
-pub(super) fn ops<T: StepTable, S>(
+pub(super) fn ops<T: StepConfig, S>(
     settings: &Value,
-    mut make: impl FnMut(&T, &BTreeSet<String>) -> Result<S, Mistake>,
-) -> Result<BTreeMap<String, Vec<S>>, Mistake> {
+    mut make: impl FnMut(&T, &BTreeSet<String>) -> Result<S, ConfigError>,
+) -> Result<BTreeMap<String, Vec<S>>, ConfigError> {
     let mut tables = BTreeMap::new();
     for (f, op) in settings.get("ops").and_then(Value::map).into_iter().flatten() {
         let several = op.get("steps").is_some();
-        let steps: Result<Vec<T>, Mistake> = match several {
-            true => read::<Several<T>>(op).map(|several| several.steps),
-            false => read(op).map(|step| vec![step]),
+        let steps: Result<Vec<T>, ConfigError> = match several {
+            true => config::parse::<StepList<T>>(op).map(|several| several.steps),
+            false => config::parse(op).map(|step| vec![step]),
         };
         tables.insert(f, (several, steps.map_err(|m| m.at(f).at("ops"))?));
     }
@@ -60,14 +73,14 @@ pub(super) fn ops<T: StepTable, S>(
     for (f, (several, tables)) in tables {
         let mut steps = Vec::new();
         for (i, table) in tables.iter().enumerate() {
-            let wrong = |mistake: Mistake| match several {
-                true => mistake.at(&i.to_string()).at("steps").at(f).at("ops"),
-                false => mistake.at(f).at("ops"),
+            let wrong = |error: ConfigError| match several {
+                true => error.at(&i.to_string()).at("steps").at(f).at("ops"),
+                false => error.at(f).at("ops"),
             };
             steps.push(make(table, &saved).map_err(wrong)?);
         }
         if steps.is_empty() {
-            return Err(Mistake::new("there is no step").at("steps").at(f).at("ops"));
+            return Err(ConfigError::new("there is no step").at("steps").at(f).at("ops"));
         }
         ops.insert(f.clone(), steps);
     }
@@ -76,7 +89,7 @@ pub(super) fn ops<T: StepTable, S>(
 
 /// The outcome of an operation, given that of a step: `begun` if an earlier step had an effect,
 /// `effect` if this step has one.
-pub(super) fn whole(step: Outcome, begun: bool, effect: bool) -> Outcome {
+pub(super) fn operation_outcome(step: Outcome, begun: bool, effect: bool) -> Outcome {
     match step {
         Outcome::Fail(why) if begun => Outcome::Info(why),
         Outcome::Info(why) if !begun && !effect => Outcome::Fail(why),
@@ -85,7 +98,7 @@ pub(super) fn whole(step: Outcome, begun: bool, effect: bool) -> Outcome {
 }
 
 /// The values that a step saves from its response.
-pub(super) struct Save(Vec<(String, Reading)>);
+pub(super) struct Save(Vec<(String, Pipeline)>);
 
 impl Save {
     /// Reads `save`. `saved` are the names that any step saves.
@@ -95,19 +108,19 @@ impl Save {
     pub(super) fn new(
         table: &BTreeMap<String, String>,
         saved: &BTreeSet<String>,
-    ) -> Result<Save, Mistake> {
+    ) -> Result<Save, ConfigError> {
         let taken = || table.keys().filter(|name| op::knows(name));
         if let Some(first) = taken().next() {
             let all: Vec<String> = taken().map(|name| format!("{{{name}}}")).collect();
             let why = format!("danso defines {} itself: save it by another name", all.join(", "));
-            return Err(Mistake::new(why).at(first).at("save"));
+            return Err(ConfigError::new(why).at(first).at("save"));
         }
         let mut save = Vec::new();
         for (name, steps) in table {
-            let wrong = |why: String| Mistake::new(why).at(name).at("save");
+            let wrong = |why: String| ConfigError::new(why).at(name).at("save");
             save.push((
                 name.clone(),
-                op::reading(steps, &|name| saved.contains(name)).map_err(wrong)?,
+                op::pipeline(steps, &|name| saved.contains(name)).map_err(wrong)?,
             ));
         }
         Ok(Save(save))
@@ -127,7 +140,7 @@ impl Save {
         for (name, steps) in &self.0 {
             let value = saved.read(steps, answer.clone(), call, process)?;
             if value.is_nil() {
-                return Err(Unread::Nonsense(format!("it has no {name} to save")).outcome());
+                return Err(ReadError::BadResponse(format!("it has no {name} to save")).outcome());
             }
             saved.0.insert(name.clone(), value);
         }
@@ -158,12 +171,12 @@ impl Saved {
     /// If it has none: the outcome of the step.
     pub(super) fn read(
         &self,
-        steps: &Reading,
+        steps: &Pipeline,
         answer: Value,
         call: &Call,
         process: Process,
     ) -> Result<Value, Outcome> {
-        steps.read(answer, &|name| self.value(name, call, process)).map_err(Unread::outcome)
+        steps.read(answer, &|name| self.value(name, call, process)).map_err(ReadError::outcome)
     }
 }
 
@@ -182,7 +195,11 @@ mod tests {
             (&info, false, false, &fail),
             (&info, true, false, &info),
         ] {
-            assert_eq!(whole(step.clone(), begun, effect), *expected, "{begun} {effect}");
+            assert_eq!(
+                operation_outcome(step.clone(), begun, effect),
+                *expected,
+                "{begun} {effect}"
+            );
         }
     }
 

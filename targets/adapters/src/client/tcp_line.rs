@@ -17,53 +17,75 @@ use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-use super::{ClientProtocol, Row, op};
-use crate::mistake::read;
-use crate::place::Place;
-use crate::reading::{Reading, Unread, Values};
+use super::{ClientKind, ClientProtocol, op};
+use crate::cluster_view::ClusterView;
+use crate::config;
+use crate::pipeline::{Pipeline, ReadError, Values};
 use crate::template::Template;
-use crate::{Mistake, Settings, connect};
+use crate::{ConfigError, Settings, connect};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "tcp-line",
     about: "a line over TCP for each operation, a table of how responses begin",
-    build: |table, settings| Ok(Arc::new(Lines::new(table, settings)?)),
+    build: |table, settings| Ok(Arc::new(TcpLine::new(table, settings)?)),
+    schema: TcpLineConfig::json_schema,
 };
 
 /// The default maximum number of bytes of a line.
-const LINE: u64 = 1 << 20;
+const DEFAULT_MAX_RESPONSE: u64 = 1 << 20;
 
 /// `[client]` of kind `tcp-line`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+#[schemars(transform = config::LINE_ENDING.alias())]
+struct TcpLineConfig {
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [8080]))]
     port: Option<u16>,
+    /// The maximum size of a response in bytes. An operation with a longer one is `info`.
+    #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
     max_response: Option<u64>,
-    /// The end of a line that is sent.
-    end: Option<String>,
-    ops: BTreeMap<String, OpTable>,
+    /// The characters that end each line that is sent.
+    #[serde(alias = "end")]
+    #[schemars(extend("default" = "\n", "examples" = ["\r\n"]))]
+    line_ending: Option<String>,
+    /// The line for each operation of the workload, by its name.
+    #[schemars(extend(
+        "examples" = [{ "read": { "send": "GET {key}", "ok": { "VALUE ": "int" } } }]
+    ))]
+    ops: BTreeMap<String, TcpLineOpConfig>,
 }
 
-/// One operation.
-#[derive(Debug, Deserialize)]
+/// A line to send, and the meaning of its responses.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct OpTable {
+#[schemars(rename = "TcpLineOperation")]
+struct TcpLineOpConfig {
+    /// The line, without its ending.
+    #[schemars(extend("examples" = ["SET {key} {value}"]))]
     send: String,
+    /// The prefixes of responses that mean success, each with the steps that read the rest of the
+    /// line. The longest matching prefix counts.
+    #[schemars(extend("examples" = [{ "VALUE ": "int", "NONE": "nil" }]))]
     ok: BTreeMap<String, String>,
+    /// The prefixes of responses that guarantee that nothing happened. Responses that are not
+    /// listed are `info`.
     #[serde(default)]
+    #[schemars(extend("examples" = [["BUSY"]]))]
     fail: Vec<String>,
 }
 
 #[derive(Clone)]
-struct Lines {
+struct TcpLine {
     ops: Arc<BTreeMap<String, Op>>,
     port: Option<u16>,
-    most: u64,
+    max_response: u64,
     end: String,
 }
 
@@ -71,58 +93,60 @@ struct Lines {
 struct Op {
     send: Template,
     /// Prefixes, the longest first; `None` is a failure.
-    answers: Vec<(String, Option<Reading>)>,
+    responses: Vec<(String, Option<Pipeline>)>,
 }
 
-impl Lines {
-    fn new(table: &Value, _: &Settings) -> Result<Lines, Mistake> {
-        let table: Table = read(table)?;
+impl TcpLine {
+    fn new(table: &Value, _: &Settings) -> Result<TcpLine, ConfigError> {
+        let table: TcpLineConfig = config::parse(table)?;
         let mut ops = BTreeMap::new();
         for (f, op) in &table.ops {
             ops.insert(f.clone(), Op::new(op).map_err(|m| m.at(f).at("ops"))?);
         }
-        Ok(Lines {
+        Ok(TcpLine {
             ops: Arc::new(ops),
             port: table.port,
-            most: table.max_response.unwrap_or(LINE),
-            end: table.end.unwrap_or_else(|| "\n".to_owned()),
+            max_response: table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE),
+            end: table.line_ending.unwrap_or_else(|| "\n".to_owned()),
         })
     }
 }
 
 impl Op {
-    fn new(op: &OpTable) -> Result<Op, Mistake> {
-        let send = op::template(&op.send, &|_| false).map_err(|e| Mistake::new(e).at("send"))?;
+    fn new(op: &TcpLineOpConfig) -> Result<Op, ConfigError> {
+        let send =
+            op::template(&op.send, &|_| false).map_err(|e| ConfigError::new(e).at("send"))?;
         if op.send.contains(['\n', '\r']) {
-            return Err(Mistake::new("this is more than a line").at("send"));
+            return Err(ConfigError::new("this is more than a line").at("send"));
         }
         if op.ok.is_empty() {
-            return Err(Mistake::new("no answer is ok: it can never succeed").at("ok"));
+            return Err(ConfigError::new("no answer is ok: it can never succeed").at("ok"));
         }
-        let mut answers = Vec::new();
-        for (beginning, steps) in &op.ok {
-            let reading = op::reading(steps, &|_| false);
-            let reading = reading.map_err(|e| Mistake::new(e).at(beginning).at("ok"))?;
-            answers.push((beginning.clone(), Some(reading)));
+        let mut responses = Vec::new();
+        for (prefix, steps) in &op.ok {
+            let pipeline = op::pipeline(steps, &|_| false);
+            let pipeline = pipeline.map_err(|e| ConfigError::new(e).at(prefix).at("ok"))?;
+            responses.push((prefix.clone(), Some(pipeline)));
         }
-        for beginning in &op.fail {
-            if op.ok.contains_key(beginning) {
-                let why = format!("`{beginning}` is ok as well: give it once");
-                return Err(Mistake::new(why).at("fail"));
+        for prefix in &op.fail {
+            if op.ok.contains_key(prefix) {
+                let why = format!("`{prefix}` is ok as well: give it once");
+                return Err(ConfigError::new(why).at("fail"));
             }
-            answers.push((beginning.clone(), None));
+            responses.push((prefix.clone(), None));
         }
-        answers.sort_by_key(|(beginning, _)| std::cmp::Reverse(beginning.len()));
-        Ok(Op { send, answers })
+        responses.sort_by_key(|(prefix, _)| std::cmp::Reverse(prefix.len()));
+        Ok(Op { send, responses })
     }
 
     fn outcome(&self, line: &str, values: Values<'_>) -> Outcome {
-        let found = self.answers.iter().find_map(|(b, reading)| Some((rest(line, b)?, b, reading)));
+        let found =
+            self.responses.iter().find_map(|(b, pipeline)| Some((rest(line, b)?, b, pipeline)));
         match found {
-            Some((rest, _, Some(reading))) => {
-                reading.read(rest.into(), values).map_or_else(Unread::outcome, Outcome::Ok)
+            Some((rest, _, Some(pipeline))) => {
+                pipeline.read(rest.into(), values).map_or_else(ReadError::outcome, Outcome::Ok)
             }
-            Some((_, beginning, None)) => Outcome::Fail(beginning.trim().to_owned().into()),
+            Some((_, prefix, None)) => Outcome::Fail(prefix.trim().to_owned().into()),
             None => {
                 let shown: String = line.chars().take(60).collect();
                 Outcome::Info(format!("unlisted: {shown}").into())
@@ -132,48 +156,48 @@ impl Op {
 }
 
 /// The rest of the line after `beginning`, if the line starts with it.
-fn rest<'a>(line: &'a str, beginning: &str) -> Option<&'a str> {
-    let rest = line.strip_prefix(beginning)?;
-    let (last, next) = (beginning.chars().next_back(), rest.chars().next());
+fn rest<'a>(line: &'a str, prefix: &str) -> Option<&'a str> {
+    let rest = line.strip_prefix(prefix)?;
+    let (last, next) = (prefix.chars().next_back(), rest.chars().next());
     let word = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
     (!(word(last) && word(next))).then_some(rest)
 }
 
-impl ClientProtocol for Lines {
+impl ClientProtocol for TcpLine {
     fn speaks(&self) -> Option<Vec<String>> {
         Some(self.ops.keys().cloned().collect())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        Box::new(Asker { lines: self.clone(), place, open: None })
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        Box::new(Connection { lines: self.clone(), cluster, open: None })
     }
 }
 
-struct Asker {
-    lines: Lines,
-    place: Place,
+struct Connection {
+    lines: TcpLine,
+    cluster: ClusterView,
     /// The connection, unless it owes a response.
     open: Option<BufReader<TcpStream>>,
 }
 
-impl Client for Asker {
+impl Client for Connection {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
             let ops = self.lines.ops.clone();
             let Some(op) = ops.get(&*call.f) else {
                 return Outcome::Fail("unsupported".into());
             };
-            match self.ask(op, call).await {
+            match self.request(op, call).await {
                 Ok(outcome) | Err(outcome) => outcome,
             }
         })
     }
 }
 
-impl Asker {
-    async fn ask(&mut self, op: &Op, call: &Call) -> Result<Outcome, Outcome> {
+impl Connection {
+    async fn request(&mut self, op: &Op, call: &Call) -> Result<Outcome, Outcome> {
         let unsent = |why: String| Outcome::Fail(why.into());
-        let process = self.place.process;
+        let process = self.cluster.process;
         let value = |name: &str| op::value(name, call, process);
         let mut line = op.send.fill(None, &value).map_err(unsent)?;
         if line.contains(['\n', '\r']) {
@@ -181,22 +205,23 @@ impl Asker {
         }
         line += &self.lines.end;
         // Taken out: if this future is dropped, the connection is closed with it.
-        let mut connection = match self.open.take().filter(silent) {
+        let mut connection = match self.open.take().filter(is_usable) {
             Some(connection) => connection,
             None => self.connect().await?,
         };
         let sent = connection.get_mut().write_all(line.as_bytes()).await;
         sent.map_err(|_| Outcome::Info("broken-connection".into()))?;
-        let mut answer = Vec::new();
-        let read = (&mut connection).take(self.lines.most).read_until(b'\n', &mut answer).await;
+        let mut response = Vec::new();
+        let read =
+            (&mut connection).take(self.lines.max_response).read_until(b'\n', &mut response).await;
         match read {
-            Ok(_) if answer.ends_with(b"\n") => {}
-            Ok(count) if count as u64 == self.lines.most => {
+            Ok(_) if response.ends_with(b"\n") => {}
+            Ok(count) if count as u64 == self.lines.max_response => {
                 return Err(Outcome::Info("response-too-long".into()));
             }
             _ => return Err(Outcome::Info("no-response".into())),
         }
-        let Ok(text) = std::str::from_utf8(&answer) else {
+        let Ok(text) = std::str::from_utf8(&response) else {
             return Err(Outcome::Info("bad-response: no UTF-8".into()));
         };
         self.open = Some(connection);
@@ -204,7 +229,7 @@ impl Asker {
     }
 
     async fn connect(&self) -> Result<BufReader<TcpStream>, Outcome> {
-        let host = self.place.hosts.get(self.place.home);
+        let host = self.cluster.hosts.get(self.cluster.home);
         let address = host.map(|host| host.address(self.lines.port)).unwrap_or_default();
         let connected = connect::limited(TcpStream::connect(address)).await;
         let late = |why| Outcome::Fail(format!("no-connection: {why}").into());
@@ -218,7 +243,7 @@ impl Asker {
 }
 
 /// Whether a connection is open and has received no unsolicited data.
-fn silent(connection: &BufReader<TcpStream>) -> bool {
+fn is_usable(connection: &BufReader<TcpStream>) -> bool {
     let nothing = connection.get_ref().try_read(&mut [0]);
     let waits = nothing.is_err_and(|e| e.kind() == std::io::ErrorKind::WouldBlock);
     waits && connection.buffer().is_empty()
@@ -230,9 +255,9 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::place::Host;
+    use crate::cluster_view::Host;
 
-    fn lines() -> Lines {
+    fn lines() -> TcpLine {
         let op = |send: &str, ok: Value, fail: Value| {
             Value::from_entries([("send", send.into()), ("ok", ok), ("fail", fail)])
         };
@@ -248,20 +273,20 @@ mod tests {
                 ]),
             ),
         ]);
-        Lines::new(&table, &Settings::new()).unwrap()
+        TcpLine::new(&table, &Settings::new()).unwrap()
     }
 
     /// A server that responds to each line with the next of these bytes; the connection ends after
     /// an empty one. Counts its connections.
     async fn server(
-        answers: &'static [&'static [u8]],
+        responses: &'static [&'static [u8]],
     ) -> (Box<dyn Client>, Arc<std::sync::Mutex<Vec<usize>>>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let seen = Arc::new(std::sync::Mutex::new(Vec::new()));
         let connections = seen.clone();
         tokio::spawn(async move {
-            let mut answers = answers.iter();
+            let mut responses = responses.iter();
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
                 connections.lock().unwrap().push(0);
@@ -269,19 +294,19 @@ mod tests {
                 let mut line = String::new();
                 while stream.read_line(&mut line).await.is_ok_and(|n| n > 0) {
                     *connections.lock().unwrap().last_mut().unwrap() += 1;
-                    let answer = answers.next().copied().unwrap_or_default();
-                    if answer.is_empty() || stream.get_mut().write_all(answer).await.is_err() {
+                    let response = responses.next().copied().unwrap_or_default();
+                    if response.is_empty() || stream.get_mut().write_all(response).await.is_err() {
                         break;
                     }
                 }
             }
         });
-        let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-        (lines().client(Place { hosts, home: 0, process: Process(0) }), seen)
+        let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+        (lines().client(ClusterView { hosts, home: 0, process: Process(0) }), seen)
     }
 
-    async fn outcomes(answers: &'static [&'static [u8]], calls: &[Call]) -> (Vec<String>, usize) {
-        let (mut client, seen) = server(answers).await;
+    async fn outcomes(responses: &'static [&'static [u8]], calls: &[Call]) -> (Vec<String>, usize) {
+        let (mut client, seen) = server(responses).await;
         let mut outcomes = Vec::new();
         for call in calls {
             outcomes.push(match client.invoke(call).await {
@@ -300,10 +325,10 @@ mod tests {
 
     #[tokio::test]
     async fn each_answer_has_its_outcome() {
-        let answers: &[&[u8]] =
+        let responses: &[&[u8]] =
             &[b"VALUE 3\n", b"NONE\r\n", b"BUSY now\n", b"NONEXISTENT\n", b"VALUE x\n", b""];
         let calls = vec![read(); 6];
-        let (outcomes, connections) = outcomes(answers, &calls).await;
+        let (outcomes, connections) = outcomes(responses, &calls).await;
         assert_eq!(outcomes[..4], ["ok 3", "ok nil", "fail BUSY", "info unlisted: NONEXISTENT"]);
         assert!(outcomes[4].starts_with("info bad-response"), "{outcomes:?}");
         assert_eq!((outcomes[5].as_str(), connections), ("info no-response", 1));
@@ -312,16 +337,16 @@ mod tests {
     #[tokio::test]
     async fn a_connection_out_of_step_is_not_used_again() {
         // The second line is not a response to any request.
-        let answers: &[&[u8]] = &[b"VALUE 3\nVALUE 4\n", b"VALUE 5\n"];
-        let (outcomes, connections) = outcomes(answers, &[read(), read()]).await;
+        let responses: &[&[u8]] = &[b"VALUE 3\nVALUE 4\n", b"VALUE 5\n"];
+        let (outcomes, connections) = outcomes(responses, &[read(), read()]).await;
         assert_eq!((outcomes, connections), (vec!["ok 3".into(), "ok 5".into()], 2));
     }
 
     #[tokio::test]
     async fn nonsense_is_info_and_bounded() {
         const LONG: &[u8] = &[b'x'; 5_000];
-        let (said, connections) = outcomes(&[LONG, b"VALUE \xff\xfe\n"], &[read(), read()]).await;
-        assert_eq!(said, ["info response-too-long", "info bad-response: no UTF-8"]);
+        let (output, connections) = outcomes(&[LONG, b"VALUE \xff\xfe\n"], &[read(), read()]).await;
+        assert_eq!(output, ["info response-too-long", "info bad-response: no UTF-8"]);
         assert_eq!(connections, 2);
     }
 
@@ -329,8 +354,8 @@ mod tests {
     async fn an_answer_too_late_is_nobodys() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-        let mut client = lines().client(Place { hosts, home: 0, process: Process(0) });
+        let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+        let mut client = lines().client(ClusterView { hosts, home: 0, process: Process(0) });
         let write = Call::new("write", 1).on("k");
         let first = async {
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -345,23 +370,23 @@ mod tests {
         };
         let _ = stream.write_all(b"VALUE 9\n").await;
         let call = read();
-        let (answer, ()) = tokio::join!(client.invoke(&call), async {
+        let (response, ()) = tokio::join!(client.invoke(&call), async {
             let (stream, _) = listener.accept().await.unwrap();
             let mut stream = BufReader::new(stream);
             stream.read_line(&mut String::new()).await.unwrap();
             stream.get_mut().write_all(b"VALUE 1\n").await.unwrap();
         });
-        assert_eq!(answer, Outcome::Ok(1.into()));
+        assert_eq!(response, Outcome::Ok(1.into()));
     }
 
     #[tokio::test]
     async fn what_was_never_sent_failed() {
-        let port = super::super::wire::script::unused_port();
-        let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-        let mut client = lines().client(Place { hosts, home: 0, process: Process(0) });
-        let said = client.invoke(&read()).await;
-        assert_eq!(said, Outcome::Fail("no-connection".into()));
-        let said = client.invoke(&Call::new("write", "a\nb").on("k")).await;
-        assert_eq!(said, Outcome::Fail("unsent: a line break in a value".into()));
+        let port = super::super::socket::script::unused_port();
+        let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+        let mut client = lines().client(ClusterView { hosts, home: 0, process: Process(0) });
+        let output = client.invoke(&read()).await;
+        assert_eq!(output, Outcome::Fail("no-connection".into()));
+        let output = client.invoke(&Call::new("write", "a\nb").on("k")).await;
+        assert_eq!(output, Outcome::Fail("unsent: a line break in a value".into()));
     }
 }

@@ -16,8 +16,9 @@
 //! its `{value}`.
 
 use danso_vocab::{Call, Value};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
-use crate::Mistake;
+use crate::ConfigError;
 
 /// The operation.
 pub(super) const TXN: &str = "txn";
@@ -56,9 +57,31 @@ pub(super) fn split(client: &Value) -> (Value, Option<Value>) {
     (client, txn)
 }
 
+/// The schema of `[client.ops]`: each operation has one of the `forms`, and `txn` may also describe
+/// micro-operations as a `T`. `example` is one of `txn`.
+pub(super) fn operations_schema<T: JsonSchema>(
+    forms: Vec<Schema>,
+    example: serde_json::Value,
+    generator: &mut SchemaGenerator,
+) -> Schema {
+    let txn_forms = [&forms[..], &[generator.subschema_for::<T>()]].concat();
+    json_schema!({
+        "type": "object",
+        "properties": {
+            TXN: {
+                "description": "Transactions: an entry for each kind of micro-operation, or one \
+                    request whose `{value}` is the whole transaction.",
+                "anyOf": txn_forms,
+                "examples": [example],
+            },
+        },
+        "additionalProperties": { "anyOf": forms },
+    })
+}
+
 /// The error if a test file describes no micro-operation.
-pub(super) fn missing(example: &str) -> Mistake {
-    Mistake::new(format!(
+pub(super) fn missing(example: &str) -> ConfigError {
+    ConfigError::new(format!(
         "no micro-operation: add those that the workload uses, as in read = {{ send = \"{example}\" }}"
     ))
 }
@@ -111,8 +134,8 @@ mod tests {
         let all = txn(
             r#"[["r",1,null],["append",1,5],["w","x",6],["insert","k7",2],["rp",["=",2],null]]"#,
         );
-        let said: Vec<String> = calls(&all).unwrap().iter().map(ToString::to_string).collect();
-        assert_eq!(said, ["read 1", "append 1 5", "write x 6", "insert k7 2", "read-where 2"]);
+        let output: Vec<String> = calls(&all).unwrap().iter().map(ToString::to_string).collect();
+        assert_eq!(output, ["read 1", "append 1 5", "write x 6", "insert k7 2", "read-where 2"]);
         let results = [
             [5].into(),
             Value::Nil,

@@ -30,33 +30,35 @@ use std::time::Duration;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::Instant;
 
 use self::jute::{Reader, Writer};
-use super::wire::{self, Wire, broken, nonsense};
-use super::{ClientProtocol, Row, op};
-use crate::mistake::read;
-use crate::place::Place;
+use super::socket::{self, Socket, broken, protocol_error};
+use super::{ClientKind, ClientProtocol, op};
+use crate::cluster_view::ClusterView;
+use crate::config;
 use crate::template::Template;
 use crate::tls::{Connector, Tls};
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// The registry's row.
-pub(super) const ROW: Row = Row {
+pub(super) const KIND: ClientKind = ClientKind {
     name: "zookeeper",
     about: "ZooKeeper: registers in znodes; reads with or without sync",
     build: |table, settings| Ok(Arc::new(ZooKeeper::new(table, settings)?)),
+    schema: ZooKeeperConfig::json_schema,
 };
 
 /// The requested session timeout.
-const SESSION: Duration = Duration::from_secs(10);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// A session idle for this long is replaced by another before anything is sent.
-const SILENT: Duration = Duration::from_secs(3);
+const MAX_IDLE_TIME: Duration = Duration::from_secs(3);
 /// The node that is written before a read.
 const BARRIER: &str = "/danso-barrier";
 /// How often a write alternates between `setData` and `create`.
-const TRIES: u32 = 4;
+const MAX_WRITE_ATTEMPTS: u32 = 4;
 
 /// Request types.
 const CREATE: i32 = 1;
@@ -70,21 +72,31 @@ const BAD_VERSION: i32 = -103;
 const NODE_EXISTS: i32 = -110;
 
 /// `[client]` of kind `zookeeper`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct ZooKeeperConfig {
+    /// What precedes a read: nothing (`local`), a `sync`, or a `write` to another znode.
     #[serde(default)]
-    reads: Reads,
+    #[schemars(extend("default" = "local", "examples" = ["sync"]))]
+    reads: ReadMode,
+    /// The znode of a key.
+    #[schemars(extend("default" = "/{key}", "examples" = ["/test-{key}"]))]
     path: Option<String>,
+    /// The port to connect to. The default is the first port of each node.
+    #[schemars(extend("examples" = [2181]))]
     port: Option<u16>,
+    /// `true` uses TLS and verifies the server with the root certificates of this machine. A table
+    /// sets the details.
     #[serde(default)]
+    #[schemars(extend("default" = false, "examples" = [true, { "ca": "ca.pem" }]))]
     tls: Tls,
 }
 
 /// The request before a read.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-enum Reads {
+#[schemars(inline)]
+enum ReadMode {
     #[default]
     Local,
     Sync,
@@ -92,22 +104,22 @@ enum Reads {
 }
 
 struct ZooKeeper {
-    reads: Reads,
+    reads: ReadMode,
     path: Template,
     port: Option<u16>,
     tls: Option<Connector>,
 }
 
 impl ZooKeeper {
-    fn new(table: &Value, settings: &Settings) -> Result<ZooKeeper, Mistake> {
-        let table: Table = read(table)?;
+    fn new(table: &Value, settings: &Settings) -> Result<ZooKeeper, ConfigError> {
+        let table: ZooKeeperConfig = config::parse(table)?;
         let path = table.path.unwrap_or_else(|| "/{key}".to_owned());
-        let wrong = |why: String| Mistake::new(why).at("path");
+        let wrong = |why: String| ConfigError::new(why).at("path");
         if !path.starts_with('/') {
             return Err(wrong(format!("`{path}`: a path begins with a slash, as in /{{key}}")));
         }
         let path = op::template(&path, &|_| false).map_err(wrong)?;
-        let tls = table.tls.connector(&own(settings).0)?;
+        let tls = table.tls.connector(&split_settings(settings).0)?;
         Ok(ZooKeeper { reads: table.reads, path, port: table.port, tls })
     }
 }
@@ -117,14 +129,14 @@ impl ClientProtocol for ZooKeeper {
         Some(["read", "write", "cas"].map(str::to_owned).to_vec())
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        let address = place.hosts.get(place.home).map(|host| host.address(self.port));
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         Box::new(Connection {
             address: address.unwrap_or_default(),
             path: self.path.clone(),
             reads: self.reads,
             tls: self.tls.clone(),
-            place,
+            cluster,
             session: None,
         })
     }
@@ -133,9 +145,9 @@ impl ClientProtocol for ZooKeeper {
 struct Connection {
     address: String,
     path: Template,
-    reads: Reads,
+    reads: ReadMode,
     tls: Option<Connector>,
-    place: Place,
+    cluster: ClusterView,
     session: Option<Session>,
 }
 
@@ -147,13 +159,13 @@ impl Client for Connection {
                 Some(session) => session,
                 None => {
                     let tls = self.tls.as_ref();
-                    match wire::connect(&self.address, tls, Session::open).await {
+                    match socket::connect(&self.address, tls, Session::open).await {
                         Ok(session) => session,
                         Err(outcome) => return outcome,
                     }
                 }
             };
-            let value = |name: &str| op::value(name, call, self.place.process);
+            let value = |name: &str| op::value(name, call, self.cluster.process);
             let path = match self.path.fill(None, &value) {
                 Ok(path) => path,
                 Err(why) => return Outcome::Fail(why.into()),
@@ -178,68 +190,70 @@ impl Client for Connection {
 
 /// A session, while its connection lasts.
 struct Session {
-    wire: Wire,
+    socket: Socket,
     used: Instant,
     request: i32,
 }
 
 impl Session {
-    async fn open(mut wire: Wire) -> io::Result<Session> {
-        let millis = i32::try_from(SESSION.as_millis()).unwrap_or(i32::MAX);
+    async fn open(mut socket: Socket) -> io::Result<Session> {
+        let millis = i32::try_from(SESSION_TIMEOUT.as_millis()).unwrap_or(i32::MAX);
         // Protocol 0, no transaction seen, a new session without a password, no read-only server.
         let hello = Writer::new().int(0).long(0).int(millis).long(0).buffer([0; 16]).bool(false);
-        hello.send(&mut wire).await?;
-        let mut welcome = Reader::receive(&mut wire).await?;
-        let (_protocol, lasts) = (welcome.int()?, welcome.int()?);
-        if lasts <= 0 {
+        hello.send(&mut socket).await?;
+        let mut welcome = Reader::receive(&mut socket).await?;
+        let (_protocol, timeout_ms) = (welcome.int()?, welcome.int()?);
+        if timeout_ms <= 0 {
             return Err(io::Error::other("the session was refused"));
         }
-        Ok(Session { wire, used: Instant::now(), request: 0 })
+        Ok(Session { socket, used: Instant::now(), request: 0 })
     }
 
     /// The session, unless the server may have expired it.
     fn usable(mut self) -> Option<Session> {
-        (self.used.elapsed() < SILENT && self.wire.open()).then_some(self)
+        (self.used.elapsed() < MAX_IDLE_TIME && self.socket.open()).then_some(self)
     }
 
     /// Sends a request and waits: returns 0 or an error code, and the rest of the response.
-    async fn ask(
+    async fn call(
         &mut self,
         kind: i32,
         body: impl FnOnce(Writer) -> Writer,
     ) -> io::Result<(i32, Reader)> {
         self.request += 1;
-        body(Writer::new().int(self.request).int(kind)).send(&mut self.wire).await?;
-        let mut answer = Reader::receive(&mut self.wire).await?;
-        let (request, _zxid, error) = (answer.int()?, answer.long()?, answer.int()?);
+        body(Writer::new().int(self.request).int(kind)).send(&mut self.socket).await?;
+        let mut response = Reader::receive(&mut self.socket).await?;
+        let (request, _zxid, error) = (response.int()?, response.long()?, response.int()?);
         if request != self.request {
-            return Err(nonsense("an answer to something else"));
+            return Err(protocol_error("an answer to something else"));
         }
-        Ok((error, answer))
+        Ok((error, response))
     }
 
     /// The data of a node and its version, if it exists.
     async fn get(&mut self, path: &str) -> io::Result<Result<Option<(Value, i32)>, Outcome>> {
-        let (error, mut answer) =
-            self.ask(GET_DATA, |request| request.buffer(path).bool(false)).await?;
+        let (error, mut response) =
+            self.call(GET_DATA, |request| request.buffer(path).bool(false)).await?;
         match error {
             0 => {}
             NO_NODE => return Ok(Ok(None)),
             error => return Ok(Err(refused(error))),
         }
-        let text = std::str::from_utf8(answer.buffer()?).map_err(|_| nonsense("no UTF-8"))?;
-        let value = json::from_str(text).map_err(|_| nonsense("data danso has not written"))?;
+        let text =
+            std::str::from_utf8(response.buffer()?).map_err(|_| protocol_error("no UTF-8"))?;
+        let value =
+            json::from_str(text).map_err(|_| protocol_error("data danso has not written"))?;
         for _ in 0..4 {
-            let _created_and_changed = answer.long()?;
+            let _created_and_changed = response.long()?;
         }
-        Ok(Ok(Some((value, answer.int()?))))
+        Ok(Ok(Some((value, response.int()?))))
     }
 
     /// Sets the data if it has this version: 0 or an error code.
     async fn set(&mut self, path: &str, value: &Value, version: i32) -> io::Result<i32> {
         let data = json::to_string(value);
         let set = |request: Writer| request.buffer(path).buffer(data).int(version);
-        Ok(self.ask(SET_DATA, set).await?.0)
+        Ok(self.call(SET_DATA, set).await?.0)
     }
 
     /// Creates a node that every client can access: 0 or an error code.
@@ -249,14 +263,14 @@ impl Session {
             let anyone = request.buffer(path).buffer(data).int(1).int(31);
             anyone.buffer("world").buffer("anyone").int(0)
         };
-        Ok(self.ask(CREATE, create).await?.0)
+        Ok(self.call(CREATE, create).await?.0)
     }
 
-    async fn read(&mut self, path: &str, reads: Reads) -> io::Result<Outcome> {
+    async fn read(&mut self, path: &str, reads: ReadMode) -> io::Result<Outcome> {
         let barrier = match reads {
-            Reads::Local => Outcome::Ok(Value::Nil),
-            Reads::Write => self.write(BARRIER, &Value::Nil).await?,
-            Reads::Sync => match self.ask(SYNC, |request| request.buffer(path)).await?.0 {
+            ReadMode::Local => Outcome::Ok(Value::Nil),
+            ReadMode::Write => self.write(BARRIER, &Value::Nil).await?,
+            ReadMode::Sync => match self.call(SYNC, |request| request.buffer(path)).await?.0 {
                 // A `sync` works for a node that does not exist yet, too.
                 0 | NO_NODE => Outcome::Ok(Value::Nil),
                 error => refused(error),
@@ -272,7 +286,7 @@ impl Session {
     }
 
     async fn write(&mut self, path: &str, value: &Value) -> io::Result<Outcome> {
-        for _ in 0..TRIES {
+        for _ in 0..MAX_WRITE_ATTEMPTS {
             match self.set(path, value, -1).await? {
                 0 => return Ok(Outcome::Ok(Value::Nil)),
                 NO_NODE => {}

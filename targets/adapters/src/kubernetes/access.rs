@@ -1,4 +1,4 @@
-//! [`Access`]: requests to the API server, made by `kubectl`. It knows the cluster and the user's
+//! [`Kubectl`]: requests to the API server, made by `kubectl`. It knows the cluster and the user's
 //! credentials, which it reads again for every request.
 
 use std::fmt;
@@ -12,23 +12,23 @@ use tokio::process::Command;
 use tokio::sync::OnceCell;
 
 /// How long a request may take, as `kubectl` knows it, and how long `kubectl` itself may take.
-const REQUEST: &str = "--request-timeout=20s";
-const PATIENCE: Duration = Duration::from_secs(40);
+const REQUEST_TIMEOUT_FLAG: &str = "--request-timeout=20s";
+const KUBECTL_TIMEOUT: Duration = Duration::from_secs(40);
 /// How many times a request is sent, if the reason of its failure may pass.
-const TRIES: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 /// The first pause between two tries; each is twice as long as the one before.
-const PAUSE: Duration = Duration::from_millis(200);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(200);
 /// Reasons for which a server refuses a request that it may accept soon. A credential plugin
 /// replaces an expired token.
-const PASSING: [&str; 5] =
+const TRANSIENT_REASONS: [&str; 5] =
     ["TooManyRequests", "ServerTimeout", "Timeout", "ServiceUnavailable", "Unauthorized"];
 /// Parts of `kubectl`'s messages about connections that may work soon.
-const BROKEN: [&str; 6] =
+const TRANSIENT_MESSAGES: [&str; 6] =
     ["was refused", "connection reset", "EOF", "i/o timeout", "TLS handshake timeout", "http2:"];
 
 /// How to reach a cluster.
 #[derive(Debug)]
-pub(super) struct Access {
+pub(super) struct Kubectl {
     /// Options of every `kubectl` command.
     pub(super) options: Vec<String>,
     namespace: OnceCell<String>,
@@ -47,32 +47,32 @@ pub(super) enum Verb {
 
 /// Why a request failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Refusal {
+pub(super) struct ApiError {
     /// The API's word for it, as in `NotFound`; empty if the server did not answer.
     pub(super) reason: String,
     /// The explanation.
     pub(super) message: String,
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ApiError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.message)
     }
 }
 
-impl From<Refusal> for String {
-    fn from(refusal: Refusal) -> String {
+impl From<ApiError> for String {
+    fn from(refusal: ApiError) -> String {
         refusal.message
     }
 }
 
-impl Refusal {
+impl ApiError {
     /// Reads the error output of `kubectl`.
-    fn new(text: &str) -> Refusal {
+    fn new(text: &str) -> ApiError {
         let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty());
         // Others are warnings about what `kubectl` tried before.
-        let said = |line: &&str| ["Error", "error", "The "].iter().any(|w| line.starts_with(w));
-        let line = lines().rfind(said).or_else(|| lines().next_back()).unwrap_or("no answer");
+        let output = |line: &&str| ["Error", "error", "The "].iter().any(|w| line.starts_with(w));
+        let line = lines().rfind(output).or_else(|| lines().next_back()).unwrap_or("no answer");
         let (mut reason, mut message) = ("", line.trim_start_matches("error: "));
         if let Some(rest) = line.strip_prefix("Error from server")
             && let Some((head, tail)) = rest.split_once(": ")
@@ -82,7 +82,7 @@ impl Refusal {
         } else if line.contains("(Unauthorized)") {
             reason = "Unauthorized";
         }
-        Refusal { reason: reason.to_owned(), message: message.to_owned() }
+        ApiError { reason: reason.to_owned(), message: message.to_owned() }
     }
 
     /// Whether the resource, or the kind of resource, does not exist.
@@ -91,21 +91,22 @@ impl Refusal {
     }
 
     /// Whether the same request may succeed soon.
-    fn may_pass(&self) -> bool {
-        let broken = self.reason.is_empty() && BROKEN.iter().any(|w| self.message.contains(w));
-        broken || self.is_certain_and_may_pass()
+    fn is_transient(&self) -> bool {
+        let broken =
+            self.reason.is_empty() && TRANSIENT_MESSAGES.iter().any(|w| self.message.contains(w));
+        broken || self.is_transient_without_effect()
     }
 
     /// The same if the request certainly had no effect.
-    fn is_certain_and_may_pass(&self) -> bool {
-        PASSING.contains(&self.reason.as_str())
+    fn is_transient_without_effect(&self) -> bool {
+        TRANSIENT_REASONS.contains(&self.reason.as_str())
     }
 }
 
-impl Access {
+impl Kubectl {
     /// Access with these options, to this namespace or the one of the kubeconfig's context.
-    pub(super) fn new(options: Vec<String>, namespace: Option<String>) -> Access {
-        Access { options, namespace: OnceCell::new_with(namespace) }
+    pub(super) fn new(options: Vec<String>, namespace: Option<String>) -> Kubectl {
+        Kubectl { options, namespace: OnceCell::new_with(namespace) }
     }
 
     /// The namespace of the pods.
@@ -132,12 +133,12 @@ impl Access {
     }
 
     /// Sends a request and returns the response.
-    pub(super) async fn ask(
+    pub(super) async fn request(
         &self,
         verb: Verb,
         path: &str,
         body: Option<&Json>,
-    ) -> Result<Json, Refusal> {
+    ) -> Result<Json, ApiError> {
         for attempt in 1.. {
             let refusal = match self.once(verb, path, body).await {
                 Ok(text) => return Ok(serde_json::from_str(&text).unwrap_or(Json::Null)),
@@ -147,13 +148,13 @@ impl Access {
             if attempt > 1 && verb == Verb::Create && refusal.reason == "AlreadyExists" {
                 return Ok(Json::Null);
             }
-            if attempt == TRIES || !refusal.may_pass() {
+            if attempt == MAX_ATTEMPTS || !refusal.is_transient() {
                 return Err(refusal);
             }
             tracing::debug!(path, %refusal, "request repeated");
             pause(attempt).await;
         }
-        Err(Refusal::default())
+        Err(ApiError::default())
     }
 
     /// Runs a command in a container and returns its output.
@@ -162,29 +163,29 @@ impl Access {
         pod: &str,
         container: &str,
         command: &[&str],
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, ApiError> {
         let namespace = self.namespace().await;
         for attempt in 1.. {
             let mut kubectl = self.command();
             kubectl.args(["exec", pod, "-c", container, "-n", namespace, "--"]).args(command);
             match finish(kubectl, None).await {
-                Err(refusal) if attempt < TRIES && refusal.is_certain_and_may_pass() => {
+                Err(refusal) if attempt < MAX_ATTEMPTS && refusal.is_transient_without_effect() => {
                     pause(attempt).await;
                 }
                 done => return done,
             }
         }
-        Err(Refusal::default())
+        Err(ApiError::default())
     }
 
-    async fn once(&self, verb: Verb, path: &str, body: Option<&Json>) -> Result<String, Refusal> {
+    async fn once(&self, verb: Verb, path: &str, body: Option<&Json>) -> Result<String, ApiError> {
         let mut kubectl = self.command();
         let word = match verb {
             Verb::Get => "get",
             Verb::Create => "create",
             Verb::Delete => "delete",
         };
-        kubectl.args([word, REQUEST, "--raw", path]);
+        kubectl.args([word, REQUEST_TIMEOUT_FLAG, "--raw", path]);
         if body.is_some() {
             kubectl.args(["-f", "-"]);
         }
@@ -194,12 +195,12 @@ impl Access {
 
 /// Waits before a request is repeated for this time.
 async fn pause(attempt: u32) {
-    tokio::time::sleep(PAUSE * (1 << attempt.min(TRIES)) / 2).await;
+    tokio::time::sleep(INITIAL_BACKOFF * (1 << attempt.min(MAX_ATTEMPTS)) / 2).await;
 }
 
 /// Runs a command with this input and returns its output.
-async fn finish(mut command: Command, input: Option<String>) -> Result<String, Refusal> {
-    let failed = |message: String| Refusal { reason: String::new(), message };
+async fn finish(mut command: Command, input: Option<String>) -> Result<String, ApiError> {
+    let failed = |message: String| ApiError { reason: String::new(), message };
     command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let missing = "install it (Debian: kubernetes-client)";
@@ -213,14 +214,15 @@ async fn finish(mut command: Command, input: Option<String>) -> Result<String, R
         }
         child.wait_with_output().await
     };
-    let done = tokio::time::timeout(PATIENCE, work).await;
-    let done = done.map_err(|_| failed(format!("kubectl: no answer within {PATIENCE:?}")))?;
+    let done = tokio::time::timeout(KUBECTL_TIMEOUT, work).await;
+    let done =
+        done.map_err(|_| failed(format!("kubectl: no answer within {KUBECTL_TIMEOUT:?}")))?;
     let output = done.map_err(|e| failed(format!("kubectl: {e}")))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
     let (out, err) = (output.stdout, output.stderr);
-    Err(Refusal::new(&String::from_utf8_lossy(if err.is_empty() { &out } else { &err })))
+    Err(ApiError::new(&String::from_utf8_lossy(if err.is_empty() { &out } else { &err })))
 }
 
 /// Checks that `kubectl` exists.
@@ -251,20 +253,20 @@ mod tests {
 
     #[test]
     fn errors_have_a_reason_and_one_line() {
-        let refusal = Refusal::new(
+        let refusal = ApiError::new(
             "E1223 23:23:42 memcache.go:265] couldn't get current server API group list\n\
              Error from server (NotFound): pods \"db-0\" not found\n",
         );
         assert_eq!((&*refusal.reason, &*refusal.message), ("NotFound", "pods \"db-0\" not found"));
-        assert!(refusal.is_missing() && !refusal.may_pass());
+        assert!(refusal.is_missing() && !refusal.is_transient());
         let expired = "error: You must be logged in to the server (Unauthorized)";
-        assert!(Refusal::new(expired).may_pass());
+        assert!(ApiError::new(expired).is_transient());
         let busy = "Error from server (TooManyRequests): Too many requests";
-        assert!(Refusal::new(busy).may_pass());
-        let down = Refusal::new(
+        assert!(ApiError::new(busy).is_transient());
+        let down = ApiError::new(
             "The connection to the server 127.0.0.1:1 was refused - did you specify the right host?",
         );
-        assert!(down.may_pass() && down.reason.is_empty(), "{down:?}");
-        assert_eq!(Refusal::new("").message, "no answer");
+        assert!(down.is_transient() && down.reason.is_empty(), "{down:?}");
+        assert_eq!(ApiError::new("").message, "no answer");
     }
 }

@@ -18,7 +18,7 @@ type Args = BTreeMap<String, Value>;
 
 /// How a fault is injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Mechanism {
     /// Its pods are deleted.
     Delete,
     /// Signals from inside its containers.
@@ -58,7 +58,7 @@ pub(super) const RESOURCES: [&Resource; 5] = [&NETWORK, &POD, &TIME, &IO, &STRES
 ///
 /// # Errors
 /// If Kubernetes and Chaos Mesh have no such fault, or not with these arguments.
-pub(super) fn way(kind: &str, args: &Args) -> Result<Way, Unavailable> {
+pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailable> {
     let word = |name: &str| args.get(name).and_then(Value::str);
     let not = |name: &str, why: &str| {
         let value = args.get(name).map(ToString::to_string).unwrap_or_default();
@@ -70,12 +70,12 @@ pub(super) fn way(kind: &str, args: &Args) -> Result<Way, Unavailable> {
             not("restart", "Kubernetes always starts its pods again")
         }
         "kill" | "stop" if is("wipe", true) => not("wipe", "danso deletes no volumes"),
-        "kill" => Ok(Way::Delete),
+        "kill" => Ok(Mechanism::Delete),
         "stop" if word("grace").is_some_and(|g| parse_duration(g) != Ok(GRACE)) => {
             not("grace", "the pod's own terminationGracePeriodSeconds applies")
         }
-        "stop" => Ok(Way::Mesh(&POD)),
-        "pause" => Ok(Way::Pause),
+        "stop" => Ok(Mechanism::Mesh(&POD)),
+        "pause" => Ok(Mechanism::Pause),
         "partition" if !matches!(word("mode"), None | Some("drop")) => {
             not("mode", "NetworkChaos only drops packets")
         }
@@ -99,20 +99,20 @@ pub(super) fn way(kind: &str, args: &Args) -> Result<Way, Unavailable> {
             if is("believably", true) {
                 return not("believably", "NetworkChaos does not adapt checksums");
             }
-            Ok(Way::Mesh(&NETWORK))
+            Ok(Mechanism::Mesh(&NETWORK))
         }
         "clock" if !matches!(word("mode"), None | Some("bump" | "jump-back")) => {
             not("mode", "TimeChaos only adds a fixed offset (bump, jump-back)")
         }
-        "clock" => Ok(Way::Mesh(&TIME)),
+        "clock" => Ok(Mechanism::Mesh(&TIME)),
         "disk-error" | "disk-slow" | "read-only" if args.contains_key("count") => {
             not("count", "IOChaos does not count")
         }
         "disk-error" | "disk-slow" | "read-only" => match args.get("files").and_then(Value::list) {
             Some(files) if files.len() > 1 => not("files", "IOChaos has a single pattern"),
-            _ => Ok(Way::Mesh(&IO)),
+            _ => Ok(Mechanism::Mesh(&IO)),
         },
-        "cpu" | "memory" => Ok(Way::Mesh(&STRESS)),
+        "cpu" | "memory" => Ok(Mechanism::Mesh(&STRESS)),
         _ => Err(Unavailable::new(
             "neither Kubernetes nor Chaos Mesh has such a fault",
             "choose another one, or describe it by commands ([faults.NAME] with inject and heal)",
@@ -130,7 +130,7 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// What descriptions contain besides the fault.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Place {
+pub(super) struct PodContext {
     pub(super) namespace: String,
     /// The names of the nodes' pods.
     pub(super) pods: Vec<String>,
@@ -143,7 +143,7 @@ pub(super) struct Place {
     pub(super) memory: Option<u64>,
 }
 
-impl Place {
+impl PodContext {
     /// Selects the pods of these nodes.
     fn select(&self, nodes: impl IntoIterator<Item = NodeId>) -> Json {
         let pods = nodes.into_iter().filter_map(|node| self.pods.get(node.index()));
@@ -157,7 +157,7 @@ impl Place {
 ///
 /// # Errors
 /// If the pods lack something that the fault needs: one line, with the fix.
-pub(super) fn specs(fault: &PlatformFault, place: &Place) -> Result<Vec<Json>, String> {
+pub(super) fn specs(fault: &PlatformFault, place: &PodContext) -> Result<Vec<Json>, String> {
     let PlatformFault { kind, args, nodes, links, policy, .. } = fault;
     let mut spec = place.select(nodes.iter().copied());
     let more = match kind.as_str() {
@@ -230,7 +230,7 @@ const METHODS: [(&str, &[&str]); 9] = [
     ("change", &["setattr"]),
 ];
 
-fn io(kind: &str, args: &Args, place: &Place) -> Result<Json, String> {
+fn io(kind: &str, args: &Args, place: &PodContext) -> Result<Json, String> {
     let volume = place.volume.as_deref().ok_or(
         "the container has no persistent volume: name the path of its data with `volume` in [target]",
     )?;
@@ -282,7 +282,7 @@ fn micros(time: Duration) -> String {
 }
 
 /// One resource for all links between two groups of pods.
-fn network(links: &[Link], policy: &Policy, place: &Place) -> Result<Vec<Json>, String> {
+fn network(links: &[Link], policy: &Policy, place: &PodContext) -> Result<Vec<Json>, String> {
     let mut targets = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
     for link in links {
         let (Party::Node(from), Party::Node(to)) = (link.from, link.to) else {
@@ -351,16 +351,16 @@ mod tests {
     #[test]
     fn a_correlation_is_refused() {
         for kind in ["loss", "duplicate", "reorder", "corrupt"] {
-            assert!(way(kind, &args(&[("correlation", "0%".into())])).is_ok());
-            let refused = way(kind, &args(&[("correlation", "25%".into())])).unwrap_err();
+            assert!(mechanism(kind, &args(&[("correlation", "0%".into())])).is_ok());
+            let refused = mechanism(kind, &args(&[("correlation", "25%".into())])).unwrap_err();
             assert_eq!(refused.fix, "leave correlation out");
         }
     }
 
-    fn place() -> Place {
+    fn place() -> PodContext {
         let pods = ["db-0", "db-1", "db-2"].map(str::to_owned).to_vec();
         let (namespace, container) = ("shop".to_owned(), "db".to_owned());
-        Place { namespace, pods, container, ..Place::default() }
+        PodContext { namespace, pods, container, ..PodContext::default() }
     }
 
     fn cut(links: &[(u16, u16)]) -> Vec<(String, Json, Json)> {
@@ -390,7 +390,7 @@ mod tests {
     #[test]
     fn what_chaos_mesh_cannot_do_is_refused_with_the_reason() {
         let refused = |kind: &str, name: &str, value: Value| {
-            way(kind, &args(&[(name, value)])).unwrap_err().to_string()
+            mechanism(kind, &args(&[(name, value)])).unwrap_err().to_string()
         };
         assert!(refused("kill", "restart", false.into()).contains("always starts"));
         assert!(refused("partition", "mode", "reject".into()).contains("drops"));
@@ -399,10 +399,10 @@ mod tests {
         assert!(refused("partition", "links", links).contains("not pods"));
         assert!(refused("clock", "mode", "drift".into()).contains("fixed offset"));
         assert!(refused("power-failure", "x", 1.into()).contains("neither Kubernetes nor"));
-        assert_eq!(way("stop", &args(&[("grace", "5s".into())])), Ok(Way::Mesh(&POD)));
-        assert!(way("stop", &args(&[("grace", "1s".into())])).is_err());
+        assert_eq!(mechanism("stop", &args(&[("grace", "5s".into())])), Ok(Mechanism::Mesh(&POD)));
+        assert!(mechanism("stop", &args(&[("grace", "1s".into())])).is_err());
         for resource in RESOURCES {
-            assert_eq!(way(resource.example, &Args::new()), Ok(Way::Mesh(resource)));
+            assert_eq!(mechanism(resource.example, &Args::new()), Ok(Mechanism::Mesh(resource)));
         }
     }
 
@@ -430,7 +430,7 @@ mod tests {
             let error = specs(&fault(kind), &place()).unwrap_err();
             assert!(error.contains(why), "{error}");
         }
-        let limited = Place { cpu: Some(2.0), memory: Some(64 << 20), ..place() };
+        let limited = PodContext { cpu: Some(2.0), memory: Some(64 << 20), ..place() };
         let spec = &specs(&fault("cpu"), &limited).unwrap()[0];
         assert_eq!(spec["stressors"]["cpu"]["workers"], 39);
         let spec = &specs(&fault("memory"), &limited).unwrap()[0];

@@ -13,9 +13,9 @@ use super::watch::Observed;
 
 /// The local ports to choose from: kernels use higher ones for outgoing connections, which could
 /// occupy a port while its pod is being replaced.
-const RANGE: std::ops::Range<u16> = 20_000..32_000;
+const LOCAL_PORTS: std::ops::Range<u16> = 20_000..32_000;
 /// The pause before a port is forwarded again.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A port of a pod, and the local one where clients reach it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,13 +27,13 @@ pub(super) struct Ports {
 /// Chooses a free local port for this port of each node.
 pub(super) fn choose(nodes: u16, remote: u16) -> Result<Vec<Ports>, String> {
     let random = getrandom::u32().map_err(|e| format!("no randomness: {e}"))?;
-    let size = RANGE.end - RANGE.start;
-    let first = RANGE.start + (random % u32::from(size)) as u16;
+    let size = LOCAL_PORTS.end - LOCAL_PORTS.start;
+    let first = LOCAL_PORTS.start + (random % u32::from(size)) as u16;
     let free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
-    let found = (first..RANGE.end).chain(RANGE.start..first).filter(free);
+    let found = (first..LOCAL_PORTS.end).chain(LOCAL_PORTS.start..first).filter(free);
     let found: Vec<_> = found.take(nodes.into()).map(|local| Ports { local, remote }).collect();
     if found.len() < nodes.into() {
-        return Err(format!("fewer than {nodes} of the ports {RANGE:?} are free here"));
+        return Err(format!("fewer than {nodes} of the ports {LOCAL_PORTS:?} are free here"));
     }
     Ok(found)
 }
@@ -50,7 +50,7 @@ pub(super) async fn forward(observed: Arc<Observed>, node: NodeId, ports: Ports)
         match kubectl.spawn() {
             Ok(mut child) => {
                 let mut lines = child.stderr.take().map(|err| BufReader::new(err).lines());
-                let said = async {
+                let output = async {
                     while let Some(Ok(Some(line))) = match &mut lines {
                         Some(lines) => Some(lines.next_line().await),
                         None => None,
@@ -61,12 +61,12 @@ pub(super) async fn forward(observed: Arc<Observed>, node: NodeId, ports: Ports)
                     let _ = child.wait().await;
                 };
                 tokio::select! {
-                    () = said => {}
+                    () = output => {}
                     _ = observed.until(node, |now| now.pod.uid != pod.uid) => {}
                 }
             }
             Err(error) => tracing::warn!(%error, %node, "kubectl port-forward"),
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }

@@ -10,14 +10,14 @@ use futures_util::future::join_all;
 use serde_json::{Value as Json, json};
 use tokio::time::timeout;
 
-use super::access::{Access, Verb};
+use super::access::{Kubectl, Verb};
 use super::watch::Observed;
 
 /// How long a deleted pod may take to disappear, and its replacement to run.
-pub(super) const REPLACED: Duration = Duration::from_secs(90);
+pub(super) const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Whether danso may delete pods.
-pub(super) async fn may_delete(access: &Access, namespace: &str) -> Result<(), Unavailable> {
+pub(super) async fn may_delete(access: &Kubectl, namespace: &str) -> Result<(), Unavailable> {
     let asked = json!({"namespace": namespace, "verb": "delete", "resource": "pods"});
     let review = json!({
         "apiVersion": "authorization.k8s.io/v1",
@@ -26,7 +26,7 @@ pub(super) async fn may_delete(access: &Access, namespace: &str) -> Result<(), U
     });
     let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
     let fix = "ask for the rights that `danso help kubernetes` lists";
-    let answer = access.ask(Verb::Create, path, Some(&review)).await;
+    let answer = access.request(Verb::Create, path, Some(&review)).await;
     let answer = answer.map_err(|refusal| Unavailable::new(refusal.to_string(), fix))?;
     match answer.pointer("/status/allowed").and_then(Json::as_bool) {
         Some(true) => Ok(()),
@@ -43,7 +43,7 @@ fn release(observed: &Observed, nodes: &[NodeId]) {
 
 /// Deletes the pods of nodes, without time to end.
 pub(super) async fn delete(
-    access: Arc<Access>,
+    access: Arc<Kubectl>,
     observed: Arc<Observed>,
     nodes: Vec<NodeId>,
 ) -> Result<InForce, String> {
@@ -62,15 +62,15 @@ pub(super) async fn delete(
                 "gracePeriodSeconds": 0,
                 "preconditions": {"uid": pod.uid},
             });
-            match access.ask(Verb::Delete, &path, Some(&options)).await {
+            match access.request(Verb::Delete, &path, Some(&options)).await {
                 Ok(_) => {}
                 // An earlier try succeeded without a response, or it was gone already.
                 Err(refusal) if refusal.is_missing() || refusal.reason == "Conflict" => {}
                 Err(refusal) => return Err(format!("{} cannot be deleted: {refusal}", pod.name)),
             }
             let gone = observed.until(node, |now| !now.up || now.pod.uid != pod.uid);
-            let gone = timeout(REPLACED, gone).await;
-            gone.map_err(|_| format!("{} is still there after {REPLACED:?}", pod.name))?;
+            let gone = timeout(REPLACEMENT_TIMEOUT, gone).await;
+            gone.map_err(|_| format!("{} is still there after {REPLACEMENT_TIMEOUT:?}", pod.name))?;
             Ok(Some(format!("{node} (pod {}) deleted", pod.name)))
         }
     };
@@ -84,11 +84,12 @@ pub(super) async fn delete(
     };
     let detail = Value::from_entries([("ended", ended.clone().into())]);
     let heal = async move {
-        let back = nodes.iter().map(|node| timeout(REPLACED, observed.until(*node, |n| n.up)));
+        let back =
+            nodes.iter().map(|node| timeout(REPLACEMENT_TIMEOUT, observed.until(*node, |n| n.up)));
         let back = join_all(back).await;
         release(&observed, &nodes);
         if let Some((node, _)) = nodes.iter().zip(&back).find(|(_, back)| back.is_err()) {
-            return Err(format!("{node} has no running pod after {REPLACED:?}"));
+            return Err(format!("{node} has no running pod after {REPLACEMENT_TIMEOUT:?}"));
         }
         match ended.len() == nodes.len() {
             true => Ok((true, ended.join(", "))),

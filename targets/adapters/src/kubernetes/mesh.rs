@@ -7,19 +7,19 @@ use danso_engine::capabilities::Unavailable;
 use danso_vocab::Value;
 use serde_json::{Value as Json, json};
 
-use super::access::{Access, Refusal, Verb, wait};
+use super::access::{ApiError, Kubectl, Verb, wait};
 use super::chaos::{RESOURCES, Resource, merge};
 use super::pause;
 use super::pods::{Selection, items, text};
 
 /// How long it may take until a fault is in force, and until its pods have recovered.
-const PATIENCE: Duration = Duration::from_secs(60);
+const INJECTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often the state of a resource is read.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The label of everything that danso creates, and its value.
-const OURS: (&str, &str) = ("app.kubernetes.io/managed-by", "danso");
+const MANAGED_BY_LABEL: (&str, &str) = ("app.kubernetes.io/managed-by", "danso");
 /// The label with the token of the run.
-const RUN: &str = "danso-run";
+const RUN_LABEL: &str = "danso-run";
 
 /// A resource that was created.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,12 +37,12 @@ fn folder(resource: &Resource, namespace: &str) -> String {
 fn manifest(resource: &Resource, spec: &Json, name: &str, run: &str, lasts: Duration) -> Json {
     let mut spec = spec.clone();
     // It counts from the creation. If danso is gone, the fault ends on its own.
-    let duration = format!("{}s", (PATIENCE * 2 + lasts).as_secs() + 1);
+    let duration = format!("{}s", (INJECTION_TIMEOUT * 2 + lasts).as_secs() + 1);
     merge(&mut spec, json!({ "duration": duration }));
     json!({
         "apiVersion": "chaos-mesh.org/v1alpha1",
         "kind": resource.kind,
-        "metadata": {"name": name, "labels": {OURS.0: OURS.1, RUN: run}},
+        "metadata": {"name": name, "labels": {MANAGED_BY_LABEL.0: MANAGED_BY_LABEL.1, RUN_LABEL: run}},
         "spec": spec,
     })
 }
@@ -52,14 +52,14 @@ fn manifest(resource: &Resource, spec: &Json, name: &str, run: &str, lasts: Dura
 /// # Errors
 /// Which component is missing, and the fix.
 pub(super) async fn possible(
-    access: &Access,
+    access: &Kubectl,
     resource: &Resource,
     spec: &Json,
     machines: &[String],
 ) -> Result<(), Unavailable> {
     let path = folder(resource, access.namespace().await) + "?dryRun=All&fieldValidation=Strict";
     let manifest = manifest(resource, spec, "danso-trial", "trial", Duration::ZERO);
-    if let Err(refusal) = access.ask(Verb::Create, &path, Some(&manifest)).await {
+    if let Err(refusal) = access.request(Verb::Create, &path, Some(&manifest)).await {
         return Err(missing(resource, &refusal));
     }
     if !resource.daemon {
@@ -67,7 +67,7 @@ pub(super) async fn possible(
     }
     let path = "/api/v1/pods?labelSelector=app.kubernetes.io%2Fcomponent%3Dchaos-daemon";
     // Who may see only one namespace does not see the daemons, but may use them.
-    let Ok(daemons) = access.ask(Verb::Get, path, None).await else { return Ok(()) };
+    let Ok(daemons) = access.request(Verb::Get, path, None).await else { return Ok(()) };
     let ready = |pod: &&Json| {
         let mut conditions = items(pod, "/status/conditions").iter();
         conditions.any(|c| text(c, "/type") == "Ready" && text(c, "/status") == "True")
@@ -83,7 +83,7 @@ pub(super) async fn possible(
     }
 }
 
-fn missing(resource: &Resource, refusal: &Refusal) -> Unavailable {
+fn missing(resource: &Resource, refusal: &ApiError) -> Unavailable {
     let kind = resource.kind;
     match refusal.reason.as_str() {
         "NotFound" => Unavailable::new(
@@ -107,7 +107,7 @@ fn missing(resource: &Resource, refusal: &Refusal) -> Unavailable {
 /// # Errors
 /// Why it is not in force, with the last message of Chaos Mesh.
 pub(super) async fn apply(
-    access: &Access,
+    access: &Kubectl,
     resource: &'static Resource,
     specs: &[Json],
     (run, first): (&str, u64),
@@ -122,7 +122,7 @@ pub(super) async fn apply(
         let manifest = manifest(resource, spec, &name, run, lasts);
         // Recorded first: it may exist even if no response arrives.
         created.push(Created { kind: resource.kind, path: format!("{path}/{name}"), name });
-        if let Err(refusal) = access.ask(Verb::Create, &path, Some(&manifest)).await {
+        if let Err(refusal) = access.request(Verb::Create, &path, Some(&manifest)).await {
             failed = Some(format!("{}: {refusal}", resource.kind));
             break;
         }
@@ -139,19 +139,19 @@ pub(super) async fn apply(
     }
 }
 
-async fn until_injected(access: &Access, one: &Created, since: Instant) -> Result<(), String> {
+async fn until_injected(access: &Kubectl, one: &Created, since: Instant) -> Result<(), String> {
     loop {
-        let state = access.ask(Verb::Get, &one.path, None).await;
+        let state = access.request(Verb::Get, &one.path, None).await;
         let state = state.map_err(|refusal| format!("{}: {refusal}", one.kind))?;
         if holds(&state, "AllInjected") {
             return Ok(());
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > INJECTION_TIMEOUT {
             let selected = holds(&state, "Selected");
-            let why = if selected { trouble(&state) } else { UNSELECTED.to_owned() };
-            return Err(format!("{} is not in force after {PATIENCE:?}: {why}", one.kind));
+            let why = if selected { last_error(&state) } else { UNSELECTED.to_owned() };
+            return Err(format!("{} is not in force after {INJECTION_TIMEOUT:?}: {why}", one.kind));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -165,7 +165,7 @@ fn holds(state: &Json, condition: &str) -> bool {
 }
 
 /// The last error that Chaos Mesh reports for any pod.
-fn trouble(state: &Json) -> String {
+fn last_error(state: &Json) -> String {
     let records = items(state, "/status/experiment/containerRecords").iter();
     let events = records.flat_map(|record| items(record, "/events"));
     let failed = events.filter(|event| text(event, "/type") == "Failed");
@@ -174,9 +174,9 @@ fn trouble(state: &Json) -> String {
 }
 
 /// Whether all these resources still affect all their pods.
-pub(super) async fn in_force(access: &Access, created: &[Created]) -> Result<bool, String> {
+pub(super) async fn in_force(access: &Kubectl, created: &[Created]) -> Result<bool, String> {
     for one in created {
-        match access.ask(Verb::Get, &one.path, None).await {
+        match access.request(Verb::Get, &one.path, None).await {
             Ok(state) if holds(&state, "AllInjected") => {}
             Ok(_) => return Ok(false),
             Err(refusal) if refusal.is_missing() => return Ok(false),
@@ -190,24 +190,26 @@ pub(super) async fn in_force(access: &Access, created: &[Created]) -> Result<boo
 ///
 /// # Errors
 /// Which ones remain, and why.
-pub(super) async fn remove(access: &Access, created: &[Created]) -> Result<(), String> {
+pub(super) async fn remove(access: &Kubectl, created: &[Created]) -> Result<(), String> {
     let since = Instant::now();
     for one in created {
         let failed = |why: String| format!("{} {} remains: {why}", one.kind, one.name);
         let mut asked = false;
         loop {
             let verb = if asked { Verb::Get } else { Verb::Delete };
-            match access.ask(verb, &one.path, None).await {
+            match access.request(verb, &one.path, None).await {
                 Ok(_) => asked = true,
                 Err(refusal) if refusal.is_missing() => break,
                 // The resource was changed at the same time.
                 Err(refusal) if refusal.reason == "Conflict" => {}
                 Err(refusal) => return Err(failed(refusal.message)),
             }
-            if since.elapsed() > PATIENCE {
-                return Err(failed(format!("its pods have not recovered after {PATIENCE:?}")));
+            if since.elapsed() > INJECTION_TIMEOUT {
+                return Err(failed(format!(
+                    "its pods have not recovered after {INJECTION_TIMEOUT:?}"
+                )));
             }
-            tokio::time::sleep(LOOK_EVERY / 2).await;
+            tokio::time::sleep(POLL_INTERVAL / 2).await;
         }
     }
     Ok(())
@@ -217,12 +219,12 @@ pub(super) async fn remove(access: &Access, created: &[Created]) -> Result<(), S
 ///
 /// # Errors
 /// If some remain.
-pub(super) async fn sweep(access: &Access, run: &str) -> Result<Vec<String>, String> {
+pub(super) async fn sweep(access: &Kubectl, run: &str) -> Result<Vec<String>, String> {
     let mut found = Vec::new();
     for resource in RESOURCES {
         let path = folder(resource, access.namespace().await);
-        let query = format!("{path}?labelSelector={RUN}%3D{run}");
-        let list = match access.ask(Verb::Get, &query, None).await {
+        let query = format!("{path}?labelSelector={RUN_LABEL}%3D{run}");
+        let list = match access.request(Verb::Get, &query, None).await {
             Ok(list) => list,
             // There can be none of a kind that is not installed.
             Err(refusal) if refusal.is_missing() => continue,
@@ -251,7 +253,7 @@ pub fn clean(traces: &Value, paused: bool) -> Result<String, String> {
     };
     let options = traces.get("options").and_then(Value::list).unwrap_or_default().iter();
     let options = options.filter_map(Value::str).map(str::to_owned).collect();
-    let access = Access::new(options, Some(namespace.clone()));
+    let access = Kubectl::new(options, Some(namespace.clone()));
     let done = wait(async {
         let mut done = sweep(&access, &run).await?;
         done.iter_mut().for_each(|name| name.insert_str(0, "removed "));

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use danso_engine::capabilities::Unavailable;
 
-use super::access::Access;
+use super::access::Kubectl;
 use super::pods::{Pod, Selection, container, text};
 
 /// Programs that start others and do nothing else.
-const INITS: [&str; 10] = [
+const INIT_PROGRAMS: [&str; 10] = [
     "tini",
     "dumb-init",
     "catatonit",
@@ -25,7 +25,7 @@ const INITS: [&str; 10] = [
     "ash",
 ];
 /// How much later than planned paused processes continue if danso is gone.
-const MARGIN: Duration = Duration::from_secs(60);
+const WATCHDOG_MARGIN: Duration = Duration::from_secs(60);
 
 /// Functions of the shell in the container, which need only `kill` and `sleep`. `of_it` finds the
 /// processes of this container, each as `PID:STATE`: in a namespace that containers share they have
@@ -51,7 +51,7 @@ of_it() {
 "#;
 
 /// Prints the name of the first process and the others.
-const LOOK: &str = r#"read -r first </proc/1/comm; of_it; echo "$first$found""#;
+const LIST_PROCESSES: &str = r#"read -r first </proc/1/comm; of_it; echo "$first$found""#;
 
 /// Pauses all processes, and prints the watchdog, which continues them if no one else does, and
 /// their ids.
@@ -89,7 +89,7 @@ pub(super) struct Paused {
 
 /// Runs a script in a container and returns the words it prints.
 async fn run(
-    access: &Access,
+    access: &Kubectl,
     pod: &str,
     container: &str,
     script: &str,
@@ -105,19 +105,19 @@ async fn run(
 /// # Errors
 /// Why not, and the fix.
 pub(super) async fn possible(
-    access: &Access,
+    access: &Kubectl,
     pod: &str,
     container: &str,
     shared: bool,
 ) -> Result<(), Unavailable> {
     let fix = "set shareProcessNamespace: true in the pod's spec, or start the program through an \
                init such as tini";
-    let found = run(access, pod, container, LOOK).await.map_err(|why| {
+    let found = run(access, pod, container, LIST_PROCESSES).await.map_err(|why| {
         let needs = "`kubectl exec` must be allowed, and the container must have `sh`";
         Unavailable::new(format!("no command can be run in the container: {why}"), needs)
     })?;
     let (first, others) = found.split_first().map_or(("?", &[][..]), |(f, o)| (f.as_str(), o));
-    let through_init = shared || INITS.contains(&first);
+    let through_init = shared || INIT_PROGRAMS.contains(&first);
     match through_init && !others.is_empty() {
         true => Ok(()),
         false => Err(Unavailable::new(
@@ -132,12 +132,12 @@ pub(super) async fn possible(
 
 /// Pauses all processes of a container for at most a little longer than this.
 pub(super) async fn pause(
-    access: &Access,
+    access: &Kubectl,
     pod: &Pod,
     container: &str,
     lasts: Duration,
 ) -> Result<Paused, String> {
-    let script = format!("lasts={}\n{PAUSE}", (lasts + MARGIN).as_secs());
+    let script = format!("lasts={}\n{PAUSE}", (lasts + WATCHDOG_MARGIN).as_secs());
     let mut words = run(access, &pod.name, container, &script).await?.into_iter();
     let watchdog = words.next().ok_or("it did not report what it paused")?;
     let pids = words.map(|word| word.split(':').next().unwrap_or_default().to_owned());
@@ -147,7 +147,7 @@ pub(super) async fn pause(
 /// Continues everything that a run which is gone has paused in these containers. Returns the names
 /// of the pods that had paused processes.
 pub(super) async fn resume_all(
-    access: &Access,
+    access: &Kubectl,
     selection: &Selection,
     name: Option<&str>,
 ) -> Result<Vec<String>, String> {
@@ -165,7 +165,7 @@ pub(super) async fn resume_all(
 
 /// Continues them. Returns how many were still paused.
 pub(super) async fn resume(
-    access: &Access,
+    access: &Kubectl,
     pod: &Pod,
     container: &str,
     paused: &Paused,
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn shells_understand_the_scripts() {
-        for script in [LOOK, PAUSE, RESUME] {
+        for script in [LIST_PROCESSES, PAUSE, RESUME] {
             let text = format!("lasts=1 watchdog=1\n{PROCESSES}{script}");
             let checked = Command::new("sh").args(["-n", "-c", &text]).output().unwrap();
             assert!(checked.status.success(), "{checked:?}");

@@ -19,10 +19,10 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::access::{Access, wait};
-use super::chaos::{self, Place, Resource, Way};
+use super::access::{Kubectl, wait};
+use super::chaos::{self, Mechanism, PodContext, Resource};
 use super::forward::{self, Ports};
-use super::kill::{self, REPLACED};
+use super::kill::{self, REPLACEMENT_TIMEOUT};
 use super::pods::{Pod, Selection, container, items, text};
 use super::watch::Observed;
 use super::{mesh, pause};
@@ -30,7 +30,7 @@ use super::{mesh, pause};
 /// What is known of the pods when a run is planned.
 #[derive(Clone, Debug)]
 struct Planned {
-    place: Place,
+    place: PodContext,
     /// Whether the containers of each pod share their process namespace.
     shared: bool,
     machines: Vec<String>,
@@ -45,7 +45,7 @@ struct Run {
 
 /// See the [module](self).
 pub(super) struct Pods {
-    access: Arc<Access>,
+    access: Arc<Kubectl>,
     selection: Selection,
     count: u16,
     container: Option<String>,
@@ -73,7 +73,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Pods {
     pub(super) fn new(
-        access: Arc<Access>,
+        access: Arc<Kubectl>,
         selection: Selection,
         count: u16,
         container: Option<String>,
@@ -168,7 +168,7 @@ impl Pods {
         let mount = mounts.find(|mount| claimed.contains(&text(mount, "/name")));
         let mount = mount.map(|mount| text(mount, "/mountPath").to_owned());
         let name = |pod: &Json| text(pod, "/metadata/name").to_owned();
-        let place = Place {
+        let place = PodContext {
             namespace: self.access.namespace().await.to_owned(),
             pods: pods.iter().map(name).collect(),
             container: text(of, "/name").to_owned(),
@@ -184,18 +184,22 @@ impl Pods {
     }
 
     /// Tries what a fault needs.
-    async fn try_out(&self, way: Way, fault: &PlatformFault) -> Result<(), Unavailable> {
+    async fn check_support(
+        &self,
+        mechanism: Mechanism,
+        fault: &PlatformFault,
+    ) -> Result<(), Unavailable> {
         let planned = self.planned()?;
-        let Place { namespace, pods, container, .. } = &planned.place;
-        match way {
-            Way::Delete => kill::may_delete(&self.access, namespace).await,
-            Way::Pause => {
+        let PodContext { namespace, pods, container, .. } = &planned.place;
+        match mechanism {
+            Mechanism::Delete => kill::may_delete(&self.access, namespace).await,
+            Mechanism::Pause => {
                 let trials = pods
                     .iter()
                     .map(|pod| pause::possible(&self.access, pod, container, planned.shared));
                 join_all(trials).await.into_iter().collect()
             }
-            Way::Mesh(resource) => {
+            Mechanism::Mesh(resource) => {
                 let specs = chaos::specs(fault, &planned.place);
                 let specs =
                     specs.map_err(|why| Unavailable::new(why, "or choose another fault"))?;
@@ -215,7 +219,7 @@ impl Pods {
     }
 
     /// Injects a fault as resources of Chaos Mesh.
-    async fn disturb(
+    async fn inject_with_mesh(
         &self,
         observed: Arc<Observed>,
         resource: &'static Resource,
@@ -258,9 +262,9 @@ impl Pods {
             mesh::remove(&access, &created).await?;
             for node in nodes.iter().filter(|_| stops) {
                 let up = observed.until(*node, |node| node.up);
-                let up = timeout(REPLACED, up).await;
+                let up = timeout(REPLACEMENT_TIMEOUT, up).await;
                 observed.with(*node, |node| node.ended_by = node.ended_by.saturating_sub(1));
-                up.map_err(|_| format!("{node} does not run again after {REPLACED:?}"))?;
+                up.map_err(|_| format!("{node} does not run again after {REPLACEMENT_TIMEOUT:?}"))?;
             }
             let mut words = format!("{} in force after {took:.1?}", resource.kind);
             if replaced {
@@ -301,7 +305,7 @@ fn quantity(text: &str) -> Option<f64> {
 
 /// Pauses the processes of nodes.
 async fn hold(
-    access: Arc<Access>,
+    access: Arc<Kubectl>,
     observed: Arc<Observed>,
     container: String,
     fault: &PlatformFault,
@@ -363,21 +367,21 @@ async fn hold(
 
 impl Platform for Pods {
     fn can(&self, kind: &str, args: &BTreeMap<String, Value>) -> Result<(), Unavailable> {
-        let way = chaos::way(kind, args)?;
+        let mechanism = chaos::mechanism(kind, args)?;
         // The limits of the container decide about each of the two kinds of stress.
-        let name = match way {
-            Way::Delete => "delete",
-            Way::Pause => "pause",
-            Way::Mesh(_) if kind == "memory" => "memory",
-            Way::Mesh(resource) => resource.kind,
+        let name = match mechanism {
+            Mechanism::Delete => "delete",
+            Mechanism::Pause => "pause",
+            Mechanism::Mesh(_) if kind == "memory" => "memory",
+            Mechanism::Mesh(resource) => resource.kind,
         };
         if let Some(tried) = lock(&self.tried).get(name) {
             return tried.clone();
         }
         let (one, other) = (NodeId(1), NodeId(self.count.min(2)));
         let fault = PlatformFault {
-            kind: match way {
-                Way::Mesh(resource) if kind != "memory" => resource.example.to_owned(),
+            kind: match mechanism {
+                Mechanism::Mesh(resource) if kind != "memory" => resource.example.to_owned(),
                 _ => kind.to_owned(),
             },
             args: BTreeMap::new(),
@@ -387,7 +391,7 @@ impl Platform for Pods {
             lasts: Duration::ZERO,
         };
         self.planned()?;
-        let done = wait(async { Ok(self.try_out(way, &fault).await) });
+        let done = wait(async { Ok(self.check_support(mechanism, &fault).await) });
         let done = done.unwrap_or_else(|why| Err(Unavailable::new(why, "try again")));
         lock(&self.tried).insert(name, done.clone());
         done
@@ -432,15 +436,18 @@ impl Platform for Pods {
     fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<InForce, String>> {
         Box::pin(async move {
             let observed = self.observed()?;
-            let way = chaos::way(&fault.kind, &fault.args).map_err(|e| e.to_string())?;
-            match way {
-                Way::Delete => kill::delete(self.access.clone(), observed, fault.nodes).await,
-                Way::Pause => {
+            let mechanism =
+                chaos::mechanism(&fault.kind, &fault.args).map_err(|e| e.to_string())?;
+            match mechanism {
+                Mechanism::Delete => kill::delete(self.access.clone(), observed, fault.nodes).await,
+                Mechanism::Pause => {
                     let planned = self.planned().map_err(|e| e.to_string())?;
                     let container = planned.place.container.clone();
                     hold(self.access.clone(), observed, container, &fault).await
                 }
-                Way::Mesh(resource) => self.disturb(observed, resource, &fault).await,
+                Mechanism::Mesh(resource) => {
+                    self.inject_with_mesh(observed, resource, &fault).await
+                }
             }
         })
     }

@@ -6,7 +6,7 @@ use danso_vocab::{NodeId, Value};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
 
-use super::access::{Access, Refusal, Verb, wait};
+use super::access::{ApiError, Kubectl, Verb, wait};
 
 /// The pods that are the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,13 +118,13 @@ impl Selection {
     ///
     /// # Errors
     /// If there is no such StatefulSet.
-    pub(super) async fn query(&self, access: &Access) -> Result<String, Refusal> {
+    pub(super) async fn query(&self, access: &Kubectl) -> Result<String, ApiError> {
         let labels = match self {
             Selection::Labels(labels) => labels.clone(),
             Selection::StatefulSet(name) => {
                 let namespace = access.namespace().await;
                 let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}");
-                let set = access.ask(Verb::Get, &path, None).await?;
+                let set = access.request(Verb::Get, &path, None).await?;
                 let labels = set.pointer("/spec/selector/matchLabels").and_then(Json::as_object);
                 let pairs = labels.into_iter().flatten();
                 let pairs = pairs.map(|(k, v)| format!("{k}={}", v.as_str().unwrap_or_default()));
@@ -145,10 +145,10 @@ impl Selection {
     }
 
     /// The pods, in the order of the nodes, and the version from which a watch continues.
-    pub(super) async fn list(&self, access: &Access) -> Result<(Vec<Json>, String), Refusal> {
+    pub(super) async fn list(&self, access: &Kubectl) -> Result<(Vec<Json>, String), ApiError> {
         let query = self.query(access).await?;
         let path = format!("/api/v1/namespaces/{}/pods?{query}", access.namespace().await);
-        let list = access.ask(Verb::Get, &path, None).await?;
+        let list = access.request(Verb::Get, &path, None).await?;
         let mut pods: Vec<Json> = items(&list, "/items").to_vec();
         pods.retain(|pod| self.has(pod));
         pods.sort_by_key(|pod| order(text(pod, "/metadata/name")));
@@ -166,7 +166,7 @@ fn order(name: &str) -> (String, u64, String) {
 }
 
 /// How many pods there are, for a test that does not say how many nodes it has.
-pub(super) fn count(access: &Access, selection: &Selection) -> Result<u16, String> {
+pub(super) fn count(access: &Kubectl, selection: &Selection) -> Result<u16, String> {
     let pods = wait(async { selection.list(access).await.map_err(String::from) })?.0;
     let pods = pods.iter().map(|pod| Pod::read(pod, None)).filter(Pod::stays).count();
     match u16::try_from(pods) {
@@ -177,7 +177,7 @@ pub(super) fn count(access: &Access, selection: &Selection) -> Result<u16, Strin
 
 /// A change of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum Transition {
     /// Its container runs.
     Up,
     /// It was ended: how.
@@ -214,13 +214,13 @@ impl Nodes {
     }
 
     /// Replaces all that is known of the pods.
-    pub(super) fn list(&mut self, pods: Vec<Pod>) -> Vec<(NodeId, Turn)> {
+    pub(super) fn list(&mut self, pods: Vec<Pod>) -> Vec<(NodeId, Transition)> {
         self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).collect();
         self.update()
     }
 
     /// Takes over one change.
-    pub(super) fn change(&mut self, pod: Pod, deleted: bool) -> Vec<(NodeId, Turn)> {
+    pub(super) fn change(&mut self, pod: Pod, deleted: bool) -> Vec<(NodeId, Transition)> {
         match deleted {
             // A pod of this name may exist again.
             true if self.known.get(&pod.name).is_some_and(|p| p.uid == pod.uid) => {
@@ -232,8 +232,8 @@ impl Nodes {
         self.update()
     }
 
-    fn update(&mut self) -> Vec<(NodeId, Turn)> {
-        let mut turns = Vec::new();
+    fn update(&mut self) -> Vec<(NodeId, Transition)> {
+        let mut transitions = Vec::new();
         for (index, id) in (0..self.all.len()).zip(1..) {
             let mut now = self.known.get(&self.all[index].pod.name);
             if !now.is_some_and(Pod::stays) {
@@ -242,29 +242,30 @@ impl Nodes {
                 now = free.or(now);
             }
             let now = now.cloned();
-            self.all[index].turn(now, |turn| turns.push((NodeId(id), turn)));
+            self.all[index]
+                .transition(now, |transition| transitions.push((NodeId(id), transition)));
         }
-        turns
+        transitions
     }
 }
 
 impl Node {
     /// Takes over the state of its pod; `None` if it has none.
-    fn turn(&mut self, now: Option<Pod>, mut report: impl FnMut(Turn)) {
+    fn transition(&mut self, now: Option<Pod>, mut report: impl FnMut(Transition)) {
         let same = now.as_ref().filter(|pod| pod.uid == self.pod.uid);
         let asked = self.ended_by > 0;
         let end = match same {
-            None if asked => Some(Turn::Down("its pod was deleted".to_owned())),
-            None => Some(Turn::Down("its pod was deleted, not by danso".to_owned())),
+            None if asked => Some(Transition::Down("its pod was deleted".to_owned())),
+            None => Some(Transition::Down("its pod was deleted, not by danso".to_owned())),
             Some(Pod { failed: Some(why), .. }) => {
-                Some(Turn::Down(format!("Kubernetes ended its pod: {why}")))
+                Some(Transition::Down(format!("Kubernetes ended its pod: {why}")))
             }
             Some(pod) if pod.runs && pod.restarts == self.pod.restarts => None,
             Some(pod) if asked || pod.leaves => {
                 let how = pod.ended.as_ref().map_or("its container ended", |e| e.how.as_str());
-                Some(Turn::Down(how.to_owned()))
+                Some(Transition::Down(how.to_owned()))
             }
-            Some(pod) => Some(Turn::Ended(pod.clone())),
+            Some(pod) => Some(Transition::Ended(pod.clone())),
         };
         if let Some(end) = end.filter(|_| self.up) {
             self.up = false;
@@ -276,7 +277,7 @@ impl Node {
         let Some(pod) = now else { return };
         if !self.up && pod.runs && !pod.leaves && self.replaced != Some(pod.restarts) {
             self.up = true;
-            report(Turn::Up);
+            report(Transition::Up);
         }
         self.pod = pod;
     }
@@ -301,11 +302,11 @@ mod tests {
         let mut nodes = three();
         nodes.all[1].ended_by = 1;
         let gone = [pod("db-2", "c", 0), pod("db-1", "b", 0)].map(|pod| nodes.change(pod, true));
-        let deleted = |why: &str| Turn::Down(why.to_owned());
+        let deleted = |why: &str| Transition::Down(why.to_owned());
         assert_eq!(gone[0], [(NodeId(3), deleted("its pod was deleted, not by danso"))]);
         assert_eq!(gone[1], [(NodeId(2), deleted("its pod was deleted"))]);
-        assert_eq!(nodes.change(pod("db-1", "d", 0), false), [(NodeId(2), Turn::Up)]);
-        assert_eq!(nodes.change(pod("db-2", "e", 0), false), [(NodeId(3), Turn::Up)]);
+        assert_eq!(nodes.change(pod("db-1", "d", 0), false), [(NodeId(2), Transition::Up)]);
+        assert_eq!(nodes.change(pod("db-2", "e", 0), false), [(NodeId(3), Transition::Up)]);
         // The late news of an earlier pod's end.
         assert_eq!(nodes.change(pod("db-2", "c", 0), true), []);
     }
@@ -315,9 +316,12 @@ mod tests {
         let mut nodes = Nodes::new(vec![pod("x-1f", "a", 0), pod("x-2c", "b", 0)]);
         let leaving = Pod { leaves: true, ..pod("x-2c", "b", 0) };
         assert_eq!(nodes.change(leaving, false), []);
-        let turns = nodes.change(pod("x-9a", "c", 0), false);
-        assert_eq!(turns.len(), 2, "{turns:?}");
-        assert_eq!((turns[1].clone(), &*nodes.all[1].pod.name), ((NodeId(2), Turn::Up), "x-9a"));
+        let transitions = nodes.change(pod("x-9a", "c", 0), false);
+        assert_eq!(transitions.len(), 2, "{transitions:?}");
+        assert_eq!(
+            (transitions[1].clone(), &*nodes.all[1].pod.name),
+            ((NodeId(2), Transition::Up), "x-9a")
+        );
         assert_eq!(nodes.change(pod("x-2c", "b", 0), true), []);
         assert_eq!(nodes.change(pod("x-77", "d", 0), false), [], "there is no node for it");
     }
@@ -326,13 +330,17 @@ mod tests {
     fn a_container_that_ends_on_its_own_is_noticed_once() {
         let mut nodes = three();
         let ended = Pod { runs: false, ..pod("db-0", "a", 0) };
-        assert_eq!(nodes.change(ended.clone(), false), [(NodeId(1), Turn::Ended(ended))]);
-        assert_eq!(nodes.change(pod("db-0", "a", 1), false), [(NodeId(1), Turn::Up)]);
+        assert_eq!(nodes.change(ended.clone(), false), [(NodeId(1), Transition::Ended(ended))]);
+        assert_eq!(nodes.change(pod("db-0", "a", 1), false), [(NodeId(1), Transition::Up)]);
         // Both changes at once, as after a watch that missed some.
-        let turns = nodes.list(vec![pod("db-0", "a", 2), pod("db-1", "b", 0), pod("db-2", "c", 0)]);
-        assert_eq!(turns, [(NodeId(1), Turn::Ended(pod("db-0", "a", 2))), (NodeId(1), Turn::Up)]);
+        let transitions =
+            nodes.list(vec![pod("db-0", "a", 2), pod("db-1", "b", 0), pod("db-2", "c", 0)]);
+        assert_eq!(
+            transitions,
+            [(NodeId(1), Transition::Ended(pod("db-0", "a", 2))), (NodeId(1), Transition::Up)]
+        );
         let evicted = Pod { runs: false, failed: Some("Evicted".into()), ..pod("db-1", "b", 0) };
-        let why = Turn::Down("Kubernetes ended its pod: Evicted".to_owned());
+        let why = Transition::Down("Kubernetes ended its pod: Evicted".to_owned());
         assert_eq!(nodes.change(evicted, false), [(NodeId(2), why)]);
     }
 
@@ -343,7 +351,7 @@ mod tests {
         assert_eq!(nodes.change(pod("db-0", "a", 1), false).len(), 1);
         assert!(!nodes.all[0].up);
         nodes.all[0].ended_by = 0;
-        assert_eq!(nodes.change(pod("db-0", "a", 2), false), [(NodeId(1), Turn::Up)]);
+        assert_eq!(nodes.change(pod("db-0", "a", 2), false), [(NodeId(1), Transition::Up)]);
     }
 
     #[test]

@@ -15,17 +15,17 @@ use serde_json::Value as Json;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::sync::watch;
 
-use super::access::{Access, Verb};
-use super::pods::{Node, Nodes, Pod, Selection, Turn, items, text};
+use super::access::{Kubectl, Verb};
+use super::pods::{Node, Nodes, Pod, Selection, Transition, items, text};
 
 /// The pause before a failed request for the pods is repeated.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Lines kept for reports of crashes.
-const TAIL: usize = 20;
+const TAIL_LINES: usize = 20;
 
 /// See the [module](self).
 pub(super) struct Observed {
-    pub(super) access: Arc<Access>,
+    pub(super) access: Arc<Kubectl>,
     selection: Selection,
     container: Option<String>,
     nodes: Mutex<Nodes>,
@@ -42,7 +42,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Observed {
     /// The nodes that these pods are.
     pub(super) fn new(
-        access: Arc<Access>,
+        access: Arc<Kubectl>,
         selection: Selection,
         container: Option<String>,
         pods: Vec<Pod>,
@@ -82,13 +82,13 @@ impl Observed {
             match self.selection.list(&self.access).await {
                 Ok((pods, version)) => {
                     let pods = pods.iter().map(|pod| self.read(pod)).collect();
-                    let turns = lock(&self.nodes).list(pods);
-                    self.report(turns).await;
+                    let transitions = lock(&self.nodes).list(pods);
+                    self.report(transitions).await;
                     self.watch(&version).await;
                 }
                 Err(refusal) => {
                     tracing::warn!(%refusal, "the pods cannot be listed");
-                    tokio::time::sleep(AGAIN).await;
+                    tokio::time::sleep(RETRY_INTERVAL).await;
                 }
             }
         }
@@ -118,20 +118,20 @@ impl Observed {
                 return;
             }
             if self.selection.has(pod) {
-                let turns = lock(&self.nodes).change(self.read(pod), what == "DELETED");
-                self.report(turns).await;
+                let transitions = lock(&self.nodes).change(self.read(pod), what == "DELETED");
+                self.report(transitions).await;
             }
         }
     }
 
     /// Reports changes in their order.
-    async fn report(&self, turns: Vec<(NodeId, Turn)>) {
+    async fn report(&self, transitions: Vec<(NodeId, Transition)>) {
         self.changes.send_modify(|count| *count += 1);
-        for (node, turn) in turns {
-            let change = match turn {
-                Turn::Up => NodeChange::Up,
-                Turn::Down(how) => NodeChange::Down(how),
-                Turn::Ended(pod) => self.explain(node, &pod).await,
+        for (node, transition) in transitions {
+            let change = match transition {
+                Transition::Up => NodeChange::Up,
+                Transition::Down(how) => NodeChange::Down(how),
+                Transition::Ended(pod) => self.explain(node, &pod).await,
             };
             tracing::info!(%node, ?change, "pod");
             self.observer.changed(node, change);
@@ -147,7 +147,7 @@ impl Observed {
             self.access.namespace().await,
             pod.uid
         );
-        let events = match self.access.ask(Verb::Get, &path, None).await {
+        let events = match self.access.request(Verb::Get, &path, None).await {
             Ok(events) => events,
             Err(refusal) => {
                 let how = format!("{}; it is not known why: {refusal}", ended.how);
@@ -187,7 +187,7 @@ impl Observed {
             if let Err(error) = self.copy(node, &pod, seconds, &folder.join("stdout.log")).await {
                 tracing::warn!(%error, %node, "its output cannot be kept");
             }
-            tokio::time::sleep(AGAIN / 5).await;
+            tokio::time::sleep(RETRY_INTERVAL / 5).await;
         }
     }
 
@@ -213,7 +213,7 @@ impl Observed {
                 file.write_all(format!("{line}\n").as_bytes())?;
             }
             if let Some(tail) = lock(&self.tails).get_mut(node.index()) {
-                if tail.len() == TAIL {
+                if tail.len() == TAIL_LINES {
                     tail.pop_front();
                 }
                 tail.push_back(line);

@@ -22,15 +22,15 @@ use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::format::MessageFormat;
 use super::lines::next_line;
 use super::naming::Naming;
-use super::words::Words;
 use super::{errors, json as answers};
 use crate::client::ClientProtocol;
-use crate::place::Place;
+use crate::cluster_view::ClusterView;
 
 /// The connection timeout. If it expires, nothing was sent.
-const CONNECT: Duration = Duration::from_millis(500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Checks once whether a stand-in's program serves.
 ///
@@ -53,7 +53,7 @@ pub(super) async fn ready(at: SocketAddr) -> Result<(), String> {
 /// The protocol for clients of these nodes.
 #[derive(Clone)]
 pub(super) struct RequestCodec {
-    pub(super) words: Words,
+    pub(super) format: MessageFormat,
     pub(super) naming: Naming,
     pub(super) definite: Arc<BTreeSet<i64>>,
 }
@@ -63,12 +63,12 @@ impl ClientProtocol for RequestCodec {
         None
     }
 
-    fn client(&self, place: Place) -> Box<dyn Client> {
-        let host = place.hosts.get(place.home);
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        let host = cluster.hosts.get(cluster.home);
         Box::new(Connection {
-            speech: self.clone(),
+            codec: self.clone(),
             // c0 is the client that initializes the nodes.
-            me: format!("c{}", u64::from(place.process.0) + 1),
+            me: format!("c{}", u64::from(cluster.process.0) + 1),
             node: host.map(|host| self.naming.of(host.id)).unwrap_or_default(),
             at: host.map(|host| host.address(None)).unwrap_or_default(),
             asked: 0,
@@ -78,7 +78,7 @@ impl ClientProtocol for RequestCodec {
 }
 
 struct Connection {
-    speech: RequestCodec,
+    codec: RequestCodec,
     me: String,
     node: String,
     at: String,
@@ -90,7 +90,7 @@ struct Connection {
 impl Client for Connection {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
-            match self.ask(call).await {
+            match self.request(call).await {
                 Ok(outcome) | Err(outcome) => outcome,
             }
         })
@@ -98,8 +98,8 @@ impl Client for Connection {
 }
 
 impl Connection {
-    async fn ask(&mut self, call: &Call) -> Result<Outcome, Outcome> {
-        let mut body = self.speech.words.request(call).map_err(|why| Outcome::Fail(why.into()))?;
+    async fn request(&mut self, call: &Call) -> Result<Outcome, Outcome> {
+        let mut body = self.codec.format.request(call).map_err(|why| Outcome::Fail(why.into()))?;
         self.asked += 1;
         let id = self.asked;
         body.insert("msg_id".to_owned(), id.into());
@@ -120,9 +120,10 @@ impl Connection {
             if !next_line(&mut stream, &mut line).await.map_err(broken)? {
                 return Err(Outcome::Info("connection-broken".into()));
             }
-            let nonsense = |why: String| Outcome::Info(format!("bad-response: {why}").into());
-            let text = std::str::from_utf8(&line).map_err(|_| nonsense("no UTF-8".to_owned()))?;
-            let message = answers::read(text).map_err(nonsense)?;
+            let protocol_error = |why: String| Outcome::Info(format!("bad-response: {why}").into());
+            let text =
+                std::str::from_utf8(&line).map_err(|_| protocol_error("no UTF-8".to_owned()))?;
+            let message = answers::read(text).map_err(protocol_error)?;
             let Some(body) = message.get("body") else { continue };
             // A response to another request, one that no call waits for any more.
             if body.get("in_reply_to").and_then(Value::int) == Some(id) {
@@ -135,30 +136,30 @@ impl Connection {
 
     async fn connect(&self) -> Result<BufReader<TcpStream>, Outcome> {
         let nothing_sent = || Outcome::Fail("no-connection".into());
-        let connecting = timeout(CONNECT, TcpStream::connect(self.at.as_str())).await;
+        let connecting = timeout(CONNECT_TIMEOUT, TcpStream::connect(self.at.as_str())).await;
         let stream = connecting.ok().and_then(Result::ok).ok_or_else(nothing_sent)?;
         let mut stream = BufReader::new(stream);
         // A word that requires no response.
-        let said = stream.get_ref().set_nodelay(true).is_ok();
-        if !said || stream.write_all(b"client\n").await.is_err() {
+        let output = stream.get_ref().set_nodelay(true).is_ok();
+        if !output || stream.write_all(b"client\n").await.is_err() {
             return Err(nothing_sent());
         }
         Ok(stream)
     }
 
     fn read(&self, call: &Call, body: &Value) -> Outcome {
-        let words = self.speech.words;
+        let format = self.codec.format;
         let kind = body.get("type").and_then(Value::str).unwrap_or_default();
         if kind == "error" {
-            let reported = words.value_from(call, body).map(Outcome::Ok);
-            return reported.unwrap_or_else(|| errors::outcome(body, &self.speech.definite));
+            let reported = format.value_from(call, body).map(Outcome::Ok);
+            return reported.unwrap_or_else(|| errors::outcome(body, &self.codec.definite));
         }
         let want = call.f.replace('-', "_") + "_ok";
         if kind != want {
             let kind: String = kind.chars().take(60).collect();
             return Outcome::Info(format!("bad-response: `{kind}`, not `{want}`").into());
         }
-        match words.answer(call, body) {
+        match format.answer(call, body) {
             Ok(value) => Outcome::Ok(value),
             Err(why) => Outcome::Info(format!("bad-response: {why}").into()),
         }

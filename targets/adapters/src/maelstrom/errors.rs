@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use danso_vocab::{Outcome, Value};
 
 /// Codes from here on are defined by users.
-pub(super) const OWN: i64 = 1_000;
+pub(super) const FIRST_USER_CODE: i64 = 1_000;
 /// The key does not exist.
 pub(super) const NO_KEY: i64 = 20;
 /// The value differs from the expected one.
@@ -44,7 +44,7 @@ const DEFINITE: [(i64, &str); 9] = [
 ];
 const INDEFINITE: [(i64, &str); 2] = [(0, "timeout"), (13, "crash")];
 /// The maximum length of an error's text.
-const TEXT: usize = 120;
+const MAX_TEXT_LENGTH: usize = 120;
 
 /// The code of an error's body.
 pub(super) fn code(body: &Value) -> Option<i64> {
@@ -58,7 +58,7 @@ pub(super) fn outcome(body: &Value, definite: &BTreeSet<i64>) -> Outcome {
     };
     let text = body.get("text").and_then(Value::str).unwrap_or_default();
     let mut text: String =
-        text.chars().take(TEXT).map(|c| if c.is_control() { ' ' } else { c }).collect();
+        text.chars().take(MAX_TEXT_LENGTH).map(|c| if c.is_control() { ' ' } else { c }).collect();
     if !text.is_empty() {
         text.insert_str(0, ": ");
     }
@@ -95,7 +95,7 @@ mod tests {
         assert!(fail.iter().all(|c| matches!(outcome(&of(*c), &own), Outcome::Fail(_))));
         assert!(matches!(outcome(&Value::Nil, &own), Outcome::Info(_)));
         let long = Value::from_entries([("code", 11.into()), ("text", "x".repeat(9_999).into())]);
-        let Outcome::Fail(said) = outcome(&long, &own) else { panic!("11 is definite") };
-        assert!(said.len() < 200);
+        let Outcome::Fail(output) = outcome(&long, &own) else { panic!("11 is definite") };
+        assert!(output.len() < 200);
     }
 }

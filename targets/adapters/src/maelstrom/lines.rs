@@ -8,9 +8,9 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
 /// The maximum number of bytes of a line.
-pub(super) const LINE: usize = 16 << 20;
+pub(super) const MAX_LINE: usize = 16 << 20;
 /// The maximum number of bytes that may wait for a reader.
-const WAITING: usize = 64 << 20;
+const MAX_QUEUED_BYTES: usize = 64 << 20;
 
 /// The next line, without its end; `false` if there is none.
 ///
@@ -42,8 +42,8 @@ pub(super) async fn next_line_in_parts<R: AsyncBufRead + Unpin>(
         let length = end.unwrap_or(bytes.len());
         line.extend_from_slice(&bytes[..length]);
         reader.consume(length + usize::from(end.is_some()));
-        if line.len() > LINE {
-            let why = format!("a line is longer than {} MiB", LINE >> 20);
+        if line.len() > MAX_LINE {
+            let why = format!("a line is longer than {} MiB", MAX_LINE >> 20);
             return Err(io::Error::new(io::ErrorKind::InvalidData, why));
         }
         if end.is_some() {
@@ -61,24 +61,24 @@ pub(super) struct Pipe {
 }
 
 /// The receiving end of a [`Pipe`].
-pub(super) struct Outlet {
+pub(super) struct PipeReader {
     lines: mpsc::UnboundedReceiver<Vec<u8>>,
     waiting: Arc<AtomicUsize>,
 }
 
 /// A pipe that holds at most this many bytes.
-pub(super) fn pipe() -> (Pipe, Outlet) {
+pub(super) fn pipe() -> (Pipe, PipeReader) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let waiting = Arc::<AtomicUsize>::default();
     let pipe = Pipe { lines: sender, waiting: waiting.clone() };
-    (pipe, Outlet { lines: receiver, waiting })
+    (pipe, PipeReader { lines: receiver, waiting })
 }
 
 impl Pipe {
     /// Adds a line; `false` if there is no room for it, or the reader is gone.
     pub(super) fn put(&self, line: Vec<u8>) -> bool {
         let length = line.len();
-        if self.waiting.fetch_add(length, Ordering::Relaxed) > WAITING {
+        if self.waiting.fetch_add(length, Ordering::Relaxed) > MAX_QUEUED_BYTES {
             self.waiting.fetch_sub(length, Ordering::Relaxed);
             return false;
         }
@@ -93,7 +93,7 @@ impl Pipe {
     }
 }
 
-impl Outlet {
+impl PipeReader {
     /// The next line; `None` if there will be none.
     pub(super) async fn next(&mut self) -> Option<Vec<u8>> {
         let line = self.lines.recv().await?;
@@ -137,7 +137,7 @@ mod tests {
             seen.push(String::from_utf8(line.clone()).unwrap());
         }
         assert_eq!(seen, ["one", "", "two"]);
-        let mut long = io::Cursor::new(vec![b'x'; LINE + 9]);
+        let mut long = io::Cursor::new(vec![b'x'; MAX_LINE + 9]);
         assert!(next_line(&mut long, &mut line).await.is_err());
         let reported = std::cell::RefCell::new(Vec::new());
         let mut parts = tokio::io::BufReader::with_capacity(2, &b"abc\nde"[..]);

@@ -23,26 +23,26 @@ use tokio::net::{TcpStream, UdpSocket};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use super::lines::{Outlet, Pipe, pipe};
+use super::lines::{Pipe, PipeReader, pipe};
 use super::pace::Pace;
 
 /// A message with more bytes than this is too long for a datagram.
-const DATAGRAM: usize = 60_000;
+const MAX_DATAGRAM: usize = 60_000;
 /// The requested size of a socket's receive buffer, in bytes; the kernel may reduce it.
-const BUFFER: usize = 4 << 20;
+const RECEIVE_BUFFER: usize = 4 << 20;
 /// The divisor for the part of the buffer that all other nodes together may fill. The kernel counts
 /// overhead as well, and acknowledgements need room, too.
-const SHARE: usize = 3;
+const WINDOW_DIVISOR: usize = 3;
 /// The upper limit for that part: about the capacity of network interfaces.
-const MOST: usize = 800 << 10;
+const MAX_WINDOW: usize = 800 << 10;
 /// How long a message waits for the acknowledgement of earlier ones.
-const PATIENCE: Duration = Duration::from_secs(1);
+const ACK_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long connecting a stream or writing a message may take.
-const STREAM: Duration = Duration::from_secs(1);
+const STREAM_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The transport of messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Carrier {
+pub(super) enum Transport {
     /// One datagram per message.
     Datagrams,
     /// Over TCP.
@@ -64,7 +64,7 @@ struct Link {
 #[derive(Debug)]
 struct Flow {
     pace: Mutex<Pace>,
-    heard: Notify,
+    acknowledged: Notify,
 }
 
 impl Flow {
@@ -81,11 +81,11 @@ impl Links {
     ) -> Links {
         // All nodes have the same kernel, so the others' sockets have the same capacity as this
         // one.
-        let whole = socket.map_or(0, |socket| room(socket) / SHARE).min(MOST);
+        let whole = socket.map_or(0, |socket| room(socket) / WINDOW_DIVISOR).min(MAX_WINDOW);
         let window = whole / peers.len().max(1);
         let link = |(name, at): (&String, &SocketAddr)| {
             let (messages, outlet) = pipe();
-            let flow = Flow { pace: Mutex::new(Pace::new(window)), heard: Notify::new() };
+            let flow = Flow { pace: Mutex::new(Pace::new(window)), acknowledged: Notify::new() };
             let flow = Arc::new(flow);
             match socket {
                 Some(socket) => {
@@ -126,13 +126,13 @@ impl Links {
         match word {
             "a" => {
                 link.flow.pace().arrived(number);
-                link.flow.heard.notify_one();
+                link.flow.acknowledged.notify_one();
                 return None;
             }
             "M" => {
                 // If the acknowledgement cannot be sent, the sender waits a little.
-                let said = socket.send_to(format!("a {number}\n").as_bytes(), from).await;
-                drop(said);
+                let output = socket.send_to(format!("a {number}\n").as_bytes(), from).await;
+                drop(output);
             }
             "m" => {}
             _ => return None,
@@ -144,35 +144,36 @@ impl Links {
 /// Enlarges the receive buffer and returns its size in bytes.
 fn room(socket: &UdpSocket) -> usize {
     // The kernel may reject or reduce the size, so the actual one is read back.
-    let _ = setsockopt(socket, sockopt::RcvBuf, &BUFFER);
-    let _ = setsockopt(socket, sockopt::RcvBufForce, &BUFFER);
+    let _ = setsockopt(socket, sockopt::RcvBuf, &RECEIVE_BUFFER);
+    let _ = setsockopt(socket, sockopt::RcvBufForce, &RECEIVE_BUFFER);
     getsockopt(socket, sockopt::RcvBuf).unwrap_or(0)
 }
 
 /// Sends messages as datagrams; forwards those that are too long for one.
 async fn datagrams(
-    mut messages: Outlet,
+    mut messages: PipeReader,
     socket: Arc<UdpSocket>,
     to: SocketAddr,
     flow: Arc<Flow>,
     long: Pipe,
 ) {
     while let Some(line) = messages.next().await {
-        if line.len() > DATAGRAM {
+        if line.len() > MAX_DATAGRAM {
             // A message that finds no room is lost, like any message that cannot be sent.
             long.put(line);
             continue;
         }
         let room = async {
             while !flow.pace().has_room(line.len()) {
-                flow.heard.notified().await;
+                flow.acknowledged.notified().await;
             }
         };
-        if timeout(PATIENCE, room).await.is_err() {
+        if timeout(ACK_TIMEOUT, room).await.is_err() {
             flow.pace().give_up();
         }
-        let (number, asks) = flow.pace().send(line.len());
-        let mut datagram = format!("{} {number}\n", if asks { "M" } else { "m" }).into_bytes();
+        let (number, requests_ack) = flow.pace().send(line.len());
+        let mut datagram =
+            format!("{} {number}\n", if requests_ack { "M" } else { "m" }).into_bytes();
         datagram.extend_from_slice(&line);
         // A datagram that the kernel rejects is lost, like one that is dropped by the network.
         drop(socket.send_to(&datagram, to).await);
@@ -181,14 +182,16 @@ async fn datagrams(
 
 /// Writes messages to a stream, which is opened again when it breaks. A message that cannot be
 /// written at once is dropped, and so are those waiting behind it.
-async fn stream(mut messages: Outlet, to: SocketAddr) {
+async fn stream(mut messages: PipeReader, to: SocketAddr) {
     let mut stream: Option<TcpStream> = None;
     while let Some(line) = messages.next().await {
         if stream.is_none() {
-            stream = timeout(STREAM, connect(to)).await.ok().and_then(Result::ok);
+            stream = timeout(STREAM_TIMEOUT, connect(to)).await.ok().and_then(Result::ok);
         }
         let written = match &mut stream {
-            Some(open) => matches!(timeout(STREAM, open.write_all(&line)).await, Ok(Ok(()))),
+            Some(open) => {
+                matches!(timeout(STREAM_TIMEOUT, open.write_all(&line)).await, Ok(Ok(())))
+            }
             None => false,
         };
         if !written {

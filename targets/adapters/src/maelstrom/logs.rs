@@ -7,14 +7,14 @@ use danso_vocab::Value;
 const PREFIX: &str = "log-";
 
 /// Converts a log's name, a list of them or a map from them to the form in messages.
-pub(super) fn said(names: Value) -> Value {
+pub(super) fn to_message(names: Value) -> Value {
     let name = |name: String| match name.strip_prefix(PREFIX) {
         Some(number) if is_number(number) => number.to_owned(),
         _ => name,
     };
     match names {
         Value::Str(one) => Value::Str(name(one)),
-        Value::List(all) => Value::List(all.into_iter().map(said).collect()),
+        Value::List(all) => Value::List(all.into_iter().map(to_message).collect()),
         Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect()),
         other => other,
     }
@@ -24,7 +24,7 @@ pub(super) fn said(names: Value) -> Value {
 ///
 /// # Errors
 /// If a log has a name that is not valid in messages.
-pub(super) fn heard(answer: Value) -> Result<Value, String> {
+pub(super) fn from_message(answer: Value) -> Result<Value, String> {
     let Value::Map(all) = answer else { return Ok(answer) };
     let name = |name: String| match is_number(&name) {
         true => Ok(format!("{PREFIX}{name}")),
@@ -47,14 +47,14 @@ mod tests {
 
     #[test]
     fn logs_have_numbers_in_messages_and_names_in_histories() {
-        assert_eq!(said("log-7".into()), "7".into());
-        assert_eq!(said(["log-0", "log-10", "other"].into()), ["0", "10", "other"].into());
+        assert_eq!(to_message("log-7".into()), "7".into());
+        assert_eq!(to_message(["log-0", "log-10", "other"].into()), ["0", "10", "other"].into());
         let offsets = Value::from_entries([("log-0", 3.into()), ("log-2", 5.into())]);
         let in_messages = Value::from_entries([("0", 3.into()), ("2", 5.into())]);
-        assert_eq!(said(offsets.clone()), in_messages);
-        assert_eq!(heard(in_messages), Ok(offsets));
+        assert_eq!(to_message(offsets.clone()), in_messages);
+        assert_eq!(from_message(in_messages), Ok(offsets));
         let odd = Value::from_entries([("07", 1.into()), ("x", 2.into())]);
-        assert_eq!(heard(odd.clone()), Ok(odd));
-        assert!(heard(Value::from_entries([("log-1", 1.into())])).is_err());
+        assert_eq!(from_message(odd.clone()), Ok(odd));
+        assert!(from_message(Value::from_entries([("log-1", 1.into())])).is_err());
     }
 }

@@ -12,9 +12,9 @@ use super::services;
 #[derive(Clone, Debug)]
 pub(super) enum Naming {
     /// `n` and a number, which starts with this one.
-    From(u16),
+    Numbered(u16),
     /// These.
-    These(Arc<[String]>),
+    Custom(Arc<[String]>),
 }
 
 impl Naming {
@@ -22,7 +22,7 @@ impl Naming {
     ///
     /// # Errors
     /// If one of them is not valid for a node.
-    pub(super) fn these(names: Vec<String>) -> Result<Naming, String> {
+    pub(super) fn from_names(names: Vec<String>) -> Result<Naming, String> {
         let mut seen = BTreeSet::new();
         for name in &names {
             let odd = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ',' | '=');
@@ -41,14 +41,14 @@ impl Naming {
                 return Err(format!("two nodes are called {name:?}: give each its own name"));
             }
         }
-        Ok(Naming::These(names.into()))
+        Ok(Naming::Custom(names.into()))
     }
 
     /// The name of a node.
     pub(super) fn of(&self, node: NodeId) -> String {
         match self {
-            Naming::From(first) => format!("n{}", node.0 - 1 + first),
-            Naming::These(names) => names.get(node.index()).cloned().unwrap_or_default(),
+            Naming::Numbered(first) => format!("n{}", node.0 - 1 + first),
+            Naming::Custom(names) => names.get(node.index()).cloned().unwrap_or_default(),
         }
     }
 }
@@ -59,9 +59,10 @@ mod tests {
 
     #[test]
     fn nodes_have_names_that_nothing_else_has() {
-        let names = |names: &[&str]| Naming::these(names.iter().map(ToString::to_string).collect());
+        let names =
+            |names: &[&str]| Naming::from_names(names.iter().map(ToString::to_string).collect());
         assert_eq!(names(&["a", "db-2.example:1"]).unwrap().of(NodeId(2)), "db-2.example:1");
-        assert_eq!(Naming::From(0).of(NodeId(1)), "n0");
+        assert_eq!(Naming::Numbered(0).of(NodeId(1)), "n0");
         for wrong in [["a", "a"], ["a", ""], ["a", "b,c"], ["a", "c1"], ["a", "lin-kv"]] {
             assert!(names(&wrong).is_err(), "{wrong:?}");
         }

@@ -31,15 +31,15 @@ use self::flags::Flags;
 use self::hub::Hub;
 pub(super) use self::hub::is_client;
 use super::lines::{next_line, next_line_in_parts, pipe};
-use super::link::Carrier;
+use super::link::Transport;
 use super::message::Message;
 
 /// How long the program may take to respond to `init`, and to `topology`.
-const ANSWER: Duration = Duration::from_secs(10);
+const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long it may continue to run once it has closed its output.
-const SILENCE: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of bytes of invalid output that are shown.
-const SHOWN: usize = 200;
+const MAX_SHOWN_BYTES: usize = 200;
 
 /// Runs a node until its program ends.
 ///
@@ -58,8 +58,10 @@ async fn serve(flags: Flags) -> Result<(), String> {
     let cannot = |e: std::io::Error| format!("cannot listen on {}: {e}", flags.listen);
     let listener = TcpListener::bind(flags.listen).await.map_err(cannot)?;
     let socket = match flags.carry {
-        Carrier::Datagrams => Some(Arc::new(UdpSocket::bind(flags.listen).await.map_err(cannot)?)),
-        Carrier::Streams => None,
+        Transport::Datagrams => {
+            Some(Arc::new(UdpSocket::bind(flags.listen).await.map_err(cannot)?))
+        }
+        Transport::Streams => None,
     };
     let mut child = start(&flags.command)?;
     let streams = (child.stdin.take(), child.stdout.take());
@@ -74,14 +76,14 @@ async fn serve(flags: Flags) -> Result<(), String> {
         task::spawn(datagrams(hub.clone(), socket));
     }
     task::spawn(accept(hub.clone(), listener));
-    let introduced = introduce(&hub, &flags);
+    let initialized = initialize(&hub, &flags);
     let ended = async {
         listen(&hub, stdout).await?;
-        Err(farewell(&mut child, &flags.command).await)
+        Err(exit_message(&mut child, &flags.command).await)
     };
     let work = async {
-        introduced.await?;
-        hub.is_ready();
+        initialized.await?;
+        hub.set_ready();
         std::future::pending().await
     };
     tokio::select! {
@@ -105,24 +107,28 @@ fn start(command: &[String]) -> Result<Child, String> {
 }
 
 /// Sends the program its name and those of all nodes, and waits for the response.
-async fn introduce(hub: &Hub, flags: &Flags) -> Result<(), String> {
+async fn initialize(hub: &Hub, flags: &Flags) -> Result<(), String> {
     let init = json!({ "type": "init", "node_id": flags.name, "node_ids": flags.nodes });
-    ask(hub, init).await?;
+    request(hub, init).await?;
     if let Some(topology) = &flags.topology {
-        ask(hub, json!({ "type": "topology", "topology": topology })).await?;
+        request(hub, json!({ "type": "topology", "topology": topology })).await?;
     }
     Ok(())
 }
 
 /// Sends a request to the program and waits for its confirmation.
-async fn ask(hub: &Hub, mut body: serde_json::Value) -> Result<(), String> {
+async fn request(hub: &Hub, mut body: serde_json::Value) -> Result<(), String> {
     let kind = body["type"].as_str().unwrap_or_default().to_owned();
     let (id, answer) = hub.expect();
     body["msg_id"] = id.into();
-    hub.tell(Message::line(hub::HERALD, hub.name(), body.as_object().cloned().unwrap_or_default()));
+    hub.send_to_program(Message::line(
+        hub::INIT_CLIENT,
+        hub.name(),
+        body.as_object().cloned().unwrap_or_default(),
+    ));
     let answer: oneshot::Receiver<Message> = answer;
-    let Ok(answer) = timeout(ANSWER, answer).await else {
-        let mut why = format!("{}: no answer to {kind} within {ANSWER:?}", hub.name());
+    let Ok(answer) = timeout(INIT_TIMEOUT, answer).await else {
+        let mut why = format!("{}: no answer to {kind} within {INIT_TIMEOUT:?}", hub.name());
         let unfinished = hub.unfinished();
         if !unfinished.is_empty() {
             why += &format!(
@@ -167,9 +173,9 @@ async fn listen(hub: &Hub, stdout: ChildStdout) -> Result<(), String> {
 }
 
 /// The error message for a program that has closed its output.
-async fn farewell(child: &mut Child, command: &[String]) -> String {
+async fn exit_message(child: &mut Child, command: &[String]) -> String {
     let program = command.join(" ");
-    match timeout(SILENCE, child.wait()).await {
+    match timeout(EXIT_TIMEOUT, child.wait()).await {
         Ok(Ok(status)) => format!("{program} ended with {status}"),
         Ok(Err(error)) => format!("{program}: {error}"),
         Err(_) => format!("{program} closed its standard output"),
@@ -178,8 +184,8 @@ async fn farewell(child: &mut Child, command: &[String]) -> String {
 
 /// The beginning of invalid output, in a form that fits into a line.
 fn shown(bytes: &[u8]) -> String {
-    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]);
-    let more = if bytes.len() > SHOWN { "…" } else { "" };
+    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(MAX_SHOWN_BYTES)]);
+    let more = if bytes.len() > MAX_SHOWN_BYTES { "…" } else { "" };
     format!("{text:?}{more}")
 }
 
@@ -191,7 +197,7 @@ async fn datagrams(hub: Arc<Hub>, socket: Arc<UdpSocket>) {
         // occurs here.
         let Ok((length, from)) = socket.recv_from(&mut buffer).await else { continue };
         if let Some(line) = hub.links().receive(&socket, from, &buffer[..length]).await {
-            hub.hear(line);
+            hub.deliver(line);
         }
     }
 }
@@ -218,13 +224,13 @@ async fn answer(hub: Arc<Hub>, stream: TcpStream) {
     }
     match line.as_slice() {
         b"ready" => {
-            let word: &[u8] = if hub.serves() { b"yes\n" } else { b"no\n" };
+            let word: &[u8] = if hub.is_ready() { b"yes\n" } else { b"no\n" };
             // A client that does not wait for the response asks again.
             drop(writer.write_all(word).await);
         }
         b"peer" => {
             while let Ok(true) = next_line(&mut reader, &mut line).await {
-                hub.hear(&line);
+                hub.deliver(&line);
             }
         }
         b"client" => {
@@ -234,13 +240,13 @@ async fn answer(hub: Arc<Hub>, stream: TcpStream) {
             while let Ok(true) = next_line(&mut reader, &mut line).await {
                 let Ok(message) = Message::read(&line) else { break };
                 if known.as_deref() != Some(&message.src) {
-                    hub.meet(&message.src, to_client.clone());
+                    hub.register_client(&message.src, to_client.clone());
                     known = Some(message.src);
                 }
-                hub.hear(&line);
+                hub.deliver(&line);
             }
             if let Some(name) = known {
-                hub.forget(&name, &to_client);
+                hub.remove_client(&name, &to_client);
             }
             writing.abort();
         }
@@ -248,7 +254,7 @@ async fn answer(hub: Arc<Hub>, stream: TcpStream) {
             let mut outbox = hub.services().lock().await;
             let hearing = async {
                 while let Ok(true) = next_line(&mut reader, &mut line).await {
-                    hub.hear(&line);
+                    hub.deliver(&line);
                 }
             };
             tokio::select! {

@@ -10,29 +10,36 @@ use std::collections::VecDeque;
 /// The overhead of a datagram besides its own bytes, approximately as a kernel counts it.
 const OVERHEAD: usize = 2_048;
 /// At least one of this many datagrams requests an acknowledgement.
-const ASK_EVERY: u64 = 16;
+const ACK_INTERVAL: u64 = 16;
 
 /// The data in flight to one node.
 #[derive(Debug)]
 pub(super) struct Pace {
     window: usize,
     next: u64,
-    under_way: VecDeque<(u64, usize)>,
+    in_flight: VecDeque<(u64, usize)>,
     cost: usize,
     /// Whether it sends without waiting for acknowledgements.
     blind: bool,
-    unasked: u64,
+    since_ack_request: u64,
 }
 
 impl Pace {
     /// At most this many bytes may be in flight.
     pub(super) fn new(window: usize) -> Pace {
-        Pace { window, next: 1, under_way: VecDeque::new(), cost: 0, blind: false, unasked: 0 }
+        Pace {
+            window,
+            next: 1,
+            in_flight: VecDeque::new(),
+            cost: 0,
+            blind: false,
+            since_ack_request: 0,
+        }
     }
 
     /// Whether a datagram of this length may be sent now.
     pub(super) fn has_room(&self, length: usize) -> bool {
-        self.blind || self.under_way.is_empty() || self.cost + length + OVERHEAD <= self.window
+        self.blind || self.in_flight.is_empty() || self.cost + length + OVERHEAD <= self.window
     }
 
     /// Records that a datagram of this length is sent: returns its number, and whether it requests
@@ -41,23 +48,23 @@ impl Pace {
         let number = self.next;
         self.next += 1;
         if !self.blind {
-            self.under_way.push_back((number, length + OVERHEAD));
+            self.in_flight.push_back((number, length + OVERHEAD));
             self.cost += length + OVERHEAD;
         }
-        self.unasked += 1;
-        let asks = self.unasked >= ASK_EVERY || self.cost >= self.window / 4;
-        if asks {
-            self.unasked = 0;
+        self.since_ack_request += 1;
+        let requests_ack = self.since_ack_request >= ACK_INTERVAL || self.cost >= self.window / 4;
+        if requests_ack {
+            self.since_ack_request = 0;
         }
-        (number, asks)
+        (number, requests_ack)
     }
 
     /// The datagram with this number has arrived: all earlier ones have arrived, too, or are lost.
     pub(super) fn arrived(&mut self, number: u64) {
-        while let Some((first, cost)) = self.under_way.front().copied()
+        while let Some((first, cost)) = self.in_flight.front().copied()
             && first <= number
         {
-            self.under_way.pop_front();
+            self.in_flight.pop_front();
             self.cost -= cost;
         }
         self.blind = false;
@@ -65,7 +72,7 @@ impl Pace {
 
     /// No acknowledgement has arrived for too long.
     pub(super) fn give_up(&mut self) {
-        self.under_way.clear();
+        self.in_flight.clear();
         self.cost = 0;
         self.blind = true;
     }
@@ -80,8 +87,8 @@ mod tests {
         let mut pace = Pace::new(8 * OVERHEAD);
         let mut asked = Vec::new();
         while pace.has_room(0) {
-            let (number, asks) = pace.send(0);
-            asked.extend(asks.then_some(number));
+            let (number, requests_ack) = pace.send(0);
+            asked.extend(requests_ack.then_some(number));
         }
         assert_eq!(asked, [2, 3, 4, 5, 6, 7, 8]);
         pace.arrived(3);
@@ -91,7 +98,7 @@ mod tests {
         let numbers: Vec<u64> = (0..100).map(|_| pace.send(0).0).collect();
         assert!(pace.has_room(1 << 30) && numbers == (9..109).collect::<Vec<_>>());
         pace.arrived(50);
-        assert!(!pace.has_room(9 * OVERHEAD) || pace.under_way.is_empty());
+        assert!(!pace.has_room(9 * OVERHEAD) || pace.in_flight.is_empty());
         assert!(!pace.blind);
     }
 

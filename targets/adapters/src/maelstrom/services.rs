@@ -24,7 +24,7 @@ use super::message::Message;
 /// Their names on the network.
 pub(super) const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 /// The interval between attempts to connect to a stand-in that is not running.
-const AGAIN: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// All services.
 #[derive(Debug, Default)]
@@ -72,15 +72,19 @@ pub(super) fn serve(services: Arc<Mutex<Services>>, at: SocketAddr, seed: u64) {
     task::spawn(async move {
         loop {
             // The connection ends with the node; the next one at this address is served as well.
-            if let Err(error) = attend(&services, at, seed).await {
+            if let Err(error) = serve_connection(&services, at, seed).await {
                 tracing::debug!(%at, %error, "services wait for the node");
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
     });
 }
 
-async fn attend(services: &Mutex<Services>, at: SocketAddr, seed: u64) -> std::io::Result<()> {
+async fn serve_connection(
+    services: &Mutex<Services>,
+    at: SocketAddr,
+    seed: u64,
+) -> std::io::Result<()> {
     let mut stream = BufReader::new(TcpStream::connect(at).await?);
     stream.get_ref().set_nodelay(true)?;
     stream.write_all(b"services\n").await?;

@@ -1,4 +1,4 @@
-//! [`Named`]: the hosts of a test file, as used when planning.
+//! [`HostList`]: the hosts of a test file, as used when planning.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs};
@@ -16,28 +16,28 @@ use super::login::Login;
 use super::machines::{Machine, Machines};
 use super::network::HostNetwork;
 use super::parallel;
-use super::script::{self, Mark};
+use super::script::{self, RunMarker};
 use super::session::Session;
 
 /// The folder of the hosts' sockets: paths of sockets must be short.
-const SOCKETS: &str = "/tmp";
+const SOCKET_DIR: &str = "/tmp";
 
 /// How long the results of checks are reused: a run is planned and started right after each other.
-const FRESH: Duration = Duration::from_secs(60);
+const CACHE_TIME: Duration = Duration::from_secs(60);
 
 /// The hosts of the last target, and when it was built.
-static LAST: Mutex<Option<(Instant, Arc<Named>)>> = Mutex::new(None);
+static CACHED_HOSTS: Mutex<Option<(Instant, Arc<HostList>)>> = Mutex::new(None);
 
 /// Ends the connections that checks have opened and no run has used.
 pub fn disconnect() {
-    let last = LAST.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let last = CACHED_HOSTS.lock().unwrap_or_else(PoisonError::into_inner).take();
     // This waits until the hosts have removed everything, without blocking others.
     drop(last);
 }
 
 /// The hosts, node by node.
 #[derive(Debug, Default)]
-pub(super) struct Named {
+pub(super) struct HostList {
     /// How to log in to each.
     pub(super) logins: Vec<Login>,
     /// The addresses that nodes and clients use for each, if they differ from those of the logins.
@@ -52,7 +52,7 @@ pub(super) struct Named {
 
 type Checked = OnceLock<Result<(), Unavailable>>;
 
-/// See [`Named::have`].
+/// See [`HostList::have`].
 #[derive(Debug, Default)]
 struct Support {
     run: Checked,
@@ -64,29 +64,29 @@ struct Support {
     disk: Checked,
 }
 
-impl Named {
-    pub(super) fn new(logins: Vec<Login>, addresses: Vec<String>, folder: String) -> Named {
-        Named { logins, addresses, folder, ..Named::default() }
+impl HostList {
+    pub(super) fn new(logins: Vec<Login>, addresses: Vec<String>, folder: String) -> HostList {
+        HostList { logins, addresses, folder, ..HostList::default() }
     }
 
     /// The hosts of the last target if they are the same, with their connections and checks.
-    pub(super) fn shared(self) -> Arc<Named> {
-        let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-        let same = |named: &Named| {
-            (&named.logins, &named.addresses, &named.folder)
+    pub(super) fn shared(self) -> Arc<HostList> {
+        let mut last = CACHED_HOSTS.lock().unwrap_or_else(PoisonError::into_inner);
+        let same = |host_list: &HostList| {
+            (&host_list.logins, &host_list.addresses, &host_list.folder)
                 == (&self.logins, &self.addresses, &self.folder)
         };
-        if let Some((built, named)) = &*last
-            && built.elapsed() < FRESH
-            && same(named)
+        if let Some((built, host_list)) = &*last
+            && built.elapsed() < CACHE_TIME
+            && same(host_list)
         {
-            return named.clone();
+            return host_list.clone();
         }
-        let named = Arc::new(self);
-        let old = last.replace((Instant::now(), named.clone()));
+        let host_list = Arc::new(self);
+        let old = last.replace((Instant::now(), host_list.clone()));
         drop(last);
         drop(old);
-        named
+        host_list
     }
 
     /// The hosts, connected.
@@ -107,7 +107,7 @@ impl Named {
         let machines = parallel::each(&self.logins, |at, login| {
             let node = NodeId(at as u16 + 1).to_string();
             let folder = format!("{}/danso-{token}-{node}", self.folder.trim_end_matches('/'));
-            open(login, Mark { token: token.clone(), node, folder })
+            open(login, RunMarker { token: token.clone(), node, folder })
         })?;
         for (at, one) in machines.iter().enumerate() {
             let same = |other: &&Machine| other.session.machine == one.session.machine;
@@ -222,14 +222,14 @@ impl Named {
     }
 }
 
-fn open(login: &Login, mark: Mark) -> Result<Machine, String> {
-    let control = PathBuf::from(format!("{SOCKETS}/danso-{}-{}.ssh", mark.token, mark.node));
+fn open(login: &Login, mark: RunMarker) -> Result<Machine, String> {
+    let control = PathBuf::from(format!("{SOCKET_DIR}/danso-{}-{}.ssh", mark.token, mark.node));
     let session = Session::open(login, &control, &mark)?;
     let (login, equipped) = (login.clone(), AtomicBool::new(false));
     Ok(Machine { login, control, mark, session, equipped })
 }
 
-impl Hosts for Named {
+impl Hosts for HostList {
     fn have(&self, need: Need) -> Result<(), Unavailable> {
         match need {
             Need::Link(Ability::Duplicate) => self.duplicate(),
@@ -280,8 +280,11 @@ pub fn clean(traces: &Value) -> Result<String, String> {
         else {
             return Err(format!("{host} is not a host"));
         };
-        let machine = open(&login, Mark { token, node, folder })?;
-        machine.session.ask("leave".to_owned()).map_err(|why| format!("{}: {why}", login.to))?;
+        let machine = open(&login, RunMarker { token, node, folder })?;
+        machine
+            .session
+            .run_script("leave".to_owned())
+            .map_err(|why| format!("{}: {why}", login.to))?;
         cleaned.push(login.to);
     }
     Ok(format!("nothing of it is left on {}", cleaned.join(", ")))

@@ -15,13 +15,13 @@ use nix::unistd::Pid;
 
 use super::login::Login;
 use super::parallel;
-use super::script::{self, Mark, quote};
+use super::script::{self, RunMarker, quote};
 use super::session::Session;
 
 /// How long the copy of one file may take.
-const COPY: Duration = Duration::from_secs(60);
+const COPY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the copy of danso's own binary may take.
-const EQUIP: Duration = Duration::from_secs(300);
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
 /// Run by `sh -c` with a script and a command as arguments: the command reads the script, and its
 /// input does not end as long as this process runs.
 const STAND_IN: &str = "f=$1; shift; p=$f.pipe; rm -f \"$p\"; mkfifo -m 600 \"$p\" && \
@@ -34,7 +34,7 @@ pub(super) struct Machine {
     pub(super) login: Login,
     /// The socket through which its connection is shared.
     pub(super) control: PathBuf,
-    pub(super) mark: Mark,
+    pub(super) mark: RunMarker,
     pub(super) session: Session,
     /// Whether it has danso's own binary.
     pub(super) equipped: AtomicBool,
@@ -76,14 +76,14 @@ impl Machines {
     ///
     /// # Errors
     /// The errors, with their hosts.
-    pub(super) fn run(&self, script: impl Fn(&Mark) -> String) -> Result<(), String> {
+    pub(super) fn run(&self, script: impl Fn(&RunMarker) -> String) -> Result<(), String> {
         self.each(self.0.iter().zip(1..).map(|(m, n)| (NodeId(n), script(&m.mark))))
     }
 
     /// Runs this on all hosts.
     fn all(
         &self,
-        script: impl Fn(&Mark) -> String + Send + 'static,
+        script: impl Fn(&RunMarker) -> String + Send + 'static,
     ) -> Fut<'_, Result<(), String>> {
         let machines = self.clone();
         Box::pin(blocking(move || machines.run(script)))
@@ -115,7 +115,7 @@ impl Machine {
             .stderr(Stdio::null())
             .spawn()
             .map_err(|e| wrong(format!("ssh: {e}")))?;
-        let deadline = Instant::now() + EQUIP;
+        let deadline = Instant::now() + INSTALL_TIMEOUT;
         let status = loop {
             match ssh.try_wait().map_err(|e| wrong(e.to_string()))? {
                 Some(status) => break status,
@@ -123,7 +123,7 @@ impl Machine {
                     // It may have exited in the meantime.
                     let _ = ssh.kill();
                     let _ = ssh.wait();
-                    return Err(wrong(format!("it takes longer than {EQUIP:?}")));
+                    return Err(wrong(format!("it takes longer than {INSTALL_TIMEOUT:?}")));
                 }
                 None => std::thread::sleep(Duration::from_millis(5)),
             }
@@ -210,8 +210,8 @@ impl Remote for Machines {
     fn act(&self, node: NodeId, act: Act) -> Fut<'_, Result<Vec<Pid>, String>> {
         let machines = self.clone();
         Box::pin(blocking(move || {
-            let said = machines.of(node)?.session.ask(script::act(act))?;
-            let pids = said.split_whitespace().filter_map(|pid| pid.parse().ok());
+            let output = machines.of(node)?.session.run_script(script::act(act))?;
+            let pids = output.split_whitespace().filter_map(|pid| pid.parse().ok());
             Ok(pids.map(Pid::from_raw).collect())
         }))
     }
@@ -227,7 +227,7 @@ impl Remote for Machines {
             let machines = self.clone();
             // The shell must expand the pattern, so it is not quoted.
             let list = format!("for f in {pattern}; do [ ! -f \"$f\" ] || echo \"$f\"; done");
-            let found = blocking(move || machines.of(node)?.session.ask(list)).await?;
+            let found = blocking(move || machines.of(node)?.session.run_script(list)).await?;
             let machine = self.of(node)?;
             let mut copied = 0;
             for path in found.lines().filter(|l| !l.is_empty()) {
@@ -236,8 +236,9 @@ impl Remote for Machines {
                 let mut ssh = tokio::process::Command::new("ssh");
                 ssh.args(machine.login.share(&machine.control, Some(&command)));
                 ssh.stdin(Stdio::null()).stdout(file).stderr(Stdio::null()).kill_on_drop(true);
-                let done = tokio::time::timeout(COPY, ssh.status()).await;
-                let status = done.map_err(|_| format!("{path} takes longer than {COPY:?}"))?;
+                let done = tokio::time::timeout(COPY_TIMEOUT, ssh.status()).await;
+                let status =
+                    done.map_err(|_| format!("{path} takes longer than {COPY_TIMEOUT:?}"))?;
                 let status = status.map_err(|e| format!("ssh: {e}"))?;
                 if !status.success() {
                     return Err(format!("{path} cannot be copied ({status})"));

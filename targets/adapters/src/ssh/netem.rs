@@ -19,9 +19,9 @@ use danso_engine::network::{Chance, Delay, Distribution, Policy};
 /// The number of the root queue of all interfaces, by which danso recognizes it as its own.
 pub(super) const ROOT: &str = "da50:";
 /// The maximum number of packets that wait in a queue.
-const LIMIT: u32 = 20_000;
+const QUEUE_LIMIT: u32 = 20_000;
 /// How long packets may stay in a queue in addition to its delay.
-const DRAIN: Duration = Duration::from_secs(1);
+const DRAIN_MARGIN: Duration = Duration::from_secs(1);
 
 /// A queue: what happens to its packets, and which packets these can be.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,7 +38,7 @@ impl Queue {
         let policy = queued(inbound, policy);
         shares(&policy).next()?;
         let Delay { mean, jitter, distribution } = policy.delay;
-        let mut netem = format!("netem limit {LIMIT}");
+        let mut netem = format!("netem limit {QUEUE_LIMIT}");
         // Writing to a String cannot fail.
         match (mean.as_micros(), jitter.as_micros()) {
             // Without a delay there is nothing that a packet could overtake.
@@ -128,7 +128,7 @@ pub(super) fn hundredths(share: f64) -> u64 {
 
 /// How long packets can stay in the queue of a policy.
 fn drains(policy: &Policy) -> Duration {
-    policy.delay.mean + 5 * policy.delay.jitter + DRAIN
+    policy.delay.mean + 5 * policy.delay.jitter + DRAIN_MARGIN
 }
 
 #[derive(Clone, Copy, Debug)]

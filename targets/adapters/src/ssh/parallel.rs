@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The number of hosts at the same time.
-const AT_ONCE: usize = 16;
+const MAX_PARALLEL_HOSTS: usize = 16;
 
 /// Does `work` for every item. Returns the results in the order of the items, or all errors.
 pub(super) fn each<T: Sync, R: Send>(
@@ -14,7 +14,7 @@ pub(super) fn each<T: Sync, R: Send>(
 ) -> Result<Vec<R>, String> {
     let (next, done) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
-        for _ in 0..items.len().min(AT_ONCE) {
+        for _ in 0..items.len().min(MAX_PARALLEL_HOSTS) {
             scope.spawn(|| {
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
@@ -46,7 +46,7 @@ mod tests {
         let items: Vec<usize> = (0..100).collect();
         let running = AtomicUsize::new(0);
         let doubled = each(&items, |at, item| {
-            assert!(running.fetch_add(1, Ordering::SeqCst) < AT_ONCE);
+            assert!(running.fetch_add(1, Ordering::SeqCst) < MAX_PARALLEL_HOSTS);
             std::thread::yield_now();
             running.fetch_sub(1, Ordering::SeqCst);
             Ok(at + item)

@@ -22,7 +22,7 @@ use super::netem::{self, Queue, Queues};
 
 /// If a fault affects only some packets, netem does not report which: it has probably affected one
 /// if this many are expected.
-const EXPECTED: u64 = 5;
+const MIN_EXPECTED_PACKETS: u64 = 5;
 
 /// A host and the data it needs about the others.
 #[derive(Clone, Debug)]
@@ -294,7 +294,7 @@ pub(super) fn seen(link: Link, counts: &BTreeMap<String, u64>) -> LinkStats {
     let touched = shares.map(|(name, packets)| {
         let share = name[prefix.len()..].parse().unwrap_or(0);
         match packets * share / 10_000 {
-            expected if share == 10_000 || expected >= EXPECTED => expected,
+            expected if share == 10_000 || expected >= MIN_EXPECTED_PACKETS => expected,
             _ => 0,
         }
     });
@@ -358,15 +358,15 @@ mod tests {
     fn clients_are_those_on_no_host() {
         let (one, clients) = (Party::Node(NodeId(1)), Party::Clients);
         let others = "!= { 10.0.0.1, 10.0.0.2, 10.0.0.3 } meta l4proto { tcp, udp } th";
-        let heard = &rules(1, clients, one, Policy::CUT)[0];
+        let received = &rules(1, clients, one, Policy::CUT)[0];
         let ports = "{ 7000, 7001 } counter name";
         assert_eq!(
-            *heard,
+            *received,
             format!("input ip saddr {others} dport {ports} clients_n1_stopped drop")
         );
-        let said = &rules(1, one, clients, Policy::CUT)[0];
+        let output = &rules(1, one, clients, Policy::CUT)[0];
         assert_eq!(
-            *said,
+            *output,
             format!("output ip daddr {others} sport {ports} n1_clients_stopped drop")
         );
     }

@@ -16,7 +16,7 @@ const HELPER: &str = "DANSO_HOST_HELPER";
 
 /// The identity of a run's resources on one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Mark {
+pub(super) struct RunMarker {
     /// The run's own random token, which cannot be guessed.
     pub(super) token: String,
     /// The node's name.
@@ -25,7 +25,7 @@ pub(super) struct Mark {
     pub(super) folder: String,
 }
 
-impl Mark {
+impl RunMarker {
     /// The name of the packet filter's tables.
     pub(super) fn table(&self) -> String {
         format!("danso_{}", self.token)
@@ -217,12 +217,12 @@ leave
 
 /// Executes scripts, each terminated by the line `@TOKEN end`, and responds with their output and
 /// `@TOKEN done STATUS`. When its input ends it removes everything.
-pub(super) fn agent(mark: &Mark) -> String {
+pub(super) fn agent(mark: &RunMarker) -> String {
     whole(&format!("{}{PROCESSES}{AGENT}", mark.names()))
 }
 
 /// Creates the folder, and writes the data that nodes' scripts need into it.
-pub(super) fn settle(mark: &Mark) -> String {
+pub(super) fn settle(mark: &RunMarker) -> String {
     format!("settle && cat > \"$B/ours\" <<'END'\n{}{PROCESSES}END", mark.names())
 }
 
@@ -275,7 +275,7 @@ pub(super) fn node(folder: &Path, command: &NodeCommand, files: &[(String, Strin
 }
 
 /// The command that becomes a helper of a node, for the user's own shell.
-pub(super) fn helper(mark: &Mark, helper: RemoteHelper) -> String {
+pub(super) fn helper(mark: &RunMarker, helper: RemoteHelper) -> String {
     let file = |name: &str| quote(&format!("{}/{name}", mark.folder));
     let args = match helper {
         RemoteHelper::Clock => format!("clocks {} {}", file("clock"), quote(&mark.of(VARIABLE))),
@@ -285,7 +285,7 @@ pub(super) fn helper(mark: &Mark, helper: RemoteHelper) -> String {
 }
 
 /// The command that receives danso's binary, for the user's own shell.
-pub(super) fn receive(mark: &Mark) -> String {
+pub(super) fn receive(mark: &RunMarker) -> String {
     let to = quote(&mark.binary());
     format!("cat > {to} && chmod 700 {to}")
 }
@@ -415,8 +415,8 @@ pub(super) fn quote(word: &str) -> String {
 mod tests {
     use super::*;
 
-    fn mark() -> Mark {
-        Mark { token: "t0".into(), node: "n1".into(), folder: "/tmp/it's".into() }
+    fn mark() -> RunMarker {
+        RunMarker { token: "t0".into(), node: "n1".into(), folder: "/tmp/it's".into() }
     }
 
     fn understood(script: &str) {

@@ -5,7 +5,7 @@ use std::io;
 
 use danso_vocab::Value;
 
-use super::super::wire::{Wire, nonsense};
+use super::super::socket::{Socket, protocol_error};
 
 /// Frame type: a method.
 pub(super) const METHOD: u8 = 1;
@@ -30,9 +30,9 @@ pub(super) struct Writer {
 impl Writer {
     /// Begins a frame.
     pub(super) fn frame(self, kind: u8, channel: u16) -> Self {
-        let mut begun = self.byte(kind).short(channel).long(0);
-        begun.from = begun.bytes.len();
-        begun
+        let mut handshake = self.byte(kind).short(channel).long(0);
+        handshake.from = handshake.bytes.len();
+        handshake
     }
 
     /// Begins the frame of a method.
@@ -103,8 +103,8 @@ impl Writer {
     }
 
     /// Sends all of it.
-    pub(super) async fn send(self, wire: &mut Wire) -> io::Result<()> {
-        wire.send(&self.bytes).await
+    pub(super) async fn send(self, socket: &mut Socket) -> io::Result<()> {
+        socket.send(&self.bytes).await
     }
 }
 
@@ -118,21 +118,21 @@ pub(super) struct Frame {
 
 impl Frame {
     /// The next frame.
-    pub(super) async fn receive(wire: &mut Wire) -> io::Result<Frame> {
-        let head = Frame { kind: 0, payload: wire.take(7).await?, at: 0 };
+    pub(super) async fn receive(socket: &mut Socket) -> io::Result<Frame> {
+        let head = Frame { kind: 0, payload: socket.take(7).await?, at: 0 };
         let mut head = head;
         let (kind, _channel, length) = (head.byte()?, head.short()?, head.long()?);
-        let mut payload = wire.take(length as usize + 1).await?;
+        let mut payload = socket.take(length as usize + 1).await?;
         if payload.pop() != Some(END) {
-            return Err(nonsense("a frame without its end"));
+            return Err(protocol_error("a frame without its end"));
         }
         Ok(Frame { kind, payload, at: 0 })
     }
 
-    fn some<const N: usize>(&mut self) -> io::Result<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> io::Result<[u8; N]> {
         let bytes = self.payload.get(self.at..self.at + N).and_then(|b| b.try_into().ok());
         self.at += N;
-        bytes.ok_or_else(|| nonsense("a short frame"))
+        bytes.ok_or_else(|| protocol_error("a short frame"))
     }
 
     /// The class and number of a method.
@@ -142,29 +142,30 @@ impl Frame {
 
     /// 8 bits.
     pub(super) fn byte(&mut self) -> io::Result<u8> {
-        self.some().map(u8::from_be_bytes)
+        self.array().map(u8::from_be_bytes)
     }
 
     /// 16 bits.
     pub(super) fn short(&mut self) -> io::Result<u16> {
-        self.some().map(u16::from_be_bytes)
+        self.array().map(u16::from_be_bytes)
     }
 
     /// 32 bits.
     pub(super) fn long(&mut self) -> io::Result<u32> {
-        self.some().map(u32::from_be_bytes)
+        self.array().map(u32::from_be_bytes)
     }
 
     /// 64 bits.
     pub(super) fn longlong(&mut self) -> io::Result<u64> {
-        self.some().map(u64::from_be_bytes)
+        self.array().map(u64::from_be_bytes)
     }
 
     /// A name.
     pub(super) fn name(&mut self) -> io::Result<String> {
         let (length, from) = (usize::from(self.byte()?), self.at);
         self.at += length;
-        let bytes = self.payload.get(from..self.at).ok_or_else(|| nonsense("a short frame"))?;
+        let bytes =
+            self.payload.get(from..self.at).ok_or_else(|| protocol_error("a short frame"))?;
         Ok(String::from_utf8_lossy(bytes).into_owned())
     }
 

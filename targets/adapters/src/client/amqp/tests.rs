@@ -1,6 +1,6 @@
 //! Tests against a server with scripted responses.
 
-use super::super::wire::script::{Line, secure_server, server, unused_place};
+use super::super::socket::script::{Line, secure_server, server, unused_cluster};
 use super::frame::{BODY, HEADER, METHOD};
 use super::*;
 
@@ -15,12 +15,12 @@ fn method(class: u16, number: u16, arguments: &[u8]) -> Vec<u8> {
 }
 
 /// When this method arrives, the server sends this response.
-fn on(class: u16, number: u16, said: Vec<u8>) -> Line {
-    ([class.to_be_bytes(), number.to_be_bytes()].concat(), said)
+fn on(class: u16, number: u16, output: Vec<u8>) -> Line {
+    ([class.to_be_bytes(), number.to_be_bytes()].concat(), output)
 }
 
 /// The handshake up to the declaration of the queue.
-fn begun() -> Vec<Line> {
+fn handshake() -> Vec<Line> {
     let tune = method(10, 30, &[0, 9, 0, 2, 0, 0, 0, 60]);
     vec![
         (b"AMQP\x00\x00\x09\x01".to_vec(), method(10, 10, &[])),
@@ -44,7 +44,7 @@ fn got(tag: u8, body: &[u8]) -> Vec<u8> {
     [ok, frame(HEADER, 1, &head), frame(8, 0, &[]), frame(BODY, 1, body)].concat()
 }
 
-fn dialect() -> Amqp {
+fn protocol() -> Amqp {
     let arguments =
         Value::from_entries([("x-queue-type", "quorum".into()), ("x-max-length", 5.into())]);
     let table = Value::from_entries([("arguments", arguments), ("quiet", "1ms".into())]);
@@ -52,7 +52,7 @@ fn dialect() -> Amqp {
 }
 
 async fn client(lines: &[Line]) -> Box<dyn Client> {
-    dialect().client(server([begun(), lines.to_vec()].concat()).await)
+    protocol().client(server([handshake(), lines.to_vec()].concat()).await)
 }
 
 async fn outcome(f: &'static str, lines: &[Line]) -> Outcome {
@@ -70,7 +70,7 @@ fn info(why: &'static str) -> Outcome {
 #[tokio::test]
 async fn publishing() {
     let tag = [0, 0, 0, 0, 0, 0, 0, 1, 0];
-    let publish = |said| [on(60, 40, said)];
+    let publish = |output| [on(60, 40, output)];
     let ack = method(60, 80, &tag);
     assert_eq!(outcome("enqueue", &publish(ack.clone())).await, Outcome::Ok(Value::Nil));
     let nack = method(60, 120, &tag);
@@ -99,8 +99,8 @@ async fn taking_and_settling() {
     assert_eq!(other, fail("no delivery of this session"));
     let sent = client.invoke(&Call::new("ack", delivery.clone()).on(0)).await;
     assert_eq!(sent, Outcome::Ok("sent".into()));
-    let again = client.invoke(&Call::new("ack", delivery).on(0)).await;
-    assert_eq!(again, fail("no delivery of this session"));
+    let redelivered = client.invoke(&Call::new("ack", delivery).on(0)).await;
+    assert_eq!(redelivered, fail("no delivery of this session"));
     let empty = method(60, 72, &[0]);
     assert_eq!(outcome("dequeue", &[on(60, 70, empty)]).await, Outcome::Ok(Value::Nil));
     let gone = outcome("dequeue", &[on(60, 70, closed_with(404))]).await;
@@ -134,9 +134,9 @@ async fn draining() {
 
 #[tokio::test]
 async fn what_a_broken_drain_took_is_reported_by_the_next() {
-    let dialect = dialect();
+    let protocol = protocol();
     let drain = async |lines: &[Line]| {
-        let mut client = dialect.client(server([begun(), lines.to_vec()].concat()).await);
+        let mut client = protocol.client(server([handshake(), lines.to_vec()].concat()).await);
         client.invoke(&Call::new("drain", ()).on(0)).await
     };
     let taken = [on(60, 70, got(7, b"42")), on(60, 70, got(8, b"43"))];
@@ -144,9 +144,10 @@ async fn what_a_broken_drain_took_is_reported_by_the_next() {
     assert_eq!(drain(&broken).await, fail("amqp-541"));
     assert_eq!(drain(&[on(60, 70, Vec::new())]).await, fail("no-response"));
     // The second acknowledgement was lost.
-    let mut again = got(7, b"43");
-    again[7 + 4 + 8] = 1;
-    let rest = [on(60, 70, again), on(60, 70, got(8, b"44")), on(60, 70, method(60, 72, &[0]))];
+    let mut redelivered = got(7, b"43");
+    redelivered[7 + 4 + 8] = 1;
+    let rest =
+        [on(60, 70, redelivered), on(60, 70, got(8, b"44")), on(60, 70, method(60, 72, &[0]))];
     assert_eq!(drain(&rest).await, Outcome::Ok(Value::from([42, 43, 44])));
 }
 
@@ -156,16 +157,16 @@ async fn dead_letters_are_read() {
     assert_eq!(outcome("dead-letters", &lines).await, Outcome::Ok(Value::from([42])));
     // A queue without a limit has no dead letters.
     let plain = Amqp::new(&Value::from_entries([]), &Settings::new()).unwrap();
-    let mut begun = begun();
-    begun.pop();
-    let mut client = plain.client(server(begun).await);
+    let mut handshake = handshake();
+    handshake.pop();
+    let mut client = plain.client(server(handshake).await);
     let none = client.invoke(&Call::new("dead-letters", ()).on(0)).await;
     assert_eq!(none, Outcome::Ok(Value::List(Vec::new())));
 }
 
 #[tokio::test]
 async fn frames_are_no_longer_than_the_server_takes() {
-    let mut small = begun();
+    let mut small = handshake();
     // Channels, then bytes of a frame: 4096.
     small[1].1 = method(10, 30, &[0, 9, 0, 0, 16, 0, 0, 60]);
     // The response contains the same number.
@@ -174,7 +175,7 @@ async fn frames_are_no_longer_than_the_server_takes() {
     small[2].1 = frame(8, 0, &[]);
     let tag = [0, 0, 0, 0, 0, 0, 0, 1, 0];
     small.push(on(60, 40, method(60, 80, &tag)));
-    let mut client = dialect().client(server(small).await);
+    let mut client = protocol().client(server(small).await);
     let long = Value::Str("x".repeat(10_000));
     assert_eq!(client.invoke(&Call::new("enqueue", long).on(0)).await, Outcome::Ok(Value::Nil));
 }
@@ -190,28 +191,28 @@ async fn over_tls_with_a_password_of_the_environment() {
         ("user", "me".into()),
         ("password", "{env:CARGO_PKG_NAME}".into()),
     ]);
-    let mut lines = begun();
+    let mut lines = handshake();
     lines.pop();
     lines[1].0 = b"\0me\0danso-adapters".to_vec();
     lines.push(on(60, 70, method(60, 72, &[0])));
-    let place = secure_server(lines, acceptor).await;
-    let mut client = Amqp::new(&table, &settings).unwrap().client(place.clone());
+    let cluster = secure_server(lines, acceptor).await;
+    let mut client = Amqp::new(&table, &settings).unwrap().client(cluster.clone());
     let call = Call::new("dequeue", ()).on(0);
     assert_eq!(client.invoke(&call).await, Outcome::Ok(Value::Nil));
-    let mut plain = dialect().client(place);
+    let mut plain = protocol().client(cluster);
     assert!(matches!(plain.invoke(&call).await, Outcome::Fail(_)));
 }
 
 #[tokio::test]
 async fn a_drain_takes_back_what_idle_clients_hold() {
-    let dialect = dialect();
-    let get = [begun(), vec![on(60, 70, got(7, b"42"))]].concat();
-    let mut idle = dialect.client(server(get).await);
+    let protocol = protocol();
+    let get = [handshake(), vec![on(60, 70, got(7, b"42"))]].concat();
+    let mut idle = protocol.client(server(get).await);
     let Outcome::Ok(taken) = idle.invoke(&Call::new("dequeue", ()).on(0)).await else {
         panic!("nothing was taken")
     };
-    let empty = [begun(), vec![on(60, 70, method(60, 72, &[0]))]].concat();
-    let mut draining = dialect.client(server(empty).await);
+    let empty = [handshake(), vec![on(60, 70, method(60, 72, &[0]))]].concat();
+    let mut draining = protocol.client(server(empty).await);
     draining.invoke(&Call::new("drain", ()).on(0)).await;
     let delivery = taken.get("delivery").unwrap().clone();
     let late = idle.invoke(&Call::new("ack", delivery).on(0)).await;
@@ -220,17 +221,17 @@ async fn a_drain_takes_back_what_idle_clients_hold() {
 
 #[tokio::test]
 async fn what_was_not_sent_has_failed() {
-    let mut client = dialect().client(unused_place());
+    let mut client = protocol().client(unused_cluster());
     assert_eq!(client.invoke(&Call::new("enqueue", 3).on(0)).await, fail("no-connection"));
-    let mut greeted = begun();
+    let mut greeted = handshake();
     greeted.pop();
     greeted.push(on(50, 10, closed_with(404)));
-    let mut client = dialect().client(server(greeted).await);
+    let mut client = protocol().client(server(greeted).await);
     let undeclared = client.invoke(&Call::new("enqueue", 3).on(0)).await;
     assert_eq!(undeclared, fail("no-queue: amqp-404"));
-    let mut refused = begun();
+    let mut refused = handshake();
     refused[2].1 = method(10, 50, &[&[2, 18][..], &[2, b'n', b'o'], &[0, 0, 0, 0]].concat());
-    let mut client = dialect().client(server(refused).await);
+    let mut client = protocol().client(server(refused).await);
     let refused = client.invoke(&Call::new("enqueue", 3).on(0)).await;
     assert_eq!(refused, fail("no-connection: refused with 530"));
 }

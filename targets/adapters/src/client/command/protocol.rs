@@ -3,18 +3,23 @@
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
 
-use crate::place::Place;
+use crate::cluster_view::ClusterView;
 
 /// The maximum number of characters of an error that are recorded.
-const WORDS: usize = 200;
+const MAX_ERROR_LENGTH: usize = 200;
 
 /// The line that requests an operation.
-pub(super) fn question(number: i64, call: &Call, place: &Place, port: Option<u16>) -> String {
-    let addresses = place.addresses(port).into_iter().map(|(id, to)| (id.to_string(), to.into()));
-    let home = place.hosts.get(place.home);
+pub(super) fn encode_request(
+    number: i64,
+    call: &Call,
+    cluster: &ClusterView,
+    port: Option<u16>,
+) -> String {
+    let addresses = cluster.addresses(port).into_iter().map(|(id, to)| (id.to_string(), to.into()));
+    let home = cluster.hosts.get(cluster.home);
     let line = Value::from_entries([
         ("op", number.into()),
-        ("process", i64::from(place.process.0).into()),
+        ("process", i64::from(cluster.process.0).into()),
         ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
         ("address", home.map_or(Value::Nil, |h| h.address(port).into())),
         ("addresses", Value::Map(addresses.collect())),
@@ -26,7 +31,7 @@ pub(super) fn question(number: i64, call: &Call, place: &Place, port: Option<u16
 }
 
 /// The outcome of operation `number` in a response.
-pub(super) fn understand(answer: &[u8], number: i64) -> Result<Outcome, String> {
+pub(super) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, String> {
     let bad = |why: &str| Err(format!("bad-answer: {why}"));
     let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
     let Ok(answer) = json::from_str(text.trim()) else { return bad("not JSON") };
@@ -35,7 +40,7 @@ pub(super) fn understand(answer: &[u8], number: i64) -> Result<Outcome, String> 
     }
     let words = |usual: &str| {
         let words = answer.get("error").and_then(Value::str).filter(|words| !words.is_empty());
-        words.unwrap_or(usual).chars().take(WORDS).collect::<String>()
+        words.unwrap_or(usual).chars().take(MAX_ERROR_LENGTH).collect::<String>()
     };
     match answer.get("type").and_then(Value::str) {
         Some("ok") => Ok(Outcome::Ok(answer.get("value").cloned().unwrap_or_default())),

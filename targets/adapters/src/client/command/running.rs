@@ -1,4 +1,4 @@
-//! [`Running`]: one process of a client's program, and the exchange of lines with it.
+//! [`ClientProcess`]: one process of a client's program, and the exchange of lines with it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,21 +16,21 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
-use super::protocol::{is_ready_line, question, understand};
-use crate::place::Place;
+use super::protocol::{encode_request, is_ready_line, parse_response};
+use crate::cluster_view::ClusterView;
 
 /// The maximum number of bytes of a response.
-const ANSWER: u64 = 1 << 20;
+const MAX_RESPONSE: u64 = 1 << 20;
 /// How long a program that has closed its output may take to exit.
-const DYING: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often its exit is polled.
-const LOOK: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The reason recorded if there is no response.
 pub(super) const DIED: &str = "client-died";
 
 /// A program, and everything it started; dropping this kills them.
-pub(super) struct Running {
+pub(super) struct ClientProcess {
     input: ChildStdin,
     lines: mpsc::Receiver<Vec<u8>>,
     reader: JoinHandle<()>,
@@ -39,26 +39,26 @@ pub(super) struct Running {
     /// Whether any program of the run has printed a ready line.
     announces: Arc<AtomicBool>,
     /// The number of operations it has received.
-    asked: i64,
+    requests: i64,
     /// Its process id and that of its group, until it is killed.
     group: Option<Pid>,
     child: Child,
 }
 
-impl Running {
+impl ClientProcess {
     /// Takes over a child that leads its own process group, with pipes for input and output.
-    pub(super) fn new(mut child: Child, announces: Arc<AtomicBool>) -> Option<Running> {
+    pub(super) fn new(mut child: Child, announces: Arc<AtomicBool>) -> Option<ClientProcess> {
         let group = Some(Pid::from_raw(child.id()?.cast_signed()));
         let (input, output) = (child.stdin.take()?, child.stdout.take()?);
         let ((send, lines), (started, starting)) = (mpsc::channel(1), watch::channel(()));
         let reader = task::spawn(read_lines(output, send, started, announces.clone()));
-        Some(Running { input, lines, reader, starting, announces, asked: 0, group, child })
+        Some(ClientProcess { input, lines, reader, starting, announces, requests: 0, group, child })
     }
 
     /// Returns the program, unless it has exited after an answer. If it has exited before its
     /// first operation, that operation records how.
-    pub(super) fn usable(self) -> Option<Running> {
-        (self.asked == 0 || !self.ended()).then_some(self)
+    pub(super) fn usable(self) -> Option<ClientProcess> {
+        (self.requests == 0 || !self.ended()).then_some(self)
     }
 
     /// Its startup, unless it has printed a line.
@@ -87,14 +87,14 @@ impl Running {
     ///
     /// # Errors
     /// If it reports none, or an invalid one: the operation may have had any effect.
-    pub(super) async fn ask(
+    pub(super) async fn request(
         &mut self,
         call: &Call,
-        place: &Place,
+        cluster: &ClusterView,
         port: Option<u16>,
     ) -> Result<Outcome, String> {
-        self.asked += 1;
-        let line = question(self.asked, call, place, port);
+        self.requests += 1;
+        let line = encode_request(self.requests, call, cluster, port);
         let sent = async {
             self.input.write_all(line.as_bytes()).await?;
             self.input.flush().await
@@ -103,17 +103,19 @@ impl Running {
             return Err(self.end().await);
         }
         match self.lines.recv().await {
-            Some(answer) if answer.ends_with(b"\n") => understand(&answer, self.asked),
-            Some(answer) if answer.len() as u64 == ANSWER => Err("answer-too-long".to_owned()),
+            Some(answer) if answer.ends_with(b"\n") => parse_response(&answer, self.requests),
+            Some(answer) if answer.len() as u64 == MAX_RESPONSE => {
+                Err("answer-too-long".to_owned())
+            }
             _ => Err(self.end().await),
         }
     }
 
     /// How it died, if it exits soon: it has closed its output.
     async fn end(&mut self) -> String {
-        let deadline = Instant::now() + DYING;
+        let deadline = Instant::now() + EXIT_TIMEOUT;
         while !self.ended() && Instant::now() < deadline {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         let ended = self.ended();
         self.kill();
@@ -124,7 +126,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for ClientProcess {
     fn drop(&mut self) {
         self.reader.abort();
         self.kill();
@@ -142,7 +144,7 @@ async fn read_lines(
     let (mut output, mut starting) = (BufReader::new(output), Some(starting));
     loop {
         let mut line = Vec::new();
-        let read = (&mut output).take(ANSWER).read_until(b'\n', &mut line).await;
+        let read = (&mut output).take(MAX_RESPONSE).read_until(b'\n', &mut line).await;
         let is_whole = read.is_ok() && line.ends_with(b"\n");
         if starting.take().is_some() && is_whole && is_ready_line(&line) {
             announces.store(true, Ordering::Relaxed);

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use danso_vocab::NodeId;
 
-use super::protocol::question;
+use super::protocol::encode_request;
 use super::*;
-use crate::place::Host;
+use crate::cluster_view::Host;
 
 fn commands(script: &str) -> Commands {
     let table = Value::from_entries([("command", Value::from(["sh", "-c", script]))]);
@@ -14,8 +14,8 @@ fn commands(script: &str) -> Commands {
 }
 
 fn client(commands: &Commands) -> Box<dyn Client> {
-    let hosts = vec![Host::theirs(NodeId(1), "10.0.0.1", 7000)];
-    commands.client(Place { hosts, home: 0, process: Process(3) })
+    let hosts = vec![Host::external(NodeId(1), "10.0.0.1", 7000)];
+    commands.client(ClusterView { hosts, home: 0, process: Process(3) })
 }
 
 fn write() -> Call {
@@ -33,16 +33,18 @@ fn info(why: &'static str) -> Outcome {
 
 #[test]
 fn the_question_says_everything() {
-    let hosts =
-        vec![Host::theirs(NodeId(1), "10.0.0.1", 7000), Host::theirs(NodeId(2), "10.0.0.2", 7000)];
-    let place = Place { hosts, home: 1, process: Process(3) };
+    let hosts = vec![
+        Host::external(NodeId(1), "10.0.0.1", 7000),
+        Host::external(NodeId(2), "10.0.0.2", 7000),
+    ];
+    let cluster = ClusterView { hosts, home: 1, process: Process(3) };
     assert_eq!(
-        question(1, &write(), &place, None),
+        encode_request(1, &write(), &cluster, None),
         "{\"address\":\"10.0.0.2:7000\",\"addresses\":{\"n1\":\"10.0.0.1:7000\",\
          \"n2\":\"10.0.0.2:7000\"},\"f\":\"write\",\"key\":\"k1\",\"node\":\"n2\",\"op\":1,\
          \"process\":3,\"value\":3}\n"
     );
-    assert!(question(1, &write(), &place, Some(99)).contains("10.0.0.2:99"));
+    assert!(encode_request(1, &write(), &cluster, Some(99)).contains("10.0.0.2:99"));
 }
 
 #[tokio::test]
@@ -153,8 +155,11 @@ async fn a_dropped_call_takes_its_program_along() {
 async fn a_program_that_died_leaves_nothing_behind() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("pid");
-    let died = outcome(&leaving(&path, "kill -9 $$")).await;
-    assert!(matches!(&died, Outcome::Info(why) if why.contains("signal: 9")), "{died:?}");
+    let record_crash = outcome(&leaving(&path, "kill -9 $$")).await;
+    assert!(
+        matches!(&record_crash, Outcome::Info(why) if why.contains("signal: 9")),
+        "{record_crash:?}"
+    );
     gone(&path).await;
 }
 

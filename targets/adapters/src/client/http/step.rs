@@ -1,34 +1,54 @@
-//! [`Step`]: one request, and the meaning of its responses.
+//! [`HttpStep`]: one request, and the meaning of its responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
 use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::Mistake;
+use crate::ConfigError;
 use crate::client::op;
 use crate::client::steps::{self, Save, Saved};
-use crate::reading::{Reading, Values};
+use crate::pipeline::{Pipeline, Values};
 use crate::template::{Filter, Part, Template};
 use crate::transport::{Transport, text};
 
-/// A step as written in a test file.
-#[derive(Debug, Deserialize)]
+/// An HTTP request, and the meaning of its responses.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct StepTable {
+#[schemars(rename = "HttpStep")]
+pub(super) struct HttpStepConfig {
+    /// The request, as `METHOD /path`, optionally followed by a space and the body. Placeholders in
+    /// the path are percent-encoded unless they have a filter.
+    #[schemars(extend("examples" = ["PUT /kv/{key} {value}"]))]
     send: String,
+    /// The body of the request, if `send` has none.
+    #[schemars(extend("examples" = ["{value|json}"]))]
     body: Option<String>,
+    /// Headers of this request. They replace headers of `[client]` with the same name.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "Content-Type": "application/json" }]))]
     headers: BTreeMap<String, String>,
+    /// The statuses that mean success, such as `200` or `2xx`, each with the steps that read the
+    /// body. It is required unless the request has `save`.
+    #[schemars(extend("examples" = [{ "200": "json | at /value | int", "404": "nil" }]))]
     ok: Option<BTreeMap<String, String>>,
+    /// The statuses that guarantee that nothing happened. Statuses that are not listed here or
+    /// under `ok` are `info`.
     #[serde(default)]
+    #[schemars(extend("examples" = [[409, 412]]))]
     fail: Vec<u16>,
+    /// Values to keep from the response: for each name, the steps that read it. Later steps and
+    /// operations use it as `{name}`.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "lease": "json | at /id" }]))]
     save: BTreeMap<String, String>,
-    /// Whether the operation may have happened once this was sent.
+    /// `false` asserts that this step cannot make the operation happen, so the operation is `fail`
+    /// however this step goes wrong.
     #[serde(default = "yes")]
+    #[schemars(extend("examples" = [false]))]
     effect: bool,
 }
 
@@ -36,19 +56,26 @@ fn yes() -> bool {
     true
 }
 
-impl steps::StepTable for StepTable {
+impl steps::StepConfig for HttpStepConfig {
+    fn example() -> serde_json::Value {
+        serde_json::json!([
+            { "send": "POST /lease", "save": { "lease": "text" }, "effect": false },
+            { "send": "POST /lock/{key} {lease}", "ok": { "200": "int" }, "fail": [409] }
+        ])
+    }
+
     fn saves(&self) -> &BTreeMap<String, String> {
         &self.save
     }
 }
 
 /// The request, and the meaning of its responses.
-pub(super) struct Step {
+pub(super) struct HttpStep {
     method: Method,
     path: Template,
     body: Option<Template>,
     headers: Vec<(HeaderName, Template)>,
-    ok: BTreeMap<u16, Reading>,
+    ok: BTreeMap<u16, Pipeline>,
     fail: Vec<u16>,
     save: Save,
     pub(super) effect: bool,
@@ -64,10 +91,10 @@ pub(super) type Headers = Vec<(HeaderName, Template)>;
 pub(super) fn headers(
     table: &BTreeMap<String, String>,
     saved: &BTreeSet<String>,
-) -> Result<Headers, Mistake> {
+) -> Result<Headers, ConfigError> {
     let mut headers = Headers::new();
     for (name, value) in table {
-        let wrong = |why: String| Mistake::new(why).at(name).at("headers");
+        let wrong = |why: String| ConfigError::new(why).at(name).at("headers");
         let known: HeaderName =
             name.parse().map_err(|_| wrong(format!("`{name}` is not the name of a header")))?;
         let template = op::template(value, &|name| saved.contains(name)).map_err(wrong)?;
@@ -95,14 +122,14 @@ fn merged(own: Headers, common: Headers, save: &BTreeMap<String, String>) -> Hea
     headers
 }
 
-impl Step {
+impl HttpStep {
     /// Parses a step. `common` are headers of every request, `saved` the names that any step saves.
     pub(super) fn new(
-        table: &StepTable,
+        table: &HttpStepConfig,
         common: Headers,
         saved: &BTreeSet<String>,
-    ) -> Result<Step, Mistake> {
-        let sent = |why: String| Mistake::new(why).at("send");
+    ) -> Result<HttpStep, ConfigError> {
+        let sent = |why: String| ConfigError::new(why).at("send");
         let mut words = table.send.splitn(3, ' ');
         let method = words.next().unwrap_or_default();
         let method = match method.parse() {
@@ -121,7 +148,7 @@ impl Step {
             (None, None) => None,
         };
         let template = |text: &str, at: &str| {
-            op::template(text, &|name| saved.contains(name)).map_err(|e| Mistake::new(e).at(at))
+            op::template(text, &|name| saved.contains(name)).map_err(|e| ConfigError::new(e).at(at))
         };
         let ok = match &table.ok {
             Some(ok) => statuses(ok, saved).map_err(|m| m.at("ok"))?,
@@ -129,12 +156,12 @@ impl Step {
             None if !table.save.is_empty() => {
                 statuses(&[("200".into(), "nil".into())].into(), saved)?
             }
-            None => return Err(Mistake::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
+            None => return Err(ConfigError::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };
         if let Some(both) = table.fail.iter().find(|status| ok.contains_key(status)) {
-            return Err(Mistake::new(format!("{both} is ok as well: give it once")).at("fail"));
+            return Err(ConfigError::new(format!("{both} is ok as well: give it once")).at("fail"));
         }
-        Ok(Step {
+        Ok(HttpStep {
             method,
             path: template(path, "send")?,
             body: body.map(|(text, at)| template(text, at)).transpose()?,
@@ -166,24 +193,24 @@ impl Step {
     }
 
     /// Sends the request: returns the result, or the outcome of the step without one.
-    pub(super) async fn ask(
+    pub(super) async fn send(
         &self,
         http: &Transport,
         request: Request<String>,
-        most: u64,
+        max_response: u64,
         saved: &mut Saved,
         call: &Call,
         process: Process,
     ) -> Result<Value, Outcome> {
         let response = http.send(request).await?;
         let status = response.status().as_u16();
-        let Some(reading) = self.ok.get(&status) else {
+        let Some(pipeline) = self.ok.get(&status) else {
             let word = format!("http-{status}").into();
             let failed = self.fail.contains(&status);
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };
-        let body = Value::Str(text(response, most).await?);
-        let result = saved.read(reading, body.clone(), call, process)?;
+        let body = Value::Str(text(response, max_response).await?);
+        let result = saved.read(pipeline, body.clone(), call, process)?;
         self.save.of(&body, saved, call, process)?;
         Ok(result)
     }
@@ -193,11 +220,11 @@ impl Step {
 fn statuses(
     table: &BTreeMap<String, String>,
     saved: &BTreeSet<String>,
-) -> Result<BTreeMap<u16, Reading>, Mistake> {
+) -> Result<BTreeMap<u16, Pipeline>, ConfigError> {
     let mut ok = BTreeMap::new();
     for (status, steps) in table {
-        let wrong = |why: String| Mistake::new(why).at(status);
-        let reading = op::reading(steps, &|name| saved.contains(name)).map_err(wrong)?;
+        let wrong = |why: String| ConfigError::new(why).at(status);
+        let pipeline = op::pipeline(steps, &|name| saved.contains(name)).map_err(wrong)?;
         let known: Vec<u16> = match status.strip_suffix("xx") {
             Some(hundred) => {
                 let hundred: u16 = hundred.parse().unwrap_or_default();
@@ -209,11 +236,11 @@ fn statuses(
             return Err(wrong(format!("`{status}` is not an HTTP status: write 200, 404 or 2xx")));
         }
         for code in known {
-            ok.entry(code).or_insert_with(|| reading.clone());
+            ok.entry(code).or_insert_with(|| pipeline.clone());
         }
     }
     if ok.is_empty() {
-        return Err(Mistake::new("no status is ok: it can never succeed"));
+        return Err(ConfigError::new("no status is ok: it can never succeed"));
     }
     Ok(ok)
 }

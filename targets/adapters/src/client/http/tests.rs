@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::place::Host;
+use crate::cluster_view::Host;
 
 const LOCK: &str = r#"{"ops": {
     "acquire": {"steps": [
@@ -19,7 +19,7 @@ const LOCK: &str = r#"{"ops": {
     ]}
 }}"#;
 
-fn dialect(text: &str) -> Result<Http, Mistake> {
+fn protocol(text: &str) -> Result<Http, ConfigError> {
     Http::new(&danso_vocab::codec::json::from_str(text).unwrap(), &Settings::new())
 }
 
@@ -27,8 +27,8 @@ fn dialect(text: &str) -> Result<Http, Mistake> {
 async fn serve(answers: &'static [(u16, &'static str)]) -> (u16, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let heard = Arc::new(Mutex::new(Vec::new()));
-    let bodies = heard.clone();
+    let received = Arc::new(Mutex::new(Vec::new()));
+    let bodies = received.clone();
     tokio::spawn(async move {
         for (status, body) in answers {
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -46,19 +46,19 @@ async fn serve(answers: &'static [(u16, &'static str)]) -> (u16, Arc<Mutex<Vec<S
             stream.write_all(answer.as_bytes()).await.unwrap();
         }
     });
-    (port, heard)
+    (port, received)
 }
 
 /// The outcome of one `acquire` whose requests get these responses, and the requests' bodies.
 async fn acquire(answers: &'static [(u16, &'static str)]) -> (Outcome, Vec<String>) {
-    let (port, heard) = serve(answers).await;
-    let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-    let place = Place { hosts, home: 0, process: Process(0) };
-    let mut client = dialect(LOCK).unwrap().client(place);
+    let (port, received) = serve(answers).await;
+    let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+    let cluster = ClusterView { hosts, home: 0, process: Process(0) };
+    let mut client = protocol(LOCK).unwrap().client(cluster);
     let call = Call::new("acquire", Value::from_entries([("owner", "w1".into())])).on("l0");
     let outcome = client.invoke(&call).await;
-    let heard = heard.lock().unwrap().clone();
-    (outcome, heard)
+    let received = received.lock().unwrap().clone();
+    (outcome, received)
 }
 
 #[tokio::test]
@@ -85,7 +85,7 @@ async fn an_operation_failed_only_if_nothing_of_it_happened() {
 }
 
 /// One request as the server receives it; the response is 200 with this body.
-async fn heard(listener: &TcpListener, body: &str) -> String {
+async fn received(listener: &TcpListener, body: &str) -> String {
     let (mut stream, _) = listener.accept().await.unwrap();
     let mut request = Vec::new();
     while !request.windows(4).any(|w| w == b"\r\n\r\n") {
@@ -107,12 +107,12 @@ async fn headers_are_templates() {
         ]}}}"#;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-    let place = Place { hosts, home: 0, process: Process(4) };
-    let mut client = dialect(table).unwrap().client(place);
+    let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+    let cluster = ClusterView { hosts, home: 0, process: Process(4) };
+    let mut client = protocol(table).unwrap().client(cluster);
     let call = Call::new("read", ()).on("k 1");
     let server =
-        async { [heard(&listener, r#"{"token": "t1"}"#).await, heard(&listener, "5").await] };
+        async { [received(&listener, r#"{"token": "t1"}"#).await, received(&listener, "5").await] };
     let (outcome, [login, read]) = tokio::join!(client.invoke(&call), server);
     assert_eq!(outcome, Outcome::Ok(5.into()));
     // The token is not known yet.
@@ -121,7 +121,7 @@ async fn headers_are_templates() {
     for header in ["authorization: Bearer t1", "x-key: danso-adapters", "x-of: 4", "accept: */*"] {
         assert!(read.contains(header), "{header}: {read}");
     }
-    let wrong = |from: &str, to: &str| dialect(&table.replacen(from, to, 1)).err().unwrap();
+    let wrong = |from: &str, to: &str| protocol(&table.replacen(from, to, 1)).err().unwrap();
     assert_eq!(wrong("{token}", "{tokn}").at, ["headers", "Authorization"]);
     assert!(wrong("Bearer", "Bearer\\n").why.contains("cannot stand in a header"));
     assert!(wrong("\"ok\": {\"200\": \"int\"}, ", "").why.contains("missing field `ok`"));
@@ -133,8 +133,8 @@ async fn over_tls() {
     let acceptor = crate::tls::stand_in::acceptor(dir.path());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-    let place = Place { hosts, home: 0, process: Process(4) };
+    let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+    let cluster = ClusterView { hosts, home: 0, process: Process(4) };
     tokio::spawn(async move {
         loop {
             let (stream, _) = listener.accept().await.unwrap();
@@ -161,7 +161,7 @@ async fn over_tls() {
             r#"{{"tls": {tls}, "ops": {{"read": {{"send": "GET /", "ok": {{"200": "int"}}}}}}}}"#
         );
         let table = danso_vocab::codec::json::from_str(&table).unwrap();
-        Http::new(&table, &settings).unwrap().client(place.clone())
+        Http::new(&table, &settings).unwrap().client(cluster.clone())
     };
     let read = Call::new("read", ()).on("k");
     let mut named = client(r#"{"ca": "ca.pem", "server-name": "db.example"}"#);
@@ -180,7 +180,7 @@ async fn over_tls() {
 
 #[test]
 fn mistakes_name_the_step() {
-    let wrong = |from: &str, to: &str| dialect(&LOCK.replacen(from, to, 1)).err().unwrap();
+    let wrong = |from: &str, to: &str| protocol(&LOCK.replacen(from, to, 1)).err().unwrap();
     let at = ["ops", "acquire", "steps", "1", "send"];
     assert_eq!(wrong("{lease} {value", "{laese} {value").at, at);
     assert_eq!(wrong("POST /txn", "POST txn").at, at);
@@ -200,18 +200,18 @@ const TXN: &str = r#"{"ops": {"txn": {
 
 /// The outcome of a transaction whose requests get these responses, and the requests' bodies.
 async fn transact(mops: &str, answers: &'static [(u16, &'static str)]) -> (String, Vec<String>) {
-    let (port, heard) = serve(answers).await;
-    let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-    let place = Place { hosts, home: 0, process: Process(0) };
+    let (port, received) = serve(answers).await;
+    let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+    let cluster = ClusterView { hosts, home: 0, process: Process(0) };
     let mops = danso_vocab::codec::json::from_str(mops).unwrap();
-    let outcome = dialect(TXN).unwrap().client(place).invoke(&Call::new("txn", mops)).await;
-    let heard = heard.lock().unwrap().clone();
-    let said = match outcome {
+    let outcome = protocol(TXN).unwrap().client(cluster).invoke(&Call::new("txn", mops)).await;
+    let received = received.lock().unwrap().clone();
+    let output = match outcome {
         Outcome::Ok(value) => value.to_string(),
         Outcome::Fail(why) => format!("fail {why}"),
         Outcome::Info(why) => format!("info {why}"),
     };
-    (said, heard)
+    (output, received)
 }
 
 #[tokio::test]
@@ -234,7 +234,7 @@ async fn a_transaction_writes_if_no_key_has_changed() {
 
 #[test]
 fn mistakes_in_transactions_name_the_setting() {
-    let wrong = |from: &str, to: &str| dialect(&TXN.replacen(from, to, 1)).err().unwrap();
+    let wrong = |from: &str, to: &str| protocol(&TXN.replacen(from, to, 1)).err().unwrap();
     assert_eq!(wrong("{reads}", "{raeds}").at, ["ops", "txn", "read", "body"]);
     assert_eq!(wrong("{version}", "{vresion}").at, ["ops", "txn", "each", "compare"]);
     assert_eq!(wrong("at /v", "at v").at, ["ops", "txn", "each", "value"]);

@@ -1,4 +1,4 @@
-//! [`Txn`]: transactions of micro-operations, `[client.ops.txn]`, for stores that compare versions.
+//! [`HttpTxn`]: transactions of micro-operations, `[client.ops.txn]`, for stores that compare versions.
 //!
 //! ```toml
 //! [client.ops.txn]
@@ -25,81 +25,112 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::step::{Headers, Step, StepTable};
-use crate::Mistake;
+use super::step::{Headers, HttpStep, HttpStepConfig};
+use crate::ConfigError;
 use crate::client::steps::{self, Save, Saved};
 use crate::client::{op, txn};
-use crate::mistake::read;
-use crate::reading::{Reading, Unread};
+use crate::config;
+use crate::pipeline::{Pipeline, ReadError};
 use crate::template::Template;
 use crate::transport::Transport;
 
 /// The micro-operations that the client performs on its copies.
 pub(super) const ENTRIES: &[&str] = &["read", "append", "write"];
 
-/// `[client.ops.txn]`.
-#[derive(Debug, Deserialize)]
+/// Transactions for a store that compares versions: one request reads all keys, and a second one
+/// writes if none of them has changed.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct TxnTable {
-    read: StepTable,
-    commit: StepTable,
-    each: EachTable,
+#[schemars(rename = "HttpTransaction")]
+pub(super) struct HttpTxnConfig {
+    /// The request that reads all keys, which `{reads}` lists. Its result must be a list with an
+    /// item for each key.
+    #[schemars(extend("examples" = [{ "send": "POST /read [{reads}]", "ok": { "200": "json" } }]))]
+    read: HttpStepConfig,
+    /// The request that performs `{writes}` on the condition `{compares}`.
+    #[schemars(extend(
+        "examples" = [{ "send": "POST /txn [[{compares}],[{writes}]]", "ok": { "200": "nil" } }]
+    ))]
+    commit: HttpStepConfig,
+    /// The parts of these requests that belong to one key.
+    #[schemars(extend(
+        "examples" = [{
+            "read": "{key}",
+            "value": "at /value",
+            "save": { "version": "at /version" },
+            "compare": "[{key},{version}]",
+            "write": "[{key},{value}]"
+        }]
+    ))]
+    each: HttpTxnKeyConfig,
 }
 
-/// The parts of the requests that belong to one key. They are joined with commas.
-#[derive(Debug, Deserialize)]
+/// The parts of the requests of a transaction that belong to one key. They are joined with commas.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct EachTable {
+#[schemars(rename = "HttpTransactionKey")]
+struct HttpTxnKeyConfig {
+    /// The entry of a key in `{reads}`.
+    #[schemars(extend("examples" = ["{key|json}"]))]
     read: String,
+    /// The steps that take the value of a key from its item in the result of `read`.
+    #[schemars(extend("examples" = ["at /value"]))]
     value: String,
+    /// Other values to take from that item, for `compare` and `write`.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "version": "at /version" }]))]
     save: BTreeMap<String, String>,
+    /// The entry of a key in `{compares}`: the condition that it has not changed.
+    #[schemars(extend("examples" = ["[{key|json},{version}]"]))]
     compare: String,
+    /// The entry of a changed key in `{writes}`.
+    #[schemars(extend("examples" = ["[{key|json},{value|json}]"]))]
     write: String,
 }
 
 /// The requests of a transaction.
-pub(super) struct Txn {
-    read: Step,
-    commit: Step,
+pub(super) struct HttpTxn {
+    read: HttpStep,
+    commit: HttpStep,
     each_read: Template,
-    value: Reading,
+    value: Pipeline,
     save: Save,
     compare: Template,
     write: Template,
 }
 
 /// A key of a transaction.
-struct Copy {
+struct LocalCopy {
     /// The key, and its value after the micro-operations so far.
     call: Call,
     saved: Saved,
     written: bool,
 }
 
-impl Txn {
+impl HttpTxn {
     /// Reads `[client.ops.txn]`. `common` are headers of every request.
-    pub(super) fn new(table: &Value, common: &Headers) -> Result<Txn, Mistake> {
-        let table: TxnTable = read(table)?;
-        let step = |step: &StepTable, names: &[&str], at: &str| {
+    pub(super) fn new(table: &Value, common: &Headers) -> Result<HttpTxn, ConfigError> {
+        let table: HttpTxnConfig = config::parse(table)?;
+        let step = |step: &HttpStepConfig, names: &[&str], at: &str| {
             let names = names.iter().map(|name| (*name).to_owned()).collect();
-            Step::new(step, common.clone(), &names).map_err(|mistake| mistake.at(at))
+            HttpStep::new(step, common.clone(), &names).map_err(|error| error.at(at))
         };
         let none = BTreeSet::new();
         let saved: BTreeSet<String> = table.each.save.keys().cloned().collect();
         let each = |text: &str, names: &BTreeSet<String>, at: &str| {
             let template = op::template(text, &|name| names.contains(name));
-            template.map_err(|why| Mistake::new(why).at(at).at("each"))
+            template.map_err(|why| ConfigError::new(why).at(at).at("each"))
         };
-        let value = op::reading(&table.each.value, &|_| false);
-        Ok(Txn {
+        let value = op::pipeline(&table.each.value, &|_| false);
+        Ok(HttpTxn {
             read: step(&table.read, &["reads"], "read")?,
             commit: step(&table.commit, &["compares", "writes"], "commit")?,
             each_read: each(&table.each.read, &none, "read")?,
-            value: value.map_err(|why| Mistake::new(why).at("value").at("each"))?,
-            save: Save::new(&table.each.save, &none).map_err(|mistake| mistake.at("each"))?,
+            value: value.map_err(|why| ConfigError::new(why).at("value").at("each"))?,
+            save: Save::new(&table.each.save, &none).map_err(|error| error.at("each"))?,
             compare: each(&table.each.compare, &saved, "compare")?,
             write: each(&table.each.write, &saved, "write")?,
         })
@@ -111,29 +142,29 @@ impl Txn {
         txn: &Call,
         process: Process,
         http: &Transport,
-        most: u64,
+        max_response: u64,
     ) -> Result<Value, Outcome> {
         let fail = |why: String| Outcome::Fail(why.into());
         let mops = txn::calls(txn).map_err(fail)?;
         let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).collect();
-        let copy = |key: &Value| Copy {
+        let copy = |key: &Value| LocalCopy {
             call: Call::new(txn::TXN, ()).on(key.clone()),
             saved: Saved::default(),
             written: false,
         };
-        let mut copies: Vec<Copy> = keys.into_iter().map(copy).collect();
-        let ask = async |step: &Step, lists: &[(&str, String)]| {
+        let mut copies: Vec<LocalCopy> = keys.into_iter().map(copy).collect();
+        let send = async |step: &HttpStep, lists: &[(&str, String)]| {
             let value = |name: &str| match lists.iter().find(|(list, _)| *list == name) {
                 Some((_, list)) => Ok(Value::Str(list.clone())),
                 None => op::value(name, txn, process),
             };
             let request = step.request(http, &value).map_err(fail)?;
-            step.ask(http, request, most, &mut Saved::default(), txn, process).await
+            step.send(http, request, max_response, &mut Saved::default(), txn, process).await
         };
         let reads = joined(&self.each_read, copies.iter(), process).map_err(fail)?;
-        let read = ask(&self.read, &[("reads", reads)]).await;
+        let read = send(&self.read, &[("reads", reads)]).await;
         // Nothing has been written.
-        let unwritten = |outcome| steps::whole(outcome, false, false);
+        let unwritten = |outcome| steps::operation_outcome(outcome, false, false);
         self.fill(&read.map_err(unwritten)?, &mut copies, process).map_err(unwritten)?;
         let mut results = Vec::new();
         for mop in &mops {
@@ -143,16 +174,22 @@ impl Txn {
             let written = copies.iter().filter(|copy| copy.written);
             let writes = joined(&self.write, written, process).map_err(fail)?;
             let compares = joined(&self.compare, copies.iter(), process).map_err(fail)?;
-            ask(&self.commit, &[("compares", compares), ("writes", writes)]).await?;
+            send(&self.commit, &[("compares", compares), ("writes", writes)]).await?;
         }
         Ok(txn::answer(txn, results))
     }
 
     /// Stores what the first request has read, in the order of the keys.
-    fn fill(&self, read: &Value, copies: &mut [Copy], process: Process) -> Result<(), Outcome> {
+    fn fill(
+        &self,
+        read: &Value,
+        copies: &mut [LocalCopy],
+        process: Process,
+    ) -> Result<(), Outcome> {
         let read = read.list().filter(|read| read.len() == copies.len());
-        let nonsense = || Unread::Nonsense("not a list with an item for each key".to_owned());
-        for (copy, item) in copies.iter_mut().zip(read.ok_or_else(|| nonsense().outcome())?) {
+        let protocol_error =
+            || ReadError::BadResponse("not a list with an item for each key".to_owned());
+        for (copy, item) in copies.iter_mut().zip(read.ok_or_else(|| protocol_error().outcome())?) {
             copy.call.arg = copy.saved.read(&self.value, item.clone(), &copy.call, process)?;
             self.save.of(item, &mut copy.saved, &copy.call, process)?;
         }
@@ -163,15 +200,16 @@ impl Txn {
 /// The part of a request for each of these keys.
 fn joined<'a>(
     each: &Template,
-    copies: impl Iterator<Item = &'a Copy>,
+    copies: impl Iterator<Item = &'a LocalCopy>,
     process: Process,
 ) -> Result<String, String> {
-    let part = |copy: &Copy| each.fill(None, &|name| copy.saved.value(name, &copy.call, process));
+    let part =
+        |copy: &LocalCopy| each.fill(None, &|name| copy.saved.value(name, &copy.call, process));
     Ok(copies.map(part).collect::<Result<Vec<_>, _>>()?.join(","))
 }
 
 /// Performs a micro-operation on the copies; returns what it reads.
-fn perform(mop: &Call, copies: &mut [Copy]) -> Result<Value, String> {
+fn perform(mop: &Call, copies: &mut [LocalCopy]) -> Result<Value, String> {
     let copy = copies.iter_mut().find(|copy| copy.call.key == mop.key);
     let unsupported = || format!("unsupported: {}", mop.f);
     let copy = copy.ok_or_else(unsupported)?;

@@ -11,16 +11,16 @@ use mysql_async::{Conn, DriverError, IoError, OptsBuilder, QueryResult, Value as
 
 use super::panics;
 use super::tunnel::Tunnel;
-use crate::client::sql::{Answer, Login};
+use crate::client::sql::{Login, SqlResponse};
 use crate::template::plain;
 
 /// The number of prepared statements that a session keeps.
-const PREPARED: usize = 256;
+const STATEMENT_CACHE_SIZE: usize = 256;
 /// The size of a value or a result in addition to that of its text.
 const OVERHEAD: u64 = 16;
 /// The default of MySQL's `max_allowed_packet`. The crate has one limit for requests and responses,
 /// so a lower `max-response` is applied to the rows.
-const PACKET: u64 = 64 << 20;
+const MAX_ALLOWED_PACKET: u64 = 64 << 20;
 
 /// Why a request did not succeed.
 #[derive(Debug, PartialEq, Eq)]
@@ -104,7 +104,7 @@ pub(super) struct Connection {
     /// with a pending response is never used again.
     socket: Option<Socket>,
     /// The maximum number of bytes of a response.
-    most: u64,
+    max_response: u64,
 }
 
 /// A connection that closes at once when it is dropped.
@@ -148,9 +148,11 @@ impl Connection {
             .prefer_socket(false)
             .tcp_nodelay(true)
             .client_found_rows(true)
-            .stmt_cache_size(PREPARED)
+            .stmt_cache_size(STATEMENT_CACHE_SIZE)
             // Without these two the crate queries them, which a Galera node may reject.
-            .max_allowed_packet(Some(usize::try_from(login.most.max(PACKET)).unwrap_or(usize::MAX)))
+            .max_allowed_packet(Some(
+                usize::try_from(login.max_response.max(MAX_ALLOWED_PACKET)).unwrap_or(usize::MAX),
+            ))
             .wait_timeout(Some(28_800));
         let connect = |options| guarded(async { Ok(Conn::new(options).await?) });
         let (conn, tunnel) = match &login.tls {
@@ -165,7 +167,7 @@ impl Connection {
             }
         };
         let socket = Socket { conn: Some(conn), _tunnel: tunnel };
-        Ok(Connection { socket: Some(socket), most: login.most })
+        Ok(Connection { socket: Some(socket), max_response: login.max_response })
     }
 
     fn conn(&self) -> Option<&Conn> {
@@ -184,7 +186,7 @@ impl Connection {
     }
 
     /// Runs a statement without parameters, which the server does not prepare.
-    pub(super) async fn query(&mut self, sql: &str) -> Result<Answer, Error> {
+    pub(super) async fn query(&mut self, sql: &str) -> Result<SqlResponse, Error> {
         self.send(Request::Query(sql)).await
     }
 
@@ -194,20 +196,27 @@ impl Connection {
     }
 
     /// Runs a prepared statement. It is prepared first, unless it is already.
-    pub(super) async fn execute(&mut self, sql: &str, args: &[Value]) -> Result<Answer, Error> {
+    pub(super) async fn execute(
+        &mut self,
+        sql: &str,
+        args: &[Value],
+    ) -> Result<SqlResponse, Error> {
         self.send(Request::Execute(sql, args)).await
     }
 
-    async fn send(&mut self, request: Request<'_>) -> Result<Answer, Error> {
+    async fn send(&mut self, request: Request<'_>) -> Result<SqlResponse, Error> {
         let mut socket = self.socket.take().ok_or_else(Error::lost)?;
-        let (conn, most) = (socket.conn.as_mut().ok_or_else(Error::lost)?, self.most);
+        let (conn, max_response) =
+            (socket.conn.as_mut().ok_or_else(Error::lost)?, self.max_response);
         let answer = guarded(async {
             match request {
-                Request::Query(sql) => read(conn.query_iter(sql).await?, most).await,
-                Request::Prepare(sql) => Ok(conn.prep(sql).await.map(|_| Answer::default())?),
+                Request::Query(sql) => read(conn.query_iter(sql).await?, max_response).await,
+                Request::Prepare(sql) => {
+                    Ok(conn.prep(sql).await.map(|_| SqlResponse::default())?)
+                }
                 Request::Execute(sql, args) => {
                     let args: Vec<Cell> = args.iter().map(parameter).collect();
-                    read(conn.exec_iter(sql, args).await?, most).await
+                    read(conn.exec_iter(sql, args).await?, max_response).await
                 }
             }
         });
@@ -223,9 +232,9 @@ impl Connection {
 /// have more results, and can fail after any of them.
 async fn read<P: Protocol>(
     mut response: QueryResult<'_, 'static, P>,
-    most: u64,
-) -> Result<Answer, Error> {
-    let mut left = most;
+    max_response: u64,
+) -> Result<SqlResponse, Error> {
+    let mut left = max_response;
     let first = result(&mut response, &mut left).await?;
     while !response.is_empty() {
         left = left.checked_sub(OVERHEAD).ok_or_else(Error::too_long)?;
@@ -239,7 +248,7 @@ async fn read<P: Protocol>(
 async fn result<P: Protocol>(
     response: &mut QueryResult<'_, 'static, P>,
     left: &mut u64,
-) -> Result<Answer, Error> {
+) -> Result<SqlResponse, Error> {
     // Read now, because the end of this result loads the next one.
     let changed = response.columns_ref().is_empty().then(|| response.affected_rows());
     let mut rows = Vec::new();
@@ -250,7 +259,7 @@ async fn result<P: Protocol>(
         *left = left.checked_sub(size).ok_or_else(Error::too_long)?;
         rows.push(cells.into_iter().map(value).collect::<Result<_, _>>()?);
     }
-    Ok(Answer { affected: changed.unwrap_or(rows.len() as u64), rows })
+    Ok(SqlResponse { affected: changed.unwrap_or(rows.len() as u64), rows })
 }
 
 /// A parameter to be bound.

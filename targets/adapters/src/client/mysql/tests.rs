@@ -9,13 +9,13 @@ use crate::secret::Secret;
 
 #[test]
 fn only_listed_errors_are_definite() {
-    let undone = |code| match Trouble::from(Error::Refused(code, "no".to_owned())) {
-        Trouble::Refused { undone, .. } => undone,
-        Trouble::Broken(_) => panic!("the session continues"),
+    let no_effect = |code| match SqlError::from(Error::Refused(code, "no".to_owned())) {
+        SqlError::Refused { no_effect, .. } => no_effect,
+        SqlError::Broken(_) => panic!("the session continues"),
     };
-    assert!(undone(1213) && undone(1047));
+    assert!(no_effect(1213) && no_effect(1047));
     // A constraint, an error of a commit, a statement that was killed.
-    assert!(!undone(1062) && !undone(1180) && !undone(1317));
+    assert!(!no_effect(1062) && !no_effect(1180) && !no_effect(1317));
 }
 
 fn packet(number: u8, content: &[u8]) -> Vec<u8> {
@@ -35,7 +35,7 @@ async fn open(
     first: Vec<u8>,
     responses: Vec<Vec<u8>>,
     endless: Vec<u8>,
-) -> (Result<Open, Trouble>, JoinHandle<()>) {
+) -> (Result<MySqlSession, SqlError>, JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let server = tokio::spawn(async move {
@@ -48,7 +48,7 @@ async fn open(
         while !endless.is_empty() && stream.write_all(&endless).await.is_ok() {}
     });
     let (user, password) = (Secret::new("u").unwrap(), Some(Secret::new("p").unwrap()));
-    let login = Login { user, password, database: None, tls: None, most: 1 << 16 };
+    let login = Login { user, password, database: None, tls: None, max_response: 1 << 16 };
     (MySql(login).open(&address).await, server)
 }
 
@@ -56,10 +56,10 @@ async fn open(
 async fn error(response: Vec<u8>, endless: Vec<u8>) -> String {
     let (opened, server) = open(packet(0, GREETING), vec![packet(2, OK), response], endless).await;
     let mut session = opened.unwrap();
-    let Err(Trouble::Broken(why)) = session.command("SELECT 1").await else { panic!("it breaks") };
+    let Err(SqlError::Broken(why)) = session.command("SELECT 1").await else { panic!("it breaks") };
     server.await.unwrap();
     let again = session.command("SELECT 1").await;
-    assert_eq!(again, Err(Trouble::Broken("connection-lost".to_owned())));
+    assert_eq!(again, Err(SqlError::Broken("connection-lost".to_owned())));
     why
 }
 
@@ -83,12 +83,12 @@ async fn an_invalid_response_closes_the_connection() {
 #[tokio::test]
 async fn a_login_that_fails_says_why() {
     let full = packet(0, b"\xff\x10\x04Too many connections");
-    let why = open(full, Vec::new(), Vec::new()).await.0.err().unwrap().word();
+    let why = open(full, Vec::new(), Vec::new()).await.0.err().unwrap().reason();
     assert_eq!(why, "1040: Too many connections");
     for plugin in ["client_ed25519", "sha256_password", "mysql_clear_password"] {
         let switch = packet(2, &[b"\xfe", plugin.as_bytes(), b"\0", &[b'x'; 32]].concat());
         let (opened, _) = open(packet(0, GREETING), vec![switch], Vec::new()).await;
-        let why = opened.err().unwrap().word();
+        let why = opened.err().unwrap().reason();
         let name = plugin.trim_start_matches("client_");
         assert!(why.contains(&format!("{name}: use mysql_native_password")), "{why}");
     }

@@ -17,7 +17,7 @@ use tokio::net::{TcpStream, UnixListener, UnixStream};
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
 
-use crate::client::wire::nonsense;
+use crate::client::socket::protocol_error;
 use crate::tls::{Connector, Stream};
 
 /// The first bytes of the packets that end a login.
@@ -98,7 +98,8 @@ async fn secure(client: &mut UnixStream, address: &str, tls: &Connector) -> io::
     }
     send(client, number, &greeting).await?;
     let (_, mut response) = receive(client).await?;
-    let request = response.get_mut(..32).ok_or_else(|| nonsense("a login that is too short"))?;
+    let request =
+        response.get_mut(..32).ok_or_else(|| protocol_error("a login that is too short"))?;
     request[1] |= SSL;
     send(&mut server, 1, request).await?;
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);

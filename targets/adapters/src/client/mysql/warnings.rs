@@ -14,7 +14,7 @@ const NOT_ROLLED_BACK: u16 = 1196;
 /// trigger or a function.
 const INVALID_SQL: [u16; 3] = [1054, 1064, 1146];
 /// The lower of the servers' defaults of `max_error_count`: a list this long may be cut off.
-const LISTED: usize = 64;
+const MAX_ERROR_COUNT: usize = 64;
 
 /// The changes that may remain after an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(super) enum Remains {
 pub(super) fn remains(code: u16, rows: &[Vec<Value>]) -> Remains {
     let codes: Vec<u16> = rows.iter().filter_map(|row| plain(row.get(1)?).parse().ok()).collect();
     // A list without the error is switched off, or a proxy has sent the query elsewhere.
-    let complete = codes.contains(&code) && rows.len() < LISTED;
+    let complete = codes.contains(&code) && rows.len() < MAX_ERROR_COUNT;
     if !complete || codes.contains(&NOT_ROLLED_BACK) {
         Remains::Transaction
     } else if INVALID_SQL.contains(&code) {

@@ -7,10 +7,10 @@ use base64::engine::general_purpose::STANDARD;
 use danso_vocab::codec::json;
 use danso_vocab::{Outcome, Value};
 
-use super::super::taken::Taken;
-use super::super::wire::nonsense;
-use super::Acks;
-use super::session::{Answer, Session};
+use super::super::drain::DrainedMessages;
+use super::super::socket::protocol_error;
+use super::AckMode;
+use super::session::{Response, Session};
 
 /// The consumer that all clients share.
 pub(super) const CONSUMER: &str = "danso";
@@ -20,27 +20,30 @@ pub(super) const NO_MESSAGE: i64 = 10_037;
 pub(super) const NO_RESPONDERS: &str = "no-responders";
 
 /// The error in JetStream's response: its code and description, or a status.
-pub(super) fn refusal(answer: &Answer) -> io::Result<Option<Refusal>> {
-    if let Some(status) = answer.status {
-        return Ok(Some(Refusal { number: status.into(), words: "no answer".to_owned() }));
+pub(super) fn jetstream_error(response: &Response) -> io::Result<Option<JetStreamError>> {
+    if let Some(status) = response.status {
+        return Ok(Some(JetStreamError {
+            number: status.into(),
+            description: "no answer".to_owned(),
+        }));
     }
-    let value = answer.value()?;
-    Ok(value.get("error").map(|error| Refusal {
+    let value = response.value()?;
+    Ok(value.get("error").map(|error| JetStreamError {
         number: error.get("err_code").and_then(Value::int).unwrap_or_default(),
-        words: error.get("description").and_then(Value::str).unwrap_or_default().to_owned(),
+        description: error.get("description").and_then(Value::str).unwrap_or_default().to_owned(),
     }))
 }
 
 /// An error.
-pub(super) struct Refusal {
+pub(super) struct JetStreamError {
     pub(super) number: i64,
-    words: String,
+    description: String,
 }
 
-impl std::fmt::Display for Refusal {
+impl std::fmt::Display for JetStreamError {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let words: String = self.words.chars().take(80).collect();
-        write!(out, "nats-{} {words}", self.number)
+        let description: String = self.description.chars().take(80).collect();
+        write!(out, "nats-{} {description}", self.number)
     }
 }
 
@@ -49,17 +52,17 @@ pub(super) async fn settle(
     session: &mut Session,
     word: &str,
     delivery: &Value,
-    acks: Acks,
+    acks: AckMode,
 ) -> io::Result<Outcome> {
     let Some(subject) = delivery.str().filter(|subject| subject.starts_with("$JS.ACK.")) else {
         return Ok(Outcome::Fail(format!("{delivery} is not a delivery").into()));
     };
-    if acks == Acks::Sent {
-        session.tell(subject, word).await?;
+    if acks == AckMode::Sent {
+        session.publish(subject, word).await?;
         return Ok(Outcome::Ok("sent".into()));
     }
-    let answer = session.ask(subject, word).await?;
-    Ok(match answer.status {
+    let response = session.request(subject, word).await?;
+    Ok(match response.status {
         None => Outcome::Ok(Value::Nil),
         Some(503) => Outcome::Fail(NO_RESPONDERS.into()),
         Some(status) => Outcome::Info(format!("nats-{status}").into()),
@@ -91,25 +94,25 @@ impl Queue {
         session: &mut Session,
         value: &Value,
     ) -> io::Result<Outcome> {
-        let answer = session.ask(&self.stream, &json::to_string(value)).await?;
-        if answer.status == Some(503) {
+        let response = session.request(&self.stream, &json::to_string(value)).await?;
+        if response.status == Some(503) {
             return Ok(Outcome::Fail(NO_RESPONDERS.into()));
         }
-        if let Some(error) = refusal(&answer)? {
+        if let Some(error) = jetstream_error(&response)? {
             return Ok(Outcome::Info(error.to_string().into()));
         }
-        match answer.value()?.get("seq").and_then(Value::int) {
+        match response.value()?.get("seq").and_then(Value::int) {
             Some(offset) => Ok(Outcome::Ok(Value::from_entries([("offset", offset.into())]))),
-            None => Err(nonsense("an acknowledgement without a number")),
+            None => Err(protocol_error("an acknowledgement without a number")),
         }
     }
 
     /// One message that is ready, if there is one.
     async fn next(&self, session: &mut Session) -> io::Result<Result<Option<Value>, Outcome>> {
         let subject = format!("$JS.API.CONSUMER.MSG.NEXT.{}.{CONSUMER}", self.stream);
-        let answer = session.ask(&subject, r#"{"batch":1,"no_wait":true}"#).await?;
-        Ok(match answer.status {
-            None => Ok(Some(delivered(&answer)?)),
+        let response = session.request(&subject, r#"{"batch":1,"no_wait":true}"#).await?;
+        Ok(match response.status {
+            None => Ok(Some(delivered(&response)?)),
             Some(404 | 408) => Ok(None),
             Some(503) => Err(Outcome::Fail(NO_RESPONDERS.into())),
             Some(409) => Err(Outcome::Fail("nats-409".into())),
@@ -126,7 +129,11 @@ impl Queue {
     }
 
     /// See [`super`].
-    pub(super) async fn drain(&self, session: &mut Session, taken: &Taken) -> io::Result<Outcome> {
+    pub(super) async fn drain(
+        &self,
+        session: &mut Session,
+        taken: &DrainedMessages,
+    ) -> io::Result<Outcome> {
         loop {
             let message = match self.next(session).await? {
                 Ok(Some(message)) => message,
@@ -138,7 +145,7 @@ impl Queue {
             // A stream that was created again numbers its messages from the start.
             let identity = format!("{offset} {}", part("value"));
             taken.add(&self.stream, identity, true, message);
-            match settle(session, "+ACK", &delivery, Acks::Confirmed).await? {
+            match settle(session, "+ACK", &delivery, AckMode::Confirmed).await? {
                 Outcome::Ok(_) => {}
                 outcome => return Ok(outcome),
             }
@@ -152,7 +159,7 @@ impl Queue {
     }
 
     /// The messages in the stream.
-    async fn left(&self, session: &mut Session) -> io::Result<Result<Vec<Value>, Refusal>> {
+    async fn left(&self, session: &mut Session) -> io::Result<Result<Vec<Value>, JetStreamError>> {
         let (mut left, mut from) = (Vec::new(), 1);
         loop {
             let subject = format!("$JS.API.STREAM.MSG.GET.{}", self.stream);
@@ -160,20 +167,20 @@ impl Queue {
                 ("seq", Value::Int(from)),
                 ("next_by_subj", self.stream.as_str().into()),
             ]);
-            let answer = session.ask(&subject, &json::to_string(&wanted)).await?;
-            match refusal(&answer)? {
+            let response = session.request(&subject, &json::to_string(&wanted)).await?;
+            match jetstream_error(&response)? {
                 None => {}
                 Some(error) if error.number == NO_MESSAGE => return Ok(Ok(left)),
                 Some(error) => return Ok(Err(error)),
             }
-            let answer = answer.value()?;
-            let message = answer.get("message").ok_or_else(|| nonsense("no message"))?;
+            let response = response.value()?;
+            let message = response.get("message").ok_or_else(|| protocol_error("no message"))?;
             let number = message.get("seq").and_then(Value::int);
             let data = message.get("data").and_then(Value::str).unwrap_or_default();
-            let data = STANDARD.decode(data).map_err(|_| nonsense("no base64"))?;
-            let text = String::from_utf8(data).map_err(|_| nonsense("no UTF-8"))?;
-            let value = json::from_str(&text).map_err(|_| nonsense("no value of danso's"))?;
-            let number = number.ok_or_else(|| nonsense("a message without a number"))?;
+            let data = STANDARD.decode(data).map_err(|_| protocol_error("no base64"))?;
+            let text = String::from_utf8(data).map_err(|_| protocol_error("no UTF-8"))?;
+            let value = json::from_str(&text).map_err(|_| protocol_error("no value of danso's"))?;
+            let number = number.ok_or_else(|| protocol_error("a message without a number"))?;
             left.push(Value::from_entries([("value", value), ("offset", number.into())]));
             from = number + 1;
         }
@@ -182,16 +189,16 @@ impl Queue {
 
 /// A delivered message. Its reply subject contains all metadata:
 /// `$JS.ACK.STREAM.CONSUMER.DELIVERED.SEQUENCE…`, with two more words after `ACK` in some versions.
-fn delivered(answer: &Answer) -> io::Result<Value> {
-    let words: Vec<&str> = answer.reply.split('.').collect();
-    let at = if words.len() > 9 { 6 } else { 4 };
-    let number = |at: usize| words.get(at).and_then(|word| word.parse::<i64>().ok());
+fn delivered(response: &Response) -> io::Result<Value> {
+    let description: Vec<&str> = response.reply.split('.').collect();
+    let at = if description.len() > 9 { 6 } else { 4 };
+    let number = |at: usize| description.get(at).and_then(|word| word.parse::<i64>().ok());
     let (Some(attempt), Some(offset)) = (number(at), number(at + 1)) else {
-        return Err(nonsense("a delivery without numbers"));
+        return Err(protocol_error("a delivery without numbers"));
     };
     Ok(Value::from_entries([
-        ("value", answer.value()?),
-        ("delivery", answer.reply.as_str().into()),
+        ("value", response.value()?),
+        ("delivery", response.reply.as_str().into()),
         ("offset", offset.into()),
         ("attempt", attempt.into()),
     ]))

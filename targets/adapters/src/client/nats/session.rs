@@ -7,7 +7,7 @@ use danso_vocab::Value;
 use danso_vocab::codec::json;
 use tokio::time::timeout;
 
-use super::super::wire::{Wire, nonsense};
+use super::super::socket::{Socket, protocol_error};
 use super::nkey::Nkey;
 use crate::secret::Secret;
 use crate::tls::Connector;
@@ -15,16 +15,16 @@ use crate::tls::Connector;
 /// The credentials of a client.
 #[derive(Debug)]
 pub(super) enum Login {
-    Anyone,
+    Anonymous,
     User(Secret, Secret),
     Token(Secret),
     Nkey(Nkey),
 }
 
 /// The client's `CONNECT` options. `info` is what the server has sent about itself.
-fn hello(login: &Login, secure: bool, info: &Value) -> String {
+fn connect_command(login: &Login, secure: bool, info: &Value) -> String {
     let text = |text: &str| Value::from(text);
-    let mut hello = vec![
+    let mut connect_command = vec![
         ("verbose", Value::Bool(false)),
         ("pedantic", Value::Bool(false)),
         ("headers", Value::Bool(true)),
@@ -35,31 +35,34 @@ fn hello(login: &Login, secure: bool, info: &Value) -> String {
         ("protocol", Value::Int(1)),
     ];
     match login {
-        Login::Anyone => {}
+        Login::Anonymous => {}
         Login::User(user, password) => {
-            hello.extend([("user", text(user.reveal())), ("pass", text(password.reveal()))]);
+            connect_command
+                .extend([("user", text(user.reveal())), ("pass", text(password.reveal()))]);
         }
-        Login::Token(token) => hello.push(("auth_token", text(token.reveal()))),
+        Login::Token(token) => connect_command.push(("auth_token", text(token.reveal()))),
         Login::Nkey(key) => {
             let nonce = info.get("nonce").and_then(Value::str).unwrap_or_default();
-            hello.extend([("nkey", text(key.public())), ("sig", Value::Str(key.sign(nonce)))]);
+            connect_command
+                .extend([("nkey", text(key.public())), ("sig", Value::Str(key.sign(nonce)))]);
         }
     }
-    let hello = hello.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-    format!("CONNECT {}\r\nPING\r\n", json::to_string(&Value::Map(hello)))
+    let connect_command =
+        connect_command.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    format!("CONNECT {}\r\nPING\r\n", json::to_string(&Value::Map(connect_command)))
 }
 
 /// A connection with an inbox, in which each request has a subscription of its own: messages from
 /// JetStream carry the subject they were published to, not that of the inbox.
 pub(super) struct Session {
-    wire: Wire,
+    socket: Socket,
     inbox: String,
-    patience: Duration,
+    response_timeout: Duration,
     requests: u64,
 }
 
 /// A response.
-pub(super) struct Answer {
+pub(super) struct Response {
     /// The subject for a reply to the response.
     pub(super) reply: String,
     /// The status that it has instead of a body, such as 503: no responders.
@@ -67,11 +70,11 @@ pub(super) struct Answer {
     body: Vec<u8>,
 }
 
-impl Answer {
+impl Response {
     /// The body.
     pub(super) fn value(&self) -> io::Result<Value> {
-        let text = std::str::from_utf8(&self.body).map_err(|_| nonsense("no UTF-8"))?;
-        json::from_str(text).map_err(|_| nonsense("no JSON danso reads"))
+        let text = std::str::from_utf8(&self.body).map_err(|_| protocol_error("no UTF-8"))?;
+        json::from_str(text).map_err(|_| protocol_error("no JSON danso reads"))
     }
 }
 
@@ -79,50 +82,50 @@ impl Session {
     /// Performs the handshake, secures the connection to the named host if `tls` is given, and logs
     /// in. `inbox` is a unique name.
     pub(super) async fn open(
-        mut wire: Wire,
+        mut socket: Socket,
         tls: Option<(&Connector, &str)>,
         login: &Login,
         inbox: String,
-        patience: Duration,
+        response_timeout: Duration,
     ) -> io::Result<Session> {
-        let line = wire.line().await?;
+        let line = socket.line().await?;
         let info = line.strip_prefix("INFO ").and_then(|info| json::from_str(info).ok());
         let info: Value = info.ok_or_else(|| io::Error::other("it does not speak NATS"))?;
         match tls {
-            Some((tls, host)) => wire = wire.secure(tls, host).await?,
+            Some((tls, host)) => socket = socket.secure(tls, host).await?,
             None if info.get("tls_required") == Some(&Value::Bool(true)) => {
                 return Err(io::Error::other("the server requires TLS: set tls = true"));
             }
             None => {}
         }
-        wire.send(hello(login, tls.is_some(), &info).as_bytes()).await?;
-        let mut session = Session { wire, inbox, patience, requests: 0 };
+        socket.send(connect_command(login, tls.is_some(), &info).as_bytes()).await?;
+        let mut session = Session { socket, inbox, response_timeout, requests: 0 };
         loop {
-            let line = session.wire.line().await?;
+            let line = session.socket.line().await?;
             if line == "PONG" {
                 return Ok(session);
             }
-            session.heed(&line).await?;
+            session.handle_control_line(&line).await?;
         }
     }
 
     /// The session, unless the server closed the connection.
     pub(super) fn usable(mut self) -> Option<Session> {
-        self.wire.open().then_some(self)
+        self.socket.open().then_some(self)
     }
 
     /// Handles protocol messages of the server.
-    async fn heed(&mut self, line: &str) -> io::Result<()> {
+    async fn handle_control_line(&mut self, line: &str) -> io::Result<()> {
         match line.split(' ').next().unwrap_or_default() {
-            "PING" => self.wire.send(b"PONG\r\n").await,
+            "PING" => self.socket.send(b"PONG\r\n").await,
             "-ERR" => Err(io::Error::other(line.to_owned())),
             "PONG" | "+OK" | "INFO" => Ok(()),
-            _ => Err(nonsense("a line NATS does not have")),
+            _ => Err(protocol_error("a line NATS does not have")),
         }
     }
 
-    /// Sends this to a subject and waits for a response, up to the clients' `patience`.
-    pub(super) async fn ask(&mut self, subject: &str, body: &str) -> io::Result<Answer> {
+    /// Sends this to a subject and waits for a response, up to the clients' `response-timeout`.
+    pub(super) async fn request(&mut self, subject: &str, body: &str) -> io::Result<Response> {
         self.requests += 1;
         let number = self.requests.to_string();
         let inbox = format!("{}.{number}", self.inbox);
@@ -130,52 +133,53 @@ impl Session {
             "SUB {inbox} {number}\r\nUNSUB {number} 1\r\nPUB {subject} {inbox} {}\r\n{body}\r\n",
             body.len()
         );
-        self.wire.send(request.as_bytes()).await?;
-        let patience = self.patience;
-        let answer = async {
+        self.socket.send(request.as_bytes()).await?;
+        let response_timeout = self.response_timeout;
+        let response = async {
             loop {
-                let (to, answer) = self.receive().await?;
+                let (to, response) = self.receive().await?;
                 if to == number {
-                    return Ok(answer);
+                    return Ok(response);
                 }
             }
         };
-        timeout(patience, answer).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()))
+        timeout(response_timeout, response).await.unwrap_or(Err(io::ErrorKind::TimedOut.into()))
     }
 
     /// Sends this to a subject.
-    pub(super) async fn tell(&mut self, subject: &str, body: &str) -> io::Result<()> {
-        let said = format!("PUB {subject} {}\r\n{body}\r\n", body.len());
-        self.wire.send(said.as_bytes()).await
+    pub(super) async fn publish(&mut self, subject: &str, body: &str) -> io::Result<()> {
+        let output = format!("PUB {subject} {}\r\n{body}\r\n", body.len());
+        self.socket.send(output.as_bytes()).await
     }
 
     /// The next message, and the subscription it is for.
-    async fn receive(&mut self) -> io::Result<(String, Answer)> {
+    async fn receive(&mut self) -> io::Result<(String, Response)> {
         loop {
-            let line = self.wire.line().await?;
+            let line = self.socket.line().await?;
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
-            let length = |text: &str| text.parse().map_err(|_| nonsense("a length that is none"));
+            let length =
+                |text: &str| text.parse().map_err(|_| protocol_error("a length that is none"));
             let (to, reply, head, all): (_, _, usize, usize) = match words.as_slice() {
                 ["MSG", _, to, all] => (*to, "", 0, length(all)?),
                 ["MSG", _, to, reply, all] => (*to, *reply, 0, length(all)?),
                 ["HMSG", _, to, head, all] => (*to, "", length(head)?, length(all)?),
                 ["HMSG", _, to, reply, head, all] => (*to, *reply, length(head)?, length(all)?),
                 _ => {
-                    self.heed(&line).await?;
+                    self.handle_control_line(&line).await?;
                     continue;
                 }
             };
-            let mut bytes = self.wire.take(all).await?;
-            self.wire.take(2).await?;
+            let mut bytes = self.socket.take(all).await?;
+            self.socket.take(2).await?;
             if head > all {
-                return Err(nonsense("a head longer than all"));
+                return Err(protocol_error("a head longer than all"));
             }
             let body = bytes.split_off(head);
             // `NATS/1.0 404 No Messages`, or only headers.
             let first = String::from_utf8_lossy(&bytes);
             let first = first.lines().next().unwrap_or_default();
             let status = first.split(' ').nth(1).and_then(|word| word.parse().ok());
-            return Ok((to.to_owned(), Answer { reply: reply.to_owned(), status, body }));
+            return Ok((to.to_owned(), Response { reply: reply.to_owned(), status, body }));
         }
     }
 }

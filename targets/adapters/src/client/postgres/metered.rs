@@ -8,18 +8,18 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::Seen;
+use super::ConnectionState;
 
 /// A stream that fails when more is read than the limit allows.
 pub(super) struct Metered<S> {
     stream: S,
-    seen: Arc<Seen>,
+    state: Arc<ConnectionState>,
 }
 
 impl<S> Metered<S> {
     /// Wraps `stream`; `seen` has the remaining number of bytes.
-    pub(super) fn new(stream: S, seen: Arc<Seen>) -> Metered<S> {
-        Metered { stream, seen }
+    pub(super) fn new(stream: S, state: Arc<ConnectionState>) -> Metered<S> {
+        Metered { stream, state }
     }
 }
 
@@ -32,10 +32,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for Metered<S> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
         let more = (buffer.filled().len() - before) as u64;
-        let left = self.seen.left.load(Ordering::Acquire);
-        self.seen.left.store(left.saturating_sub(more), Ordering::Release);
+        let left = self.state.left.load(Ordering::Acquire);
+        self.state.left.store(left.saturating_sub(more), Ordering::Release);
         if more > left {
-            self.seen.over.store(true, Ordering::Release);
+            self.state.over.store(true, Ordering::Release);
             return Poll::Ready(Err(io::Error::other("the answer is too long")));
         }
         Poll::Ready(Ok(()))

@@ -11,7 +11,7 @@
 use tokio_postgres::{Client, Error, NoTls, SimpleQueryMessage};
 
 /// The level of a server whose settings are unchanged.
-const USUAL: &str = "READ COMMITTED";
+const DEFAULT_LEVEL: &str = "READ COMMITTED";
 
 /// The settings of the connections behind a pool.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ impl Pool {
     /// warnings. `partial`: it may commit on its own, which it cannot do in a transaction.
     pub(super) fn needs_transaction(&self, level: Option<&str>, partial: bool) -> bool {
         // A stricter default may be the leftover of another client on this one connection.
-        let differs = |level| level != self.level || level != USUAL && !partial;
+        let differs = |level| level != self.level || level != DEFAULT_LEVEL && !partial;
         self.muted || level.is_some_and(differs)
     }
 }
@@ -69,10 +69,10 @@ mod tests {
             let pool = Pool { level: default.to_owned(), muted };
             [false, true].map(|partial| pool.needs_transaction(Some(level), partial))
         };
-        assert_eq!(needs(USUAL, false, USUAL), [false, false]);
-        assert_eq!(needs(USUAL, true, USUAL), [true, true]);
-        assert_eq!(needs(USUAL, false, "SERIALIZABLE"), [true, true]);
-        assert_eq!(needs("SERIALIZABLE", false, USUAL), [true, true]);
+        assert_eq!(needs(DEFAULT_LEVEL, false, DEFAULT_LEVEL), [false, false]);
+        assert_eq!(needs(DEFAULT_LEVEL, true, DEFAULT_LEVEL), [true, true]);
+        assert_eq!(needs(DEFAULT_LEVEL, false, "SERIALIZABLE"), [true, true]);
+        assert_eq!(needs("SERIALIZABLE", false, DEFAULT_LEVEL), [true, true]);
         assert_eq!(needs("SERIALIZABLE", false, "SERIALIZABLE"), [true, false]);
     }
 }

@@ -21,12 +21,12 @@ async fn server(welcome: Vec<u8>, answer: Vec<u8>, endless: bool) -> String {
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        let mut heard = [0; 1024];
-        assert_ne!(stream.read(&mut heard).await.unwrap(), 0);
+        let mut received = [0; 1024];
+        assert_ne!(stream.read(&mut received).await.unwrap(), 0);
         stream.write_all(&welcome).await.unwrap();
         // The question whether this is a pool, which gets no row, and the test's request.
         for response in [[message(b'C', b"SELECT 0\0"), message(b'Z', b"I")].concat(), Vec::new()] {
-            if !matches!(stream.read(&mut heard).await, Ok(1..)) {
+            if !matches!(stream.read(&mut received).await, Ok(1..)) {
                 return;
             }
             stream.write_all(&response).await.unwrap();
@@ -34,7 +34,7 @@ async fn server(welcome: Vec<u8>, answer: Vec<u8>, endless: bool) -> String {
         while stream.write_all(&answer).await.is_ok() {
             if !endless {
                 // The connection stays open until the client closes it.
-                let _ = stream.read(&mut heard).await;
+                let _ = stream.read(&mut received).await;
                 return;
             }
         }
@@ -49,7 +49,7 @@ fn welcome() -> Vec<u8> {
 
 fn database() -> Postgres {
     let user = Secret::new("u").unwrap();
-    Postgres::new(Login { user, password: None, database: None, tls: None, most: MOST })
+    Postgres::new(Login { user, password: None, database: None, tls: None, max_response: MOST })
 }
 
 #[tokio::test]
@@ -61,7 +61,7 @@ async fn an_answer_without_end_breaks_the_session() {
         let address = server(welcome(), answer, true).await;
         let mut open = database().open(&address).await.unwrap();
         let ended = open.command("SELECT 1").await;
-        assert!(matches!(ended, Err(Trouble::Broken(_))), "{ended:?}");
+        assert!(matches!(ended, Err(SqlError::Broken(_))), "{ended:?}");
     }
 }
 
@@ -69,7 +69,7 @@ async fn an_answer_without_end_breaks_the_session() {
 async fn a_welcome_without_end_is_none() {
     let endless = message(b'N', &[b'x'; 1000]).repeat(200);
     let address = server(endless, Vec::new(), false).await;
-    assert!(matches!(database().open(&address).await.err(), Some(Trouble::Broken(_))));
+    assert!(matches!(database().open(&address).await.err(), Some(SqlError::Broken(_))));
 }
 
 #[tokio::test]
@@ -79,13 +79,13 @@ async fn a_success_with_a_warning_is_doubted_and_the_next_one_is_not() {
         let done = [message(b'C', b"COMMIT\0"), message(b'Z', b"I")].concat();
         [message(b'N', fields.as_bytes()), done].concat()
     };
-    for (severity, doubted) in [("WARNING", true), ("NOTICE", false), ("INFO", false)] {
+    for (severity, uncertain) in [("WARNING", true), ("NOTICE", false), ("INFO", false)] {
         let address = server(welcome(), warning(severity), false).await;
         let mut open = database().open(&address).await.unwrap();
         open.command("COMMIT").await.unwrap();
-        assert_eq!(open.doubt().is_some(), doubted, "{severity}");
+        assert_eq!(open.uncertainty().is_some(), uncertain, "{severity}");
         open.mark();
-        assert_eq!(open.doubt(), None);
+        assert_eq!(open.uncertainty(), None);
     }
 }
 
@@ -105,10 +105,10 @@ async fn an_error_is_definite_by_its_code_and_fatal_ones_end_the_session() {
         let answer = [message(b'E', fields.as_bytes()), message(b'Z', b"I")].concat();
         let address = server(welcome(), answer, false).await;
         let mut open = database().open(&address).await.unwrap();
-        let undone = match open.command("COMMIT").await.unwrap_err() {
-            Trouble::Refused { undone, .. } => Some(undone),
-            Trouble::Broken(_) => None,
+        let no_effect = match open.command("COMMIT").await.unwrap_err() {
+            SqlError::Refused { no_effect, .. } => Some(no_effect),
+            SqlError::Broken(_) => None,
         };
-        assert_eq!(undone, expected, "{severity} {code}");
+        assert_eq!(no_effect, expected, "{severity} {code}");
     }
 }

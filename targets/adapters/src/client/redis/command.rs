@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::resp::{Reply, code, pack};
-use crate::Mistake;
+use super::resp::{Reply, code, encode};
+use crate::ConfigError;
 use crate::client::op;
 use crate::client::steps::{self, Save, Saved};
-use crate::reading::{Reading, Unread};
+use crate::pipeline::{Pipeline, ReadError};
 use crate::secret::Secret;
 use crate::template::Template;
 
@@ -18,7 +19,7 @@ use crate::template::Template;
 ///
 /// For a script only `fail` in the test file can assert that: it may have had effects before one of
 /// its commands was rejected.
-const REFUSED: &[&str] = &[
+const DEFINITE_ERRORS: &[&str] = &[
     "ASK",
     "CLUSTERDOWN",
     "CROSSSLOT",
@@ -37,7 +38,7 @@ const REFUSED: &[&str] = &[
 /// Commands that run others.
 const SCRIPTS: &[&str] = &["EVAL", "EVALSHA", "FCALL"];
 /// Commands without effects that a later reader could observe.
-const HARMLESS: &[&str] = &[
+const READ_ONLY: &[&str] = &[
     "DISCARD",
     "ECHO",
     "EXISTS",
@@ -76,18 +77,19 @@ const HARMLESS: &[&str] = &[
 ];
 
 /// A command's words: a text that is split at spaces before names are filled in, or a list.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "write a command, \"GET {key}\", or a list of its words")]
-pub(super) enum Words {
+#[schemars(inline)]
+pub(super) enum CommandLine {
     Text(String),
     List(Vec<String>),
 }
 
-impl Words {
+impl CommandLine {
     fn each(&self) -> Vec<&str> {
         match self {
-            Words::Text(text) => text.split_whitespace().collect(),
-            Words::List(words) => words.iter().map(String::as_str).collect(),
+            CommandLine::Text(text) => text.split_whitespace().collect(),
+            CommandLine::List(words) => words.iter().map(String::as_str).collect(),
         }
     }
 
@@ -95,11 +97,11 @@ impl Words {
     ///
     /// # Errors
     /// If it has no word, or a variable is not set.
-    pub(super) fn packed(&self) -> Result<Vec<u8>, String> {
+    pub(super) fn encoded(&self) -> Result<Vec<u8>, String> {
         let words = self.each().into_iter().map(Secret::new).collect::<Result<Vec<_>, _>>()?;
         match words.as_slice() {
             [] => Err("a command has at least one word".to_owned()),
-            words => Ok(pack(&words.iter().map(Secret::reveal).collect::<Vec<_>>())),
+            words => Ok(encode(&words.iter().map(Secret::reveal).collect::<Vec<_>>())),
         }
     }
 }
@@ -111,35 +113,53 @@ impl Words {
 pub(super) fn login(
     user: Option<&Secret>,
     password: Option<&Secret>,
-) -> Result<Option<Vec<u8>>, Mistake> {
+) -> Result<Option<Vec<u8>>, ConfigError> {
     match (user, password) {
         (None, None) => Ok(None),
-        (Some(_), None) => Err(Mistake::new("a user needs a password: add one").at("user")),
-        (None, Some(password)) => Ok(Some(pack(&["AUTH", password.reveal()]))),
-        (Some(user), Some(password)) => Ok(Some(pack(&["AUTH", user.reveal(), password.reveal()]))),
+        (Some(_), None) => Err(ConfigError::new("a user needs a password: add one").at("user")),
+        (None, Some(password)) => Ok(Some(encode(&["AUTH", password.reveal()]))),
+        (Some(user), Some(password)) => {
+            Ok(Some(encode(&["AUTH", user.reveal(), password.reveal()])))
+        }
     }
 }
 
-/// A step as written in a test file.
-#[derive(Debug, Deserialize)]
+/// A Redis command, and the meaning of its replies.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct CommandTable {
-    send: Words,
+#[schemars(rename = "RedisStep")]
+pub(super) struct RedisStepConfig {
+    /// The command: a text that is split at spaces before placeholders are filled in, or a list of
+    /// its words.
+    #[schemars(extend("examples" = ["SET {key} {value}"]))]
+    send: CommandLine,
+    /// The steps that read the reply. It is required unless the command has `save`.
+    #[schemars(extend("examples" = ["expect OK | nil"]))]
     ok: Option<String>,
+    /// The prefixes of errors of this command that guarantee that nothing happened.
     #[serde(default)]
+    #[schemars(extend("examples" = [["READONLY"]]))]
     fail: Vec<String>,
+    /// Values to keep from the response: for each name, the steps that read it. Later steps and
+    /// operations use it as `{name}`.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "id": "text" }]))]
     save: BTreeMap<String, String>,
-    /// Whether the operation may have happened once this was sent.
+    /// `false` asserts that this step cannot make the operation happen, so the operation is `fail`
+    /// however this step goes wrong.
     #[serde(default = "yes")]
+    #[schemars(extend("examples" = [false]))]
     effect: bool,
-    to: Option<To>,
+    /// `home` sends the operation to the client's own node, even if sentinels name another primary.
+    #[schemars(extend("examples" = ["home"]))]
+    to: Option<Routing>,
 }
 
 /// The server of an operation, if it is not the primary that sentinels name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-enum To {
+#[schemars(inline)]
+enum Routing {
     /// That of the client's own node.
     Home,
 }
@@ -148,15 +168,22 @@ fn yes() -> bool {
     true
 }
 
-impl CommandTable {
+impl RedisStepConfig {
     /// A command with this meaning of its reply.
-    pub(super) fn new(send: Words, ok: String) -> CommandTable {
+    pub(super) fn new(send: CommandLine, ok: String) -> RedisStepConfig {
         let (fail, save) = (Vec::new(), BTreeMap::new());
-        CommandTable { send, ok: Some(ok), fail, save, effect: true, to: None }
+        RedisStepConfig { send, ok: Some(ok), fail, save, effect: true, to: None }
     }
 }
 
-impl steps::StepTable for CommandTable {
+impl steps::StepConfig for RedisStepConfig {
+    fn example() -> serde_json::Value {
+        serde_json::json!([
+            { "send": "SADD all {value}", "ok": "nil" },
+            { "send": "WAIT 1 500", "ok": "at-least 1 | nil" }
+        ])
+    }
+
     fn saves(&self) -> &BTreeMap<String, String> {
         &self.save
     }
@@ -165,13 +192,13 @@ impl steps::StepTable for CommandTable {
 /// A command and the meaning of its replies.
 pub(super) struct Command {
     words: Vec<Template>,
-    ok: Reading,
+    ok: Pipeline,
     fail: Vec<String>,
     save: Save,
     script: bool,
     /// Whether it is `EXEC`, which runs the commands queued since `MULTI`.
     exec: bool,
-    harmless: bool,
+    read_only: bool,
     pub(super) effect: bool,
     /// Whether the operation goes to the server of the client's own node.
     pub(super) at_home: bool,
@@ -180,26 +207,26 @@ pub(super) struct Command {
 impl Command {
     /// Parses a command. `fail` are errors of any command, `saved` the names that any step saves.
     pub(super) fn new(
-        table: &CommandTable,
+        table: &RedisStepConfig,
         fail: &[String],
         saved: &BTreeSet<String>,
-    ) -> Result<Command, Mistake> {
+    ) -> Result<Command, ConfigError> {
         let words = table.send.each();
         let first = words.first().ok_or_else(|| {
-            Mistake::new("a command has at least one word, as in \"GET {key}\"").at("send")
+            ConfigError::new("a command has at least one word, as in \"GET {key}\"").at("send")
         })?;
         let upper = first.to_uppercase();
         let script = SCRIPTS.iter().any(|script| upper.starts_with(script));
         let template = |word: &&str| {
             let template = op::template(word, &|name| saved.contains(name));
-            template.map_err(|why| Mistake::new(why).at("send"))
+            template.map_err(|why| ConfigError::new(why).at("send"))
         };
         let ok = match (&table.ok, table.save.is_empty()) {
-            (Some(ok), _) => op::reading(ok, &|name| saved.contains(name))
-                .map_err(|why| Mistake::new(why).at("ok"))?,
+            (Some(ok), _) => op::pipeline(ok, &|name| saved.contains(name))
+                .map_err(|why| ConfigError::new(why).at("ok"))?,
             // Only the saved values of the reply are used.
-            (None, false) => op::reading("nil", &|_| false)?,
-            (None, true) => return Err(Mistake::new("missing field `ok`: add ok = \"nil\"")),
+            (None, false) => op::pipeline("nil", &|_| false)?,
+            (None, true) => return Err(ConfigError::new("missing field `ok`: add ok = \"nil\"")),
         };
         Ok(Command {
             words: words.iter().map(template).collect::<Result<_, _>>()?,
@@ -208,9 +235,9 @@ impl Command {
             save: Save::new(&table.save, saved)?,
             script,
             exec: upper == "EXEC",
-            harmless: HARMLESS.contains(&&*upper),
+            read_only: READ_ONLY.contains(&&*upper),
             effect: table.effect,
-            at_home: table.to == Some(To::Home),
+            at_home: table.to == Some(Routing::Home),
         })
     }
 
@@ -221,13 +248,13 @@ impl Command {
     ) -> Result<Vec<u8>, String> {
         let words: Result<Vec<_>, _> =
             self.words.iter().map(|word| word.fill(None, value)).collect();
-        Ok(pack(&words?))
+        Ok(encode(&words?))
     }
 
     /// Whether part of the operation may have happened once this reply has arrived.
     pub(super) fn begins(&self, reply: &Reply) -> bool {
         // Queued commands take effect at EXEC.
-        self.effect && !self.harmless && !reply.is("QUEUED")
+        self.effect && !self.read_only && !reply.is("QUEUED")
     }
 
     /// The result of a reply, or the outcome of the step without one.
@@ -243,7 +270,7 @@ impl Command {
             return Err(Outcome::Fail("transaction-aborted".into()));
         }
         if let Reply::Error(error) = reply {
-            let refused = !self.script && REFUSED.contains(&code(&error));
+            let refused = !self.script && DEFINITE_ERRORS.contains(&code(&error));
             let failed = refused || self.fail.iter().any(|word| error.starts_with(word));
             return Err(if failed {
                 Outcome::Fail(code(&error).to_owned().into())
@@ -251,7 +278,7 @@ impl Command {
                 Outcome::Info(error.into())
             });
         }
-        let value = value(reply).map_err(|why| Unread::Nonsense(why).outcome())?;
+        let value = value(reply).map_err(|why| ReadError::BadResponse(why).outcome())?;
         let result = saved.read(&self.ok, value.clone(), call, process)?;
         self.save.of(&value, saved, call, process)?;
         Ok(result)

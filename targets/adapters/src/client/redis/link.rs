@@ -10,7 +10,7 @@ use crate::tls::{Connector, Stream};
 
 /// The start of every connection.
 #[derive(Debug, Default)]
-pub(super) struct Greeting {
+pub(super) struct Handshake {
     pub(super) tls: Option<Connector>,
     /// Commands whose reply must be OK.
     pub(super) commands: Vec<Vec<u8>>,
@@ -27,13 +27,17 @@ impl Link {
     ///
     /// # Errors
     /// If that fails: the reason, in a word.
-    pub(super) async fn new(server: &str, greeting: &Greeting, most: u64) -> Result<Link, String> {
-        let opened = connect::limited(Link::open(server, greeting, most)).await;
+    pub(super) async fn new(
+        server: &str,
+        handshake: &Handshake,
+        max_response: u64,
+    ) -> Result<Link, String> {
+        let opened = connect::limited(Link::open(server, handshake, max_response)).await;
         opened.map_err(|late| format!("no-connection: {late}"))?
     }
 
-    async fn open(server: &str, greeting: &Greeting, most: u64) -> Result<Link, String> {
-        let stream = match Stream::connect(server, greeting.tls.as_ref()).await {
+    async fn open(server: &str, handshake: &Handshake, max_response: u64) -> Result<Link, String> {
+        let stream = match Stream::connect(server, handshake.tls.as_ref()).await {
             Ok(stream) => stream,
             // Such as a certificate that is not trusted.
             Err(error) if error.kind() == ErrorKind::Other => {
@@ -42,8 +46,8 @@ impl Link {
             Err(_) => return Err("no-connection".to_owned()),
         };
         let mut link = Link { server: server.to_owned(), stream: BufReader::new(stream) };
-        for command in &greeting.commands {
-            match link.ask(command, most).await? {
+        for command in &handshake.commands {
+            match link.request(command, max_response).await? {
                 reply if reply.is("OK") => {}
                 Reply::Error(error) => return Err(format!("no-greeting: {}", code(&error))),
                 _ => return Err("no-greeting".to_owned()),
@@ -58,7 +62,7 @@ impl Link {
     }
 
     /// Whether it is open as far as is known, and no unsolicited data has arrived.
-    pub(super) fn stands(&mut self) -> bool {
+    pub(super) fn is_usable(&mut self) -> bool {
         let read = self.stream.get_mut().try_read(&mut [0]);
         self.stream.buffer().is_empty()
             && read.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
@@ -66,11 +70,15 @@ impl Link {
 
     /// Sends a command and waits for its reply. An error is not a reply; the connection is unusable
     /// after it.
-    pub(super) async fn ask(&mut self, command: &[u8], most: u64) -> Result<Reply, String> {
+    pub(super) async fn request(
+        &mut self,
+        command: &[u8],
+        max_response: u64,
+    ) -> Result<Reply, String> {
         let broken = |_| "broken-connection".to_owned();
         self.stream.write_all(command).await.map_err(broken)?;
         self.stream.flush().await.map_err(broken)?;
-        let mut stream = (&mut self.stream).take(most);
+        let mut stream = (&mut self.stream).take(max_response);
         match resp::read(&mut stream).await {
             Ok(reply) => Ok(reply),
             Err(_) if stream.limit() == 0 => Err("response-too-long".to_owned()),

@@ -4,10 +4,10 @@ use std::io;
 
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, Take};
 
-use crate::client::wire::nonsense;
+use crate::client::socket::protocol_error;
 
 /// How deeply lists may be nested in a reply.
-const DEPTH: usize = 100;
+const MAX_DEPTH: usize = 100;
 
 /// A reply.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,7 +39,7 @@ pub(super) fn code(error: &str) -> &str {
 }
 
 /// A command of these words, ready to be sent.
-pub(super) fn pack<S: AsRef<str>>(words: &[S]) -> Vec<u8> {
+pub(super) fn encode<S: AsRef<str>>(words: &[S]) -> Vec<u8> {
     let mut command = format!("*{}\r\n", words.len()).into_bytes();
     for word in words.iter().map(AsRef::as_ref) {
         command.extend_from_slice(format!("${}\r\n{word}\r\n", word.len()).as_bytes());
@@ -78,8 +78,8 @@ pub(super) async fn read<S: AsyncBufRead + Unpin>(stream: &mut Take<S>) -> io::R
         let mut reply = match start(stream).await? {
             Start::Whole(reply) => reply,
             Start::Elements(elements) if elements.left == 0 => elements.all(),
-            Start::Elements(_) if open.len() == DEPTH => {
-                return Err(nonsense("lists nested too deeply"));
+            Start::Elements(_) if open.len() == MAX_DEPTH => {
+                return Err(protocol_error("lists nested too deeply"));
             }
             Start::Elements(elements) => {
                 open.push(elements);
@@ -104,13 +104,13 @@ async fn start<S: AsyncBufRead + Unpin>(stream: &mut Take<S>) -> io::Result<Star
     let line = line(stream).await?;
     let mut characters = line.chars();
     let (kind, rest) = (characters.next(), characters.as_str());
-    let number = || rest.trim().parse::<i64>().map_err(|_| nonsense("not a number"));
+    let number = || rest.trim().parse::<i64>().map_err(|_| protocol_error("not a number"));
     // Null is a list or string of length -1 in version 2.
     let length = || number().map(|length| u64::try_from(length).ok());
     let elements = |left, is_list| Start::Elements(Elements { left, read: Vec::new(), is_list });
     let others = |each: u64, more: u64| {
         let count = length()?.and_then(|count| count.checked_mul(each)?.checked_add(more));
-        count.map(|count| elements(count, false)).ok_or_else(|| nonsense("not a length"))
+        count.map(|count| elements(count, false)).ok_or_else(|| protocol_error("not a length"))
     };
     Ok(Start::Whole(match kind {
         Some('+') => Reply::Status(rest.to_owned()),
@@ -139,7 +139,7 @@ async fn start<S: AsyncBufRead + Unpin>(stream: &mut Take<S>) -> io::Result<Star
         Some('%') => return others(2, 0),
         // Attributes come before the reply that they describe.
         Some('|') => return others(2, 1),
-        _ => return Err(nonsense("not a reply of Redis")),
+        _ => return Err(protocol_error("not a reply of Redis")),
     }))
 }
 
@@ -149,8 +149,10 @@ async fn line<S: AsyncBufRead + Unpin>(stream: &mut Take<S>) -> io::Result<Strin
     if line.last() != Some(&b'\n') {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
-    let text = String::from_utf8(line).map_err(|_| nonsense("a line is not UTF-8"))?;
-    text.strip_suffix("\r\n").map(str::to_owned).ok_or_else(|| nonsense("a line ends without CR"))
+    let text = String::from_utf8(line).map_err(|_| protocol_error("a line is not UTF-8"))?;
+    text.strip_suffix("\r\n")
+        .map(str::to_owned)
+        .ok_or_else(|| protocol_error("a line ends without CR"))
 }
 
 async fn bytes<S: AsyncBufRead + Unpin>(stream: &mut Take<S>, length: u64) -> io::Result<Vec<u8>> {
@@ -166,7 +168,7 @@ async fn bytes<S: AsyncBufRead + Unpin>(stream: &mut Take<S>, length: u64) -> io
     }
     match line(stream).await?.is_empty() {
         true => Ok(bytes),
-        false => Err(nonsense("a string longer than its length")),
+        false => Err(protocol_error("a string longer than its length")),
     }
 }
 
@@ -174,8 +176,8 @@ async fn bytes<S: AsyncBufRead + Unpin>(stream: &mut Take<S>, length: u64) -> io
 mod tests {
     use super::*;
 
-    async fn parse(sent: &[u8], most: u64) -> (io::Result<Reply>, u64) {
-        let mut stream = AsyncReadExt::take(sent, most);
+    async fn parse(sent: &[u8], max_response: u64) -> (io::Result<Reply>, u64) {
+        let mut stream = AsyncReadExt::take(sent, max_response);
         (read(&mut stream).await, stream.limit())
     }
 
@@ -221,7 +223,7 @@ mod tests {
 
     #[tokio::test]
     async fn malformed_replies_are_errors() {
-        let deep = "*1\r\n".repeat(DEPTH + 2);
+        let deep = "*1\r\n".repeat(MAX_DEPTH + 2);
         for sent in
             ["OK\r\n", "\r\n", ":x\r\n", "#no\r\n", "$1\r\nabc\r\n", "+OK\n", "%-1\r\n", &deep]
         {
@@ -242,6 +244,9 @@ mod tests {
 
     #[test]
     fn commands_are_lists_of_strings() {
-        assert_eq!(pack(&["SET", "ä", ""]), "*3\r\n$3\r\nSET\r\n$2\r\nä\r\n$0\r\n\r\n".as_bytes());
+        assert_eq!(
+            encode(&["SET", "ä", ""]),
+            "*3\r\n$3\r\nSET\r\n$2\r\nä\r\n$0\r\n\r\n".as_bytes()
+        );
     }
 }

@@ -4,41 +4,52 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
 
 use super::command::login;
-use super::link::{Greeting, Link};
-use super::resp::{Reply, code, pack};
-use crate::place::Place;
+use super::link::{Handshake, Link};
+use super::resp::{Reply, code, encode};
+use crate::cluster_view::ClusterView;
 use crate::secret::Secret;
 use crate::tls::{Connector, Tls};
-use crate::{Mistake, connect};
+use crate::{ConfigError, connect};
 
 /// How long a response is valid.
-const FRESH: Duration = Duration::from_millis(500);
+const CACHE_TIME: Duration = Duration::from_millis(500);
 /// How long a client waits for a sentinel before it also asks the next one.
-const NEXT: Duration = Duration::from_millis(300);
+const ATTEMPT_DELAY: Duration = Duration::from_millis(300);
 /// The same with TLS.
-const NEXT_WITH_TLS: Duration = Duration::from_millis(900);
+const TLS_ATTEMPT_DELAY: Duration = Duration::from_millis(900);
 
-/// `sentinels = { port = 26379, master = "mymaster" }`: one beside every node.
-#[derive(Debug, Deserialize)]
+/// The sentinels that name the primary. One runs beside every node.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SentinelsTable {
+#[schemars(rename = "RedisSentinels")]
+pub(super) struct SentinelsConfig {
+    /// The port of the sentinels.
+    #[schemars(extend("examples" = [26379]))]
     port: u16,
+    /// The name under which the sentinels monitor the primary.
+    #[schemars(extend("examples" = ["mymaster"]))]
     master: String,
+    /// The user that logs in to the sentinels.
+    #[schemars(extend("examples" = ["danso"]))]
     user: Option<Secret>,
+    /// The password for the sentinels. `{env:NAME}` reads it from the environment.
+    #[schemars(extend("examples" = ["{env:SENTINEL_PASSWORD}"]))]
     password: Option<Secret>,
-    /// As the client's, if not given.
+    /// TLS for the sentinels. The default is `tls` of `[client]`.
+    #[schemars(extend("examples" = [false]))]
     tls: Option<Tls>,
 }
 
 /// The data that the sentinels of all clients share.
 pub(super) struct Monitor {
     port: u16,
-    greeting: Greeting,
-    question: Vec<u8>,
+    handshake: Handshake,
+    query: Vec<u8>,
 }
 
 impl Monitor {
@@ -47,18 +58,18 @@ impl Monitor {
     /// # Errors
     /// If TLS cannot be used with these settings.
     pub(super) fn new(
-        table: &SentinelsTable,
+        table: &SentinelsConfig,
         tls: Option<&Connector>,
         dir: &Path,
-    ) -> Result<Monitor, Mistake> {
-        let question = pack(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &table.master]);
+    ) -> Result<Monitor, ConfigError> {
+        let query = encode(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", &table.master]);
         let tls = match &table.tls {
             Some(own) => own.connector(dir)?,
             None => tls.cloned(),
         };
         let commands = login(table.user.as_ref(), table.password.as_ref())?;
-        let greeting = Greeting { tls, commands: commands.into_iter().collect() };
-        Ok(Monitor { port: table.port, greeting, question })
+        let handshake = Handshake { tls, commands: commands.into_iter().collect() };
+        Ok(Monitor { port: table.port, handshake, query })
     }
 }
 
@@ -67,24 +78,24 @@ pub(super) struct Sentinels {
     /// Their addresses, that of the process' own node first.
     all: Vec<String>,
     monitor: Arc<Monitor>,
-    asked: Option<Instant>,
+    queried_at: Option<Instant>,
     primary: Option<String>,
 }
 
 impl Sentinels {
-    pub(super) fn new(monitor: Arc<Monitor>, place: &Place) -> Sentinels {
+    pub(super) fn new(monitor: Arc<Monitor>, cluster: &ClusterView) -> Sentinels {
         let mut all: Vec<String> =
-            place.hosts.iter().map(|host| host.address(Some(monitor.port))).collect();
+            cluster.hosts.iter().map(|host| host.address(Some(monitor.port))).collect();
         if !all.is_empty() {
-            let home = place.home % all.len();
+            let home = cluster.home % all.len();
             all.rotate_left(home);
         }
-        Sentinels { all, monitor, asked: None, primary: None }
+        Sentinels { all, monitor, queried_at: None, primary: None }
     }
 
     /// Marks the last response as doubtful: the sentinels are queried before the next call.
-    pub(super) fn doubt(&mut self) {
-        self.asked = None;
+    pub(super) fn invalidate(&mut self) {
+        self.queried_at = None;
     }
 
     /// The address of the primary, `host:port`, from the first sentinel that responds; if none
@@ -92,11 +103,16 @@ impl Sentinels {
     ///
     /// # Errors
     /// If no primary was ever named: the reason, in a word.
-    pub(super) async fn primary(&mut self, most: u64) -> Result<&String, String> {
+    pub(super) async fn primary(&mut self, max_response: u64) -> Result<&String, String> {
         let mut why = "no-primary".to_owned();
-        if self.asked.is_none_or(|asked| asked.elapsed() > FRESH) {
-            let delay = if self.monitor.greeting.tls.is_some() { NEXT_WITH_TLS } else { NEXT };
-            let attempts = self.all.iter().map(|sentinel| self.named(sentinel, most)).collect();
+        if self.queried_at.is_none_or(|queried_at| queried_at.elapsed() > CACHE_TIME) {
+            let delay = if self.monitor.handshake.tls.is_some() {
+                TLS_ATTEMPT_DELAY
+            } else {
+                ATTEMPT_DELAY
+            };
+            let attempts =
+                self.all.iter().map(|sentinel| self.named(sentinel, max_response)).collect();
             let asking = connect::first(attempts, delay, |refused: Option<String>| {
                 if let Some(refused) = refused {
                     why = format!("no-primary: {refused}");
@@ -110,17 +126,17 @@ impl Sentinels {
                 }
             };
             if named.is_some() {
-                (self.primary, self.asked) = (named, Some(Instant::now()));
+                (self.primary, self.queried_at) = (named, Some(Instant::now()));
             }
         }
         self.primary.as_ref().ok_or(why)
     }
 
     /// The primary that this sentinel names. The error is its reason if it rejects the query.
-    async fn named(&self, sentinel: &str, most: u64) -> Result<String, Option<String>> {
-        let link = Link::new(sentinel, &self.monitor.greeting, most).await;
+    async fn named(&self, sentinel: &str, max_response: u64) -> Result<String, Option<String>> {
+        let link = Link::new(sentinel, &self.monitor.handshake, max_response).await;
         let mut link = link.map_err(|why| (why != "no-connection").then_some(why))?;
-        let reply = link.ask(&self.monitor.question, most).await.map_err(|_| None)?;
+        let reply = link.request(&self.monitor.query, max_response).await.map_err(|_| None)?;
         if let Reply::Error(error) = &reply {
             return Err(Some(code(error).to_owned()));
         }

@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
-use crate::place::Host;
+use crate::cluster_view::Host;
 
 const TABLE: &str = r#"{
     "max-response": 1000,
@@ -37,17 +37,17 @@ type Heard = Arc<Mutex<Vec<Vec<String>>>>;
 async fn server(answers: Vec<Vec<u8>>) -> (u16, Heard) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let heard = Heard::default();
-    let said = heard.clone();
+    let received = Heard::default();
+    let output = received.clone();
     tokio::spawn(async move {
         let mut answers = answers.into_iter();
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
-            said.lock().unwrap().push(Vec::new());
+            output.lock().unwrap().push(Vec::new());
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = stream.read(&mut bytes).await {
                 let command = String::from_utf8_lossy(&bytes[..count]).replace("\r\n", " ");
-                said.lock().unwrap().last_mut().unwrap().push(command);
+                output.lock().unwrap().last_mut().unwrap().push(command);
                 let answer = answers.next().unwrap_or_default();
                 if answer.is_empty() || stream.write_all(&answer).await.is_err() {
                     break;
@@ -55,16 +55,16 @@ async fn server(answers: Vec<Vec<u8>>) -> (u16, Heard) {
             }
         }
     });
-    (port, heard)
+    (port, received)
 }
 
 fn client(table: &str, port: u16) -> Box<dyn Client> {
-    let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-    let place = Place { hosts, home: 0, process: Process(0) };
-    Redis::new(&settings(table), &Settings::new()).unwrap().client(place)
+    let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+    let cluster = ClusterView { hosts, home: 0, process: Process(0) };
+    Redis::new(&settings(table), &Settings::new()).unwrap().client(cluster)
 }
 
-fn said(outcome: Outcome) -> String {
+fn output(outcome: Outcome) -> String {
     match outcome {
         Outcome::Ok(value) => format!("ok {value}"),
         Outcome::Fail(why) => format!("fail {why}"),
@@ -74,13 +74,13 @@ fn said(outcome: Outcome) -> String {
 
 /// The outcomes of calls with these responses, and the number of connections.
 async fn outcomes(answers: &[&[u8]], calls: &[Call]) -> (Vec<String>, usize) {
-    let (port, heard) = server(answers.iter().map(|answer| answer.to_vec()).collect()).await;
+    let (port, received) = server(answers.iter().map(|answer| answer.to_vec()).collect()).await;
     let mut client = client(TABLE, port);
     let mut outcomes = Vec::new();
     for call in calls {
-        outcomes.push(said(client.invoke(call).await));
+        outcomes.push(output(client.invoke(call).await));
     }
-    let connections = heard.lock().unwrap().len();
+    let connections = received.lock().unwrap().len();
     (outcomes, connections)
 }
 
@@ -126,8 +126,8 @@ async fn each_reply_has_its_outcome() {
 
 #[tokio::test]
 async fn nothing_is_sent_without_a_connection() {
-    let port = super::super::wire::script::unused_port();
-    assert_eq!(said(client(TABLE, port).invoke(&write()).await), "fail no-connection");
+    let port = super::super::socket::script::unused_port();
+    assert_eq!(output(client(TABLE, port).invoke(&write()).await), "fail no-connection");
 }
 
 #[tokio::test]
@@ -137,7 +137,7 @@ async fn hostile_replies_are_info_and_bounded() {
     let endless = b":1\r\n".repeat(1_000);
     let deep = b"*1\r\n".repeat(200);
     for answer in [long, many, endless, deep, b"HTTP/1.1 200 OK\r\n\r\n".to_vec()] {
-        let (port, heard) = server(vec![answer.clone(), b"$1\r\n5\r\n".to_vec()]).await;
+        let (port, received) = server(vec![answer.clone(), b"$1\r\n5\r\n".to_vec()]).await;
         let mut client = client(TABLE, port);
         let call = Call::new("all", ());
         let first = tokio::time::timeout(std::time::Duration::from_secs(2), client.invoke(&call));
@@ -145,29 +145,30 @@ async fn hostile_replies_are_info_and_bounded() {
             assert!(matches!(first, Outcome::Info(_)), "{first:?}");
         }
         // Whatever its outcome, the next call receives its own reply.
-        assert_eq!(said(client.invoke(&read()).await), "ok 5");
-        assert_eq!(heard.lock().unwrap().len(), 2);
+        assert_eq!(output(client.invoke(&read()).await), "ok 5");
+        assert_eq!(received.lock().unwrap().len(), 2);
     }
 }
 
 #[tokio::test]
 async fn a_connection_is_kept_until_it_breaks_or_is_out_of_step() {
     let five: &[u8] = b"$1\r\n5\r\n";
-    let (said, connections) = outcomes(&[five, b"-ERR\r\n", five], &[read(), read(), read()]).await;
-    assert_eq!((said.join(", ").as_str(), connections), ("ok 5, info ERR, ok 5", 1));
-    let (said, connections) = outcomes(&[five, b"", five], &[read(), read(), read()]).await;
-    assert_eq!((said[2].as_str(), connections), ("ok 5", 2));
+    let (output, connections) =
+        outcomes(&[five, b"-ERR\r\n", five], &[read(), read(), read()]).await;
+    assert_eq!((output.join(", ").as_str(), connections), ("ok 5, info ERR, ok 5", 1));
+    let (output, connections) = outcomes(&[five, b"", five], &[read(), read(), read()]).await;
+    assert_eq!((output[2].as_str(), connections), ("ok 5", 2));
     // The second reply belongs to no command.
-    let (said, connections) =
+    let (output, connections) =
         outcomes(&[b"$1\r\n5\r\n$1\r\n6\r\n", b"$1\r\n7\r\n"], &[read(), read()]).await;
-    assert_eq!((said.join(", ").as_str(), connections), ("ok 5, ok 7", 2));
+    assert_eq!((output.join(", ").as_str(), connections), ("ok 5, ok 7", 2));
 }
 
 #[tokio::test]
 async fn an_answer_too_late_is_nobodys() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut client = client(TABLE, listener.local_addr().unwrap().port());
-    let heard = async {
+    let received = async {
         let (mut stream, _) = listener.accept().await.unwrap();
         stream.read_exact(&mut [0; 8]).await.unwrap();
         stream
@@ -175,7 +176,7 @@ async fn an_answer_too_late_is_nobodys() {
     let call = write();
     let mut late: TcpStream = tokio::select! {
         outcome = client.invoke(&call) => panic!("nobody answered: {outcome:?}"),
-        stream = heard => stream,
+        stream = received => stream,
     };
     // The call has timed out; the reply arrives later and does not belong to the next command.
     let _ = late.write_all(b"+OK\r\n").await;
@@ -187,7 +188,7 @@ async fn an_answer_too_late_is_nobodys() {
     };
     let call = read();
     let (outcome, _stream) = tokio::join!(client.invoke(&call), answer);
-    assert_eq!(said(outcome), "ok 9");
+    assert_eq!(output(outcome), "ok 9");
 }
 
 #[tokio::test]
@@ -225,27 +226,27 @@ fn watched(sentinel: u16) -> Box<dyn Client> {
     client(&TABLE.replacen('{', &sentinels, 1), 1)
 }
 
-fn count(heard: &Heard) -> usize {
-    heard.lock().unwrap().iter().map(Vec::len).sum()
+fn count(received: &Heard) -> usize {
+    received.lock().unwrap().iter().map(Vec::len).sum()
 }
 
 #[tokio::test]
 async fn sentinels_name_whom_to_ask() {
     let (old, heard_by_old) = server(vec![MASTER.to_vec(), b"-READONLY x\r\n".to_vec()]).await;
     let (new, heard_by_new) = server(vec![MASTER.to_vec(), b"+OK\r\n".to_vec()]).await;
-    let (sentinel, asked) = server(vec![named(old), named(new)]).await;
+    let (sentinel, queried_at) = server(vec![named(old), named(new)]).await;
     let mut client = watched(sentinel);
     // A server that rejected a command is not used again if the sentinel names another.
-    assert_eq!(said(client.invoke(&write()).await), "fail READONLY");
-    assert_eq!(said(client.invoke(&write()).await), "ok nil");
-    assert_eq!([count(&heard_by_old), count(&heard_by_new), count(&asked)], [2, 2, 2]);
-    let question = asked.lock().unwrap()[0][0].clone();
-    assert_eq!(question, "*3 $8 SENTINEL $23 GET-MASTER-ADDR-BY-NAME $1 m ");
+    assert_eq!(output(client.invoke(&write()).await), "fail READONLY");
+    assert_eq!(output(client.invoke(&write()).await), "ok nil");
+    assert_eq!([count(&heard_by_old), count(&heard_by_new), count(&queried_at)], [2, 2, 2]);
+    let query = queried_at.lock().unwrap()[0][0].clone();
+    assert_eq!(query, "*3 $8 SENTINEL $23 GET-MASTER-ADDR-BY-NAME $1 m ");
 
     let (silent, _) = server(Vec::new()).await;
-    assert_eq!(said(watched(silent).invoke(&write()).await), "fail no-primary");
+    assert_eq!(output(watched(silent).invoke(&write()).await), "fail no-primary");
     let (locked, _) = server(vec![b"-NOAUTH Authentication required.\r\n".to_vec()]).await;
-    assert_eq!(said(watched(locked).invoke(&write()).await), "fail no-primary: NOAUTH");
+    assert_eq!(output(watched(locked).invoke(&write()).await), "fail no-primary: NOAUTH");
 }
 
 #[tokio::test]
@@ -257,19 +258,19 @@ async fn a_connection_that_broke_may_have_been_with_a_primary_no_longer() {
     let (new, _) = server(vec![MASTER.to_vec(), b"$1\r\n6\r\n".to_vec()]).await;
     let (sentinel, _) = server(vec![named(old), named(new)]).await;
     let mut client = watched(sentinel);
-    assert_eq!(said(client.invoke(&read()).await), "ok 5");
-    assert_eq!(said(client.invoke(&read()).await), "info broken-connection");
-    assert_eq!(said(client.invoke(&read()).await), "ok 6");
+    assert_eq!(output(client.invoke(&read()).await), "ok 5");
+    assert_eq!(output(client.invoke(&read()).await), "info broken-connection");
+    assert_eq!(output(client.invoke(&read()).await), "ok 6");
 
     // A sentinel with outdated information still names the old primary, whose role reveals the
     // change.
-    let (old, heard) = server(vec![REPLICA.to_vec(), stale]).await;
+    let (old, received) = server(vec![REPLICA.to_vec(), stale]).await;
     let (new, _) = server(vec![MASTER.to_vec(), five]).await;
     let (sentinel, _) = server(vec![named(old), named(new)]).await;
     let mut client = watched(sentinel);
-    assert_eq!(said(client.invoke(&read()).await), "fail not-primary");
-    assert_eq!(said(client.invoke(&read()).await), "ok 5");
-    assert_eq!(count(&heard), 1);
+    assert_eq!(output(client.invoke(&read()).await), "fail not-primary");
+    assert_eq!(output(client.invoke(&read()).await), "ok 5");
+    assert_eq!(count(&received), 1);
 }
 
 #[tokio::test]
@@ -284,7 +285,7 @@ async fn a_refused_transaction_has_failed() {
     let exec = |answer: &'static str| async move {
         let answers = ["+OK\r\n", "*0\r\n", "+OK\r\n", "+QUEUED\r\n", answer];
         let (port, _) = server(answers.map(|answer| answer.as_bytes().to_vec()).to_vec()).await;
-        said(client(table, port).invoke(&Call::new("add", 3)).await)
+        output(client(table, port).invoke(&Call::new("add", 3)).await)
     };
     assert_eq!(exec("*1\r\n:1\r\n").await, "ok nil");
     assert_eq!(exec("*-1\r\n").await, "fail transaction-aborted");
@@ -306,10 +307,10 @@ async fn logging_in() {
         (r#""connect": ["AUTH {env:CARGO_PKG_NAME}"]"#, "*2 $4 AUTH $14 danso-adapters "),
     ] {
         let answers = vec![b"+OK\r\n".to_vec(), b"$1\r\n5\r\n".to_vec()];
-        let (port, heard) = server(answers).await;
+        let (port, received) = server(answers).await;
         let mut client = client(&TABLE.replacen('{', &format!("{{{login}, "), 1), port);
-        assert_eq!(said(client.invoke(&read()).await), "ok 5");
-        assert_eq!(heard.lock().unwrap()[0][0], words);
+        assert_eq!(output(client.invoke(&read()).await), "ok 5");
+        assert_eq!(received.lock().unwrap()[0][0], words);
     }
     let alone = TABLE.replacen('{', r#"{"user": "me", "#, 1);
     let alone = Redis::new(&settings(&alone), &Settings::new()).err().unwrap();
@@ -340,18 +341,18 @@ fn mistakes_name_the_setting() {
 /// The outcome of a transaction that reads a list and appends to it, if a server sends these
 /// replies; and the commands it received.
 async fn txn(table: &str, replies: &[&str]) -> (String, String) {
-    let (port, heard) =
+    let (port, received) =
         server(replies.iter().map(|reply| reply.as_bytes().to_vec()).collect()).await;
     let table = format!(
         r#"{{"ops":{{"txn":{{"read":{{"send":"LRANGE l{{key}} 0 -1","ok":"each int"}},
             "append":{{"send":"RPUSH l{{key}} {{value}}"}}{table}}}}}}}"#
     );
     let mops = settings(r#"[["r",1,null],["append",1,5],["r",1,null]]"#);
-    let outcome = said(client(&table, port).invoke(&Call::new("txn", mops)).await);
+    let outcome = output(client(&table, port).invoke(&Call::new("txn", mops)).await);
     let words =
         |command: &String| command.split(' ').skip(2).step_by(2).collect::<Vec<_>>().join(" ");
-    let heard = heard.lock().unwrap().concat().iter().map(words).collect::<Vec<_>>();
-    (outcome, heard.join(", "))
+    let received = received.lock().unwrap().concat().iter().map(words).collect::<Vec<_>>();
+    (outcome, received.join(", "))
 }
 
 #[tokio::test]
@@ -371,9 +372,9 @@ async fn a_transaction_is_queued_and_executed() {
         (NONE, "info bad-response: not a reply for each command"),
         ("", "info broken-connection"),
     ] {
-        let (outcome, heard) = txn("", &[&queued[..], &[exec]].concat()).await;
+        let (outcome, received) = txn("", &[&queued[..], &[exec]].concat()).await;
         assert_eq!(outcome, expected);
-        assert_eq!(heard, "MULTI, LRANGE l1 0 -1, RPUSH l1 5, LRANGE l1 0 -1, EXEC");
+        assert_eq!(received, "MULTI, LRANGE l1 0 -1, RPUSH l1 5, LRANGE l1 0 -1, EXEC");
     }
     // Without EXEC nothing is executed.
     assert_eq!(txn("", &[OK, "-READONLY x\r\n"]).await.0, "fail READONLY");
@@ -385,9 +386,9 @@ async fn watched_keys_are_read_before_the_first_write() {
     let begin = ["+OK\r\n", "*0\r\n", "+OK\r\n", "+QUEUED\r\n", "+QUEUED\r\n"];
     let watch = r#","watch":"l{key}""#;
     let exec = "*2\r\n:1\r\n*1\r\n$1\r\n5\r\n";
-    let (outcome, heard) = txn(watch, &[&begin[..], &[exec]].concat()).await;
+    let (outcome, received) = txn(watch, &[&begin[..], &[exec]].concat()).await;
     assert_eq!(outcome, "ok [[r 1 []] [append 1 5] [r 1 [5]]]");
-    assert_eq!(heard, "WATCH l1 l1 l1, LRANGE l1 0 -1, MULTI, RPUSH l1 5, LRANGE l1 0 -1, EXEC");
+    assert_eq!(received, "WATCH l1 l1 l1, LRANGE l1 0 -1, MULTI, RPUSH l1 5, LRANGE l1 0 -1, EXEC");
     let (outcome, _) = txn(watch, &[&begin[..], &["*-1\r\n"]].concat()).await;
     assert_eq!(outcome, "fail transaction-aborted");
 }

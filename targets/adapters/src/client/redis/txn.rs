@@ -1,4 +1,4 @@
-//! [`Txn`]: transactions of micro-operations, `[client.ops.txn]`: a command for each, between
+//! [`RedisTxn`]: transactions of micro-operations, `[client.ops.txn]`: a command for each, between
 //! `MULTI` and `EXEC`.
 //!
 //! ```toml
@@ -21,37 +21,54 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::command::{Command, CommandTable, Words};
+use super::command::{Command, CommandLine, RedisStepConfig};
 use super::link::Link;
-use super::resp::{Reply, code, pack};
-use crate::Mistake;
+use super::resp::{Reply, code, encode};
+use crate::ConfigError;
 use crate::client::steps::{self, Saved};
 use crate::client::{op, txn};
-use crate::mistake::read;
+use crate::config;
 use crate::template::Template;
 
-/// `[client.ops.txn]`.
-#[derive(Debug, Deserialize)]
+/// A command for each kind of micro-operation. The commands of a transaction are sent between
+/// `MULTI` and `EXEC`.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct TxnTable {
-    read: Option<MopTable>,
-    append: Option<MopTable>,
-    write: Option<MopTable>,
+#[schemars(rename = "RedisTransaction")]
+pub(super) struct RedisTxnConfig {
+    /// The command that reads a key.
+    #[schemars(extend("examples" = [{ "send": "LRANGE {key} 0 -1", "ok": "each int" }]))]
+    read: Option<RedisMicroOpConfig>,
+    /// The command that appends a value to a list.
+    #[schemars(extend("examples" = [{ "send": "RPUSH {key} {value}" }]))]
+    append: Option<RedisMicroOpConfig>,
+    /// The command that sets a key.
+    #[schemars(extend("examples" = [{ "send": "SET {key} {value}" }]))]
+    write: Option<RedisMicroOpConfig>,
+    /// The Redis key to `WATCH` for each key of the transaction. The reads before the first write
+    /// are then sent before `MULTI`.
+    #[schemars(extend("examples" = ["{key}"]))]
     watch: Option<String>,
 }
 
-/// A micro-operation.
-#[derive(Debug, Deserialize)]
+/// The command of a micro-operation.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct MopTable {
-    send: Words,
+#[schemars(rename = "RedisMicroOperation")]
+struct RedisMicroOpConfig {
+    /// The command: a text that is split at spaces, or a list of its words.
+    #[schemars(extend("examples" = ["GET {key}"]))]
+    send: CommandLine,
+    /// The steps that read the reply. It is required for `read`.
+    #[schemars(extend("default" = "nil", "examples" = ["int"]))]
     ok: Option<String>,
 }
 
 /// The command for each kind of micro-operation.
-pub(super) struct Txn {
+pub(super) struct RedisTxn {
     commands: BTreeMap<&'static str, Command>,
     exec: Command,
     watch: Option<Template>,
@@ -65,13 +82,13 @@ struct Request<'a> {
     reads: bool,
 }
 
-impl Txn {
+impl RedisTxn {
     /// Reads `[client.ops.txn]`. `fail` are errors of any command.
-    pub(super) fn new(table: &Value, fail: &[String]) -> Result<Txn, Mistake> {
-        let table: TxnTable = read(table)?;
-        let command = |send: Words, ok: Option<String>| {
+    pub(super) fn new(table: &Value, fail: &[String]) -> Result<RedisTxn, ConfigError> {
+        let table: RedisTxnConfig = config::parse(table)?;
+        let command = |send: CommandLine, ok: Option<String>| {
             let ok = ok.unwrap_or_else(|| "nil".to_owned());
-            Command::new(&CommandTable::new(send, ok), fail, &BTreeSet::new())
+            Command::new(&RedisStepConfig::new(send, ok), fail, &BTreeSet::new())
         };
         let mut commands = BTreeMap::new();
         for (entry, mop) in [("read", table.read), ("append", table.append), ("write", table.write)]
@@ -79,7 +96,7 @@ impl Txn {
             let Some(mop) = mop else { continue };
             if txn::reads(entry) && mop.ok.is_none() {
                 let why = "missing field `ok`: say how to read the reply, as in ok = \"int\"";
-                return Err(Mistake::new(why).at(entry));
+                return Err(ConfigError::new(why).at(entry));
             }
             commands.insert(entry, command(mop.send, mop.ok).map_err(|m| m.at(entry))?);
         }
@@ -87,8 +104,8 @@ impl Txn {
             return Err(txn::missing("GET {key}"));
         }
         let watch = table.watch.map(|key| op::template(&key, &|_| false)).transpose();
-        let watch = watch.map_err(|why| Mistake::new(why).at("watch"))?;
-        Ok(Txn { commands, exec: command(Words::Text("EXEC".to_owned()), None)?, watch })
+        let watch = watch.map_err(|why| ConfigError::new(why).at("watch"))?;
+        Ok(RedisTxn { commands, exec: command(CommandLine::Text("EXEC".to_owned()), None)?, watch })
     }
 
     /// See [`txn::speaks`].
@@ -122,27 +139,29 @@ impl Txn {
         call: &Call,
         process: Process,
         link: &mut Link,
-        most: u64,
+        max_response: u64,
     ) -> Result<Value, Outcome> {
         let fail = |why: String| Outcome::Fail(why.into());
         let (requests, keys) = self.requests(call, process).map_err(fail)?;
         let (mut saved, mut results) = (Saved::default(), Vec::new());
         let mut early = 0;
         if self.watch.is_some() {
-            expect(link, &pack(&keys), "OK", most).await.map_err(fail)?;
+            expect(link, &encode(&keys), "OK", max_response).await.map_err(fail)?;
             early = requests.iter().take_while(|request| request.reads).count();
             for request in &requests[..early] {
-                let reply = link.ask(&request.bytes, most).await.map_err(fail)?;
+                let reply = link.request(&request.bytes, max_response).await.map_err(fail)?;
                 let result = request.command.read(reply, &mut saved, &request.mop, process);
                 // Nothing has been written yet.
-                results.push(result.map_err(|outcome| steps::whole(outcome, false, false))?);
+                results.push(
+                    result.map_err(|outcome| steps::operation_outcome(outcome, false, false))?,
+                );
             }
         }
-        expect(link, &pack(&["MULTI"]), "OK", most).await.map_err(fail)?;
+        expect(link, &encode(&["MULTI"]), "OK", max_response).await.map_err(fail)?;
         for request in &requests[early..] {
-            expect(link, &request.bytes, "QUEUED", most).await.map_err(fail)?;
+            expect(link, &request.bytes, "QUEUED", max_response).await.map_err(fail)?;
         }
-        let reply = link.ask(&pack(&["EXEC"]), most).await;
+        let reply = link.request(&encode(&["EXEC"]), max_response).await;
         let reply = reply.map_err(|why| Outcome::Info(why.into()))?;
         let replies = match reply {
             Reply::List(replies) if replies.len() == requests.len() - early => replies,
@@ -157,15 +176,20 @@ impl Txn {
         };
         for (request, reply) in requests[early..].iter().zip(replies) {
             let result = request.command.read(reply, &mut saved, &request.mop, process);
-            results.push(result.map_err(|outcome| steps::whole(outcome, true, true))?);
+            results.push(result.map_err(|outcome| steps::operation_outcome(outcome, true, true))?);
         }
         Ok(txn::answer(call, results))
     }
 }
 
 /// Sends a command that has no effect yet; fails unless the reply is this status.
-async fn expect(link: &mut Link, command: &[u8], want: &str, most: u64) -> Result<(), String> {
-    match link.ask(command, most).await? {
+async fn expect(
+    link: &mut Link,
+    command: &[u8],
+    want: &str,
+    max_response: u64,
+) -> Result<(), String> {
+    match link.request(command, max_response).await? {
         reply if reply.is(want) => Ok(()),
         Reply::Error(error) => Err(code(&error).to_owned()),
         _ => Err("bad-response: the command was not queued".to_owned()),

@@ -4,23 +4,23 @@ use std::sync::{Arc, Mutex as Slot};
 
 use danso_vocab::Value;
 
-use super::session::{Database, Login, Session, Trouble};
-use super::statement::Answer;
+use super::session::{Database, Login, Session, SqlError};
+use super::statement::SqlResponse;
 
 /// The behaviour of a server: a response to each statement, by its text.
-pub(super) type Server = dyn Fn(&str) -> Result<Answer, Trouble> + Send + Sync;
+pub(super) type Server = dyn Fn(&str) -> Result<SqlResponse, SqlError> + Send + Sync;
 
 /// A database with scripted responses. `ATOMIC` as [`Session::ATOMIC`].
 pub(super) struct Fake<const ATOMIC: bool> {
     pub(super) server: Box<Server>,
     /// All statements it received, and `open ADDRESS`.
-    pub(super) heard: Arc<Slot<Vec<String>>>,
+    pub(super) received: Arc<Slot<Vec<String>>>,
 }
 
 pub(super) struct Open<const ATOMIC: bool> {
     fake: Arc<Fake<ATOMIC>>,
     address: String,
-    doubt: bool,
+    uncertainty: bool,
 }
 
 pub(super) struct Handle<const ATOMIC: bool>(pub(super) Arc<Fake<ATOMIC>>);
@@ -36,79 +36,80 @@ impl<const ATOMIC: bool> Database for Handle<ATOMIC> {
         format!("${number}")
     }
 
-    fn undoes(sql: &str, _: bool) -> bool {
+    fn is_atomic(sql: &str, _: bool) -> bool {
         !sql.starts_with("PART")
     }
 
-    async fn open(&self, address: &str) -> Result<Open<ATOMIC>, Trouble> {
-        let mut open = Open { fake: self.0.clone(), address: address.to_owned(), doubt: false };
+    async fn open(&self, address: &str) -> Result<Open<ATOMIC>, SqlError> {
+        let mut open =
+            Open { fake: self.0.clone(), address: address.to_owned(), uncertainty: false };
         open.say(&format!("open {address}")).await?;
         Ok(open)
     }
 }
 
 impl<const ATOMIC: bool> Open<ATOMIC> {
-    async fn say(&mut self, sql: &str) -> Result<Answer, Trouble> {
-        self.fake.heard.lock().unwrap().push(sql.to_owned());
+    async fn say(&mut self, sql: &str) -> Result<SqlResponse, SqlError> {
+        self.fake.received.lock().unwrap().push(sql.to_owned());
         let answer = (self.fake.server)(sql);
-        if answer == Err(Trouble::Broken("never".into())) {
+        if answer == Err(SqlError::Broken("never".into())) {
             std::future::pending::<()>().await;
         }
-        self.doubt = answer.as_ref().is_ok_and(|answer| answer.affected == DOUBTED);
+        self.uncertainty = answer.as_ref().is_ok_and(|answer| answer.affected == DOUBTED);
         answer
     }
 }
 
-/// The number of affected rows in a response that [`Session::doubt`] questions.
+/// The number of affected rows in a response that [`Session::uncertainty`] questions.
 pub(super) const DOUBTED: u64 = 99;
 
 impl<const ATOMIC: bool> Session for Open<ATOMIC> {
     const ATOMIC: bool = ATOMIC;
 
-    async fn normalize(&mut self, isolate: Option<&str>) -> Result<(), Trouble> {
+    async fn normalize(&mut self, isolate: Option<&str>) -> Result<(), SqlError> {
         self.say(&format!("normalize {}", isolate.unwrap_or_default())).await.map(drop)
     }
 
-    async fn isolate(&mut self, level: &str) -> Result<(), Trouble> {
+    async fn isolate(&mut self, level: &str) -> Result<(), SqlError> {
         self.say(level).await.map(drop)
     }
 
-    async fn settings(&mut self) -> Result<Vec<(String, String)>, Trouble> {
+    async fn settings(&mut self) -> Result<Vec<(String, String)>, SqlError> {
         self.say("settings").await?;
         Ok(vec![("level".to_owned(), "read-committed".to_owned())])
     }
 
-    async fn prepare(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn prepare(&mut self, sql: &str) -> Result<(), SqlError> {
         self.say(&format!("prepare {sql}")).await.map(drop)
     }
 
-    async fn run(&mut self, sql: &str, _: &[Value]) -> Result<Answer, Trouble> {
+    async fn run(&mut self, sql: &str, _: &[Value]) -> Result<SqlResponse, SqlError> {
         self.say(sql).await
     }
 
-    async fn command(&mut self, sql: &str) -> Result<(), Trouble> {
+    async fn command(&mut self, sql: &str) -> Result<(), SqlError> {
         self.say(sql).await.map(drop)
     }
 
-    async fn rollback(&mut self) -> Result<bool, Trouble> {
+    async fn rollback(&mut self) -> Result<bool, SqlError> {
         self.say("ROLLBACK").await.map(|answer| answer.affected == 0)
     }
 
-    async fn primary(&mut self) -> Result<bool, Trouble> {
+    async fn primary(&mut self) -> Result<bool, SqlError> {
         let question = format!("primary {}", self.address);
         self.say(&question).await.map(|answer| answer.affected == 0)
     }
 
-    async fn position(&mut self) -> Result<Option<String>, Trouble> {
+    async fn position(&mut self) -> Result<Option<String>, SqlError> {
         self.say("position").await.map(|answer| (answer.affected > 0).then(|| "7".to_owned()))
     }
 
-    async fn reached(&mut self, position: &str) -> Result<bool, Trouble> {
+    async fn reached(&mut self, position: &str) -> Result<bool, SqlError> {
         let question = format!("reached {position} {}", self.address);
         self.say(&question).await.map(|answer| answer.affected > 0)
     }
 
-    fn doubt(&self) -> Option<String> {
-        self.doubt.then(|| "doubt".to_owned())
+    fn uncertainty(&self) -> Option<String> {
+        self.uncertainty.then(|| "doubt".to_owned())
     }
 }

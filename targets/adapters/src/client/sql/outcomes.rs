@@ -10,7 +10,7 @@ use danso_vocab::{Call, NodeId, Outcome, Process};
 
 use super::stand_in::{Identity, Kind, Reply, Session, StandIn};
 use crate::client;
-use crate::place::{Host, Place};
+use crate::cluster_view::{ClusterView, Host};
 
 /// Clients of servers at these ports: one for each, with it as its own node.
 fn clients(kind: Kind, ports: &[u16], settings: &str, op: &str) -> Vec<Box<dyn Client>> {
@@ -19,14 +19,14 @@ fn clients(kind: Kind, ports: &[u16], settings: &str, op: &str) -> Vec<Box<dyn C
         r#"{{"client":{{"kind":"{name}","user":"u",{settings}"ops":{{"f":{op},"again":{{"send":"INSERT {{value}}","ok":"nil"}}}}}}}}"#
     );
     let settings = json::from_str(&text).unwrap().map().unwrap().clone();
-    let (dialect, _) = client::build(&settings).unwrap();
+    let (protocol, _) = client::build(&settings).unwrap();
     let hosts: Vec<_> =
-        (1..).zip(ports).map(|(id, port)| Host::theirs(NodeId(id), "127.0.0.1", *port)).collect();
-    let place = |home| Place { hosts: hosts.clone(), home, process: Process(0) };
-    (0..ports.len()).map(|home| dialect.client(place(home))).collect()
+        (1..).zip(ports).map(|(id, port)| Host::external(NodeId(id), "127.0.0.1", *port)).collect();
+    let cluster = |home| ClusterView { hosts: hosts.clone(), home, process: Process(0) };
+    (0..ports.len()).map(|home| protocol.client(cluster(home))).collect()
 }
 
-fn word(outcome: &Outcome) -> &'static str {
+fn reason(outcome: &Outcome) -> &'static str {
     match outcome {
         Outcome::Ok(_) => "ok",
         Outcome::Fail(_) => "fail",
@@ -47,13 +47,13 @@ async fn end(
     let outcome = client.invoke(&Call::new("f", 1)).await;
     let next = client.invoke(&Call::new("again", 2)).await;
     drop(client);
-    assert_eq!(word(&next), "ok", "{next:?}");
+    assert_eq!(reason(&next), "ok", "{next:?}");
     let committed = server.committed();
-    assert!(committed.contains(&"2".to_owned()), "{:?}", server.heard());
+    assert!(committed.contains(&"2".to_owned()), "{:?}", server.received());
     let happened = committed.contains(&"1".to_owned());
-    assert!(word(&outcome) != "ok" || happened, "{outcome:?}: {:?}", server.heard());
-    assert!(word(&outcome) != "fail" || !happened, "{outcome:?}: {:?}", server.heard());
-    (word(&outcome), happened)
+    assert!(reason(&outcome) != "ok" || happened, "{outcome:?}: {:?}", server.received());
+    assert!(reason(&outcome) != "fail" || !happened, "{outcome:?}: {:?}", server.received());
+    (reason(&outcome), happened)
 }
 
 /// Returns this reply once.
@@ -144,7 +144,7 @@ async fn a_primary_is_known_by_number_and_by_word() {
         let (_, port) = StandIn::start(Kind::MySql, Session::default(), rule).await;
         let mut client = clients(Kind::MySql, &[port], r#""to":"primary","#, ONE).remove(0);
         let outcome = client.invoke(&Call::new("f", 1)).await;
-        assert_eq!(word(&outcome), expected, "{read_only}: {outcome:?}");
+        assert_eq!(reason(&outcome), expected, "{read_only}: {outcome:?}");
     }
 }
 
@@ -169,12 +169,12 @@ async fn a_node_that_has_not_applied_init_is_not_asked() {
     let (_, one) = StandIn::start(Kind::MySql, Session::default(), galera(&first)).await;
     let (server, two) = StandIn::start(Kind::MySql, Session::default(), galera(&second)).await;
     let mut clients = clients(Kind::MySql, &[one, two], r#""init":["CREATE TABLE t"],"#, ONE);
-    assert_eq!(word(&clients[0].invoke(&Call::new("f", 1)).await), "ok");
+    assert_eq!(reason(&clients[0].invoke(&Call::new("f", 1)).await), "ok");
     let early = clients[1].invoke(&Call::new("f", 2)).await;
     assert_eq!(early, Outcome::Fail("no-connection: init: this node does not have it yet".into()));
     assert!(server.committed().is_empty());
     second.store(7, Ordering::Relaxed);
-    assert_eq!(word(&clients[1].invoke(&Call::new("f", 3)).await), "ok");
+    assert_eq!(reason(&clients[1].invoke(&Call::new("f", 3)).await), "ok");
 }
 
 #[tokio::test]
@@ -186,10 +186,14 @@ async fn sessions_set_the_isolation_level_of_the_first_one() {
     };
     let (server, port) = StandIn::start(Kind::MySql, Session::default(), rule).await;
     for mut client in clients(Kind::MySql, &[port, port], "", ONE) {
-        assert_eq!(word(&client.invoke(&Call::new("f", 1)).await), "ok");
+        assert_eq!(reason(&client.invoke(&Call::new("f", 1)).await), "ok");
     }
     let sets = "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
-    assert!(server.heard().iter().filter(|sql| *sql == sets).count() >= 2, "{:?}", server.heard());
+    assert!(
+        server.received().iter().filter(|sql| *sql == sets).count() >= 2,
+        "{:?}",
+        server.received()
+    );
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
-//! [`Session`]: the interface of a database, and [`Trouble`]: its errors.
+//! [`Session`]: the interface of a database, and [`SqlError`]: its errors.
 
 use danso_vocab::Value;
 
-use super::statement::Answer;
+use super::statement::SqlResponse;
 use crate::secret::Secret;
 use crate::tls::Connector;
 
@@ -19,10 +19,10 @@ pub(in crate::client) trait Database: Send + Sync + Sized + 'static {
 
     /// Whether this statement has no effect when it fails or is rolled back. False for every
     /// statement that may commit on its own. `listed`: it is part of a transaction.
-    fn undoes(sql: &str, listed: bool) -> bool;
+    fn is_atomic(sql: &str, listed: bool) -> bool;
 
     /// Connects and logs in.
-    fn open(&self, address: &str) -> impl Future<Output = Result<Self::Session, Trouble>> + Send;
+    fn open(&self, address: &str) -> impl Future<Output = Result<Self::Session, SqlError>> + Send;
 }
 
 /// An open session. One that is dropped during a call cannot be used again.
@@ -36,10 +36,10 @@ pub(in crate::client) trait Session: Send + Sync {
     fn normalize(
         &mut self,
         level: Option<&str>,
-    ) -> impl Future<Output = Result<(), Trouble>> + Send;
+    ) -> impl Future<Output = Result<(), SqlError>> + Send;
 
     /// Sets the isolation level of all later statements and transactions, as in `READ COMMITTED`.
-    fn isolate(&mut self, level: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+    fn isolate(&mut self, level: &str) -> impl Future<Output = Result<(), SqlError>> + Send;
 
     /// Whether these settings apply to a single statement only if it runs in a transaction.
     /// `partial`: the statement may commit on its own.
@@ -50,50 +50,50 @@ pub(in crate::client) trait Session: Send + Sync {
 
     /// The session's settings that explain the database's behaviour, by name. The isolation level
     /// comes first.
-    fn settings(&mut self) -> impl Future<Output = Result<Vec<(String, String)>, Trouble>> + Send;
+    fn settings(&mut self) -> impl Future<Output = Result<Vec<(String, String)>, SqlError>> + Send;
 
     /// Makes the server parse a statement without running it.
-    fn prepare(&mut self, sql: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+    fn prepare(&mut self, sql: &str) -> impl Future<Output = Result<(), SqlError>> + Send;
 
     /// Runs a statement and reads its whole response.
     fn run(
         &mut self,
         sql: &str,
         args: &[Value],
-    ) -> impl Future<Output = Result<Answer, Trouble>> + Send;
+    ) -> impl Future<Output = Result<SqlResponse, SqlError>> + Send;
 
     /// Runs a statement that has neither parameters nor a result.
-    fn command(&mut self, sql: &str) -> impl Future<Output = Result<(), Trouble>> + Send;
+    fn command(&mut self, sql: &str) -> impl Future<Output = Result<(), SqlError>> + Send;
 
     /// Begins a transaction.
-    fn begin(&mut self) -> impl Future<Output = Result<(), Trouble>> + Send {
+    fn begin(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send {
         self.command("BEGIN")
     }
 
     /// Commits a transaction.
-    fn commit(&mut self) -> impl Future<Output = Result<(), Trouble>> + Send {
+    fn commit(&mut self) -> impl Future<Output = Result<(), SqlError>> + Send {
         self.command("COMMIT")
     }
 
     /// Rolls back a transaction. Returns whether the server guarantees that it had no effect.
-    fn rollback(&mut self) -> impl Future<Output = Result<bool, Trouble>> + Send;
+    fn rollback(&mut self) -> impl Future<Output = Result<bool, SqlError>> + Send;
 
     /// Whether the server reports that it accepts writes.
-    fn primary(&mut self) -> impl Future<Output = Result<bool, Trouble>> + Send;
+    fn primary(&mut self) -> impl Future<Output = Result<bool, SqlError>> + Send;
 
     /// The position of the commit log, if nodes replicate it.
-    fn position(&mut self) -> impl Future<Output = Result<Option<String>, Trouble>> + Send;
+    fn position(&mut self) -> impl Future<Output = Result<Option<String>, SqlError>> + Send;
 
     /// Whether this node has applied everything up to a position of another node.
-    fn reached(&mut self, position: &str) -> impl Future<Output = Result<bool, Trouble>> + Send;
+    fn reached(&mut self, position: &str) -> impl Future<Output = Result<bool, SqlError>> + Send;
 
     /// Why the last request may not be committed as required although the server reported success.
-    fn doubt(&self) -> Option<String>;
+    fn uncertainty(&self) -> Option<String>;
 }
 
 /// Why a request did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::client) enum Trouble {
+pub(in crate::client) enum SqlError {
     /// The server rejected it, and the session continues.
     Refused {
         /// The server's error code.
@@ -101,7 +101,7 @@ pub(in crate::client) enum Trouble {
         /// The server's message.
         why: String,
         /// Whether the code proves that the rejected request had no effect.
-        undone: bool,
+        no_effect: bool,
     },
     /// The session cannot be used any more.
     Broken(String),
@@ -109,16 +109,16 @@ pub(in crate::client) enum Trouble {
 
 /// The maximum number of bytes of a server's message that are recorded. PostgreSQL's longest reason
 /// for rejecting a client has the important part at the end.
-const MESSAGE: usize = 160;
+const MAX_MESSAGE_LENGTH: usize = 160;
 
-impl Trouble {
+impl SqlError {
     /// The error in one word or two, for the history.
-    pub(in crate::client) fn word(&self) -> String {
+    pub(in crate::client) fn reason(&self) -> String {
         match self {
-            Trouble::Refused { code, why, .. } => {
-                format!("{code}: {}", &why[..why.floor_char_boundary(MESSAGE)])
+            SqlError::Refused { code, why, .. } => {
+                format!("{code}: {}", &why[..why.floor_char_boundary(MAX_MESSAGE_LENGTH)])
             }
-            Trouble::Broken(why) => why.clone(),
+            SqlError::Broken(why) => why.clone(),
         }
     }
 }
@@ -135,5 +135,5 @@ pub(in crate::client) struct Login {
     /// How to secure connections, if they are secured.
     pub(in crate::client) tls: Option<Connector>,
     /// The maximum number of bytes of a response.
-    pub(in crate::client) most: u64,
+    pub(in crate::client) max_response: u64,
 }

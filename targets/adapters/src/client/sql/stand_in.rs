@@ -68,7 +68,7 @@ pub(super) struct StandIn {
     /// The identity for TLS, if the server supports it.
     identity: Option<Identity>,
     committed: Mutex<Vec<String>>,
-    heard: Mutex<Vec<String>>,
+    received: Mutex<Vec<String>>,
 }
 
 impl StandIn {
@@ -78,16 +78,17 @@ impl StandIn {
         session: Session,
         rule: impl Fn(&str) -> Option<Reply> + Send + Sync + 'static,
     ) -> (Arc<StandIn>, u16) {
-        let (committed, heard) = (Mutex::default(), Mutex::default());
+        let (committed, received) = (Mutex::default(), Mutex::default());
         let rule = Box::new(rule);
-        StandIn { kind, session, rule, identity: None, committed, heard }.listen().await
+        StandIn { kind, session, rule, identity: None, committed, received }.listen().await
     }
 
     /// Starts a server that offers TLS; its port.
     pub(super) async fn secured(kind: Kind, identity: Identity) -> (Arc<StandIn>, u16) {
-        let (committed, heard, session) = (Mutex::default(), Mutex::default(), Session::default());
+        let (committed, received, session) =
+            (Mutex::default(), Mutex::default(), Session::default());
         let (rule, identity) = (Box::new(|_: &str| None), Some(identity));
-        StandIn { kind, session, rule, identity, committed, heard }.listen().await
+        StandIn { kind, session, rule, identity, committed, received }.listen().await
     }
 
     async fn listen(self) -> (Arc<StandIn>, u16) {
@@ -116,8 +117,8 @@ impl StandIn {
     }
 
     /// All statements, in order.
-    pub(super) fn heard(&self) -> Vec<String> {
-        self.heard.lock().unwrap().clone()
+    pub(super) fn received(&self) -> Vec<String> {
+        self.received.lock().unwrap().clone()
     }
 
     fn commit(&self, session: &mut Session) {
@@ -125,7 +126,7 @@ impl StandIn {
     }
 
     fn run(&self, session: &mut Session, sql: &str, args: &[String]) -> Reply {
-        self.heard.lock().unwrap().push(sql.to_owned());
+        self.received.lock().unwrap().push(sql.to_owned());
         let reply = (self.rule)(sql).unwrap_or_else(|| self.usual(session, sql, args));
         session.error = if let Reply::Refused(code) = reply { Some(code) } else { None };
         reply

@@ -1,53 +1,79 @@
-//! [`Op`]: the SQL of an operation, and the meaning of its responses.
+//! [`SqlOp`]: the SQL of an operation, and the meaning of its responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Process, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::entry::To;
 use super::keyword;
+use super::login::Routing;
 use super::session::Database;
 use super::writes::Writes;
-use crate::Mistake;
+use crate::ConfigError;
 use crate::client::op;
-use crate::reading::{Reading, Unread, Values};
+use crate::pipeline::{Pipeline, ReadError, Values};
 use crate::template::{Part, Template, plain};
 
-/// One operation, as `[client.ops]` has it.
-#[derive(Debug, Deserialize)]
+/// The SQL of an operation, and the meaning of its response. Placeholders are bound as parameters.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct OpTable {
-    send: Option<Send>,
+#[schemars(rename = "SqlOperation")]
+pub(super) struct SqlOpConfig {
+    /// One statement, which commits on its own, or a list of statements that run in one
+    /// transaction. Give either this or `steps`.
+    #[schemars(extend("examples" = ["SELECT v FROM kv WHERE k = {key}"]))]
+    send: Option<Statements>,
+    /// The statements of a transaction whose later statements use the results of earlier ones.
     #[serde(default)]
-    steps: Vec<StepTable>,
+    #[schemars(extend(
+        "examples" = [[
+            { "send": "SELECT v FROM kv WHERE k = {key}", "save": { "v": "int" } },
+            { "send": "UPDATE kv SET v = {v} + 1 WHERE k = {key}" }
+        ]]
+    ))]
+    steps: Vec<SqlStepConfig>,
+    /// The steps that read the last response. They may begin with the part to read: `value` (the
+    /// default), `rows`, `map` or `affected`.
+    #[schemars(extend("examples" = ["affected | expect 1 | nil"]))]
     ok: String,
-    to: Option<To>,
+    /// The node that receives this operation, if it differs from `to` of `[client]`.
+    #[schemars(extend("examples" = ["home"]))]
+    to: Option<Routing>,
 }
 
 /// One statement, or those of a transaction.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "send must be a statement, or a list of them for a transaction")]
-enum Send {
+#[schemars(inline)]
+enum Statements {
     One(String),
     Several(Vec<String>),
 }
 
-/// A step of a transaction.
-#[derive(Debug, Deserialize)]
+/// A statement of a transaction.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct StepTable {
+#[schemars(rename = "SqlStep")]
+struct SqlStepConfig {
+    /// The statement.
+    #[schemars(extend("examples" = ["SELECT v FROM kv WHERE k = {key}"]))]
     send: String,
+    /// The steps that check the response. If they fail, the transaction is rolled back.
+    #[schemars(extend("examples" = ["affected | expect 1"]))]
     ok: Option<String>,
+    /// Values to keep from the response: for each name, the steps that read it. Later statements
+    /// use it as `{name}`.
     #[serde(default)]
+    #[schemars(extend("examples" = [{ "balance": "int" }]))]
     save: BTreeMap<String, String>,
 }
 
 /// The request for an operation.
 #[derive(Debug)]
-pub(super) struct Op {
+pub(super) struct SqlOp {
     /// Its statements.
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<Statement>,
     /// Whether they are a transaction; otherwise there is a single one that commits on its own.
     pub(super) transaction: bool,
     /// Whether a part of it may be committed although the whole fails.
@@ -55,27 +81,27 @@ pub(super) struct Op {
     /// What its first statement may change.
     pub(super) writes: Writes,
     /// The meaning of the last response.
-    pub(super) ok: Take,
+    pub(super) ok: ResultReader,
     /// Where it goes, if not to the node of most operations.
-    pub(super) to: Option<To>,
+    pub(super) to: Option<Routing>,
 }
 
 /// A statement of an operation.
 #[derive(Debug)]
-pub(super) struct Step {
+pub(super) struct Statement {
     /// The text, with parameters.
     pub(super) sql: String,
     /// The parameters' values, each a template of one name.
     parameters: Vec<Template>,
     /// The condition for the transaction to continue.
-    pub(super) ok: Option<Take>,
+    pub(super) ok: Option<ResultReader>,
     /// The values that later steps can refer to.
-    pub(super) save: Vec<(String, Take)>,
+    pub(super) save: Vec<(String, ResultReader)>,
 }
 
 /// A server's response to a statement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::client) struct Answer {
+pub(in crate::client) struct SqlResponse {
     /// Its rows.
     pub(in crate::client) rows: Vec<Vec<Value>>,
     /// The number of rows it found, inserted, changed or deleted.
@@ -84,10 +110,10 @@ pub(in crate::client) struct Answer {
 
 /// The part of a response to use, and the steps to apply to it.
 #[derive(Clone, Debug)]
-pub(super) struct Take(What, Reading);
+pub(super) struct ResultReader(ResultPart, Pipeline);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum What {
+enum ResultPart {
     Value,
     Rows,
     Map,
@@ -95,44 +121,46 @@ enum What {
 }
 
 /// The available parts. The default is `value`.
-const WHAT: &[(&str, What)] = &[
+const RESULT_PARTS: &[(&str, ResultPart)] = &[
     // The first column of the first row; nil if there is no row.
-    ("value", What::Value),
+    ("value", ResultPart::Value),
     // A list of all rows: of their values if they have one column, else of lists.
-    ("rows", What::Rows),
+    ("rows", ResultPart::Rows),
     // Of rows of two columns: the second by the first.
-    ("map", What::Map),
+    ("map", ResultPart::Map),
     // The number of rows.
-    ("affected", What::Affected),
+    ("affected", ResultPart::Affected),
 ];
 
-impl Take {
+impl ResultReader {
     /// Parses `text`, which may refer to the values that earlier steps have `saved`.
-    pub(super) fn new(text: &str, saved: &BTreeSet<String>) -> Result<Take, String> {
+    pub(super) fn new(text: &str, saved: &BTreeSet<String>) -> Result<ResultReader, String> {
         let (first, rest) = text.split_once('|').map_or((text, None), |(f, r)| (f, Some(r)));
-        let found = WHAT.iter().find(|(word, _)| *word == first.trim());
+        let found = RESULT_PARTS.iter().find(|(word, _)| *word == first.trim());
         let (what, steps) = match found {
             Some((_, what)) => (*what, rest),
-            None => (What::Value, Some(text)),
+            None => (ResultPart::Value, Some(text)),
         };
-        let reading =
-            steps.map(|steps| op::reading(steps, &|name| saved.contains(name))).transpose();
-        let reading = reading.map_err(|e| {
+        let pipeline =
+            steps.map(|steps| op::pipeline(steps, &|name| saved.contains(name))).transpose();
+        let pipeline = pipeline.map_err(|e| {
             format!("{e}; before them may stand value (the usual one), rows, map or affected")
         })?;
-        Ok(Take(what, reading.unwrap_or_default()))
+        Ok(ResultReader(what, pipeline.unwrap_or_default()))
     }
 
     /// The result in a response.
     ///
     /// # Errors
     /// If the response is invalid, or an `expect` fails.
-    pub(super) fn of(&self, answer: &Answer, values: Values<'_>) -> Result<Value, Unread> {
+    pub(super) fn of(&self, answer: &SqlResponse, values: Values<'_>) -> Result<Value, ReadError> {
         let rows = &answer.rows;
         let value = match self.0 {
-            What::Value => rows.first().and_then(|row| row.first()).cloned().unwrap_or_default(),
-            What::Affected => Value::Int(i64::try_from(answer.affected).unwrap_or(i64::MAX)),
-            What::Rows => Value::List(
+            ResultPart::Value => {
+                rows.first().and_then(|row| row.first()).cloned().unwrap_or_default()
+            }
+            ResultPart::Affected => Value::Int(i64::try_from(answer.affected).unwrap_or(i64::MAX)),
+            ResultPart::Rows => Value::List(
                 rows.iter()
                     .map(|row| match row.as_slice() {
                         [value] => value.clone(),
@@ -140,12 +168,12 @@ impl Take {
                     })
                     .collect(),
             ),
-            What::Map => {
+            ResultPart::Map => {
                 let mut map = BTreeMap::new();
                 for row in rows {
                     let [name, value] = row.as_slice() else {
                         let why = format!("a map needs rows of two columns, not of {}", row.len());
-                        return Err(Unread::Nonsense(why));
+                        return Err(ReadError::BadResponse(why));
                     };
                     map.insert(plain(name), value.clone());
                 }
@@ -156,42 +184,46 @@ impl Take {
     }
 }
 
-impl Op {
+impl SqlOp {
     /// Parses the request for an operation of a database.
-    pub(super) fn new<D: Database>(table: &OpTable) -> Result<Op, Mistake> {
+    pub(super) fn new<D: Database>(table: &SqlOpConfig) -> Result<SqlOp, ConfigError> {
         let parameter = D::parameter;
         let saved = table.steps.iter().flat_map(|step| step.save.keys().cloned()).collect();
-        let ok = Take::new(&table.ok, &saved).map_err(|e| Mistake::new(e).at("ok"))?;
+        let ok = ResultReader::new(&table.ok, &saved).map_err(|e| ConfigError::new(e).at("ok"))?;
         let known = BTreeSet::new();
-        let plain = |sql: &str| Step::new(sql, parameter, &known).map_err(|m| m.at("send"));
+        let plain = |sql: &str| Statement::new(sql, parameter, &known).map_err(|m| m.at("send"));
         let (steps, transaction) = match &table.send {
             Some(_) if !table.steps.is_empty() => {
-                return Err(Mistake::new("send as well as steps: give one of them").at("send"));
+                return Err(ConfigError::new("send as well as steps: give one of them").at("send"));
             }
-            Some(Send::One(sql)) => (vec![plain(sql)?], false),
-            Some(Send::Several(list)) => {
+            Some(Statements::One(sql)) => (vec![plain(sql)?], false),
+            Some(Statements::Several(list)) => {
                 (list.iter().map(|sql| plain(sql)).collect::<Result<Vec<_>, _>>()?, true)
             }
             None => (stepped(&table.steps, parameter)?, true),
         };
         if steps.is_empty() {
-            return Err(Mistake::new("no statement: say what to send").at("send"));
+            return Err(ConfigError::new("no statement: say what to send").at("send"));
         }
-        let partial = steps.iter().any(|step| !D::undoes(&step.sql, transaction));
+        let partial = steps.iter().any(|step| !D::is_atomic(&step.sql, transaction));
         let writes = Writes::from_sql(&steps[0].sql);
-        Ok(Op { steps, transaction, partial, writes, ok, to: table.to })
+        Ok(SqlOp { steps, transaction, partial, writes, ok, to: table.to })
     }
 }
 
 /// The steps of a transaction, each of which can refer to values that earlier ones saved.
-fn stepped(tables: &[StepTable], parameter: fn(usize) -> String) -> Result<Vec<Step>, Mistake> {
+fn stepped(
+    tables: &[SqlStepConfig],
+    parameter: fn(usize) -> String,
+) -> Result<Vec<Statement>, ConfigError> {
     let (mut saved, mut steps) = (BTreeSet::new(), Vec::new());
     for (i, table) in tables.iter().enumerate() {
-        let here = |mistake: Mistake| mistake.at(&i.to_string()).at("steps");
-        let mut step = Step::new(&table.send, parameter, &saved).map_err(|m| here(m.at("send")))?;
+        let here = |error: ConfigError| error.at(&i.to_string()).at("steps");
+        let mut step =
+            Statement::new(&table.send, parameter, &saved).map_err(|m| here(m.at("send")))?;
         let earlier = saved.clone();
         let take = |text: &str, at: &str| {
-            Take::new(text, &earlier).map_err(|e| here(Mistake::new(e).at(at)))
+            ResultReader::new(text, &earlier).map_err(|e| here(ConfigError::new(e).at(at)))
         };
         step.ok = table.ok.as_ref().map(|text| take(text, "ok")).transpose()?;
         for (name, text) in &table.save {
@@ -215,20 +247,21 @@ pub(super) fn values(
     }
 }
 
-impl Step {
+impl Statement {
     pub(super) fn new(
         text: &str,
         parameter: fn(usize) -> String,
         saved: &BTreeSet<String>,
-    ) -> Result<Step, Mistake> {
+    ) -> Result<Statement, ConfigError> {
         let ends = ["BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT"];
         if ends.contains(&keyword::first(text).as_str()) {
             let why = "danso begins and ends transactions: write a list of statements for one";
-            return Err(Mistake::new(why));
+            return Err(ConfigError::new(why));
         }
-        let template = op::template(text, &|name| saved.contains(name)).map_err(Mistake::new)?;
+        let template =
+            op::template(text, &|name| saved.contains(name)).map_err(ConfigError::new)?;
         let mut step =
-            Step { sql: String::new(), parameters: Vec::new(), ok: None, save: Vec::new() };
+            Statement { sql: String::new(), parameters: Vec::new(), ok: None, save: Vec::new() };
         for part in template.parts {
             if let Part::Text(text) = &part {
                 step.sql += text;

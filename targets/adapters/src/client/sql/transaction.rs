@@ -1,4 +1,4 @@
-//! [`Transaction`]: the statements of a transaction for one call; and [`Txn`], which creates them
+//! [`Transaction`]: the statements of a transaction for one call; and [`SqlTxn`], which creates them
 //! from micro-operations: `[client.ops.txn]`.
 //!
 //! ```toml
@@ -11,49 +11,72 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Value};
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::entry::To;
+use super::login::Routing;
 use super::session::Database;
-use super::statement::{Answer, Op, Step, Take};
-use crate::Mistake;
+use super::statement::{ResultReader, SqlOp, SqlResponse, Statement};
+use crate::ConfigError;
 use crate::client::txn;
-use crate::mistake::read;
-use crate::reading::{Unread, Values};
+use crate::config;
+use crate::pipeline::{ReadError, Values};
 
-/// `[client.ops.txn]`.
-#[derive(Debug, Deserialize)]
+/// A statement for each kind of micro-operation. The statements of a transaction run in one
+/// database transaction.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct TxnTable {
-    read: Option<MopTable>,
-    read_where: Option<MopTable>,
-    append: Option<MopTable>,
-    write: Option<MopTable>,
-    insert: Option<MopTable>,
-    read_only_to: Option<To>,
+#[schemars(rename = "SqlTransaction")]
+pub(super) struct SqlTxnConfig {
+    /// The statement that reads a key.
+    #[schemars(extend("examples" = [{ "send": "SELECT v FROM kv WHERE k = {key}" }]))]
+    read: Option<SqlMicroOpConfig>,
+    /// The statement that selects key and value of all rows with a value.
+    #[schemars(extend("examples" = [{ "send": "SELECT k, v FROM kv WHERE v = {value}" }]))]
+    read_where: Option<SqlMicroOpConfig>,
+    /// The statement that appends a value to a list.
+    #[schemars(extend(
+        "examples" = [{ "send": "INSERT INTO list (k, v) VALUES ({key}, {value})" }]
+    ))]
+    append: Option<SqlMicroOpConfig>,
+    /// The statement that sets a key.
+    #[schemars(extend("examples" = [{ "send": "REPLACE INTO kv VALUES ({key}, {value})" }]))]
+    write: Option<SqlMicroOpConfig>,
+    /// The statement that adds a row.
+    #[schemars(extend("examples" = [{ "send": "INSERT INTO kv VALUES ({key}, {value})" }]))]
+    insert: Option<SqlMicroOpConfig>,
+    /// The node that receives transactions that only read, if it differs from `to` of `[client]`.
+    #[schemars(extend("examples" = ["home"]))]
+    read_only_to: Option<Routing>,
 }
 
-/// A micro-operation.
-#[derive(Debug, Deserialize)]
+/// The statement of a micro-operation.
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct MopTable {
+#[schemars(rename = "SqlMicroOperation")]
+struct SqlMicroOpConfig {
+    /// The statement.
+    #[schemars(extend("examples" = ["SELECT v FROM list WHERE k = {key}"]))]
     send: String,
+    /// The steps that read the response. The default is `value` for `read`, and `map` for
+    /// `read-where`.
+    #[schemars(extend("examples" = ["split , | each int"]))]
     ok: Option<String>,
 }
 
 /// The statement for each kind of micro-operation.
 #[derive(Debug)]
-pub(super) struct Txn {
-    steps: BTreeMap<&'static str, Step>,
+pub(super) struct SqlTxn {
+    steps: BTreeMap<&'static str, Statement>,
     partial: bool,
     /// Where transactions go that only read, if not to the node of the others.
-    pub(super) read_only_to: Option<To>,
+    pub(super) read_only_to: Option<Routing>,
 }
 
 /// A transaction for one call.
 pub(super) struct Transaction<'a> {
     /// Its statements, each with the call that has the values of its parameters.
-    pub(super) steps: Vec<(&'a Step, Cow<'a, Call>)>,
+    pub(super) steps: Vec<(&'a Statement, Cow<'a, Call>)>,
     /// The call that it performs.
     pub(super) call: &'a Call,
     /// Whether a part of it may be committed although the whole fails.
@@ -66,14 +89,14 @@ pub(super) struct Transaction<'a> {
 /// The result of a transaction.
 enum Returns<'a> {
     /// A part of the last response.
-    Last(&'a Take),
+    Last(&'a ResultReader),
     /// The micro-operations of the call, with the values that were read.
     Mops,
 }
 
-impl Txn {
-    pub(super) fn new<D: Database>(table: &Value) -> Result<Txn, Mistake> {
-        let table: TxnTable = read(table)?;
+impl SqlTxn {
+    pub(super) fn new<D: Database>(table: &Value) -> Result<SqlTxn, ConfigError> {
+        let table: SqlTxnConfig = config::parse(table)?;
         let mut steps = BTreeMap::new();
         for (entry, mop, usual) in [
             ("read", table.read, Some("value")),
@@ -83,18 +106,22 @@ impl Txn {
             ("insert", table.insert, None),
         ] {
             let Some(mop) = mop else { continue };
-            let step = Step::new(&mop.send, D::parameter, &BTreeSet::new());
-            let mut step = step.map_err(|mistake| mistake.at("send").at(entry))?;
-            let ok =
-                mop.ok.as_deref().or(usual).map(|ok| Take::new(ok, &BTreeSet::new())).transpose();
-            step.ok = ok.map_err(|why| Mistake::new(why).at("ok").at(entry))?;
+            let step = Statement::new(&mop.send, D::parameter, &BTreeSet::new());
+            let mut step = step.map_err(|error| error.at("send").at(entry))?;
+            let ok = mop
+                .ok
+                .as_deref()
+                .or(usual)
+                .map(|ok| ResultReader::new(ok, &BTreeSet::new()))
+                .transpose();
+            step.ok = ok.map_err(|why| ConfigError::new(why).at("ok").at(entry))?;
             steps.insert(entry, step);
         }
         if steps.is_empty() {
             return Err(txn::missing("SELECT …"));
         }
-        let partial = steps.values().any(|step| !D::undoes(&step.sql, true));
-        Ok(Txn { steps, partial, read_only_to: table.read_only_to })
+        let partial = steps.values().any(|step| !D::is_atomic(&step.sql, true));
+        Ok(SqlTxn { steps, partial, read_only_to: table.read_only_to })
     }
 
     /// See [`txn::speaks`].
@@ -120,7 +147,7 @@ impl Txn {
 
 impl<'a> Transaction<'a> {
     /// The transaction of an operation with several statements.
-    pub(super) fn new(op: &'a Op, call: &'a Call) -> Transaction<'a> {
+    pub(super) fn new(op: &'a SqlOp, call: &'a Call) -> Transaction<'a> {
         let steps = op.steps.iter().map(|step| (step, Cow::Borrowed(call))).collect();
         Transaction {
             steps,
@@ -138,9 +165,9 @@ impl<'a> Transaction<'a> {
     pub(super) fn result(
         &self,
         steps: Vec<Value>,
-        last: &Answer,
+        last: &SqlResponse,
         values: Values<'_>,
-    ) -> Result<Value, Unread> {
+    ) -> Result<Value, ReadError> {
         match self.result {
             Returns::Last(take) => take.of(last, values),
             Returns::Mops => Ok(txn::answer(self.call, steps)),

@@ -22,37 +22,37 @@ use std::sync::Arc;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
 
-use super::entry::{Shared, To};
-use super::session::{Database, Session, Trouble};
-use super::statement::{Answer, Op, values};
+use super::login::{Routing, Shared};
+use super::session::{Database, Session, SqlError};
+use super::statement::{SqlOp, SqlResponse, values};
 use super::transaction::Transaction;
 use crate::client::txn::TXN;
-use crate::place::Place;
-use crate::reading::Unread;
+use crate::cluster_view::ClusterView;
+use crate::pipeline::ReadError;
 
 /// The entry of `fail` by which the user declares that a statement that misses its `expect` has
 /// changed nothing.
 const MISMATCH: &str = "mismatch";
 
 /// Why a transaction is not committed.
-enum Broke {
+enum Abort {
     /// An `expect` failed.
-    Off(String),
+    Mismatch(String),
     /// A statement failed.
-    Down(Trouble),
+    Error(SqlError),
 }
 
 /// A client.
 pub(super) struct Worker<D: Database> {
     shared: Arc<Shared<D>>,
-    place: Place,
-    open: Open<D::Session>,
+    cluster: ClusterView,
+    open: SessionSlot<D::Session>,
     /// For operations and transactions that only read, if they have a node of their own.
-    reads: Open<D::Session>,
+    reads: SessionSlot<D::Session>,
 }
 
 /// An open session, and the node of the next one.
-struct Open<S> {
+struct SessionSlot<S> {
     /// The node to use next.
     at: usize,
     /// Taken out during a call, so that a call that is dropped drops it, too.
@@ -62,7 +62,7 @@ struct Open<S> {
 /// The statements of an operation.
 enum Work<'a> {
     /// One, which commits on its own.
-    Statement(&'a Op),
+    Statement(&'a SqlOp),
     Transaction(Transaction<'a>),
 }
 
@@ -77,7 +77,7 @@ impl<'a> Work<'a> {
     }
 
     /// Where it goes, if not to the node of most operations.
-    fn to<D>(&self, shared: &Shared<D>, call: &Call) -> Option<To> {
+    fn to<D>(&self, shared: &Shared<D>, call: &Call) -> Option<Routing> {
         if let Some(op) = shared.ops.get(&*call.f) {
             return op.to;
         }
@@ -109,7 +109,7 @@ impl<D: Database> Client for Worker<D> {
             let open = if to.is_some() { &mut self.reads } else { &mut self.open };
             let session = match open.session.take() {
                 Some(session) => Ok(session),
-                None => shared.open(to.unwrap_or(shared.to), &self.place, &mut open.at).await,
+                None => shared.open(to.unwrap_or(shared.to), &self.cluster, &mut open.at).await,
             };
             let session = match session {
                 Ok(session) => session,
@@ -119,7 +119,7 @@ impl<D: Database> Client for Worker<D> {
                 Work::Transaction(transaction) => self.transaction(session, transaction).await,
                 Work::Statement(op) if session.needs_transaction(op.partial) => {
                     let mut transaction = Transaction::new(op, call);
-                    transaction.partial = !D::undoes(&op.steps[0].sql, true);
+                    transaction.partial = !D::is_atomic(&op.steps[0].sql, true);
                     self.transaction(session, &transaction).await
                 }
                 Work::Statement(op) => self.statement(session, op, call).await,
@@ -132,52 +132,52 @@ impl<D: Database> Client for Worker<D> {
 }
 
 impl<D: Database> Worker<D> {
-    pub(super) fn new(shared: Arc<Shared<D>>, place: Place) -> Worker<D> {
-        let open = || Open { at: place.home, session: None };
-        Worker { shared, open: open(), reads: open(), place }
+    pub(super) fn new(shared: Arc<Shared<D>>, cluster: ClusterView) -> Worker<D> {
+        let open = || SessionSlot { at: cluster.home, session: None };
+        Worker { shared, open: open(), reads: open(), cluster }
     }
 
     /// Whether the user declares that this error means that nothing happened.
-    fn claimed(&self, trouble: &Trouble) -> bool {
-        matches!(trouble, Trouble::Refused { code, .. } if self.shared.fail.contains(code))
+    fn claimed(&self, error: &SqlError) -> bool {
+        matches!(error, SqlError::Refused { code, .. } if self.shared.fail.contains(code))
     }
 
     /// Whether this proves that the request to commit had no effect.
-    fn definite(&self, partial: bool, trouble: &Trouble) -> bool {
-        let undone = matches!(trouble, Trouble::Refused { undone: true, .. });
-        undone && !partial || self.claimed(trouble)
+    fn definite(&self, partial: bool, error: &SqlError) -> bool {
+        let no_effect = matches!(error, SqlError::Refused { no_effect: true, .. });
+        no_effect && !partial || self.claimed(error)
     }
 
     /// An operation of one statement, which commits on its own.
-    async fn statement(&self, mut session: D::Session, op: &Op, call: &Call) -> End<D::Session> {
+    async fn statement(&self, mut session: D::Session, op: &SqlOp, call: &Call) -> End<D::Session> {
         let step = &op.steps[0];
-        let (process, saved) = (self.place.process, BTreeMap::new());
+        let (process, saved) = (self.cluster.process, BTreeMap::new());
         let args = match step.args(call, process, &saved) {
             Ok(args) => args,
             Err(why) => return fail(why, Some(session)),
         };
-        if let Err(trouble) = session.prepare(&step.sql).await {
-            return self.unsent(&trouble, session);
+        if let Err(error) = session.prepare(&step.sql).await {
+            return self.unsent(&error, session);
         }
         let values = values(call, process, &saved);
         match session.run(&step.sql, &args).await {
-            Ok(answer) => match (session.doubt(), op.ok.of(&answer, &values)) {
-                (Some(doubt), _) => Self::doubted(session, doubt).await,
-                (None, Err(Unread::Failed(why))) => match self.committed(op, &answer) {
+            Ok(answer) => match (session.uncertainty(), op.ok.of(&answer, &values)) {
+                (Some(uncertainty), _) => Self::uncertain(session, uncertainty).await,
+                (None, Err(ReadError::Mismatch(why))) => match self.committed(op, &answer) {
                     Some(changes) => info(format!("{why}: {changes}"), Some(session)),
                     None => (Outcome::Fail(why), Some(session)),
                 },
-                (None, read) => (read.map_or_else(Unread::outcome, Outcome::Ok), Some(session)),
+                (None, read) => (read.map_or_else(ReadError::outcome, Outcome::Ok), Some(session)),
             },
-            Err(trouble) if self.definite(op.partial, &trouble) => {
-                fail(trouble.word(), self.still(session, &trouble))
+            Err(error) if self.definite(op.partial, &error) => {
+                fail(error.reason(), self.reusable(session, &error))
             }
-            Err(trouble) => info(trouble.word(), None),
+            Err(error) => info(error.reason(), None),
         }
     }
 
     /// The changes that a single statement with this response may have committed, if any.
-    fn committed(&self, op: &Op, answer: &Answer) -> Option<String> {
+    fn committed(&self, op: &SqlOp, answer: &SqlResponse) -> Option<String> {
         let claimed = || self.shared.fail.iter().any(|code| code == MISMATCH);
         if op.writes.affected_rows && answer.affected > 0 {
             return Some(format!("{} rows changed and committed", answer.affected));
@@ -193,29 +193,29 @@ impl<D: Database> Worker<D> {
         work: &Transaction<'_>,
     ) -> End<D::Session> {
         for (step, _) in &work.steps {
-            if let Err(trouble) = session.prepare(&step.sql).await {
-                return self.unsent(&trouble, session);
+            if let Err(error) = session.prepare(&step.sql).await {
+                return self.unsent(&error, session);
             }
         }
-        if let Err(trouble) = session.begin().await {
-            return self.unsent(&trouble, session);
+        if let Err(error) = session.begin().await {
+            return self.unsent(&error, session);
         }
         let value = match self.steps(&mut session, work).await {
             Ok(value) => value,
-            Err(Broke::Off(why)) => return Self::roll_back(session, work.partial, why).await,
-            Err(Broke::Down(trouble)) => {
-                return self.refused(session, work.partial, &trouble).await;
+            Err(Abort::Mismatch(why)) => return Self::roll_back(session, work.partial, why).await,
+            Err(Abort::Error(error)) => {
+                return self.refused(session, work.partial, &error).await;
             }
         };
         match session.commit().await {
-            Ok(()) => match session.doubt() {
-                Some(doubt) => Self::doubted(session, doubt).await,
+            Ok(()) => match session.uncertainty() {
+                Some(uncertainty) => Self::uncertain(session, uncertainty).await,
                 None => (Outcome::Ok(value), Some(session)),
             },
-            Err(trouble) if self.definite(work.partial, &trouble) => {
-                self.refused(session, work.partial, &trouble).await
+            Err(error) if self.definite(work.partial, &error) => {
+                self.refused(session, work.partial, &error).await
             }
-            Err(trouble) => info(trouble.word(), None),
+            Err(error) => info(error.reason(), None),
         }
     }
 
@@ -224,17 +224,17 @@ impl<D: Database> Worker<D> {
         &self,
         session: &mut D::Session,
         work: &Transaction<'_>,
-    ) -> Result<Value, Broke> {
+    ) -> Result<Value, Abort> {
         let (mut saved, mut results) = (BTreeMap::new(), Vec::new());
-        let mut answer = Answer::default();
-        let off = |unread: Unread| match unread {
-            Unread::Failed(why) => Broke::Off(why.to_string()),
-            Unread::Nonsense(why) => Broke::Off(format!("bad-response: {why}")),
+        let mut answer = SqlResponse::default();
+        let off = |unread: ReadError| match unread {
+            ReadError::Mismatch(why) => Abort::Mismatch(why.to_string()),
+            ReadError::BadResponse(why) => Abort::Mismatch(format!("bad-response: {why}")),
         };
-        let process = self.place.process;
+        let process = self.cluster.process;
         for (step, call) in &work.steps {
-            let args = step.args(call, process, &saved).map_err(Broke::Off)?;
-            answer = session.run(&step.sql, &args).await.map_err(Broke::Down)?;
+            let args = step.args(call, process, &saved).map_err(Abort::Mismatch)?;
+            answer = session.run(&step.sql, &args).await.map_err(Abort::Error)?;
             let result = step
                 .ok
                 .as_ref()
@@ -254,22 +254,22 @@ impl<D: Database> Worker<D> {
         &self,
         session: D::Session,
         partial: bool,
-        trouble: &Trouble,
+        error: &SqlError,
     ) -> End<D::Session> {
-        let (why, partial) = (trouble.word(), partial && !self.claimed(trouble));
-        if let Trouble::Broken(_) = trouble {
+        let (why, partial) = (error.reason(), partial && !self.claimed(error));
+        if let SqlError::Broken(_) = error {
             let nothing_left = D::Session::ATOMIC && !partial;
             return if nothing_left { fail(why, None) } else { info(why, None) };
         }
         let (outcome, session) = Self::roll_back(session, partial, why).await;
-        (outcome, session.and_then(|session| self.still(session, trouble)))
+        (outcome, session.and_then(|session| self.reusable(session, error)))
     }
 
     /// Rolls back a transaction that has not committed; `partial`: a part of it may have.
     async fn roll_back(mut session: D::Session, partial: bool, why: String) -> End<D::Session> {
-        let vouched = session.rollback().await == Ok(true);
-        let session = vouched.then_some(session);
-        match (vouched || D::Session::ATOMIC) && !partial {
+        let confirmed = session.rollback().await == Ok(true);
+        let session = confirmed.then_some(session);
+        match (confirmed || D::Session::ATOMIC) && !partial {
             true => fail(why, session),
             false => info(why, session),
         }
@@ -277,20 +277,20 @@ impl<D: Database> Worker<D> {
 
     /// The outcome of an operation that the server reports as successful, but that may not be
     /// committed. A transaction that is still open is ended here.
-    async fn doubted(mut session: D::Session, why: String) -> End<D::Session> {
+    async fn uncertain(mut session: D::Session, why: String) -> End<D::Session> {
         let clean = session.rollback().await.is_ok();
         info(why, clean.then_some(session))
     }
 
     /// The outcome if no request that could have an effect was sent.
-    fn unsent(&self, trouble: &Trouble, session: D::Session) -> End<D::Session> {
-        fail(trouble.word(), self.still(session, trouble))
+    fn unsent(&self, error: &SqlError, session: D::Session) -> End<D::Session> {
+        fail(error.reason(), self.reusable(session, error))
     }
 
     /// The session, if it may be used again. A node that rejected a request may no longer be the
     /// primary: clients search for the primary again.
-    fn still(&self, session: D::Session, trouble: &Trouble) -> Option<D::Session> {
-        let goes_on = matches!(trouble, Trouble::Refused { .. }) && self.shared.to == To::Home;
+    fn reusable(&self, session: D::Session, error: &SqlError) -> Option<D::Session> {
+        let goes_on = matches!(error, SqlError::Refused { .. }) && self.shared.to == Routing::Home;
         goes_on.then_some(session)
     }
 }

@@ -20,7 +20,7 @@ const CHANGES: &[&str] = &["INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "UP
 
 /// Words before a parenthesis that do not call anything that writes: keywords, types, and built-in
 /// functions.
-const HARMLESS: &str = "\
+const READ_ONLY_CALLS: &str = "\
     ALL AND ANY ARRAY AS BETWEEN BY CASE CONFLICT DISTINCT ELSE EXCEPT EXISTS FILTER FROM GROUP \
     HAVING ILIKE IN INDEX INTERSECT INTERVAL IS JOIN KEY LATERAL LIKE LIMIT MATERIALIZED NOT OFFSET \
     ON OR OVER PARTITION RETURNING ROW SELECT SET SOME THEN UNION USING VALUE VALUES WHEN WHERE \
@@ -85,7 +85,7 @@ fn is_call(tokens: &[String]) -> bool {
     }
     // The columns of a table or of an alias.
     let columns = matches!(before.last().map(String::as_str), Some("INTO" | "AS" | "WITH"));
-    !columns && (qualified || !HARMLESS.split(' ').any(|harmless| harmless == name))
+    !columns && (qualified || !READ_ONLY_CALLS.split(' ').any(|harmless| harmless == name))
 }
 
 fn is_in_word(c: char) -> bool {

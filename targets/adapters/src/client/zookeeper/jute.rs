@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::super::wire::{Wire, nonsense};
+use super::super::socket::{Socket, protocol_error};
 
 /// A message being written.
 pub(super) struct Writer(Vec<u8>);
@@ -41,10 +41,11 @@ impl Writer {
     }
 
     /// Sends it.
-    pub(super) async fn send(mut self, wire: &mut Wire) -> io::Result<()> {
-        let length = i32::try_from(self.0.len() - 4).map_err(|_| nonsense("a long message"))?;
+    pub(super) async fn send(mut self, socket: &mut Socket) -> io::Result<()> {
+        let length =
+            i32::try_from(self.0.len() - 4).map_err(|_| protocol_error("a long message"))?;
         self.0[..4].copy_from_slice(&length.to_be_bytes());
-        wire.send(&self.0).await
+        socket.send(&self.0).await
     }
 }
 
@@ -56,26 +57,26 @@ pub(super) struct Reader {
 
 impl Reader {
     /// The next message.
-    pub(super) async fn receive(wire: &mut Wire) -> io::Result<Reader> {
-        let length = Reader { bytes: wire.take(4).await?, at: 0 }.int()?;
-        let length = usize::try_from(length).map_err(|_| nonsense("a negative length"))?;
-        Ok(Reader { bytes: wire.take(length).await?, at: 0 })
+    pub(super) async fn receive(socket: &mut Socket) -> io::Result<Reader> {
+        let length = Reader { bytes: socket.take(4).await?, at: 0 }.int()?;
+        let length = usize::try_from(length).map_err(|_| protocol_error("a negative length"))?;
+        Ok(Reader { bytes: socket.take(length).await?, at: 0 })
     }
 
-    fn some<const N: usize>(&mut self) -> io::Result<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> io::Result<[u8; N]> {
         let bytes = self.bytes.get(self.at..self.at + N).and_then(|b| b.try_into().ok());
         self.at += N;
-        bytes.ok_or_else(|| nonsense("a short message"))
+        bytes.ok_or_else(|| protocol_error("a short message"))
     }
 
     /// 32 bits.
     pub(super) fn int(&mut self) -> io::Result<i32> {
-        self.some().map(i32::from_be_bytes)
+        self.array().map(i32::from_be_bytes)
     }
 
     /// 64 bits.
     pub(super) fn long(&mut self) -> io::Result<i64> {
-        self.some().map(i64::from_be_bytes)
+        self.array().map(i64::from_be_bytes)
     }
 
     /// Bytes; empty for a null buffer.
@@ -83,6 +84,6 @@ impl Reader {
         let length = self.int()?.max(0) as usize;
         let from = self.at;
         self.at += length;
-        self.bytes.get(from..self.at).ok_or_else(|| nonsense("a short message"))
+        self.bytes.get(from..self.at).ok_or_else(|| protocol_error("a short message"))
     }
 }

@@ -1,6 +1,6 @@
 //! Tests against a server with scripted responses.
 
-use super::super::wire::script::{Line, server, unused_place};
+use super::super::socket::script::{Line, server, unused_cluster};
 use super::*;
 
 /// A message with its length.
@@ -10,14 +10,14 @@ fn message(bytes: &[&[u8]]) -> Vec<u8> {
 }
 
 /// The connect response for a session with this timeout in milliseconds.
-fn welcome(lasts: i32) -> Line {
+fn welcome(timeout_ms: i32) -> Line {
     let parts: [&[u8]; 5] =
-        [&0i32.to_be_bytes(), &lasts.to_be_bytes(), &7i64.to_be_bytes(), &[0; 20], &[0]];
+        [&0i32.to_be_bytes(), &timeout_ms.to_be_bytes(), &7i64.to_be_bytes(), &[0; 20], &[0]];
     (vec![0; 16], message(&parts))
 }
 
 /// The response to the request with this number and type.
-fn answer(number: i32, kind: i32, error: i32, body: &[u8]) -> Line {
+fn response(number: i32, kind: i32, error: i32, body: &[u8]) -> Line {
     let asked = [number.to_be_bytes(), kind.to_be_bytes()].concat();
     let head: [&[u8]; 4] = [&number.to_be_bytes(), &9i64.to_be_bytes(), &error.to_be_bytes(), body];
     (asked, message(&head))
@@ -32,8 +32,8 @@ fn node(data: &str, version: i32) -> Vec<u8> {
 
 async fn outcome(call: Call, reads: &str, lines: Vec<Line>) -> Outcome {
     let table = Value::from_entries([("reads", reads.into())]);
-    let dialect = ZooKeeper::new(&table, &Settings::new()).unwrap();
-    dialect.client(server(lines).await).invoke(&call.on("k1")).await
+    let protocol = ZooKeeper::new(&table, &Settings::new()).unwrap();
+    protocol.client(server(lines).await).invoke(&call.on("k1")).await
 }
 
 fn fail(why: &'static str) -> Outcome {
@@ -43,35 +43,35 @@ fn fail(why: &'static str) -> Outcome {
 #[tokio::test]
 async fn reads() {
     let read = || Call::new("read", ());
-    let get = |number, error, body: &[u8]| answer(number, GET_DATA, error, body);
+    let get = |number, error, body: &[u8]| response(number, GET_DATA, error, body);
     let lines = vec![welcome(9_000), get(1, 0, &node("42", 3))];
     assert_eq!(outcome(read(), "local", lines).await, Outcome::Ok(42.into()));
     let lines = vec![welcome(9_000), get(1, NO_NODE, &[])];
     assert_eq!(outcome(read(), "local", lines).await, Outcome::Ok(Value::Nil));
-    let lines = vec![welcome(9_000), answer(1, SYNC, 0, &[]), get(2, 0, &node("42", 3))];
+    let lines = vec![welcome(9_000), response(1, SYNC, 0, &[]), get(2, 0, &node("42", 3))];
     assert_eq!(outcome(read(), "sync", lines).await, Outcome::Ok(42.into()));
-    let lines = vec![welcome(9_000), answer(1, SYNC, -4, &[])];
+    let lines = vec![welcome(9_000), response(1, SYNC, -4, &[])];
     assert_eq!(outcome(read(), "sync", lines).await, Outcome::Info("zookeeper-4".into()));
-    let lines = vec![welcome(9_000), answer(1, SET_DATA, 0, &[]), get(2, 0, &node("42", 3))];
+    let lines = vec![welcome(9_000), response(1, SET_DATA, 0, &[]), get(2, 0, &node("42", 3))];
     assert_eq!(outcome(read(), "write", lines).await, Outcome::Ok(42.into()));
 }
 
 #[tokio::test]
 async fn writes() {
     let write = || Call::new("write", 5);
-    let lines = vec![welcome(9_000), answer(1, SET_DATA, 0, &[])];
+    let lines = vec![welcome(9_000), response(1, SET_DATA, 0, &[])];
     assert_eq!(outcome(write(), "local", lines).await, Outcome::Ok(Value::Nil));
     // It does not exist, was created in the meantime, exists.
     let lines = vec![
         welcome(9_000),
-        answer(1, SET_DATA, NO_NODE, &[]),
-        answer(2, CREATE, NODE_EXISTS, &[]),
-        answer(3, SET_DATA, 0, &[]),
+        response(1, SET_DATA, NO_NODE, &[]),
+        response(2, CREATE, NODE_EXISTS, &[]),
+        response(3, SET_DATA, 0, &[]),
     ];
     assert_eq!(outcome(write(), "local", lines).await, Outcome::Ok(Value::Nil));
-    let lines = vec![welcome(9_000), answer(1, SET_DATA, -112, &[])];
+    let lines = vec![welcome(9_000), response(1, SET_DATA, -112, &[])];
     assert_eq!(outcome(write(), "local", lines).await, Outcome::Info("zookeeper-112".into()));
-    let (asked, _) = answer(1, SET_DATA, 0, &[]);
+    let (asked, _) = response(1, SET_DATA, 0, &[]);
     let lines = vec![welcome(9_000), (asked, Vec::new())];
     assert_eq!(outcome(write(), "local", lines).await, Outcome::Info("no-response".into()));
 }
@@ -83,17 +83,17 @@ async fn what_was_not_sent_has_failed() {
     assert_eq!(refused, fail("no-connection: the session was refused"));
     let hung_up = outcome(write(), "local", vec![(vec![0; 16], Vec::new())]).await;
     assert_eq!(hung_up, fail("no-connection"));
-    let dialect =
+    let protocol =
         ZooKeeper::new(&Value::from_entries([("port", Value::Nil)]), &Settings::new()).unwrap();
-    let mut client = dialect.client(unused_place());
+    let mut client = protocol.client(unused_cluster());
     assert_eq!(client.invoke(&write().on("k1")).await, fail("no-connection"));
 }
 
 #[tokio::test]
 async fn a_compare_and_set_fails_if_anything_changed() {
     let cas = |old: Value| Call::new("cas", Value::List(vec![old, 6.into()]));
-    let get = |data| answer(1, GET_DATA, 0, &node(data, 3));
-    let set = |error| answer(2, SET_DATA, error, &[]);
+    let get = |data| response(1, GET_DATA, 0, &node(data, 3));
+    let set = |error| response(2, SET_DATA, error, &[]);
     let lines = vec![welcome(9_000), get("5"), set(0)];
     assert_eq!(outcome(cas(5.into()), "local", lines).await, Outcome::Ok(Value::Nil));
     let lines = vec![welcome(9_000), get("4")];
@@ -102,7 +102,8 @@ async fn a_compare_and_set_fails_if_anything_changed() {
     assert_eq!(outcome(cas(5.into()), "local", lines).await, fail("mismatch"));
     let lines = vec![welcome(9_000), get("5"), set(-4)];
     assert_eq!(outcome(cas(5.into()), "local", lines).await, Outcome::Info("zookeeper-4".into()));
-    let lines = vec![welcome(9_000), answer(1, GET_DATA, NO_NODE, &[]), answer(2, CREATE, 0, &[])];
+    let lines =
+        vec![welcome(9_000), response(1, GET_DATA, NO_NODE, &[]), response(2, CREATE, 0, &[])];
     assert_eq!(outcome(cas(Value::Nil), "local", lines).await, Outcome::Ok(Value::Nil));
 }
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use serde_json::Value as Json;
 
-use super::super::link::Carrier;
+use super::super::link::Transport;
 
 /// The arguments of a stand-in.
 #[derive(Debug)]
@@ -19,7 +19,7 @@ pub(super) struct Flags {
     /// The addresses of the other nodes.
     pub(super) peers: BTreeMap<String, SocketAddr>,
     /// The transport of messages.
-    pub(super) carry: Carrier,
+    pub(super) carry: Transport,
     /// The neighbours of each node, if the program is to receive them.
     pub(super) topology: Option<Json>,
     /// The program, and its arguments.
@@ -63,8 +63,8 @@ impl Flags {
             peers.insert(name.to_owned(), address(at)?);
         }
         let carry = match want("--carry")?.as_str() {
-            "udp" => Carrier::Datagrams,
-            "tcp" => Carrier::Streams,
+            "udp" => Transport::Datagrams,
+            "tcp" => Transport::Streams,
             other => return Err(format!("--carry is `{other}`, but must be udp or tcp")),
         };
         let topology = given.remove("--topology").map(|text| serde_json::from_str(&text));
@@ -94,7 +94,7 @@ mod tests {
         let flags = parse(&format!("{usual} --carry udp -- ./node.py --x y")).unwrap();
         assert_eq!(flags.command, ["./node.py", "--x", "y"]);
         assert_eq!((flags.nodes.len(), flags.peers.len()), (2, 1));
-        assert_eq!(flags.carry, Carrier::Datagrams);
+        assert_eq!(flags.carry, Transport::Datagrams);
         for wrong in ["--carry udp", "--carry ip -- x", "-- x", "--carry udp --colour red -- x"] {
             assert!(parse(&format!("{usual} {wrong}")).is_err(), "{wrong}");
         }

@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::net::UdpSocket;
 use tokio::sync::{Mutex as AsyncMutex, oneshot};
 
-use super::super::lines::{Outlet, Pipe, pipe};
+use super::super::lines::{Pipe, PipeReader, pipe};
 use super::super::link::Links;
 use super::super::message::Message;
 use super::super::services;
 use super::flags::Flags;
 
 /// The client that sends `init` to a node: no other client has this name.
-pub(super) const HERALD: &str = "c0";
+pub(super) const INIT_CLIENT: &str = "c0";
 
 /// All receivers that a node can send messages to.
 pub(super) struct Hub {
@@ -24,7 +24,7 @@ pub(super) struct Hub {
     links: Links,
     clients: Mutex<BTreeMap<String, Pipe>>,
     to_services: Pipe,
-    services: AsyncMutex<Outlet>,
+    services: AsyncMutex<PipeReader>,
     asked: AtomicI64,
     answers: Mutex<BTreeMap<i64, oneshot::Sender<Message>>>,
     ready: AtomicBool,
@@ -66,17 +66,17 @@ impl Hub {
     }
 
     /// The program's messages to services. Locked by the one connection that transfers them.
-    pub(super) fn services(&self) -> &AsyncMutex<Outlet> {
+    pub(super) fn services(&self) -> &AsyncMutex<PipeReader> {
         &self.services
     }
 
     /// Records that the program has confirmed its initialization.
-    pub(super) fn is_ready(&self) {
+    pub(super) fn set_ready(&self) {
         self.ready.store(true, Ordering::Release);
     }
 
     /// Whether it has confirmed it.
-    pub(super) fn serves(&self) -> bool {
+    pub(super) fn is_ready(&self) -> bool {
         self.ready.load(Ordering::Acquire)
     }
 
@@ -84,7 +84,7 @@ impl Hub {
     pub(super) fn set_unfinished(&self, text: &[u8]) {
         let mut unfinished = lock(&self.unfinished);
         unfinished.clear();
-        unfinished.extend_from_slice(&text[..text.len().min(super::SHOWN + 1)]);
+        unfinished.extend_from_slice(&text[..text.len().min(super::MAX_SHOWN_BYTES + 1)]);
     }
 
     /// The beginning of that output.
@@ -92,7 +92,7 @@ impl Hub {
         lock(&self.unfinished).clone()
     }
 
-    /// Registers a request of [`HERALD`]: returns its number, and the receiver of its response.
+    /// Registers a request of [`INIT_CLIENT`]: returns its number, and the receiver of its response.
     pub(super) fn expect(&self) -> (i64, oneshot::Receiver<Message>) {
         let id = self.asked.fetch_add(1, Ordering::Relaxed) + 1;
         let (sender, receiver) = oneshot::channel();
@@ -101,7 +101,7 @@ impl Hub {
     }
 
     /// Sends a line to the program. Lines that it does not read for too long are lost eventually.
-    pub(super) fn tell(&self, line: Vec<u8>) {
+    pub(super) fn send_to_program(&self, line: Vec<u8>) {
         if !self.child.put(line) && !self.slow.swap(true, Ordering::Relaxed) {
             eprintln!("danso: {} does not read its input; messages are lost", self.name);
         }
@@ -109,22 +109,22 @@ impl Hub {
 
     /// Forwards data from the network to the program, if it is a valid message: a packet may have
     /// been corrupted.
-    pub(super) fn hear(&self, line: &[u8]) {
+    pub(super) fn deliver(&self, line: &[u8]) {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         if line.contains(&b'\n') || Message::read(line).is_err() {
             eprintln!("danso: {} does not receive {}", self.name, super::shown(line));
             return;
         }
-        self.tell([line, b"\n"].concat());
+        self.send_to_program([line, b"\n"].concat());
     }
 
     /// Registers a client.
-    pub(super) fn meet(&self, name: &str, client: Pipe) {
+    pub(super) fn register_client(&self, name: &str, client: Pipe) {
         lock(&self.clients).insert(name.to_owned(), client);
     }
 
     /// Removes a client, unless it has connected again.
-    pub(super) fn forget(&self, name: &str, client: &Pipe) {
+    pub(super) fn remove_client(&self, name: &str, client: &Pipe) {
         let mut clients = lock(&self.clients);
         if clients.get(name).is_some_and(|there| there.is(client)) {
             clients.remove(name);
@@ -137,14 +137,14 @@ impl Hub {
     /// If its receiver cannot exist.
     pub(super) async fn route(&self, message: Message, line: Vec<u8>) -> Result<(), String> {
         let to = message.dest.as_str();
-        if to == HERALD {
+        if to == INIT_CLIENT {
             let answer = message.in_reply_to().and_then(|id| lock(&self.answers).remove(&id));
             if let Some(answer) = answer {
                 // The requester may have timed out.
                 drop(answer.send(message));
             }
         } else if to == self.name {
-            self.tell(line);
+            self.send_to_program(line);
         } else if self.links.has(to) {
             self.links.send(to, line);
         } else if services::NAMES.contains(&to) {

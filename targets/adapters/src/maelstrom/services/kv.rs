@@ -9,17 +9,17 @@ use super::super::errors;
 use super::{Body, failed};
 
 /// The number of past states that a sequential store can respond from.
-const PAST: u64 = 32;
+const MAX_STALENESS: u64 = 32;
 /// Replicas of a store in which the last write wins.
 const REPLICAS: usize = 5;
 
 /// A request to a store.
 pub(super) struct Request {
     key: String,
-    what: What,
+    operation: Operation,
 }
 
-enum What {
+enum Operation {
     Read,
     Write(Json),
     Cas { from: Json, to: Json, create: bool },
@@ -35,37 +35,37 @@ impl Request {
             let missing = || failed(errors::MALFORMED, &format!("there is no `{name}`"));
             body.get(name).cloned().ok_or_else(missing)
         };
-        let what = match body.get("type").and_then(Json::as_str) {
-            Some("read") => What::Read,
-            Some("write") => What::Write(field("value")?),
-            Some("cas") => What::Cas {
+        let operation = match body.get("type").and_then(Json::as_str) {
+            Some("read") => Operation::Read,
+            Some("write") => Operation::Write(field("value")?),
+            Some("cas") => Operation::Cas {
                 from: field("from")?,
                 to: field("to")?,
                 create: body.get("create_if_not_exists") == Some(&Json::Bool(true)),
             },
             _ => return Err(failed(errors::UNSUPPORTED, "there are read, write and cas")),
         };
-        Ok(Request { key: field("key")?.to_string(), what })
+        Ok(Request { key: field("key")?.to_string(), operation })
     }
 
     /// The response if the key has this value, and the key's new value, if it changes.
     fn on(&self, now: Option<&Json>) -> (Json, Option<Json>) {
         let none = || failed(errors::NO_KEY, "key does not exist");
-        match (&self.what, now) {
-            (What::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
-            (What::Read, None) => (none(), None),
-            (What::Write(value), now) => {
+        match (&self.operation, now) {
+            (Operation::Read, Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
+            (Operation::Read, None) => (none(), None),
+            (Operation::Write(value), now) => {
                 let changes = now != Some(value);
                 (json!({ "type": "write_ok" }), changes.then(|| value.clone()))
             }
-            (What::Cas { to, create: true, .. }, None) => {
+            (Operation::Cas { to, create: true, .. }, None) => {
                 (json!({ "type": "cas_ok" }), Some(to.clone()))
             }
-            (What::Cas { .. }, None) => (none(), None),
-            (What::Cas { from, to, .. }, Some(now)) if from == now => {
+            (Operation::Cas { .. }, None) => (none(), None),
+            (Operation::Cas { from, to, .. }, Some(now)) if from == now => {
                 (json!({ "type": "cas_ok" }), (to != now).then(|| to.clone()))
             }
-            (What::Cas { from, .. }, Some(now)) => {
+            (Operation::Cas { from, .. }, Some(now)) => {
                 let text = format!("the value is {now}, not {from}");
                 (failed(errors::MISMATCH, &text), None)
             }
@@ -105,7 +105,7 @@ pub(super) struct Sequential {
 impl Sequential {
     pub(super) fn answer(&mut self, src: &str, request: &Request, rng: &mut Rng) -> Json {
         let seen = self.seen.get(src).copied().unwrap_or(0);
-        let state = rng.between(seen.max(self.newest.saturating_sub(PAST)), self.newest);
+        let state = rng.between(seen.max(self.newest.saturating_sub(MAX_STALENESS)), self.newest);
         let (answer, new) = request.on(self.at(&request.key, state));
         if new.is_none() {
             self.seen.insert(src.to_owned(), state);
@@ -117,7 +117,7 @@ impl Sequential {
             let history = self.values.entry(request.key.clone()).or_default();
             history.push_back((self.newest, new));
             // Values older than every state that can still be used.
-            let oldest = self.newest.saturating_sub(PAST);
+            let oldest = self.newest.saturating_sub(MAX_STALENESS);
             while history.get(1).is_some_and(|(since, _)| *since <= oldest) {
                 history.pop_front();
             }
@@ -163,14 +163,14 @@ impl LastWrite {
         let (from, to, asked) = (any(), any(), any());
         if from != to {
             let reported = self.replicas[from].clone();
-            self.replicas[to].hear(reported);
+            self.replicas[to].deliver(reported);
         }
         let replica = &mut self.replicas[asked];
         let (answer, _) = request.on(replica.values.get(&request.key).map(|(_, value)| value));
         // A write of the same value is a write, too: its time counts.
-        let written = match (&request.what, answer["type"].as_str()) {
-            (What::Write(value), _) => Some(value),
-            (What::Cas { to, .. }, Some("cas_ok")) => Some(to),
+        let written = match (&request.operation, answer["type"].as_str()) {
+            (Operation::Write(value), _) => Some(value),
+            (Operation::Cas { to, .. }, Some("cas_ok")) => Some(to),
             _ => None,
         };
         if let Some(value) = written {
@@ -182,7 +182,7 @@ impl LastWrite {
 }
 
 impl Replica {
-    fn hear(&mut self, other: Replica) {
+    fn deliver(&mut self, other: Replica) {
         self.clock = self.clock.max(other.clock);
         for (key, (time, value)) in other.values {
             let rank = |time: u64, value: &Json| (time, value.to_string());

@@ -107,15 +107,15 @@ pub(super) async fn serve(server: &StandIn, mut stream: Box<dyn Io>) -> io::Resu
         let mut body = vec![0; usize::try_from(length).unwrap() - 4];
         stream.read_exact(&mut body).await?;
         let mut body = &body[..];
-        let said = match kind {
+        let output = match kind {
             b'Q' => {
                 let all = text(&mut body);
-                let mut said = Vec::new();
+                let mut output = Vec::new();
                 for sql in all.split(';').filter(|sql| !sql.trim().is_empty()) {
                     let reply = server.run(&mut session, sql.trim(), &[]);
-                    said.extend(answer(reply, &session));
+                    output.extend(answer(reply, &session));
                 }
-                [said, ready(&session)].concat()
+                [output, ready(&session)].concat()
             }
             b'P' => {
                 let name = text(&mut body);
@@ -136,6 +136,6 @@ pub(super) async fn serve(server: &StandIn, mut stream: Box<dyn Io>) -> io::Resu
             b'S' => ready(&session),
             _ => return Ok(()),
         };
-        stream.write_all(&said).await?;
+        stream.write_all(&output).await?;
     }
 }

@@ -1,9 +1,9 @@
 use super::super::fake::Handle;
 use super::*;
 
-fn op(text: &str) -> Result<Op, Mistake> {
-    let table: OpTable = serde_json::from_str(text).unwrap();
-    Op::new::<Handle<true>>(&table)
+fn op(text: &str) -> Result<SqlOp, ConfigError> {
+    let table: SqlOpConfig = serde_json::from_str(text).unwrap();
+    SqlOp::new::<Handle<true>>(&table)
 }
 
 #[test]
@@ -52,11 +52,13 @@ fn mistakes_are_refused() {
 
 #[test]
 fn answers_are_taken_apart() {
-    let answer =
-        Answer { rows: vec![vec![0.into(), "7".into()], vec![1.into(), Value::Nil]], affected: 2 };
+    let answer = SqlResponse {
+        rows: vec![vec![0.into(), "7".into()], vec![1.into(), Value::Nil]],
+        affected: 2,
+    };
     let (call, saved) = (Call::new("cas", [2, 3]), BTreeMap::from([("a".to_owned(), 0.into())]));
-    let from = |answer: &Answer, text: &str| {
-        let take = Take::new(text, &saved.keys().cloned().collect()).unwrap();
+    let from = |answer: &SqlResponse, text: &str| {
+        let take = ResultReader::new(text, &saved.keys().cloned().collect()).unwrap();
         take.of(answer, &values(&call, Process(1), &saved))
     };
     let taken = |text: &str| from(&answer, text);
@@ -67,13 +69,13 @@ fn answers_are_taken_apart() {
     assert_eq!(taken("affected | expect 2 | nil"), Ok(Value::Nil));
     assert_eq!(
         taken("affected | expect 1"),
-        Err(Unread::Failed("mismatch: expected 1, got 2".into()))
+        Err(ReadError::Mismatch("mismatch: expected 1, got 2".into()))
     );
     assert_eq!(taken("map"), Ok(Value::from_entries([("0", "7".into()), ("1", Value::Nil)])));
     let rows: Value = vec![vec![0.into(), Value::from("7")], vec![1.into(), Value::Nil]].into();
     assert_eq!(taken("rows"), Ok(rows));
-    let one = Answer { rows: vec![vec![3.into()], vec![4.into()]], affected: 2 };
+    let one = SqlResponse { rows: vec![vec![3.into()], vec![4.into()]], affected: 2 };
     assert_eq!(from(&one, "rows"), Ok(vec![3, 4].into()));
-    assert!(matches!(from(&one, "map"), Err(Unread::Nonsense(_))));
-    assert_eq!(from(&Answer::default(), "or 5"), Ok(5.into()));
+    assert!(matches!(from(&one, "map"), Err(ReadError::BadResponse(_))));
+    assert_eq!(from(&SqlResponse::default(), "or 5"), Ok(5.into()));
 }

@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use super::super::Isolation;
 use super::super::fake::{DOUBTED, Fake, Handle};
-use super::super::statement::{Answer, OpTable};
-use super::super::transaction::Txn;
+use super::super::statement::{SqlOpConfig, SqlResponse};
+use super::super::transaction::SqlTxn;
 use super::*;
-use crate::place::Host;
+use crate::cluster_view::Host;
 
 /// A worker, and the requests its servers received.
 struct Test<const ATOMIC: bool> {
     worker: Worker<Handle<ATOMIC>>,
-    heard: Arc<Slot<Vec<String>>>,
+    received: Arc<Slot<Vec<String>>>,
 }
 
 const ONE: &str = r#"{"send":"UPDATE","ok":"affected | expect 1 | nil"}"#;
@@ -28,16 +28,18 @@ const MOPS: &str = r#"{
 
 fn test<const ATOMIC: bool>(
     op: &str,
-    to: To,
-    server: impl Fn(&str) -> Result<Answer, Trouble> + Send + Sync + 'static,
+    to: Routing,
+    server: impl Fn(&str) -> Result<SqlResponse, SqlError> + Send + Sync + 'static,
 ) -> Test<ATOMIC> {
-    let table: OpTable = serde_json::from_str(op).unwrap();
-    let heard = Arc::default();
-    let fake = Arc::new(Fake { server: Box::new(server), heard: Arc::clone(&heard) });
+    let table: SqlOpConfig = serde_json::from_str(op).unwrap();
+    let received = Arc::default();
+    let fake = Arc::new(Fake { server: Box::new(server), received: Arc::clone(&received) });
     let shared = Shared {
         database: Handle(fake),
-        ops: [("f".to_owned(), Op::new::<Handle<ATOMIC>>(&table).unwrap())].into_iter().collect(),
-        txn: Some(Txn::new::<Handle<ATOMIC>>(&json::from_str(MOPS).unwrap()).unwrap()),
+        ops: [("f".to_owned(), SqlOp::new::<Handle<ATOMIC>>(&table).unwrap())]
+            .into_iter()
+            .collect(),
+        txn: Some(SqlTxn::new::<Handle<ATOMIC>>(&json::from_str(MOPS).unwrap()).unwrap()),
         port: None,
         to,
         isolation: Isolation::Serializable.into(),
@@ -46,9 +48,9 @@ fn test<const ATOMIC: bool>(
         begun: tokio::sync::Mutex::default(),
         logged: Slot::default(),
     };
-    let hosts = (1..=3).map(|i| Host::theirs(NodeId(i), &format!("n{i}"), 1)).collect();
-    let place = Place { hosts, home: 1, process: Process(0) };
-    Test { worker: Worker::new(Arc::new(shared), place), heard }
+    let hosts = (1..=3).map(|i| Host::external(NodeId(i), &format!("n{i}"), 1)).collect();
+    let cluster = ClusterView { hosts, home: 1, process: Process(0) };
+    Test { worker: Worker::new(Arc::new(shared), cluster), received }
 }
 
 impl<const ATOMIC: bool> Test<ATOMIC> {
@@ -57,31 +59,31 @@ impl<const ATOMIC: bool> Test<ATOMIC> {
     }
 
     /// The requests received since the last call.
-    fn heard(&self) -> String {
-        std::mem::take(&mut *self.heard.lock().unwrap()).join(", ")
+    fn received(&self) -> String {
+        std::mem::take(&mut *self.received.lock().unwrap()).join(", ")
     }
 }
 
 /// A response to a statement.
-type Reply = fn() -> Result<Answer, Trouble>;
+type Reply = fn() -> Result<SqlResponse, SqlError>;
 
-fn yes() -> Result<Answer, Trouble> {
-    Ok(Answer { rows: Vec::new(), affected: 1 })
+fn yes() -> Result<SqlResponse, SqlError> {
+    Ok(SqlResponse { rows: Vec::new(), affected: 1 })
 }
 
-fn none() -> Result<Answer, Trouble> {
-    Ok(Answer::default())
+fn none() -> Result<SqlResponse, SqlError> {
+    Ok(SqlResponse::default())
 }
 
-fn refused(code: &str, undone: bool) -> Result<Answer, Trouble> {
-    Err(Trouble::Refused { code: code.to_owned(), why: "no".to_owned(), undone })
+fn refused(code: &str, no_effect: bool) -> Result<SqlResponse, SqlError> {
+    Err(SqlError::Refused { code: code.to_owned(), why: "no".to_owned(), no_effect })
 }
 
-fn broken() -> Result<Answer, Trouble> {
-    Err(Trouble::Broken("broken".to_owned()))
+fn broken() -> Result<SqlResponse, SqlError> {
+    Err(SqlError::Broken("broken".to_owned()))
 }
 
-fn word(outcome: &Outcome) -> &'static str {
+fn reason(outcome: &Outcome) -> &'static str {
     match outcome {
         Outcome::Ok(_) => "ok",
         Outcome::Fail(_) => "fail",
@@ -101,12 +103,12 @@ async fn end<const ATOMIC: bool>(
         "ROLLBACK" => none(),
         _ => yes(),
     };
-    let mut test = test::<ATOMIC>(op, To::Home, server);
+    let mut test = test::<ATOMIC>(op, Routing::Home, server);
     let outcome = test.call().await;
-    let first = test.heard();
+    let first = test.received();
     assert!(first.contains(", init, position, prepare "), "{first}");
     test.call().await;
-    (word(&outcome), !test.heard().contains("open"))
+    (reason(&outcome), !test.received().contains("open"))
 }
 
 #[tokio::test]
@@ -118,7 +120,7 @@ async fn a_statement_ends_as_the_table_says() {
         ("UPDATE", || refused("USER", false), "fail", true),
         ("UPDATE", || refused("XX000", false), "info", false),
         ("UPDATE", broken, "info", false),
-        ("UPDATE", || Ok(Answer { rows: Vec::new(), affected: DOUBTED }), "info", true),
+        ("UPDATE", || Ok(SqlResponse { rows: Vec::new(), affected: DOUBTED }), "info", true),
         ("prepare UPDATE", || refused("XX000", false), "fail", true),
         ("prepare UPDATE", broken, "fail", false),
     ];
@@ -143,7 +145,7 @@ async fn a_transaction_ends_as_the_table_says() {
         ("COMMIT", broken, both("info", false)),
         ("COMMIT", || refused("40001", true), both("fail", true)),
         ("COMMIT", || refused("57P01", false), both("info", false)),
-        ("COMMIT", || Ok(Answer { rows: Vec::new(), affected: DOUBTED }), both("info", true)),
+        ("COMMIT", || Ok(SqlResponse { rows: Vec::new(), affected: DOUBTED }), both("info", true)),
     ];
     for (at, answer, [atomic, other]) in table {
         assert_eq!(end::<true>(TWO, at, *answer).await, *atomic, "{at}: {:?}", answer());
@@ -159,28 +161,28 @@ async fn a_transaction_is_rolled_back_and_never_committed_when_a_step_fails() {
             "ROLLBACK" => rolled_back(),
             _ => yes(),
         };
-        let mut vouched = test::<true>(TWO, To::Home, server);
-        assert_eq!(word(&vouched.call().await), "fail");
-        let heard = vouched.heard();
-        assert!(heard.ends_with("BEGIN, A, ROLLBACK"), "{heard}");
+        let mut confirmed = test::<true>(TWO, Routing::Home, server);
+        assert_eq!(reason(&confirmed.call().await), "fail");
+        let received = confirmed.received();
+        assert!(received.ends_with("BEGIN, A, ROLLBACK"), "{received}");
         // Here a rollback without that guarantee proves nothing.
-        let mut other = test::<false>(TWO, To::Home, server);
+        let mut other = test::<false>(TWO, Routing::Home, server);
         let expected = if rolled_back() == none() { "fail" } else { "info" };
-        assert_eq!(word(&other.call().await), expected);
+        assert_eq!(reason(&other.call().await), expected);
     }
 }
 
 #[tokio::test]
 async fn a_call_that_is_dropped_takes_its_session_along() {
     let hangs = |sql: &str| match sql {
-        "UPDATE" => Err(Trouble::Broken("never".to_owned())),
+        "UPDATE" => Err(SqlError::Broken("never".to_owned())),
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Home, hangs);
+    let mut test = test::<true>(ONE, Routing::Home, hangs);
     for _ in 0..2 {
         let wait = tokio::time::timeout(Duration::from_millis(20), test.call());
         assert!(wait.await.is_err());
-        assert!(test.heard().starts_with("open n2:1"));
+        assert!(test.received().starts_with("open n2:1"));
     }
 }
 
@@ -192,28 +194,28 @@ async fn the_primary_is_looked_for_from_home_on_and_again_after_a_refusal() {
         "UPDATE" => refused("25006", true),
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Primary, server);
+    let mut test = test::<true>(ONE, Routing::Primary, server);
     for _ in 0..2 {
-        assert_eq!(word(&test.call().await), "fail");
-        let heard = test.heard();
-        assert!(heard.contains("primary n1:1"), "{heard}");
-        assert!(heard.ends_with("prepare UPDATE, UPDATE"), "{heard}");
+        assert_eq!(reason(&test.call().await), "fail");
+        let received = test.received();
+        assert!(received.contains("primary n1:1"), "{received}");
+        assert!(received.ends_with("prepare UPDATE, UPDATE"), "{received}");
     }
     test.call().await;
-    assert!(test.heard().starts_with("open n1:1"), "it begins where it was last");
+    assert!(test.received().starts_with("open n1:1"), "it begins where it was last");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_does_not_answer_does_not_hide_the_primary() {
     let server = |sql: &str| match sql {
-        "open n2:1" => Err(Trouble::Broken("never".to_owned())),
+        "open n2:1" => Err(SqlError::Broken("never".to_owned())),
         "primary n3:1" => none(),
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Primary, server);
+    let mut test = test::<true>(ONE, Routing::Primary, server);
     let outcome = deadline::scope("load.timeout", Duration::from_millis(100), test.call()).await;
-    assert_eq!(word(&outcome), "ok");
-    assert!(test.heard().starts_with("open n2:1, open n3:1, primary n3:1"));
+    assert_eq!(reason(&outcome), "ok");
+    assert!(test.received().starts_with("open n2:1, open n3:1, primary n3:1"));
 }
 
 #[tokio::test]
@@ -226,13 +228,13 @@ async fn nothing_is_sent_before_init_is_done_and_init_is_done_once() {
         }
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Home, server);
-    assert_eq!(word(&test.call().await), "fail");
-    assert!(test.heard().ends_with(", init"));
-    assert_eq!(word(&test.call().await), "ok");
-    let mut other = Worker::new(test.worker.shared.clone(), test.worker.place.clone());
-    assert_eq!(word(&other.invoke(&Call::new("f", ())).await), "ok");
-    assert_eq!(test.heard().matches("init").count(), 1);
+    let mut test = test::<true>(ONE, Routing::Home, server);
+    assert_eq!(reason(&test.call().await), "fail");
+    assert!(test.received().ends_with(", init"));
+    assert_eq!(reason(&test.call().await), "ok");
+    let mut other = Worker::new(test.worker.shared.clone(), test.worker.cluster.clone());
+    assert_eq!(reason(&other.invoke(&Call::new("f", ())).await), "ok");
+    assert_eq!(test.received().matches("init").count(), 1);
 }
 
 #[tokio::test]
@@ -245,12 +247,12 @@ async fn after_a_lost_connection_the_primary_is_asked_for_again() {
         "UPDATE" if !lost.swap(true, std::sync::atomic::Ordering::Relaxed) => broken(),
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Primary, server);
-    assert_eq!(word(&test.call().await), "info");
-    test.heard();
-    assert_eq!(word(&test.call().await), "ok");
-    let heard = test.heard();
-    assert!(heard.starts_with("open n2:1, primary n2:1, open n3:1, primary n3:1"), "{heard}");
+    let mut test = test::<true>(ONE, Routing::Primary, server);
+    assert_eq!(reason(&test.call().await), "info");
+    test.received();
+    assert_eq!(reason(&test.call().await), "ok");
+    let received = test.received();
+    assert!(received.starts_with("open n2:1, primary n2:1, open n3:1, primary n3:1"), "{received}");
 }
 
 #[tokio::test]
@@ -286,21 +288,24 @@ async fn micro_operations_run_one_after_the_other_in_one_transaction() {
     let server = move |sql: &str| match sql {
         "R" => {
             let read = reads.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-            Ok(Answer { rows: vec![vec![Value::List(vec![read.into()])]], affected: 1 })
+            Ok(SqlResponse { rows: vec![vec![Value::List(vec![read.into()])]], affected: 1 })
         }
         _ => yes(),
     };
-    let mut test = test::<true>(ONE, To::Home, server);
+    let mut test = test::<true>(ONE, Routing::Home, server);
     let call = txn(r#"[["r",1,null],["append",1,5],["r",1,null]]"#);
     let outcome = test.worker.invoke(&call).await;
     let answer = txn(r#"[["r",1,[0]],["append",1,5],["r",1,[1]]]"#).arg;
     assert_eq!(outcome, Outcome::Ok(answer));
-    let heard = test.heard();
-    assert!(heard.ends_with("prepare R, prepare A, prepare R, BEGIN, R, A, R, COMMIT"), "{heard}");
+    let received = test.received();
+    assert!(
+        received.ends_with("prepare R, prepare A, prepare R, BEGIN, R, A, R, COMMIT"),
+        "{received}"
+    );
     // Not described by the test file: nothing is sent.
     let outcome = test.worker.invoke(&txn(r#"[["r",1,null],["w",1,5]]"#)).await;
     assert_eq!(outcome, Outcome::Fail("unsupported: client.ops.txn has no write".into()));
-    assert_eq!(test.heard(), "");
+    assert_eq!(test.received(), "");
 }
 
 #[tokio::test]
@@ -314,9 +319,9 @@ async fn a_transaction_of_micro_operations_ends_as_the_table_says() {
         ("COMMIT", || refused("57P01", false), "info"),
     ] {
         let server = move |sql: &str| if sql == at { answer() } else { yes() };
-        let mut test = test::<true>(ONE, To::Home, server);
+        let mut test = test::<true>(ONE, Routing::Home, server);
         let outcome = test.worker.invoke(&txn(r#"[["append",1,5]]"#)).await;
-        assert_eq!(word(&outcome), expected, "{at}: {outcome:?}");
+        assert_eq!(reason(&outcome), expected, "{at}: {outcome:?}");
     }
 }
 
@@ -324,10 +329,13 @@ async fn a_transaction_of_micro_operations_ends_as_the_table_says() {
 async fn transactions_that_only_read_can_go_to_the_clients_own_node() {
     // The client's own node, n2, is a replica.
     let server = |sql: &str| if sql == "primary n2:1" { yes() } else { none() };
-    let mut test = test::<true>(TWO, To::Primary, server);
+    let mut test = test::<true>(TWO, Routing::Primary, server);
     test.worker.invoke(&txn(r#"[["r",1,null]]"#)).await;
-    let heard = test.heard();
-    assert!(heard.starts_with("open n2:1, normalize") && heard.ends_with("COMMIT"), "{heard}");
+    let received = test.received();
+    assert!(
+        received.starts_with("open n2:1, normalize") && received.ends_with("COMMIT"),
+        "{received}"
+    );
     test.worker.invoke(&txn(r#"[["r",1,null],["append",1,5]]"#)).await;
-    assert!(test.heard().starts_with("open n2:1, primary n2:1, open n3:1, primary n3:1"));
+    assert!(test.received().starts_with("open n2:1, primary n2:1, open n3:1, primary n3:1"));
 }

@@ -1,4 +1,4 @@
-//! [`Words`]: the workloads, as messages.
+//! [`MessageFormat`]: the workloads, as messages.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::{Param, WorkloadAlias};
 
 /// The format of a workload's requests and responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Words {
+pub(super) enum MessageFormat {
     Echo,
     UniqueIds,
     Broadcast,
@@ -26,7 +26,7 @@ const SETTLE: &[Param] = &[("settle", || Value::Int(10_000))];
 const KAFKA: &[Param] = &[("settle", || Value::Int(5_000))];
 
 /// The workloads that these nodes support: Maelstrom's names, and danso's.
-pub(crate) const SPOKEN: &[WorkloadAlias] = &[
+pub(crate) const WORKLOADS: &[WorkloadAlias] = &[
     WorkloadAlias { name: "echo", workload: "echo", params: &[], usual: &[] },
     WorkloadAlias { name: "unique-ids", workload: "unique-ids", params: &[], usual: &[] },
     WorkloadAlias { name: "broadcast", workload: "broadcast", params: &[], usual: SETTLE },
@@ -53,18 +53,18 @@ pub(crate) const SPOKEN: &[WorkloadAlias] = &[
 ///
 /// # Errors
 /// If there is none of this name.
-pub(super) fn find(name: &str) -> Result<Words, String> {
+pub(super) fn find(name: &str) -> Result<MessageFormat, String> {
     Ok(match name {
-        "echo" => Words::Echo,
-        "unique-ids" => Words::UniqueIds,
-        "broadcast" => Words::Broadcast,
-        "g-set" => Words::Set,
-        "g-counter" | "pn-counter" => Words::Counter,
-        "lin-kv" => Words::Kv,
-        "kafka" => Words::Kafka,
-        "txn-list-append" | "txn-rw-register" => Words::Txn,
+        "echo" => MessageFormat::Echo,
+        "unique-ids" => MessageFormat::UniqueIds,
+        "broadcast" => MessageFormat::Broadcast,
+        "g-set" => MessageFormat::Set,
+        "g-counter" | "pn-counter" => MessageFormat::Counter,
+        "lin-kv" => MessageFormat::Kv,
+        "kafka" => MessageFormat::Kafka,
+        "txn-list-append" | "txn-rw-register" => MessageFormat::Txn,
         _ => {
-            let known: Vec<_> = SPOKEN.iter().map(|spoken| spoken.name).collect();
+            let known: Vec<_> = WORKLOADS.iter().map(|spoken| spoken.name).collect();
             return Err(format!("there is no workload `{name}`; there are: {}", known.join(", ")));
         }
     })
@@ -73,7 +73,7 @@ pub(super) fn find(name: &str) -> Result<Words, String> {
 /// The body of a request, without its number.
 pub(super) type Body = BTreeMap<String, Value>;
 
-impl Words {
+impl MessageFormat {
     /// The request for a call.
     ///
     /// # Errors
@@ -88,15 +88,19 @@ impl Words {
             Ok(body)
         };
         match (self, &*call.f) {
-            (Words::Echo, "echo") => say("echo", &[("echo", arg())]),
-            (Words::UniqueIds, "generate") => say("generate", &[]),
-            (Words::Broadcast, "broadcast") => say("broadcast", &[("message", arg())]),
-            (Words::Set, "add") => say("add", &[("element", arg())]),
-            (Words::Counter, "add") => say("add", &[("delta", arg())]),
-            (Words::Broadcast | Words::Set | Words::Counter, "read") => say("read", &[]),
-            (Words::Kv, "read") => say("read", &[("key", number(key()))]),
-            (Words::Kv, "write") => say("write", &[("key", number(key())), ("value", arg())]),
-            (Words::Kv, "cas") => match call.arg.pair() {
+            (MessageFormat::Echo, "echo") => say("echo", &[("echo", arg())]),
+            (MessageFormat::UniqueIds, "generate") => say("generate", &[]),
+            (MessageFormat::Broadcast, "broadcast") => say("broadcast", &[("message", arg())]),
+            (MessageFormat::Set, "add") => say("add", &[("element", arg())]),
+            (MessageFormat::Counter, "add") => say("add", &[("delta", arg())]),
+            (MessageFormat::Broadcast | MessageFormat::Set | MessageFormat::Counter, "read") => {
+                say("read", &[])
+            }
+            (MessageFormat::Kv, "read") => say("read", &[("key", number(key()))]),
+            (MessageFormat::Kv, "write") => {
+                say("write", &[("key", number(key())), ("value", arg())])
+            }
+            (MessageFormat::Kv, "cas") => match call.arg.pair() {
                 // The protocol cannot express "if there is none".
                 Some((Value::Nil, _)) | None => Err("unsupported: cas from nil".to_owned()),
                 Some((from, to)) => {
@@ -105,15 +109,17 @@ impl Words {
                     say("cas", &fields)
                 }
             },
-            (Words::Kafka, "send") => say("send", &[("key", logs::said(key())), ("msg", arg())]),
-            (Words::Kafka, "poll") => say("poll", &[("offsets", logs::said(arg()))]),
-            (Words::Kafka, "commit-offsets") => {
-                say("commit_offsets", &[("offsets", logs::said(arg()))])
+            (MessageFormat::Kafka, "send") => {
+                say("send", &[("key", logs::to_message(key())), ("msg", arg())])
             }
-            (Words::Kafka, "list-committed-offsets") => {
-                say("list_committed_offsets", &[("keys", logs::said(arg()))])
+            (MessageFormat::Kafka, "poll") => say("poll", &[("offsets", logs::to_message(arg()))]),
+            (MessageFormat::Kafka, "commit-offsets") => {
+                say("commit_offsets", &[("offsets", logs::to_message(arg()))])
             }
-            (Words::Txn, "txn") => say("txn", &[("txn", arg())]),
+            (MessageFormat::Kafka, "list-committed-offsets") => {
+                say("list_committed_offsets", &[("keys", logs::to_message(arg()))])
+            }
+            (MessageFormat::Txn, "txn") => say("txn", &[("txn", arg())]),
             _ => Err(format!("unsupported: {}", call.f)),
         }
     }
@@ -133,26 +139,28 @@ impl Words {
         let is_list = |value: &Value| value.list().is_some();
         let is_int = |value: &Value| value.int().is_some();
         match (self, &*call.f) {
-            (Words::Echo, _) => field("echo"),
-            (Words::UniqueIds, _) => checked("id", |id| !id.is_nil()),
-            (Words::Broadcast, "read") => checked("messages", is_list),
-            (Words::Set, "read") => checked("value", is_list),
-            (Words::Counter, "read") => checked("value", is_int),
-            (Words::Kv, "read") => field("value"),
-            (Words::Kafka, "send") => checked("offset", is_int),
-            (Words::Kafka, "poll") => checked("msgs", is_polled).and_then(logs::heard),
-            (Words::Kafka, "list-committed-offsets") => checked("offsets", |offsets| {
+            (MessageFormat::Echo, _) => field("echo"),
+            (MessageFormat::UniqueIds, _) => checked("id", |id| !id.is_nil()),
+            (MessageFormat::Broadcast, "read") => checked("messages", is_list),
+            (MessageFormat::Set, "read") => checked("value", is_list),
+            (MessageFormat::Counter, "read") => checked("value", is_int),
+            (MessageFormat::Kv, "read") => field("value"),
+            (MessageFormat::Kafka, "send") => checked("offset", is_int),
+            (MessageFormat::Kafka, "poll") => {
+                checked("msgs", is_polled).and_then(logs::from_message)
+            }
+            (MessageFormat::Kafka, "list-committed-offsets") => checked("offsets", |offsets| {
                 offsets.map().is_some_and(|all| all.values().all(|offset| offset.int().is_some()))
             })
-            .and_then(logs::heard),
-            (Words::Txn, _) => checked("txn", is_list),
+            .and_then(logs::from_message),
+            (MessageFormat::Txn, _) => checked("txn", is_list),
             _ => Ok(Value::Nil),
         }
     }
 
     /// The result in an error that is one, too: a read of a missing key has a definite result.
     pub(super) fn value_from(self, call: &Call, error: &Value) -> Option<Value> {
-        let no_key = self == Words::Kv && call.f == "read";
+        let no_key = self == MessageFormat::Kv && call.f == "read";
         (no_key && errors::code(error) == Some(errors::NO_KEY)).then_some(Value::Nil)
     }
 }
@@ -181,82 +189,95 @@ mod tests {
 
     use super::*;
 
-    fn said(words: Words, call: Call) -> Result<String, String> {
-        words.request(&call).map(|body| json::to_string(&Value::Map(body)))
+    fn to_message(format: MessageFormat, call: Call) -> Result<String, String> {
+        format.request(&call).map(|body| json::to_string(&Value::Map(body)))
     }
 
     #[test]
     fn requests_are_as_the_protocol_has_them() {
         let cases = [
-            (Words::Echo, Call::new("echo", "hi"), r#"{"echo":"hi","type":"echo"}"#),
-            (Words::UniqueIds, Call::new("generate", ()), r#"{"type":"generate"}"#),
-            (Words::Broadcast, Call::new("broadcast", 3), r#"{"message":3,"type":"broadcast"}"#),
-            (Words::Set, Call::new("add", 3), r#"{"element":3,"type":"add"}"#),
-            (Words::Counter, Call::new("add", -3).on("counter-0"), r#"{"delta":-3,"type":"add"}"#),
-            (Words::Counter, Call::new("read", ()).on("counter-0"), r#"{"type":"read"}"#),
-            (Words::Kv, Call::new("read", ()).on("k3"), r#"{"key":3,"type":"read"}"#),
-            (Words::Kv, Call::new("write", 7).on("k3"), r#"{"key":3,"type":"write","value":7}"#),
+            (MessageFormat::Echo, Call::new("echo", "hi"), r#"{"echo":"hi","type":"echo"}"#),
+            (MessageFormat::UniqueIds, Call::new("generate", ()), r#"{"type":"generate"}"#),
             (
-                Words::Kv,
+                MessageFormat::Broadcast,
+                Call::new("broadcast", 3),
+                r#"{"message":3,"type":"broadcast"}"#,
+            ),
+            (MessageFormat::Set, Call::new("add", 3), r#"{"element":3,"type":"add"}"#),
+            (
+                MessageFormat::Counter,
+                Call::new("add", -3).on("counter-0"),
+                r#"{"delta":-3,"type":"add"}"#,
+            ),
+            (MessageFormat::Counter, Call::new("read", ()).on("counter-0"), r#"{"type":"read"}"#),
+            (MessageFormat::Kv, Call::new("read", ()).on("k3"), r#"{"key":3,"type":"read"}"#),
+            (
+                MessageFormat::Kv,
+                Call::new("write", 7).on("k3"),
+                r#"{"key":3,"type":"write","value":7}"#,
+            ),
+            (
+                MessageFormat::Kv,
                 Call::new("cas", [7, 8]).on("k3"),
                 r#"{"from":7,"key":3,"to":8,"type":"cas"}"#,
             ),
             (
-                Words::Kafka,
+                MessageFormat::Kafka,
                 Call::new("send", 9).on("log-1"),
                 r#"{"key":"1","msg":9,"type":"send"}"#,
             ),
             (
-                Words::Kafka,
+                MessageFormat::Kafka,
                 Call::new("poll", Value::from_entries([("log-1", 4.into())])),
                 r#"{"offsets":{"1":4},"type":"poll"}"#,
             ),
             (
-                Words::Kafka,
+                MessageFormat::Kafka,
                 Call::new("commit-offsets", Value::from_entries([("log-1", 4.into())])),
                 r#"{"offsets":{"1":4},"type":"commit_offsets"}"#,
             ),
             (
-                Words::Kafka,
+                MessageFormat::Kafka,
                 Call::new("list-committed-offsets", ["log-1"]),
                 r#"{"keys":["1"],"type":"list_committed_offsets"}"#,
             ),
         ];
-        for (words, call, want) in cases {
-            assert_eq!(said(words, call).unwrap(), want);
+        for (format, call, want) in cases {
+            assert_eq!(to_message(format, call).unwrap(), want);
         }
         let nothing = Value::List(vec![Value::Nil, 3.into()]);
-        assert!(said(Words::Kv, Call::new("cas", nothing).on("k1")).is_err());
-        assert!(said(Words::Echo, Call::new("read", ())).is_err());
+        assert!(to_message(MessageFormat::Kv, Call::new("cas", nothing).on("k1")).is_err());
+        assert!(to_message(MessageFormat::Echo, Call::new("read", ())).is_err());
     }
 
     #[test]
     fn answers_that_make_no_sense_are_none() {
-        let of = |words: Words, f: &'static str, body: &str| {
-            words.answer(&Call::new(f, ()), &json::from_str(body).unwrap())
+        let of = |format: MessageFormat, f: &'static str, body: &str| {
+            format.answer(&Call::new(f, ()), &json::from_str(body).unwrap())
         };
-        assert_eq!(of(Words::Broadcast, "read", r#"{"messages":[1]}"#), Ok([1].into()));
-        assert!(of(Words::Broadcast, "read", r#"{"value":[1]}"#).is_err());
-        assert!(of(Words::Counter, "read", r#"{"value":"1"}"#).is_err());
-        assert!(of(Words::UniqueIds, "generate", r#"{"id":null}"#).is_err());
-        assert!(of(Words::Kafka, "poll", r#"{"msgs":{"k":[[0,5],[1,6]]}}"#).is_ok());
-        assert!(of(Words::Kafka, "poll", r#"{"msgs":{"k":[[0,5],[1]]}}"#).is_err());
-        assert!(of(Words::Kafka, "poll", r#"{"msgs":[]}"#).is_err());
-        assert_eq!(of(Words::Kv, "read", r#"{"value":null}"#), Ok(Value::Nil));
+        assert_eq!(of(MessageFormat::Broadcast, "read", r#"{"messages":[1]}"#), Ok([1].into()));
+        assert!(of(MessageFormat::Broadcast, "read", r#"{"value":[1]}"#).is_err());
+        assert!(of(MessageFormat::Counter, "read", r#"{"value":"1"}"#).is_err());
+        assert!(of(MessageFormat::UniqueIds, "generate", r#"{"id":null}"#).is_err());
+        assert!(of(MessageFormat::Kafka, "poll", r#"{"msgs":{"k":[[0,5],[1,6]]}}"#).is_ok());
+        assert!(of(MessageFormat::Kafka, "poll", r#"{"msgs":{"k":[[0,5],[1]]}}"#).is_err());
+        assert!(of(MessageFormat::Kafka, "poll", r#"{"msgs":[]}"#).is_err());
+        assert_eq!(of(MessageFormat::Kv, "read", r#"{"value":null}"#), Ok(Value::Nil));
     }
 
     #[test]
     fn a_key_that_is_not_there_is_an_answer_to_a_read_only() {
         let error = Value::from_entries([("code", 20.into())]);
-        let reported = |f: &'static str| Words::Kv.value_from(&Call::new(f, ()).on("k1"), &error);
+        let reported =
+            |f: &'static str| MessageFormat::Kv.value_from(&Call::new(f, ()).on("k1"), &error);
         assert_eq!((reported("read"), reported("cas")), (Some(Value::Nil), None));
         let other = Value::from_entries([("code", 11.into())]);
-        assert_eq!(Words::Kv.value_from(&Call::new("read", ()), &other), None);
+        assert_eq!(MessageFormat::Kv.value_from(&Call::new("read", ()), &other), None);
     }
 
     #[test]
     fn every_workload_spoken_has_words() {
-        assert!(SPOKEN.iter().all(|spoken| find(spoken.name).is_ok()));
+        assert!(WORKLOADS.iter().all(|spoken| find(spoken.name).is_ok()));
         assert!(find("lin-vk").is_err());
     }
 }

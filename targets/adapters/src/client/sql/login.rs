@@ -7,22 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::Isolation;
-use super::session::{Database, Session, Trouble};
-use super::statement::Op;
-use super::transaction::Txn;
+use super::session::{Database, Session, SqlError};
+use super::statement::SqlOp;
+use super::transaction::SqlTxn;
+use crate::cluster_view::ClusterView;
 use crate::connect;
-use crate::place::Place;
 
 /// How long the search for the primary waits for a node before it also asks the next one.
-const NEXT_NODE: Duration = Duration::from_millis(700);
+const ATTEMPT_DELAY: Duration = Duration::from_millis(700);
 
 /// The choice of the node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum To {
+#[schemars(inline)]
+pub(super) enum Routing {
     /// Only the client's own node.
     #[default]
     Home,
@@ -35,24 +37,24 @@ pub(super) enum To {
 /// The data that all clients share.
 pub(super) struct Shared<D> {
     pub(super) database: D,
-    pub(super) ops: BTreeMap<String, Op>,
+    pub(super) ops: BTreeMap<String, SqlOp>,
     /// Transactions of micro-operations.
-    pub(super) txn: Option<Txn>,
+    pub(super) txn: Option<SqlTxn>,
     pub(super) port: Option<u16>,
-    pub(super) to: To,
+    pub(super) to: Routing,
     /// The isolation level of all transactions: the test file's, or else that of the first session.
     pub(super) isolation: OnceLock<Isolation>,
     /// Codes of errors that the user declares definite.
     pub(super) fail: Vec<String>,
     pub(super) init: Vec<String>,
-    pub(super) begun: tokio::sync::Mutex<Begun>,
+    pub(super) begun: tokio::sync::Mutex<InitProgress>,
     /// Nodes whose settings are in the log.
     pub(super) logged: Mutex<BTreeSet<usize>>,
 }
 
 /// The progress of `init`.
 #[derive(Debug, Default)]
-pub(super) struct Begun {
+pub(super) struct InitProgress {
     /// Whether it has run.
     done: bool,
     /// The position in the log of its node after it, for the other nodes.
@@ -65,32 +67,32 @@ impl<D: Database> Shared<D> {
     /// A session with the node to use: `at`, or the next one that accepts writes.
     pub(super) async fn open(
         &self,
-        to: To,
-        place: &Place,
+        to: Routing,
+        cluster: &ClusterView,
         at: &mut usize,
     ) -> Result<D::Session, String> {
-        let hosts = place.hosts.len();
-        let asked = if to == To::Primary { hosts } else { hosts.min(1) };
+        let hosts = cluster.hosts.len();
+        let asked = if to == Routing::Primary { hosts } else { hosts.min(1) };
         let attempt = |node: usize| async move {
-            let address = place.hosts[node].address(self.port);
+            let address = cluster.hosts[node].address(self.port);
             self.log_in(to, &address).await.map(|session| (node, session))
         };
         let attempts = (0..asked).map(|next| attempt((*at + next) % hosts)).collect();
         let mut why = "no node to ask".to_owned();
-        let found = connect::first(attempts, NEXT_NODE, |trouble: Trouble| why = trouble.word());
+        let found = connect::first(attempts, ATTEMPT_DELAY, |error: SqlError| why = error.reason());
         let found = connect::limited(found).await?;
         let (node, mut session) = found.ok_or(why)?;
         *at = node;
-        let name = place.hosts[node].id.to_string();
-        self.log(&mut session, node, &name).await.map_err(|trouble| trouble.word())?;
+        let name = cluster.hosts[node].id.to_string();
+        self.log(&mut session, node, &name).await.map_err(|error| error.reason())?;
         self.begin(&mut session, node).await?;
         Ok(session)
     }
 
-    async fn log_in(&self, to: To, address: &str) -> Result<D::Session, Trouble> {
+    async fn log_in(&self, to: Routing, address: &str) -> Result<D::Session, SqlError> {
         let mut session = self.database.open(address).await?;
-        if to == To::Primary && !session.primary().await? {
-            return Err(Trouble::Broken("no primary".to_owned()));
+        if to == Routing::Primary && !session.primary().await? {
+            return Err(SqlError::Broken("no primary".to_owned()));
         }
         session.normalize(self.isolation.get().map(|level| level.sql())).await?;
         Ok(session)
@@ -98,14 +100,14 @@ impl<D: Database> Shared<D> {
 
     /// Logs the settings of the first session with each node. If the test file sets no isolation
     /// level, that of the very first session applies to all.
-    async fn log(&self, session: &mut D::Session, node: usize, name: &str) -> Result<(), Trouble> {
+    async fn log(&self, session: &mut D::Session, node: usize, name: &str) -> Result<(), SqlError> {
         let logged = || self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         if self.isolation.get().is_some() && logged().contains(&node) {
             return Ok(());
         }
         let mut settings = match session.settings().await {
             // A server without such a list has no such settings.
-            Err(Trouble::Refused { code, why, .. }) => vec![("unknown".to_owned(), code + &why)],
+            Err(SqlError::Refused { code, why, .. }) => vec![("unknown".to_owned(), code + &why)],
             settings => settings?,
         };
         let level =
@@ -127,7 +129,7 @@ impl<D: Database> Shared<D> {
         if self.init.is_empty() {
             return Ok(());
         }
-        let failed = |trouble: Trouble| format!("init: {}", trouble.word());
+        let failed = |error: SqlError| format!("init: {}", error.reason());
         let mut begun = self.begun.lock().await;
         if !begun.done {
             for statement in &self.init {

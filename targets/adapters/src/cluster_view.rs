@@ -1,4 +1,4 @@
-//! [`Place`]: the nodes that a client can reach, and their addresses.
+//! [`ClusterView`]: the nodes that a client can reach, and their addresses.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::names::{Names, of_running};
 
 /// A client's view of the cluster.
 #[derive(Clone)]
-pub(crate) struct Place {
+pub(crate) struct ClusterView {
     /// The nodes it may use, in order.
     pub(crate) hosts: Vec<Host>,
     /// The one it uses first, as an index into `hosts`.
@@ -19,11 +19,12 @@ pub(crate) struct Place {
     pub(crate) process: Process,
 }
 
-impl Place {
+impl ClusterView {
     /// The addresses of all nodes of the cluster, also of those that it may not use. `port` applies
     /// to those that it may use; the others have their first port.
     pub(crate) fn addresses(&self, port: Option<u16>) -> Vec<(NodeId, String)> {
-        let Some(Way::Ours(member, names)) = self.hosts.first().map(|host| &host.way) else {
+        let Some(Location::Managed(member, names)) = self.hosts.first().map(|host| &host.location)
+        else {
             return self.hosts.iter().map(|host| (host.id, host.address(port))).collect();
         };
         let address = |id: NodeId| {
@@ -40,12 +41,12 @@ impl Place {
     /// If there is no such name.
     pub(crate) fn value(&self, name: &str) -> Result<Value, String> {
         let home = self.hosts.get(self.home).ok_or("the client has no node")?;
-        if let Way::Ours(member, names) = &home.way {
+        if let Location::Managed(member, names) = &home.location {
             return names.value(name, member, Party::Clients);
         }
-        let nodes = self.hosts.iter().filter_map(|host| match &host.way {
-            Way::Ours(..) => None,
-            Way::Theirs(host, port) => Some((host.clone(), *port)),
+        let nodes = self.hosts.iter().filter_map(|host| match &host.location {
+            Location::Managed(..) => None,
+            Location::External(host, port) => Some((host.clone(), *port)),
         });
         let value = of_running(name, home.id, &nodes.collect::<Vec<_>>());
         value.ok_or_else(|| format!("there is no `{{{name}}}`"))
@@ -57,36 +58,36 @@ impl Place {
 pub(crate) struct Host {
     /// The node.
     pub(crate) id: NodeId,
-    way: Way,
+    location: Location,
 }
 
 #[derive(Clone)]
-enum Way {
+enum Location {
     /// A node danso starts, through danso's network.
-    Ours(Member, Arc<Names>),
+    Managed(Member, Arc<Names>),
     /// A node that danso does not manage: host and port.
-    Theirs(String, u16),
+    External(String, u16),
 }
 
 impl Host {
     /// A node that danso starts.
-    pub(crate) fn ours(member: &Member, names: &Arc<Names>) -> Host {
-        Host { id: member.id, way: Way::Ours(member.clone(), names.clone()) }
+    pub(crate) fn managed(member: &Member, names: &Arc<Names>) -> Host {
+        Host { id: member.id, location: Location::Managed(member.clone(), names.clone()) }
     }
 
     /// A node that danso does not manage.
-    pub(crate) fn theirs(id: NodeId, host: &str, port: u16) -> Host {
-        Host { id, way: Way::Theirs(host.to_owned(), port) }
+    pub(crate) fn external(id: NodeId, host: &str, port: u16) -> Host {
+        Host { id, location: Location::External(host.to_owned(), port) }
     }
 
     /// Its address, `host:port`; with its first port if none is given.
     pub(crate) fn address(&self, port: Option<u16>) -> String {
-        match &self.way {
-            Way::Ours(member, names) => {
+        match &self.location {
+            Location::Managed(member, names) => {
                 let port = port.unwrap_or(names.first_port(self.id));
                 member.reached_from(Party::Clients, port).to_string()
             }
-            Way::Theirs(host, usual) => format!("{host}:{}", port.unwrap_or(*usual)),
+            Location::External(host, usual) => format!("{host}:{}", port.unwrap_or(*usual)),
         }
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 
-fn read(steps: &str, answer: &str) -> Result<Value, Unread> {
+fn read(steps: &str, response: &str) -> Result<Value, ReadError> {
     let values = |name: &str| match name {
         "old" => Ok(3.into()),
         "absent" => Ok(Value::Nil),
@@ -8,22 +8,22 @@ fn read(steps: &str, answer: &str) -> Result<Value, Unread> {
         "id" => Ok("17".into()),
         _ => Err(format!("no {name}")),
     };
-    parse(steps).unwrap().read(answer.into(), &values)
+    parse(steps).unwrap().read(response.into(), &values)
 }
 
-fn parse(steps: &str) -> Result<Reading, String> {
+fn parse(steps: &str) -> Result<Pipeline, String> {
     let known = |name: &str| if name == "kye" { Err("no kye".to_owned()) } else { Ok(()) };
-    Reading::parse(steps, &|text| Template::new(text, &known))
+    Pipeline::parse(steps, &|text| Template::new(text, &known))
 }
 
-fn mismatch(values: &str) -> Result<Value, Unread> {
-    Err(Unread::Failed(format!("mismatch: {values}").into()))
+fn mismatch(values: &str) -> Result<Value, ReadError> {
+    Err(ReadError::Mismatch(format!("mismatch: {values}").into()))
 }
 
-fn bad_response(steps: &str, answer: &str) -> String {
-    match read(steps, answer) {
-        Err(Unread::Nonsense(why)) => why,
-        other => panic!("{steps} on {answer}: {other:?}"),
+fn bad_response(steps: &str, response: &str) -> String {
+    match read(steps, response) {
+        Err(ReadError::BadResponse(why)) => why,
+        other => panic!("{steps} on {response}: {other:?}"),
     }
 }
 
@@ -38,20 +38,20 @@ fn steps_lead_to_a_result() {
     assert_eq!(read(cas, r#"{"succeeded":true}"#), Ok(Value::Nil));
     assert_eq!(read(cas, "{}"), mismatch("expected true, got nil"));
     let got = "json | require /succeeded true | at /header/revision | int";
-    let answer = r#"{"header":{"revision":"7"},"succeeded":true}"#;
-    assert_eq!(read(got, answer), Ok(7.into()));
-    let answer = r#"{"header":{"revision":"7"}}"#;
-    assert_eq!(read(got, answer), mismatch("expected true, got nil"));
+    let response = r#"{"header":{"revision":"7"},"succeeded":true}"#;
+    assert_eq!(read(got, response), Ok(7.into()));
+    let response = r#"{"header":{"revision":"7"}}"#;
+    assert_eq!(read(got, response), mismatch("expected true, got nil"));
     assert_eq!(read("split ,", "1,2,x"), Ok(vec![1.into(), 2.into(), Value::from("x")].into()));
     assert_eq!(read("split , | each int", "1,2"), Ok(vec![1, 2].into()));
-    assert!(matches!(read("split , | each int", "1,x"), Err(Unread::Nonsense(_))));
+    assert!(matches!(read("split , | each int", "1,x"), Err(ReadError::BadResponse(_))));
     assert_eq!(read("int | at-least 2", "2"), Ok(2.into()));
     assert_eq!(read("int | at-least 2", "1"), mismatch("expected at least 2, got 1"));
-    assert!(matches!(read("at-least 2", "2"), Err(Unread::Nonsense(_))));
-    assert!(matches!(read("each int", "1"), Err(Unread::Nonsense(_))));
+    assert!(matches!(read("at-least 2", "2"), Err(ReadError::BadResponse(_))));
+    assert!(matches!(read("each int", "1"), Err(ReadError::BadResponse(_))));
     assert_eq!(read("json | at /n | or 0", "{}"), Ok(0.into()));
-    assert!(matches!(read("int", "NaN"), Err(Unread::Nonsense(_))));
-    assert!(matches!(read("json", "{"), Err(Unread::Nonsense(_))));
+    assert!(matches!(read("int", "NaN"), Err(ReadError::BadResponse(_))));
+    assert!(matches!(read("json", "{"), Err(ReadError::BadResponse(_))));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! [`Earlier`]: data of earlier runs in a system that danso has not started.
+//! [`Keyspace`]: data of earlier runs in a system that danso has not started.
 //!
 //! **Keys.** Each run has an id of nine digits. Clients add it as a prefix to every key they send,
 //! and remove it from received ones: `k1` is `r395120744-k1` in the system, and the integer 7 is
@@ -20,17 +20,17 @@ use danso_vocab::event::note;
 use danso_vocab::{Call, Outcome, Value};
 
 /// The range of integer keys in each run.
-const ROOM: i64 = 1_000_000;
+const KEYS_PER_RUN: i64 = 1_000_000;
 /// The range of run ids.
-const IDS: std::ops::Range<i64> = 100_000_000..1_000_000_000;
+const RUN_IDS: std::ops::Range<i64> = 100_000_000..1_000_000_000;
 
 /// The data about earlier runs that clients of one target need.
 #[derive(Clone, Default)]
-pub(crate) struct Earlier(Arc<Mutex<Names>>);
+pub(crate) struct Keyspace(Arc<Mutex<Mapping>>);
 
 /// How names and values of this run differ from those in the system.
 #[derive(Clone, Default)]
-struct Names {
+struct Mapping {
     /// The run's id, if keys contain it.
     run: Option<i64>,
     object: Object,
@@ -48,8 +48,8 @@ enum Object {
     Counter(i64),
 }
 
-impl Earlier {
-    fn names(&self) -> MutexGuard<'_, Names> {
+impl Keyspace {
+    fn mapping(&self) -> MutexGuard<'_, Mapping> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -60,15 +60,15 @@ impl Earlier {
     pub(crate) fn begin(&self, prefixed: bool) -> Result<(), String> {
         let random =
             getrandom::u64().map_err(|e| format!("no id can be drawn for the run: {e}"))?;
-        let span = IDS.end - IDS.start;
-        let run = prefixed.then(|| IDS.start + (random % span as u64) as i64);
-        *self.names() = Names { run, object: Object::Empty };
+        let span = RUN_IDS.end - RUN_IDS.start;
+        let run = prefixed.then(|| RUN_IDS.start + (random % span as u64) as i64);
+        *self.mapping() = Mapping { run, object: Object::Empty };
         Ok(())
     }
 
     /// The prefix of this run's text keys; empty if they have none.
     pub(crate) fn prefix(&self) -> String {
-        self.names().run.map(prefix).unwrap_or_default()
+        self.mapping().run.map(prefix).unwrap_or_default()
     }
 
     /// Processes the results of reading the object without a key on each node, and returns the
@@ -76,17 +76,17 @@ impl Earlier {
     ///
     /// # Errors
     /// If no elements are left for this run.
-    pub(crate) fn found(&self, answers: &[Value]) -> Result<BTreeMap<String, Value>, String> {
+    pub(crate) fn found(&self, responses: &[Value]) -> Result<BTreeMap<String, Value>, String> {
         let mut object = Object::Empty;
         let mut facts = BTreeMap::new();
         let mut fact = |name: &str, value: i64| drop(facts.insert(name.to_owned(), value.into()));
-        match answers.iter().find(|answer| !answer.is_nil()) {
+        match responses.iter().find(|response| !response.is_nil()) {
             Some(Value::Int(number)) if *number != 0 => {
                 fact("value before the load", *number);
                 object = Object::Counter(*number);
             }
             Some(Value::List(_)) => {
-                let elements = answers.iter().filter_map(Value::list).flatten().cloned();
+                let elements = responses.iter().filter_map(Value::list).flatten().cloned();
                 let elements: BTreeSet<_> = elements.collect();
                 if !elements.is_empty() {
                     let greatest = elements.iter().filter_map(Value::int).max().unwrap_or(-1);
@@ -106,13 +106,13 @@ impl Earlier {
             }
             _ => {}
         }
-        self.names().object = object;
+        self.mapping().object = object;
         Ok(facts)
     }
 
     /// A client that accesses only this run's data.
     pub(crate) fn client(&self, inner: Box<dyn Client>) -> Box<dyn Client> {
-        Box::new(Renaming { earlier: self.clone(), inner })
+        Box::new(Renaming { keyspace: self.clone(), inner })
     }
 }
 
@@ -122,16 +122,16 @@ fn prefix(run: i64) -> String {
 }
 
 struct Renaming {
-    earlier: Earlier,
+    keyspace: Keyspace,
     inner: Box<dyn Client>,
 }
 
 impl Client for Renaming {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
-            let names = self.earlier.names().clone();
-            match self.inner.invoke(&names.sent(call)).await {
-                Outcome::Ok(answer) => Outcome::Ok(names.received(call, answer)),
+            let mapping = self.keyspace.mapping().clone();
+            match self.inner.invoke(&mapping.sent(call)).await {
+                Outcome::Ok(response) => Outcome::Ok(mapping.received(call, response)),
                 other => other,
             }
         })
@@ -142,14 +142,16 @@ impl Client for Renaming {
     }
 }
 
-impl Names {
+impl Mapping {
     /// The call in the form that the system receives.
     fn sent(&self, call: &Call) -> Call {
         let mut sent = call.clone();
         if let Some(run) = self.run {
             let key = |key: Value| match key {
                 Value::Str(text) => Value::Str(prefix(run) + &text),
-                Value::Int(number) => number.checked_add(run * ROOM).map_or(key, Value::Int),
+                Value::Int(number) => {
+                    number.checked_add(run * KEYS_PER_RUN).map_or(key, Value::Int)
+                }
                 key => key,
             };
             sent.key = sent.key.map(key);
@@ -164,18 +166,20 @@ impl Names {
     }
 
     /// The system's response in the form of histories.
-    fn received(&self, call: &Call, answer: Value) -> Value {
-        let answer = match self.run {
-            None => answer,
+    fn received(&self, call: &Call, response: Value) -> Value {
+        let response = match self.run {
+            None => response,
             Some(run) => {
                 let number = |key: Value| match key {
-                    Value::Int(number) if number >= run * ROOM => Value::Int(number - run * ROOM),
+                    Value::Int(number) if number >= run * KEYS_PER_RUN => {
+                        Value::Int(number - run * KEYS_PER_RUN)
+                    }
                     key => key,
                 };
-                plain(keys_of(&call.f, answer, &number), &prefix(run))
+                plain(keys_of(&call.f, response, &number), &prefix(run))
             }
         };
-        match (&call.key, &self.object, answer) {
+        match (&call.key, &self.object, response) {
             (None, Object::Set(old, first), Value::List(elements)) => {
                 let ours = elements.into_iter().filter(|element| !old.contains(element));
                 // An integer below the first one belongs to no run, and must not be mistaken for an
@@ -189,7 +193,7 @@ impl Names {
             (None, Object::Counter(from), Value::Int(number)) => {
                 number.saturating_sub(*from).into()
             }
-            (_, _, answer) => answer,
+            (_, _, response) => response,
         }
     }
 }
@@ -260,18 +264,18 @@ mod tests {
 
     /// A system with a state of its own, and the names for a run with these results before the
     /// load.
-    fn names(run: Option<i64>, answers: &[Value]) -> (Names, BTreeMap<String, Value>) {
-        let earlier = Earlier::default();
-        earlier.names().run = run;
-        let facts = earlier.found(answers).unwrap();
-        let names = earlier.names().clone();
-        (names, facts)
+    fn mapping(run: Option<i64>, responses: &[Value]) -> (Mapping, BTreeMap<String, Value>) {
+        let keyspace = Keyspace::default();
+        keyspace.mapping().run = run;
+        let facts = keyspace.found(responses).unwrap();
+        let mapping = keyspace.mapping().clone();
+        (mapping, facts)
     }
 
     #[test]
     fn keys_are_the_run_s_own_and_histories_keep_their_plain_names() {
-        let (names, _) = names(Some(395_120_744), &[]);
-        let read = |key: Value| names.sent(&Call::new("read", ()).on(key)).key;
+        let (mapping, _) = mapping(Some(395_120_744), &[]);
+        let read = |key: Value| mapping.sent(&Call::new("read", ()).on(key)).key;
         assert_eq!(read("k1".into()), Some("r395120744-k1".into()));
         assert_eq!(read(7.into()), Some(395_120_744_000_007.into()));
         let txn = Value::List(vec![
@@ -286,61 +290,61 @@ mod tests {
             Call::new("list-committed-offsets", ["log-0", "log-1"]),
         ];
         for call in calls {
-            let sent = names.sent(&call);
+            let sent = mapping.sent(&call);
             assert!(sent.arg.to_string().contains("395120744"), "{}", sent.arg);
             assert_ne!(sent.arg, call.arg);
-            assert_eq!(names.received(&call, sent.arg), call.arg);
+            assert_eq!(mapping.received(&call, sent.arg), call.arg);
         }
         let listed = Value::from_entries([("r395120744-a", ["keys: r395120744-b"].into())]);
         let plain = Value::from_entries([("a", ["keys: b"].into())]);
-        assert_eq!(names.received(&Call::new("list", ()), listed), plain);
+        assert_eq!(mapping.received(&Call::new("list", ()), listed), plain);
     }
 
     #[test]
     fn without_a_prefix_and_without_earlier_data_nothing_changes() {
-        let (names, facts) = names(None, &[Value::Nil, Value::List(Vec::new())]);
+        let (mapping, facts) = mapping(None, &[Value::Nil, Value::List(Vec::new())]);
         let call = Call::new("add", 3);
-        assert_eq!((names.sent(&call), facts.len()), (call, 0));
-        assert_eq!(names.received(&Call::new("read", ()), [1, 2].into()), [1, 2].into());
+        assert_eq!((mapping.sent(&call), facts.len()), (call, 0));
+        assert_eq!(mapping.received(&Call::new("read", ()), [1, 2].into()), [1, 2].into());
     }
 
     #[test]
     fn a_set_shows_the_elements_of_this_run() {
-        let (names, facts) = names(None, &[[0, 17].into(), [0, 1_204].into()]);
+        let (mapping, facts) = mapping(None, &[[0, 17].into(), [0, 1_204].into()]);
         assert_eq!(facts["this run's elements begin at"], 2_000.into());
-        assert_eq!(names.sent(&Call::new("add", 3)).arg, 2_003.into());
-        let answer = Value::from([0, 17, 1_204, 2_003, 2_004]);
-        assert_eq!(names.received(&Call::new("read", ()), answer), [3, 4].into());
+        assert_eq!(mapping.sent(&Call::new("add", 3)).arg, 2_003.into());
+        let response = Value::from([0, 17, 1_204, 2_003, 2_004]);
+        assert_eq!(mapping.received(&Call::new("read", ()), response), [3, 4].into());
         // Invented elements are unchanged: no client has added them.
-        let invented = names.received(&Call::new("read", ()), [5].into());
+        let invented = mapping.received(&Call::new("read", ()), [5].into());
         assert_eq!(invented, [-1_995].into());
         // A set with a key is another object.
         let keyed = Call::new("add", 3).on("k");
-        assert_eq!(names.sent(&keyed), keyed);
+        assert_eq!(mapping.sent(&keyed), keyed);
     }
 
     #[test]
     fn a_counter_counts_from_where_it_was_and_a_bank_keeps_its_total() {
-        let (counter, _) = names(None, &[57.into()]);
+        let (counter, _) = mapping(None, &[57.into()]);
         assert_eq!(counter.sent(&Call::new("add", 3)).arg, 3.into());
         assert_eq!(counter.received(&Call::new("read", ()), 60.into()), 3.into());
         let accounts = Value::from_entries([("0", 30.into()), ("1", 45.into())]);
-        let (bank, facts) = names(None, std::slice::from_ref(&accounts));
+        let (bank, facts) = mapping(None, std::slice::from_ref(&accounts));
         assert_eq!(facts, BTreeMap::from([(note::TOTAL.to_owned(), 75.into())]));
         assert_eq!(bank.received(&Call::new("read", ()), accounts.clone()), accounts);
     }
 
     #[test]
     fn every_run_has_an_id_of_its_own() {
-        let earlier = Earlier::default();
+        let keyspace = Keyspace::default();
         let id = |_| {
-            earlier.begin(true).unwrap();
-            earlier.prefix()
+            keyspace.begin(true).unwrap();
+            keyspace.prefix()
         };
         let ids: BTreeSet<_> = (0..50).map(id).collect();
         assert_eq!(ids.len(), 50);
         assert!(ids.iter().all(|id| id.len() == 11), "{ids:?}");
-        earlier.begin(false).unwrap();
-        assert_eq!(earlier.prefix(), "");
+        keyspace.begin(false).unwrap();
+        assert_eq!(keyspace.prefix(), "");
     }
 }

@@ -1,4 +1,4 @@
-//! [`Taken`]: messages that drains have taken from queues, until a drain succeeds.
+//! [`DrainedMessages`]: messages that drains have taken from queues, until a drain succeeds.
 //!
 //! A drain acknowledges the messages it takes, so the queue no longer has them. If the drain is
 //! then interrupted, the next one of the same queue reports these messages with its own. Therefore
@@ -11,7 +11,7 @@ use danso_vocab::{Outcome, Value};
 
 /// The messages that drains have taken and no successful one has reported, by queue.
 #[derive(Debug, Default)]
-pub(super) struct Taken(Mutex<BTreeMap<String, Queue>>);
+pub(super) struct DrainedMessages(Mutex<BTreeMap<String, Queue>>);
 
 #[derive(Debug, Default)]
 struct Queue {
@@ -19,7 +19,7 @@ struct Queue {
     identities: BTreeSet<String>,
 }
 
-impl Taken {
+impl DrainedMessages {
     fn queues(&self) -> MutexGuard<'_, BTreeMap<String, Queue>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -27,11 +27,11 @@ impl Taken {
     /// Stores a message. Must be called before the acknowledgement is sent, since that may take
     /// effect without a response. `again` means that this delivery may not be the first: a message
     /// of the same identity is then the same message.
-    pub(super) fn add(&self, queue: &str, identity: String, again: bool, message: Value) {
+    pub(super) fn add(&self, queue: &str, identity: String, redelivered: bool, message: Value) {
         let mut queues = self.queues();
         let queue = queues.entry(queue.to_owned()).or_default();
         let known = !queue.identities.insert(identity);
-        if !(known && again) {
+        if !(known && redelivered) {
             queue.messages.push(message);
         }
     }
@@ -43,7 +43,7 @@ impl Taken {
 }
 
 /// The outcome of a drain: one that does not succeed has failed.
-pub(super) fn drained(outcome: Outcome) -> Outcome {
+pub(super) fn drain_outcome(outcome: Outcome) -> Outcome {
     match outcome {
         Outcome::Info(why) => Outcome::Fail(why),
         outcome => outcome,
@@ -56,9 +56,9 @@ mod tests {
 
     #[test]
     fn messages_are_reported_once() {
-        let taken = Taken::default();
-        let add = |queue: &str, value: i64, again: bool| {
-            taken.add(queue, value.to_string(), again, value.into());
+        let taken = DrainedMessages::default();
+        let add = |queue: &str, value: i64, redelivered: bool| {
+            taken.add(queue, value.to_string(), redelivered, value.into());
         };
         add("a", 1, false);
         add("b", 1, false);

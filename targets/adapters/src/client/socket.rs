@@ -1,4 +1,4 @@
-//! [`Wire`]: a TCP connection for the protocols implemented here, with one call at a time.
+//! [`Socket`]: a TCP connection for the protocols implemented here, with one call at a time.
 //!
 //! A client takes its wire out for a call and puts it back only when the response is complete. So
 //! the wire of a dropped or failed call is closed, and no late response is mistaken for that of
@@ -13,12 +13,12 @@ use crate::connect::limited;
 use crate::tls::{Connector, Stream};
 
 /// The number of bytes that are read from the socket at a time.
-const CHUNK: usize = 16 << 10;
+const READ_SIZE: usize = 16 << 10;
 /// The maximum number of bytes of a message.
-const MESSAGE: usize = 4 << 20;
+const MAX_MESSAGE_SIZE: usize = 4 << 20;
 
 /// A connection, and its received data that has not been consumed yet.
-pub(super) struct Wire {
+pub(super) struct Socket {
     stream: Stream,
     unread: Vec<u8>,
 }
@@ -30,11 +30,11 @@ pub(super) struct Wire {
 pub(super) async fn connect<S, F: Future<Output = io::Result<S>>>(
     address: &str,
     tls: Option<&Connector>,
-    greet: impl FnOnce(Wire) -> F,
+    handshake: impl FnOnce(Socket) -> F,
 ) -> Result<S, Outcome> {
     let work = async {
         let stream = Stream::connect(address, tls).await?;
-        greet(Wire { stream, unread: Vec::new() }).await
+        handshake(Socket { stream, unread: Vec::new() }).await
     };
     match limited(work).await {
         Ok(Ok(session)) => Ok(session),
@@ -55,30 +55,30 @@ pub(super) fn broken(error: &io::Error) -> Outcome {
 }
 
 /// The error for invalid data.
-pub(super) fn nonsense(what: &str) -> io::Error {
+pub(super) fn protocol_error(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what.to_owned())
 }
 
-impl Wire {
+impl Socket {
     /// Secures a connection that began without TLS. `host` is the server's name or IP address.
-    pub(super) async fn secure(self, tls: &Connector, host: &str) -> io::Result<Wire> {
+    pub(super) async fn secure(self, tls: &Connector, host: &str) -> io::Result<Socket> {
         match self.stream {
             Stream::Plain(stream) if self.unread.is_empty() => {
                 let stream = tls.secure(stream, host).await?;
-                Ok(Wire { stream, unread: Vec::new() })
+                Ok(Socket { stream, unread: Vec::new() })
             }
-            _ => Err(nonsense("plain text where TLS begins")),
+            _ => Err(protocol_error("plain text where TLS begins")),
         }
     }
 
     /// Whether the other side has not closed the connection, as far as is known here. Can be called
     /// before anything is sent.
     pub(super) fn open(&mut self) -> bool {
-        let mut chunk = [0; CHUNK];
+        let mut chunk = [0; READ_SIZE];
         loop {
             match self.stream.try_read(&mut chunk) {
                 Ok(0) => return false,
-                Ok(_) if self.unread.len() > MESSAGE => return false,
+                Ok(_) if self.unread.len() > MAX_MESSAGE_SIZE => return false,
                 Ok(count) => self.unread.extend_from_slice(&chunk[..count]),
                 Err(error) => return error.kind() == io::ErrorKind::WouldBlock,
             }
@@ -94,11 +94,11 @@ impl Wire {
 
     /// The next `count` bytes.
     pub(super) async fn take(&mut self, count: usize) -> io::Result<Vec<u8>> {
-        if count > MESSAGE {
-            return Err(nonsense("longer than danso reads"));
+        if count > MAX_MESSAGE_SIZE {
+            return Err(protocol_error("longer than danso reads"));
         }
         while self.unread.len() < count {
-            self.more().await?;
+            self.fill().await?;
         }
         let rest = self.unread.split_off(count);
         Ok(std::mem::replace(&mut self.unread, rest))
@@ -110,19 +110,19 @@ impl Wire {
         loop {
             if let Some(at) = self.unread[seen..].iter().position(|byte| *byte == b'\n') {
                 let line = self.take(seen + at + 1).await?;
-                let line = String::from_utf8(line).map_err(|_| nonsense("no UTF-8"))?;
+                let line = String::from_utf8(line).map_err(|_| protocol_error("no UTF-8"))?;
                 return Ok(line.trim_end().to_owned());
             }
             seen = self.unread.len();
-            if seen > MESSAGE {
-                return Err(nonsense("a line longer than danso reads"));
+            if seen > MAX_MESSAGE_SIZE {
+                return Err(protocol_error("a line longer than danso reads"));
             }
-            self.more().await?;
+            self.fill().await?;
         }
     }
 
-    async fn more(&mut self) -> io::Result<()> {
-        let mut chunk = [0; CHUNK];
+    async fn fill(&mut self) -> io::Result<()> {
+        let mut chunk = [0; READ_SIZE];
         let count = self.stream.read(&mut chunk).await?;
         if count == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
@@ -141,23 +141,23 @@ pub(super) mod script {
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::place::{Host, Place};
+    use crate::cluster_view::{ClusterView, Host};
 
     /// The data that a server waits for, and its response. An empty response closes the connection.
     pub(in super::super) type Line = (Vec<u8>, Vec<u8>);
 
     /// A server that sends these responses on every connection, then reads until the client
     /// disconnects.
-    pub(in super::super) async fn server(lines: Vec<Line>) -> Place {
+    pub(in super::super) async fn server(lines: Vec<Line>) -> ClusterView {
         serve(lines, None).await
     }
 
     /// The same over TLS.
-    pub(in super::super) async fn secure_server(lines: Vec<Line>, tls: TlsAcceptor) -> Place {
+    pub(in super::super) async fn secure_server(lines: Vec<Line>, tls: TlsAcceptor) -> ClusterView {
         serve(lines, Some(tls)).await
     }
 
-    async fn serve(lines: Vec<Line>, tls: Option<TlsAcceptor>) -> Place {
+    async fn serve(lines: Vec<Line>, tls: Option<TlsAcceptor>) -> ClusterView {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         tokio::spawn(async move {
@@ -165,51 +165,51 @@ pub(super) mod script {
                 let (lines, tls) = (lines.clone(), tls.clone());
                 tokio::spawn(async move {
                     match tls {
-                        None => speak(stream, lines).await,
+                        None => reply(stream, lines).await,
                         Some(tls) => {
                             // Clients that do not trust the certificate close the connection.
                             if let Ok(stream) = tls.accept(stream).await {
-                                speak(stream, lines).await;
+                                reply(stream, lines).await;
                             }
                         }
                     }
                 });
             }
         });
-        let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", port)];
-        Place { hosts, home: 0, process: Process(0) }
+        let hosts = vec![Host::external(NodeId(1), "127.0.0.1", port)];
+        ClusterView { hosts, home: 0, process: Process(0) }
     }
 
-    async fn speak(mut stream: impl AsyncRead + AsyncWrite + Unpin, lines: Vec<Line>) {
-        let mut heard = Vec::new();
-        for (wanted, said) in lines {
+    async fn reply(mut stream: impl AsyncRead + AsyncWrite + Unpin, lines: Vec<Line>) {
+        let mut received = Vec::new();
+        for (wanted, output) in lines {
             let end = loop {
-                if let Some(end) = after(&wanted, &heard) {
+                if let Some(end) = after(&wanted, &received) {
                     break end;
                 }
-                if !matches!(stream.read_buf(&mut heard).await, Ok(1..)) {
+                if !matches!(stream.read_buf(&mut received).await, Ok(1..)) {
                     return;
                 }
             };
-            heard.drain(..end);
-            if said.is_empty() {
+            received.drain(..end);
+            if output.is_empty() {
                 return;
             }
-            if stream.write_all(&said).await.is_err() {
+            if stream.write_all(&output).await.is_err() {
                 return;
             }
         }
-        while matches!(stream.read_buf(&mut heard).await, Ok(1..)) {
-            heard.clear();
+        while matches!(stream.read_buf(&mut received).await, Ok(1..)) {
+            received.clear();
         }
     }
 
     /// The end of `wanted` in the received data.
-    fn after(wanted: &[u8], heard: &[u8]) -> Option<usize> {
+    fn after(wanted: &[u8], received: &[u8]) -> Option<usize> {
         if wanted.is_empty() {
             return Some(0);
         }
-        let begin = heard.windows(wanted.len()).position(|window| window == wanted);
+        let begin = received.windows(wanted.len()).position(|window| window == wanted);
         begin.map(|begin| begin + wanted.len())
     }
 
@@ -223,49 +223,49 @@ pub(super) mod script {
     }
 
     /// A place without a listener.
-    pub(in super::super) fn unused_place() -> Place {
-        let hosts = vec![Host::theirs(NodeId(1), "127.0.0.1", unused_port())];
-        Place { hosts, home: 0, process: Process(0) }
+    pub(in super::super) fn unused_cluster() -> ClusterView {
+        let hosts = vec![Host::external(NodeId(1), "127.0.0.1", unused_port())];
+        ClusterView { hosts, home: 0, process: Process(0) }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::script::{server, unused_place};
+    use super::script::{server, unused_cluster};
     use super::*;
 
-    async fn wire(said: Vec<u8>) -> Wire {
-        let place = server(vec![(Vec::new(), said), (b"bye".to_vec(), Vec::new())]).await;
-        connect(&place.hosts[0].address(None), None, |wire| async { Ok(wire) }).await.unwrap()
+    async fn socket(output: Vec<u8>) -> Socket {
+        let cluster = server(vec![(Vec::new(), output), (b"bye".to_vec(), Vec::new())]).await;
+        connect(&cluster.hosts[0].address(None), None, |socket| async { Ok(socket) }).await.unwrap()
     }
 
     #[tokio::test]
     async fn what_comes_is_read_in_pieces() {
-        let mut wire = wire(b"one\r\ntwo\nabc".to_vec()).await;
-        assert_eq!(wire.line().await.unwrap(), "one");
-        assert_eq!(wire.line().await.unwrap(), "two");
-        assert_eq!(wire.take(2).await.unwrap(), b"ab");
-        assert_eq!(wire.take(1).await.unwrap(), b"c");
-        assert!(wire.open());
-        wire.send(b"bye").await.unwrap();
-        let end = wire.take(1).await.unwrap_err();
+        let mut socket = socket(b"one\r\ntwo\nabc".to_vec()).await;
+        assert_eq!(socket.line().await.unwrap(), "one");
+        assert_eq!(socket.line().await.unwrap(), "two");
+        assert_eq!(socket.take(2).await.unwrap(), b"ab");
+        assert_eq!(socket.take(1).await.unwrap(), b"c");
+        assert!(socket.open());
+        socket.send(b"bye").await.unwrap();
+        let end = socket.take(1).await.unwrap_err();
         assert_eq!(broken(&end), Outcome::Info("no-response".into()));
-        assert!(!wire.open());
+        assert!(!socket.open());
     }
 
     #[tokio::test]
     async fn there_is_an_end_to_what_is_read() {
-        let mut long = wire(vec![b'x'; MESSAGE + 2 * CHUNK]).await;
+        let mut long = socket(vec![b'x'; MAX_MESSAGE_SIZE + 2 * READ_SIZE]).await;
         let error = long.line().await.unwrap_err();
         assert!(matches!(broken(&error), Outcome::Info(why) if why.contains("longer")));
-        let error = long.take(MESSAGE + 1).await.unwrap_err();
+        let error = long.take(MAX_MESSAGE_SIZE + 1).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
     }
 
     #[tokio::test]
     async fn where_no_server_listens_nothing_is_sent() {
-        let address = unused_place().hosts[0].address(None);
-        let failed = connect(&address, None, |wire| async { Ok(wire) }).await.err().unwrap();
+        let address = unused_cluster().hosts[0].address(None);
+        let failed = connect(&address, None, |socket| async { Ok(socket) }).await.err().unwrap();
         assert_eq!(failed, Outcome::Fail("no-connection".into()));
     }
 }

@@ -15,8 +15,8 @@ use std::sync::{Mutex, PoisonError};
 
 use danso_vocab::Value;
 
-use super::session::Declared;
-use crate::Mistake;
+use super::session::QueueDeclaration;
+use crate::ConfigError;
 
 /// Arguments that limit a queue, so that it dead-letters messages.
 const LIMITS: &[&str] =
@@ -40,10 +40,10 @@ impl Queues {
     ///
     /// # Errors
     /// If they set the destination of dead letters, since danso would not find them there.
-    pub(super) fn new(arguments: BTreeMap<String, Value>) -> Result<Queues, Mistake> {
+    pub(super) fn new(arguments: BTreeMap<String, Value>) -> Result<Queues, ConfigError> {
         if let Some(name) = arguments.keys().find(|name| name.starts_with("x-dead-letter-")) {
             let why = "danso reads dead letters from a queue that it declares itself: remove this";
-            return Err(Mistake::new(why).at(name).at("arguments"));
+            return Err(ConfigError::new(why).at(name).at("arguments"));
         }
         let quorum = arguments.get("x-queue-type").and_then(Value::str) == Some("quorum");
         let limited = LIMITS.iter().any(|limit| arguments.contains_key(*limit));
@@ -51,10 +51,11 @@ impl Queues {
     }
 
     /// The queue of this name, and the one for its dead letters if it has any.
-    pub(super) fn declared(&self, name: &str) -> (Declared, Option<Declared>) {
+    pub(super) fn declared(&self, name: &str) -> (QueueDeclaration, Option<QueueDeclaration>) {
         let refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         let refused = refused.get(name).copied().unwrap_or_default();
-        let mut queue = Declared { name: name.to_owned(), arguments: self.arguments.clone() };
+        let mut queue =
+            QueueDeclaration { name: name.to_owned(), arguments: self.arguments.clone() };
         if !(self.quorum || self.limited) || refused > 1 {
             return (queue, None);
         }
@@ -71,7 +72,7 @@ impl Queues {
         }
         let kind = self.arguments.get_key_value("x-queue-type");
         let arguments = kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect();
-        (queue, Some(Declared { name: dead, arguments }))
+        (queue, Some(QueueDeclaration { name: dead, arguments }))
     }
 
     /// Records that the queue cannot have the arguments of its last declaration.
@@ -92,12 +93,12 @@ impl Queues {
 mod tests {
     use super::*;
 
-    fn queues(arguments: &[(&str, Value)]) -> Result<Queues, Mistake> {
+    fn queues(arguments: &[(&str, Value)]) -> Result<Queues, ConfigError> {
         let arguments = arguments.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
         Queues::new(arguments.collect())
     }
 
-    fn names(queue: &Declared) -> Vec<&str> {
+    fn names(queue: &QueueDeclaration) -> Vec<&str> {
         queue.arguments.keys().map(String::as_str).collect()
     }
 

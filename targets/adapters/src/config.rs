@@ -1,47 +1,55 @@
-//! [`Mistake`]: an invalid setting, and the reason.
+//! Reads typed settings from the tables of a test file. A [`ConfigError`] names the invalid setting.
+
+mod renamed;
 
 use std::fmt;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-pub(crate) use danso_vocab::suggest::{no_such, similar as near};
+pub(crate) use danso_vocab::suggest::{no_such, similar};
 use serde::de::DeserializeOwned;
+
+pub use self::renamed::remove_other_spelling;
+pub(crate) use self::renamed::{
+    DEFINITE_ERRORS, DRAIN_IDLE_TIMEOUT, FIRST_ID, LINE_ENDING, LIST_NODES, READY_TIMEOUT,
+    RESPONSE_TIMEOUT,
+};
 
 /// An error in a test file's description of a system: one line, with the fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ConfigError {
     /// The setting: `["client", "ops", "read", "send"]`.
     pub at: Vec<String>,
     /// What is wrong.
     pub why: String,
 }
 
-impl Mistake {
+impl ConfigError {
     /// An error that is not assigned to a setting yet.
-    pub fn new(why: impl Into<String>) -> Mistake {
-        Mistake { at: Vec::new(), why: why.into() }
+    pub fn new(why: impl Into<String>) -> ConfigError {
+        ConfigError { at: Vec::new(), why: why.into() }
     }
 
     /// … in the setting of this name.
     #[must_use]
-    pub fn at(mut self, name: &str) -> Mistake {
+    pub fn at(mut self, name: &str) -> ConfigError {
         self.at.insert(0, name.to_owned());
         self
     }
 
     /// … in `[target]`, unless it belongs to the client.
-    pub(crate) fn in_target(self) -> Mistake {
+    pub(crate) fn in_target(self) -> ConfigError {
         if self.at.first().is_some_and(|name| name == "client") { self } else { self.at("target") }
     }
 }
 
-impl From<String> for Mistake {
-    fn from(why: String) -> Mistake {
-        Mistake::new(why)
+impl From<String> for ConfigError {
+    fn from(why: String) -> ConfigError {
+        ConfigError::new(why)
     }
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for ConfigError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.at.as_slice() {
             [] => out.write_str(&self.why),
@@ -50,11 +58,13 @@ impl fmt::Display for Mistake {
     }
 }
 
+impl std::error::Error for ConfigError {}
+
 /// Reads typed settings.
 ///
 /// # Errors
 /// If one is missing, unknown or of another type: which, and the most similar known one.
-pub(crate) fn read<T: DeserializeOwned>(settings: &Value) -> Result<T, Mistake> {
+pub(crate) fn parse<T: DeserializeOwned>(settings: &Value) -> Result<T, ConfigError> {
     let text = json::to_string(settings);
     let mut reader = serde_json::Deserializer::from_str(&text);
     serde_path_to_error::deserialize(&mut reader).map_err(|error| {
@@ -70,12 +80,12 @@ pub(crate) fn read<T: DeserializeOwned>(settings: &Value) -> Result<T, Mistake> 
         let why = error.inner().to_string();
         // A position in a text that the user has never seen is useless.
         let why = why.rsplit_once(" at line ").map_or(why.as_str(), |(why, _)| why);
-        Mistake { at, why: nearest(why) }
+        ConfigError { at, why: reword_serde_error(why) }
     })
 }
 
 /// serde's words for types, and plain ones.
-const TYPES: &[(&str, &str)] = &[
+const TYPE_NAMES: &[(&str, &str)] = &[
     ("a sequence", "a list"),
     ("a map", "a table"),
     ("sequence", "a list"),
@@ -86,21 +96,21 @@ const TYPES: &[(&str, &str)] = &[
 ];
 
 /// What was expected, in plain words.
-fn plainly(why: &str) -> String {
+fn with_plain_types(why: &str) -> String {
     let Some((got, expected)) = why.rsplit_once(", expected ") else { return why.to_owned() };
-    let plain = TYPES.iter().find(|(word, _)| *word == expected);
+    let plain = TYPE_NAMES.iter().find(|(word, _)| *word == expected);
     format!("{got}, expected {}", plain.map_or(expected, |(_, plain)| plain))
 }
 
 /// serde's message in plain words, with the most similar known name for an unknown one.
-pub fn nearest(why: &str) -> String {
-    let why = &*plainly(why);
+pub fn reword_serde_error(why: &str) -> String {
+    let why = &*with_plain_types(why);
     let names: Vec<&str> = why.split('`').skip(1).step_by(2).collect();
     let unknown = why.starts_with("unknown field") || why.starts_with("unknown variant");
     let Some((name, known)) = names.split_first().filter(|_| unknown) else {
         return why.to_owned();
     };
-    match near(name, known) {
+    match similar(name, known) {
         Some(near) => format!("{why}; did you mean `{near}`?"),
         None => why.to_owned(),
     }
@@ -134,14 +144,14 @@ mod tests {
                 Value::from_entries([("read", Value::from_entries([(f, v)]))]),
             )])
         };
-        let wrong = read::<Outer>(&of("sned", "x".into())).unwrap_err();
+        let wrong = parse::<Outer>(&of("sned", "x".into())).unwrap_err();
         assert_eq!(wrong.at[..2], ["ops", "read"]);
         assert!(wrong.why.contains("did you mean `send`?"), "{wrong}");
-        let wrong = read::<Outer>(&of("send", 3.into())).unwrap_err();
+        let wrong = parse::<Outer>(&of("send", 3.into())).unwrap_err();
         assert_eq!(
             wrong.to_string(),
             "ops.read.send: invalid type: integer `3`, expected a string"
         );
-        assert!(read::<Outer>(&of("send", "x".into())).is_ok());
+        assert!(parse::<Outer>(&of("send", "x".into())).is_ok());
     }
 }

@@ -1,4 +1,4 @@
-//! [`Reading`]: the meaning of a response, in steps: `json | at /kvs/0/value | base64 | int`.
+//! [`Pipeline`]: the meaning of a response, in steps: `json | at /kvs/0/value | base64 | int`.
 
 mod expected;
 
@@ -8,13 +8,13 @@ use danso_vocab::codec::json;
 use danso_vocab::{Name, Outcome, Value};
 
 use self::expected::Expected;
-use crate::mistake::near;
+use crate::config::similar;
 use crate::template::{self, Template};
 
 /// Steps from a response to a result. Each gets the result of the one before; nil stays nil, except
 /// for `expect`, `require` and `or`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Reading(Vec<Step>);
+pub(crate) struct Pipeline(Vec<Step>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Step {
@@ -42,52 +42,52 @@ pub(crate) type Values<'a> = &'a dyn Fn(&str) -> Result<Value, String>;
 const MAX_DEPTH: usize = 64;
 
 /// The list of steps for error messages.
-const STEPS: &str = "nil (no result), text, int, bool, json (parse it), at /POINTER (a part of \
+const STEP_HELP: &str = "nil (no result), text, int, bool, json (parse it), at /POINTER (a part of \
                      it; nil if absent), base64 (decode it), split SEPARATOR (text to a list), \
                      each STEP (of a list), \
                      expect VALUE (else the operation failed), require /POINTER VALUE (the same \
                      of a part, and the whole goes on), at-least NUMBER (else it failed), or VALUE (instead of nil)";
 
-const WORDS: &[&str] = &[
+const STEP_NAMES: &[&str] = &[
     "nil", "text", "int", "bool", "json", "at", "base64", "split", "each", "expect", "require",
     "at-least", "or",
 ];
 
 /// Why there is no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Unread {
+pub(crate) enum ReadError {
     /// `expect` determines that nothing happened.
-    Failed(Name),
+    Mismatch(Name),
     /// The response is invalid.
-    Nonsense(String),
+    BadResponse(String),
 }
 
-impl Unread {
+impl ReadError {
     /// The outcome of the operation.
     pub(crate) fn outcome(self) -> Outcome {
         match self {
-            Unread::Failed(why) => Outcome::Fail(why),
-            Unread::Nonsense(why) => Outcome::Info(format!("bad-response: {why}").into()),
+            ReadError::Mismatch(why) => Outcome::Fail(why),
+            ReadError::BadResponse(why) => Outcome::Info(format!("bad-response: {why}").into()),
         }
     }
 }
 
-impl Reading {
+impl Pipeline {
     /// Parses the steps.
     ///
     /// # Errors
     /// If there is no such step: the known ones.
-    pub(crate) fn parse(text: &str, operand: Parse<'_>) -> Result<Reading, String> {
+    pub(crate) fn parse(text: &str, operand: Parse<'_>) -> Result<Pipeline, String> {
         let steps = split_steps(text).into_iter().map(|text| step(text.trim(), operand, 0));
-        steps.collect::<Result<_, _>>().map(Reading)
+        steps.collect::<Result<_, _>>().map(Pipeline)
     }
 
     /// The result in a response.
     ///
     /// # Errors
-    /// See [`Unread`].
-    pub(crate) fn read(&self, answer: Value, values: Values<'_>) -> Result<Value, Unread> {
-        self.0.iter().try_fold(answer, |value, step| step.take(value, values))
+    /// See [`ReadError`].
+    pub(crate) fn read(&self, response: Value, values: Values<'_>) -> Result<Value, ReadError> {
+        self.0.iter().try_fold(response, |value, step| step.apply(value, values))
     }
 }
 
@@ -137,9 +137,9 @@ fn step(text: &str, operand: Parse<'_>, depth: usize) -> Result<Step, String> {
         "each" => Ok(Step::Each(Box::new(step(arg, operand, depth + 1)?))),
         "expect" => Expected::new(arg, operand).map(Step::Expect),
         "or" => Expected::new(arg, operand).map(Step::Or),
-        _ => Err(match near(word, WORDS) {
+        _ => Err(match similar(word, STEP_NAMES) {
             Some(near) => format!("there is no step `{word}`; did you mean `{near}`?"),
-            None => format!("there is no step `{word}`; there are: {STEPS}"),
+            None => format!("there is no step `{word}`; there are: {STEP_HELP}"),
         }),
     }
 }
@@ -164,7 +164,7 @@ fn literal(text: &str) -> Value {
 }
 
 impl Step {
-    fn take(&self, value: Value, values: Values<'_>) -> Result<Value, Unread> {
+    fn apply(&self, value: Value, values: Values<'_>) -> Result<Value, ReadError> {
         match self {
             Step::Nil => return Ok(Value::Nil),
             Step::Or(other) if value.is_nil() => return other.value(values),
@@ -177,40 +177,46 @@ impl Step {
             _ if value.is_nil() => return Ok(value),
             _ => {}
         }
-        let nonsense = |what: &str| Unread::Nonsense(format!("{} is not {what}", short(&value)));
-        let text = || value.str().ok_or_else(|| nonsense("text"));
+        let protocol_error =
+            |what: &str| ReadError::BadResponse(format!("{} is not {what}", short(&value)));
+        let text = || value.str().ok_or_else(|| protocol_error("text"));
         Ok(match self {
             Step::Text => Value::Str(template::plain(&value)),
             Step::Int => match &value {
                 Value::Int(_) => value,
-                Value::Str(s) => Value::Int(s.trim().parse().map_err(|_| nonsense("an integer"))?),
-                _ => return Err(nonsense("an integer")),
+                Value::Str(s) => {
+                    Value::Int(s.trim().parse().map_err(|_| protocol_error("an integer"))?)
+                }
+                _ => return Err(protocol_error("an integer")),
             },
             Step::Bool => match &value {
                 Value::Bool(_) => value,
                 Value::Str(s) if s.trim() == "true" => Value::Bool(true),
                 Value::Str(s) if s.trim() == "false" => Value::Bool(false),
-                _ => return Err(nonsense("a truth value")),
+                _ => return Err(protocol_error("a truth value")),
             },
-            Step::Json => {
-                json::from_str(text()?).map_err(|error| nonsense(&format!("JSON: {error}")))?
-            }
+            Step::Json => json::from_str(text()?)
+                .map_err(|error| protocol_error(&format!("JSON: {error}")))?,
             Step::At(path) => at(&value, path).cloned().unwrap_or_default(),
             Step::Base64 => {
-                let bytes = STANDARD.decode(text()?.trim()).map_err(|_| nonsense("base64"))?;
-                Value::Str(String::from_utf8(bytes).map_err(|_| nonsense("base64 of UTF-8"))?)
+                let bytes =
+                    STANDARD.decode(text()?.trim()).map_err(|_| protocol_error("base64"))?;
+                Value::Str(String::from_utf8(bytes).map_err(|_| protocol_error("base64 of UTF-8"))?)
             }
             Step::Split(by) => match text()? {
                 "" => Value::List(Vec::new()),
                 text => Value::List(text.split(by.as_str()).map(literal).collect()),
             },
             Step::Each(step) => {
-                let list = value.list().ok_or_else(|| nonsense("a list"))?;
-                let each = list.iter().map(|item| step.take(item.clone(), values));
+                let list = value.list().ok_or_else(|| protocol_error("a list"))?;
+                let each = list.iter().map(|item| step.apply(item.clone(), values));
                 Value::List(each.collect::<Result<_, _>>()?)
             }
             Step::AtLeast(least) => {
-                least.check_at_least(value.int().ok_or_else(|| nonsense("an integer"))?, values)?;
+                least.check_at_least(
+                    value.int().ok_or_else(|| protocol_error("an integer"))?,
+                    values,
+                )?;
                 value
             }
             Step::Nil | Step::Or(_) | Step::Expect(_) | Step::Require(..) => value,

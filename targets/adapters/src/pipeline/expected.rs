@@ -8,11 +8,11 @@ use std::mem::discriminant;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
 
-use super::{Parse, Unread, Values, literal};
+use super::{Parse, ReadError, Values, literal};
 use crate::template::{Part, Template};
 
 /// The maximum number of characters of a value in a message.
-const SHOWN: usize = 60;
+const MAX_SHOWN_CHARS: usize = 60;
 
 /// A value as written in a step: JSON or text, with names.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,16 +30,16 @@ impl Expected {
     }
 
     /// Its value. A name on its own keeps the type of its value.
-    pub(super) fn value(&self, values: Values<'_>) -> Result<Value, Unread> {
+    pub(super) fn value(&self, values: Values<'_>) -> Result<Value, ReadError> {
         match self.0.parts.as_slice() {
             [Part::Name(name, filters)] if filters.is_empty() => values(name),
             _ => self.0.fill(None, values).map(|text| literal(&text)),
         }
-        .map_err(Unread::Nonsense)
+        .map_err(ReadError::BadResponse)
     }
 
     /// Fails unless `got` is this value.
-    pub(super) fn check(&self, got: &Value, values: Values<'_>) -> Result<(), Unread> {
+    pub(super) fn check(&self, got: &Value, values: Values<'_>) -> Result<(), ReadError> {
         let expected = self.value(values)?;
         if *got == expected || expected.str().is_some_and(|text| is_same_number(text, got)) {
             return Ok(());
@@ -47,7 +47,7 @@ impl Expected {
         let (shown_expected, shown_got) = (shown(&expected), shown(got));
         if let Some((expected, got)) = different_types(&expected, got) {
             let ((expected_type, step), (got_type, _)) = (type_of(expected), type_of(got));
-            return Err(Unread::Nonsense(format!(
+            return Err(ReadError::BadResponse(format!(
                 "expected {}, {expected_type}, but got {}, {got_type}: put `{step}` before the \
                  comparison",
                 shown(expected),
@@ -55,22 +55,26 @@ impl Expected {
             )));
         }
         if expected.str().zip(got.str()).is_some_and(|(one, other)| one.trim() == other.trim()) {
-            return Err(Unread::Nonsense(format!(
+            return Err(ReadError::BadResponse(format!(
                 "expected {shown_expected}, but got {shown_got}, which differs only in white \
                  space: expect it with its quotes"
             )));
         }
-        Err(Unread::Failed(format!("mismatch: expected {shown_expected}, got {shown_got}").into()))
+        Err(ReadError::Mismatch(
+            format!("mismatch: expected {shown_expected}, got {shown_got}").into(),
+        ))
     }
 
     /// Fails if `got` is less than this value.
-    pub(super) fn check_at_least(&self, got: i64, values: Values<'_>) -> Result<(), Unread> {
+    pub(super) fn check_at_least(&self, got: i64, values: Values<'_>) -> Result<(), ReadError> {
         match self.value(values)? {
             Value::Int(least) if got >= least => Ok(()),
-            Value::Int(least) => Err(Unread::Failed(
+            Value::Int(least) => Err(ReadError::Mismatch(
                 format!("mismatch: expected at least {least}, got {got}").into(),
             )),
-            other => Err(Unread::Nonsense(format!("at-least {}: not an integer", shown(&other)))),
+            other => {
+                Err(ReadError::BadResponse(format!("at-least {}: not an integer", shown(&other))))
+            }
         }
     }
 }
@@ -110,7 +114,7 @@ fn type_of(value: &Value) -> (&'static str, &'static str) {
 /// The beginning of a value, with quotes around text.
 fn shown(value: &Value) -> String {
     let mut text = if value.is_nil() { "nil".to_owned() } else { json::to_string(value) };
-    if let Some((end, _)) = text.char_indices().nth(SHOWN) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_SHOWN_CHARS) {
         text.replace_range(end.., "…");
     }
     text

@@ -1,4 +1,4 @@
-//! [`Ask`]: a question to a node, and whether the answer is yes.
+//! [`Probe`]: a question to a node, and whether the answer is yes.
 //!
 //! `GET http://{addr}/health` or `https://` (any status from 200 to 299), `tcp {addr}` (a process
 //! listens), `log TEXT` (the node has printed it since its start), `run COMMAND` (a shell command
@@ -14,36 +14,36 @@ use danso_vocab::{Outcome, Value};
 use hyper::header::HeaderMap;
 use hyper::{Method, Uri};
 
-use crate::reading::{Reading, Unread, short};
+use crate::pipeline::{Pipeline, ReadError, short};
 use crate::template::{Part, Template};
 use crate::tls::{Connector, Tls};
 use crate::transport::{self, Transport};
-use crate::{Mistake, Settings, own};
+use crate::{ConfigError, Settings, split_settings};
 
 /// How long a question may take.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of bytes of a response.
-const ANSWER: usize = 1 << 20;
+const MAX_RESPONSE: usize = 1 << 20;
 
 /// A question.
 #[derive(Clone, Debug)]
-pub(crate) struct Ask {
-    how: How,
+pub(crate) struct Probe {
+    how: ProbeKind,
     what: Template,
-    then: Option<Reading>,
+    then: Option<Pipeline>,
     /// For `https`.
     tls: Option<Connector>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum How {
+enum ProbeKind {
     Get,
     Tcp,
     Log,
     Run,
 }
 
-impl Ask {
+impl Probe {
     /// Parses a question; `known` returns whether a name is valid.
     ///
     /// # Errors
@@ -51,19 +51,19 @@ impl Ask {
     pub(crate) fn new(
         text: &str,
         known: &dyn Fn(&str) -> Result<(), String>,
-    ) -> Result<Ask, String> {
+    ) -> Result<Probe, String> {
         let (question, then) = match text.split_once(" => ") {
             Some((question, then)) => {
-                (question, Some(Reading::parse(then, &|text| Template::new(text, known))?))
+                (question, Some(Pipeline::parse(then, &|text| Template::new(text, known))?))
             }
             None => (text, None),
         };
         let (word, what) = question.split_once(' ').unwrap_or((question, ""));
         let how = match word {
-            "GET" => How::Get,
-            "tcp" => How::Tcp,
-            "log" => How::Log,
-            "run" => How::Run,
+            "GET" => ProbeKind::Get,
+            "tcp" => ProbeKind::Tcp,
+            "log" => ProbeKind::Log,
+            "run" => ProbeKind::Run,
             _ => {
                 return Err(format!(
                     "`{text}` is not a question: write GET http://{{addr}}/health, tcp {{addr}}, \
@@ -74,7 +74,7 @@ impl Ask {
         if what.trim().is_empty() {
             return Err(format!("`{text}` lacks what to {word}"));
         }
-        Ok(Ask { how, what: Template::new(what.trim(), known)?, then, tls: None })
+        Ok(Probe { how, what: Template::new(what.trim(), known)?, then, tls: None })
     }
 
     /// The same question, which secures `https` as the client does: `tls` of `[client]`, or else
@@ -82,17 +82,17 @@ impl Ask {
     ///
     /// # Errors
     /// If TLS cannot be used like this.
-    pub(crate) fn secured(mut self, settings: &Settings) -> Result<Ask, String> {
+    pub(crate) fn secured(mut self, settings: &Settings) -> Result<Probe, String> {
         let https = |part: &Part| matches!(part, Part::Text(text) if text.starts_with("https:"));
-        if self.how == How::Get && self.what.parts.first().is_some_and(https) {
+        if self.how == ProbeKind::Get && self.what.parts.first().is_some_and(https) {
             let connector = || {
                 let client = settings.get("client").and_then(|client| client.get("tls"));
-                let tls: Option<Tls> = client.map(crate::mistake::read).transpose()?;
-                let dir = own(settings).0;
+                let tls: Option<Tls> = client.map(crate::config::parse).transpose()?;
+                let dir = split_settings(settings).0;
                 let tls = tls.unwrap_or_default().connector(&dir)?;
                 tls.map_or_else(|| Tls::system().connector(&dir), |tls| Ok(Some(tls)))
             };
-            self.tls = connector().map_err(|mistake: Mistake| mistake.to_string())?;
+            self.tls = connector().map_err(|error: ConfigError| error.to_string())?;
         }
         Ok(self)
     }
@@ -109,24 +109,24 @@ impl Ask {
     ) -> Result<(), String> {
         let what = self.what.fill(None, fill)?;
         let answer = match self.how {
-            How::Get => match &self.tls {
+            ProbeKind::Get => match &self.tls {
                 Some(tls) => get_secured(&what, tls).await?,
                 None => get(&what).await?,
             },
-            How::Tcp => {
+            ProbeKind::Tcp => {
                 let connecting = tokio::net::TcpStream::connect(&what);
-                let connected = tokio::time::timeout(PATIENCE, connecting).await;
+                let connected = tokio::time::timeout(PROBE_TIMEOUT, connecting).await;
                 connected
                     .map_err(|_| format!("{what} does not answer"))?
                     .map_err(|e| format!("{what}: {e}"))?;
                 String::new()
             }
-            How::Log => match member.map(|m| m.printed.says(&what)) {
+            ProbeKind::Log => match member.map(|m| m.printed.says(&what)) {
                 Some(true) => String::new(),
                 Some(false) => return Err(format!("it has not printed `{what}` yet")),
                 None => return Err("danso does not see what it prints".to_owned()),
             },
-            How::Run => shell::run(&what, &[], Some(dir), PATIENCE).await?,
+            ProbeKind::Run => shell::run(&what, &[], Some(dir), PROBE_TIMEOUT).await?,
         };
         match self.then.as_ref().map(|then| then.read(answer.as_str().into(), fill)) {
             None => Ok(()),
@@ -134,8 +134,8 @@ impl Ask {
                 Err(format!("the steps read {} as {no}", short(&answer.into())))
             }
             Some(Ok(_)) => Ok(()),
-            Some(Err(Unread::Failed(why))) => Err(why.to_string()),
-            Some(Err(Unread::Nonsense(why))) => Err(why),
+            Some(Err(ReadError::Mismatch(why))) => Err(why.to_string()),
+            Some(Err(ReadError::BadResponse(why))) => Err(why),
         }
     }
 }
@@ -145,19 +145,20 @@ async fn get(url: &str) -> Result<String, String> {
     // Each request has its own connection: the next call may run on another runtime.
     // An error means that a provider is installed already.
     let _ = crate::tls::provider().install_default();
-    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]).timeout(PATIENCE).build();
+    let http =
+        reqwest::Client::builder().no_proxy().tls_certs_only([]).timeout(PROBE_TIMEOUT).build();
     let http = http.map_err(|e| format!("no HTTP client: {e}"))?;
-    let mut response = http.get(url).send().await.map_err(|e| said(&e))?;
+    let mut response = http.get(url).send().await.map_err(|e| output(&e))?;
     let status = response.status();
-    let too_long = || format!("GET {url} says more than {ANSWER} bytes");
+    let too_long = || format!("GET {url} says more than {MAX_RESPONSE} bytes");
     // If the announced length is too large, the body need not be read.
-    if response.content_length().is_some_and(|announced| announced > ANSWER as u64) {
+    if response.content_length().is_some_and(|announced| announced > MAX_RESPONSE as u64) {
         return Err(too_long());
     }
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|e| said(&e))? {
+    while let Some(chunk) = response.chunk().await.map_err(|e| output(&e))? {
         body.extend_from_slice(&chunk);
-        if body.len() > ANSWER {
+        if body.len() > MAX_RESPONSE {
             return Err(too_long());
         }
     }
@@ -175,20 +176,20 @@ async fn get_secured(url: &str, tls: &Connector) -> Result<String, String> {
     let request = http.request(Method::GET, path, HeaderMap::new(), String::new())?;
     let answer = async {
         let response = http.send(request).await?;
-        Ok((response.status(), transport::text(response, ANSWER as u64).await?))
+        Ok((response.status(), transport::text(response, MAX_RESPONSE as u64).await?))
     };
-    let answer = tokio::time::timeout(PATIENCE, answer).await;
-    let said = |why: &str| format!("GET {url}: {why}");
-    match answer.map_err(|_| said("no answer"))? {
+    let answer = tokio::time::timeout(PROBE_TIMEOUT, answer).await;
+    let output = |why: &str| format!("GET {url}: {why}");
+    match answer.map_err(|_| output("no answer"))? {
         Ok((status, body)) if status.is_success() => Ok(body),
         Ok((status, body)) => Err(format!("GET {url} says {status}: {body}")),
-        Err(Outcome::Fail(why) | Outcome::Info(why)) => Err(said(&why)),
-        Err(Outcome::Ok(_)) => Err(said("no answer")),
+        Err(Outcome::Fail(why) | Outcome::Info(why)) => Err(output(&why)),
+        Err(Outcome::Ok(_)) => Err(output("no answer")),
     }
 }
 
 /// An error with its causes, which contain the important details.
-fn said(error: &dyn std::error::Error) -> String {
+fn output(error: &dyn std::error::Error) -> String {
     let mut words = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {

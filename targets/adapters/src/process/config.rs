@@ -1,0 +1,206 @@
+//! The keys of `[target]` of kind `process`.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use crate::config;
+use crate::setting::{Strings, Text, Timeout};
+
+/// `[target]` of kind `process`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(transform = config::READY_TIMEOUT.alias())]
+pub(super) struct ProcessConfig {
+    // Parsed earlier, and listed here so that errors about misspelled names suggest it.
+    #[serde(rename = "kind")]
+    #[schemars(skip)]
+    _kind: Option<IgnoredAny>,
+    #[serde(rename = "nodes")]
+    #[schemars(skip)]
+    _nodes: Option<IgnoredAny>,
+    /// The ports on which each node listens. Each node has its own IP address, so all nodes use the
+    /// same ports.
+    #[serde(default)]
+    #[schemars(extend("default" = [7000], "examples" = [[2379, 2380]]))]
+    pub(super) ports: Vec<u16>,
+    /// The order in which nodes start. With `one-by-one` and `by-role`, the next nodes start when
+    /// the previous ones are ready.
+    #[serde(default)]
+    #[schemars(extend("default" = "together", "examples" = ["one-by-one"]))]
+    pub(super) start: StartOrder,
+    /// More placeholders, by name. Each expands to a text with an entry for each node.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "cluster": { "each": "{name}={addr}" } }]))]
+    pub(super) lists: BTreeMap<String, ListConfig>,
+    /// A shell command, or a list of them, that runs in the folder of the test file when all nodes
+    /// are ready. If one fails, the run ends with an error.
+    #[serde(default)]
+    #[schemars(extend("examples" = ["psql -h {ip} -f schema.sql"]))]
+    pub(super) setup: Strings,
+    /// A shell command, or a list of them, that runs at the end of the run, also after Ctrl-C. If
+    /// one fails, the report has a warning.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["./dump.sh {ip}"]]))]
+    pub(super) teardown: Strings,
+    /// The probe that succeeds only on the primary, written like `ready`. Faults with `nodes =
+    /// "primaries"` need it.
+    #[schemars(extend("examples" = ["GET http://{addr}/role => json | at /role | expect leader"]))]
+    pub(super) primary: Option<String>,
+    /// Shell commands for the actions that faults request of a node: `leave` and `join` for
+    /// `membership`; `equivocate`, `replay`, `withhold` and `behave` for `byzantine`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "leave": "./ctl remove {name}" }]))]
+    pub(super) hooks: BTreeMap<String, String>,
+    /// How long a node may take to become ready.
+    #[serde(alias = "patience")]
+    #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
+    pub(super) ready_timeout: Option<Timeout>,
+    /// How nodes are stopped at the end of the run.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "signal": "SIGINT", "grace": "5s" }]))]
+    pub(super) stop: StopConfig,
+    /// Whether each node has its own `/tmp`, `/dev/shm` and `/run`.
+    #[schemars(extend("default" = true, "examples" = [false]))]
+    pub(super) private_tmp: Option<bool>,
+    /// Groups of nodes with settings of their own. Without roles, all nodes are alike.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[{ "name": "store", "nodes": 3 }]]))]
+    pub(super) role: Vec<RoleConfig>,
+    /// The program of each node and its arguments; required unless every role has one. A program
+    /// with a slash is relative to the test file, and no shell is involved.
+    #[schemars(extend("examples" = [["./server", "--listen={addr}", "--data={data}"]]))]
+    pub(super) command: Option<Vec<String>>,
+    /// Variables to add to the environment of the program.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "PEERS": "{peers}", "THREADS": 2 }]))]
+    pub(super) env: BTreeMap<String, Text>,
+    /// The working directory of the program, relative to the test file.
+    #[schemars(extend("default" = "{data}", "examples" = ["{dir}"]))]
+    pub(super) workdir: Option<String>,
+    /// Configuration files that danso writes to `{conf}` before each start, by name. A text such as
+    /// `"@my.conf.in"` is read from that file beside the test file.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "my.conf": "listen={addr}" }]))]
+    pub(super) files: BTreeMap<String, String>,
+    /// The probe that succeeds when a node serves requests: `GET URL`, `tcp ADDRESS`, `log TEXT` or
+    /// `run COMMAND`, optionally followed by ` => ` and steps that read the response.
+    #[schemars(extend("examples" = ["GET http://{addr}/health"]))]
+    pub(super) ready: Option<String>,
+    /// The user that runs the program. Only root can name another user.
+    #[schemars(extend("examples" = ["postgres"]))]
+    pub(super) user: Option<String>,
+    /// Patterns of log files to keep in the run folder.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["{data}/*.log"]]))]
+    pub(super) logs: Vec<String>,
+}
+
+/// A group of nodes. Settings that it does not have are those of `[target]`.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Role")]
+#[schemars(transform = config::READY_TIMEOUT.alias())]
+pub(super) struct RoleConfig {
+    /// The name of the role, as in `{role}` and `{store:1.addr}`.
+    #[schemars(extend("examples" = ["store"]))]
+    pub(super) name: String,
+    /// The number of nodes with this role.
+    #[schemars(extend("examples" = [3]))]
+    pub(super) nodes: u16,
+    /// The ports on which these nodes listen.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[8080]]))]
+    pub(super) ports: Vec<u16>,
+    /// The probe that succeeds only on the primary among these nodes.
+    #[schemars(extend("examples" = ["run ./is-leader {addr}"]))]
+    pub(super) primary: Option<String>,
+    /// How long these nodes may take to become ready.
+    #[serde(alias = "patience")]
+    #[schemars(extend("examples" = ["1m"]))]
+    pub(super) ready_timeout: Option<Timeout>,
+    /// How these nodes are stopped at the end of the run.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "signal": "SIGINT" }]))]
+    pub(super) stop: StopConfig,
+    /// The program of these nodes and its arguments.
+    #[schemars(extend("examples" = [["./front", "--store={store:1.addr}"]]))]
+    pub(super) command: Option<Vec<String>>,
+    /// Environment variables of these nodes, in addition to those of `[target]`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "MODE": "front" }]))]
+    pub(super) env: BTreeMap<String, Text>,
+    /// The working directory of these nodes.
+    #[schemars(extend("examples" = ["{dir}"]))]
+    pub(super) workdir: Option<String>,
+    /// Configuration files of these nodes, in addition to those of `[target]`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "front.conf": "@front.conf.in" }]))]
+    pub(super) files: BTreeMap<String, String>,
+    /// The probe that succeeds when one of these nodes serves requests.
+    #[schemars(extend("examples" = ["tcp {addr}"]))]
+    pub(super) ready: Option<String>,
+    /// The user that runs the program of these nodes.
+    #[schemars(extend("examples" = ["www-data"]))]
+    pub(super) user: Option<String>,
+    /// Patterns of log files of these nodes to keep in the run folder.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["{data}/*.log"]]))]
+    pub(super) logs: Vec<String>,
+}
+
+/// The order in which nodes are started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum StartOrder {
+    #[default]
+    Together,
+    OneByOne,
+    ByRole,
+}
+
+/// A placeholder that expands to a text with an entry for each node.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "NodeList")]
+#[schemars(transform = config::LIST_NODES.alias())]
+pub(super) struct ListConfig {
+    /// The entry of one node. Placeholders such as `{addr}` refer to that node.
+    #[schemars(extend("examples" = ["{name}=http://{addr:2380}"]))]
+    pub(super) each: String,
+    /// Which nodes have an entry: `all`, or the `others` than the node that receives the text.
+    #[serde(default, alias = "of")]
+    #[schemars(extend("default" = "all", "examples" = ["others"]))]
+    pub(super) nodes: ListNodes,
+    /// The separator between entries.
+    #[schemars(extend("default" = ",", "examples" = [" "]))]
+    pub(super) join: Option<String>,
+    /// Only nodes with this role have an entry.
+    #[schemars(extend("examples" = ["store"]))]
+    pub(super) role: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum ListNodes {
+    #[default]
+    All,
+    Others,
+}
+
+/// How nodes are stopped at the end of the run.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Stop")]
+pub(super) struct StopConfig {
+    /// The signal that asks a node to exit.
+    #[schemars(extend("default" = "SIGTERM", "examples" = ["SIGINT"]))]
+    pub(super) signal: Option<String>,
+    /// How long a node may take to exit before it is killed.
+    #[schemars(extend("default" = "700ms", "examples" = ["5s"]))]
+    pub(super) grace: Option<Timeout>,
+}
