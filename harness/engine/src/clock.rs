@@ -35,6 +35,8 @@ pub(crate) mod remote;
 pub mod skew;
 mod tracee;
 
+#[doc(hidden)]
+pub use elf::fuzz as fuzz_elf;
 pub use line::Line;
 pub use nodes::Clocks;
 pub use probe::{Way, probe, way, witness};

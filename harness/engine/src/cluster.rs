@@ -14,10 +14,11 @@ use crate::access;
 use crate::clock::Clocks;
 use crate::disk::Disks;
 use crate::leaders::{self, Leaders};
-use crate::network::{Link, Network, NetworkError, Party, Policy};
+use crate::network::{Network, Party};
 use crate::process::cgroup::Groups;
 use crate::process::{LoweredLimits, Order, Supervisor};
 use crate::progress::lock;
+use crate::shaping::Shaper;
 use crate::site::Site;
 use crate::target::{Fut, Member, StopPolicy, Target};
 use crate::tmp::PrivateTmp;
@@ -51,33 +52,11 @@ pub struct Cluster {
     pub(crate) tmp: Option<Arc<PrivateTmp>>,
     pub(crate) leaders: Leaders,
     pub(crate) site: Site,
-    layers: Mutex<Layers>,
+    /// The policies that faults apply to links.
+    pub(crate) shaper: Arc<Shaper>,
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
 }
-
-/// The policies that active faults apply to links, one layer for each fault.
-#[derive(Default)]
-struct Layers {
-    next: u64,
-    layers: BTreeMap<u64, Vec<(Link, Policy)>>,
-}
-
-impl Layers {
-    /// The combined policy of all layers for these links.
-    fn combined(&self, links: impl Iterator<Item = Link>) -> Vec<(Link, Policy)> {
-        let all = || self.layers.values().flatten();
-        let policy = |link| {
-            let policies = all().filter(|(l, _)| *l == link).map(|(_, p)| *p);
-            policies.fold(Policy::default(), Policy::and)
-        };
-        links.map(|link| (link, policy(link))).collect()
-    }
-}
-
-/// Identifies the policies that one fault applies to links: see [`Cluster::shape`].
-#[derive(Debug)]
-pub struct Shape(u64);
 
 /// States in which several faults at once can hold a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -101,6 +80,8 @@ impl Cluster {
     ) -> io::Result<Cluster> {
         let exe = members.first().map(|m| m.exe.clone());
         let exe = exe.ok_or_else(|| io::Error::other("a cluster without members"))?;
+        let shaped = network.clone();
+        let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
             target,
             members,
@@ -113,7 +94,7 @@ impl Cluster {
             tmp: None,
             leaders: Leaders::default(),
             site,
-            layers: Mutex::default(),
+            shaper,
             holds: Mutex::default(),
             starts: Mutex::default(),
         })
@@ -356,49 +337,6 @@ impl Cluster {
             Some(disk) => disk.settle().map_err(|e| format!("{node}: its disk: {e}")),
             None => Ok(()),
         }
-    }
-
-    /// Applies policies to links, in addition to those of other faults, until [`Cluster::unshape`].
-    ///
-    /// # Errors
-    /// If the network cannot apply them; then nothing is changed.
-    pub fn shape(&self, policies: Vec<(Link, Policy)>) -> Result<Shape, NetworkError> {
-        let mut layers = lock(&self.layers);
-        let id = layers.next;
-        layers.next += 1;
-        let links: Vec<Link> = policies.iter().map(|(l, _)| *l).collect();
-        layers.layers.insert(id, policies);
-        let set = self.network.set(&layers.combined(links.into_iter()));
-        if set.is_err() {
-            layers.layers.remove(&id);
-        }
-        set.map(|()| Shape(id))
-    }
-
-    /// Replaces the policies of this fault; links that are no longer named lose its policy.
-    ///
-    /// # Errors
-    /// If the network cannot apply them.
-    pub fn reshape(
-        &self,
-        shape: &Shape,
-        policies: Vec<(Link, Policy)>,
-    ) -> Result<(), NetworkError> {
-        let mut layers = lock(&self.layers);
-        let mut links: Vec<Link> = policies.iter().map(|(l, _)| *l).collect();
-        let before = layers.layers.insert(shape.0, policies).unwrap_or_default();
-        links.extend(before.into_iter().map(|(l, _)| l));
-        self.network.set(&layers.combined(links.into_iter()))
-    }
-
-    /// Removes the policies of this fault from its links.
-    ///
-    /// # Errors
-    /// If the network cannot be changed.
-    pub fn unshape(&self, shape: &Shape) -> Result<(), NetworkError> {
-        let mut layers = lock(&self.layers);
-        let before = layers.layers.remove(&shape.0).unwrap_or_default();
-        self.network.set(&layers.combined(before.into_iter().map(|(l, _)| l)))
     }
 
     /// Adds one fault that holds `node` in this state; returns whether it is the first.

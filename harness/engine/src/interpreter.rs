@@ -17,7 +17,7 @@ use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::resilience::RetryPolicy;
 use crate::startup::{Startup, expiry};
-use crate::target::{Client, Connect};
+use crate::target::{Client, Connect, Destination};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
@@ -158,7 +158,9 @@ impl Worker {
         let (process, node) = (self.process, self.node);
         let ready_timeout = self.context.cluster.target.ready_timeout();
         let expired = expiry(self.start_client(), ready_timeout, self.context.timeout);
-        let invoke = Event::Invoke { process, node: Some(node), call: call.clone() };
+        let may_retry = self.context.retry_policy.may_retry();
+        let destination = recorded_node(self.client().destination(call), node, may_retry);
+        let invoke = Event::Invoke { process, node: destination, call: call.clone() };
         let start = self.context.recorder.record(&invoke);
         let retry_policy = self.context.retry_policy.clone();
         let limit = self.context.timeout;
@@ -196,6 +198,16 @@ impl Worker {
         if let Some(excess) = self.quick_failures.checked_sub(PATIENCE) {
             sleep(Duration::from_millis(1 << excess.min(6)).min(SLOWEST)).await;
         }
+    }
+}
+
+/// The node that the history names for a call. A client that chooses the node may choose another
+/// one for a retry, so its first choice is recorded only if calls are never retried.
+fn recorded_node(destination: Destination, home: NodeId, may_retry: bool) -> Option<NodeId> {
+    match destination {
+        Destination::Home => Some(home),
+        Destination::Node(node) if !may_retry => Some(node),
+        Destination::Node(_) | Destination::Unknown => None,
     }
 }
 
@@ -240,6 +252,14 @@ async fn rest(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_node_is_recorded_only_if_it_is_certain() {
+        let (home, other) = (NodeId(1), NodeId(3));
+        let all = [Destination::Home, Destination::Node(other), Destination::Unknown];
+        assert_eq!(all.map(|to| recorded_node(to, home, false)), [Some(home), Some(other), None]);
+        assert_eq!(all.map(|to| recorded_node(to, home, true)), [Some(home), None, None]);
+    }
 
     #[test]
     fn operations_that_were_due_during_an_outage_are_skipped() {

@@ -13,6 +13,7 @@
 //! | [`names`] | the values of `{addr}` and other names in commands |
 //! | `leaders` | asks the nodes which of them lead |
 //! | [`cluster`] | a running target: its members, processes and network |
+//! | `shaping` | combines the policies that faults apply to links |
 //! | [`remote`] | nodes on other machines |
 //! | [`platform`] | nodes that another system runs and injects faults into |
 //! | [`capabilities`] | what machine, network and target allow |
@@ -36,6 +37,8 @@ mod collect;
 mod command;
 pub mod deadline;
 pub mod disk;
+#[doc(hidden)]
+pub mod fuzz;
 mod helper;
 pub mod internal;
 mod interpreter;
@@ -58,6 +61,7 @@ pub mod remote;
 mod resilience;
 pub mod run;
 pub mod schedule;
+mod shaping;
 pub mod shell;
 pub mod site;
 mod startup;

@@ -39,6 +39,11 @@ use tokio::runtime::Handle;
 
 use crate::machines::Remote;
 
+#[doc(hidden)]
+pub use self::{
+    nft::fuzz as fuzz_nf_tables, proxy::fuzz as fuzz_http, switch::fuzz::fuzz as fuzz_ip_packet,
+};
+
 pub use self::ability::{Ability, table, table_text};
 pub use self::choice::Choice;
 pub use self::policy::{Block, Chance, Delay, Distribution, Http, HttpFault, Policy};

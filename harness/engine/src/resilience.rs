@@ -84,6 +84,11 @@ impl RetryPolicy {
         }
     }
 
+    /// Whether a call may be attempted more than once.
+    pub(crate) fn may_retry(&self) -> bool {
+        self.rules.retries > 0
+    }
+
     /// Performs a call, with as many attempts as the rules allow.
     pub(crate) async fn call(
         &self,

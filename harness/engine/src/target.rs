@@ -249,6 +249,25 @@ pub trait Client: Send {
     fn startup(&mut self) -> Option<Startup> {
         None
     }
+
+    /// The node that will get this call, which the history records. Checkers of replicas rely on
+    /// it, so a client that may contact other nodes than its own should implement this.
+    fn destination(&self, call: &Call) -> Destination {
+        let _ = call;
+        Destination::Home
+    }
+}
+
+/// The node to which a client sends a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Destination {
+    /// The node for which the client was created.
+    Home,
+    /// This node.
+    Node(NodeId),
+    /// It is not known in advance, as when the client first has to find the primary.
+    Unknown,
 }
 
 /// Creates clients in place of [`Target::connect`].

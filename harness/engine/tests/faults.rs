@@ -12,7 +12,7 @@ use std::time::Duration;
 use danso_engine::progress::Interrupt;
 use danso_engine::recorder::Observer;
 use danso_engine::site::Site;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
+use danso_engine::target::{Client, Destination, Fut, Member, NodeCommand, Target};
 use danso_engine::{Facts, RunError, Setup, run};
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, FaultId, History, NodeId, Outcome, Process, Value};
@@ -63,6 +63,10 @@ impl Client for Slow {
             tokio::time::sleep(Duration::from_millis(1)).await;
             Outcome::Ok(Value::Nil)
         })
+    }
+
+    fn destination(&self, call: &Call) -> Destination {
+        if call.f == "redirected" { Destination::Node(NodeId(3)) } else { Destination::Home }
     }
 }
 
@@ -357,6 +361,18 @@ fn a_cluster_that_does_not_come_up_is_an_error_with_its_last_words() {
     let error = run(&asked.plan(), asked.setup(&site, Dies)).unwrap_err().to_string();
     assert!(error.contains("port 7000 is taken"), "{error}");
     assert!(Path::new("/bin/sh").exists());
+}
+
+#[test]
+fn the_history_names_the_node_that_gets_a_call() {
+    let time = Duration::from_millis(300);
+    let (facts, history, ..) = go(Case { load: ("redirected", 2), time, ..Case::default() });
+    facts.unwrap();
+    let nodes = |f: &str| -> std::collections::BTreeSet<_> {
+        history.ops().filter(|op| op.f() == f).map(|op| op.node()).collect()
+    };
+    assert_eq!(nodes("redirected"), [Some(NodeId(3))].into());
+    assert_eq!(nodes("ping"), [Some(NodeId(1)), Some(NodeId(2))].into());
 }
 
 #[test]

@@ -1,8 +1,5 @@
 //! Stored formats. They are defined here and not derived on core types, so that a type can change
 //! without changing its files. Every stored file starts with its format version.
-//!
-//! Except for histories, `read` and `write` are `#[inline]`. Their serde code is then compiled by the
-//! caller, for size, in half the time that this crate would take to optimize it for speed.
 
 pub mod certificate;
 mod digits;

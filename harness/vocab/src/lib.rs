@@ -23,6 +23,8 @@ pub mod codec;
 pub mod event;
 pub mod fault;
 pub mod figure;
+#[doc(hidden)]
+pub mod fuzz;
 pub mod generator;
 pub mod history;
 pub mod isolation;

@@ -1,4 +1,7 @@
 //! The parts of ELF images needed here: the functions a vDSO exports, and how a program is linked.
+//!
+//! The crate `object` is not used, because only a few fields of one fixed format are needed: the
+//! program headers, the dynamic symbols and the names of sections.
 
 /// A function of a vDSO.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -198,6 +201,12 @@ pub(super) fn linking(file: &[u8]) -> Linking {
     if image.is_of_go(&headers) { Linking::Go } else { Linking::Dynamic }
 }
 
+/// Reads any bytes as a vDSO and as a program.
+pub fn fuzz(data: &[u8]) {
+    let is_other = linking(data) == Linking::Other;
+    assert!(functions(data).is_err() || !is_other);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -275,5 +284,31 @@ mod tests {
             assert!(program.chunks(16).any(|chunk| *chunk == MAGIC.0));
             assert_eq!(linking(&program), Linking::Dynamic);
         }
+    }
+
+    /// An image that exports the function `f`, with a hash table of this kind.
+    fn library(hash_tag: u64) -> Vec<u8> {
+        let mut image = program(0, &[0; 120]);
+        let mut put = |at: usize, words: &[u64]| {
+            let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_le_bytes()).collect();
+            image[at..at + bytes.len()].copy_from_slice(&bytes);
+        };
+        put(64, &[PT_DYNAMIC.into(), 176]);
+        put(128, &[0]);
+        put(176, &[hash_tag, 256, 5, 304, 6, 320, 0, 0]);
+        // Both kinds of tables then cover two symbols.
+        put(256, &[1 | 2 << 32]);
+        put(304, &[u64::from(b'f')]);
+        put(344, &[u64::from(STT_FUNC) << 32 | 1 << 48, 100, 8]);
+        image
+    }
+
+    #[test]
+    fn mutated_images_are_read_without_panic() {
+        let seeds = [library(4), library(0x6fff_fef5), program(PF_W, GO_MAGIC)];
+        let expected = [Function { name: "f".to_owned(), offset: 100, size: 8 }];
+        assert_eq!(functions(&seeds[0]).unwrap(), expected);
+        assert_eq!(functions(&seeds[1]).unwrap(), expected);
+        danso_vocab::fuzz::mutate(&seeds.each_ref().map(Vec::as_slice), 20_000, fuzz);
     }
 }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use danso_vocab::{Rng, Value};
+use danso_vocab::Rng;
 use fuser::{Config, INodeNo, Notifier, Session, SessionACL};
 use nix::fcntl::{OFlag, open};
 use nix::mount::{MsFlags, mount};
@@ -22,7 +22,7 @@ use nix::unistd::{getegid, geteuid, getppid};
 use super::during::While;
 use super::image::Image;
 use super::later::Later;
-use super::message::{STARTER, Stats, Wish, loss_value, receive, send, stats_value, tally_value};
+use super::message::{Reply, Response, STARTER, Stats, Wish, receive, send};
 use super::mount::Mounted;
 use super::store::Store;
 use crate::internal::tools::{Args, complain};
@@ -46,33 +46,29 @@ fn work(announce: Option<&Path>) -> Result<(), String> {
     let mut reader = BufReader::new(File::from(input));
     let output = io::stdout().as_fd().try_clone_to_owned().during("take over the output")?;
     let output = File::from(output);
-    let Some(first) = receive(&mut reader).during("read the first wish")? else { return Ok(()) };
-    let served = match Wish::parse(&first)? {
+    let Some(first) = receive(&mut reader).during("read the first request")? else { return Ok(()) };
+    let served = match first {
         Wish::Serve { data, trash, controller } => {
             serve(Path::new(&data), Path::new(&trash), controller).map(Served::Store)
         }
         Wish::Image { data, image, bytes, controller } => begin(false, controller)
             .and_then(|()| Image::mount(Path::new(&data), Path::new(&image), bytes))
             .map(Served::Image),
-        _ => return Err("the first wish must be to serve".to_owned()),
+        _ => return Err("the first request must be to serve a directory".to_owned()),
     };
     let server = match served {
         Ok(server) => server,
         Err(reason) => {
-            let said = send(&output, &Value::from_entries([("error", reason.as_str().into())]));
-            return said.during("answer").and(Err(reason));
+            let sent = send(&output, &Reply::Err(reason.clone()));
+            return sent.during("answer").and(Err(reason));
         }
     };
     if let Some(file) = announce {
         std::fs::write(file, std::process::id().to_string()).during("announce the disk")?;
     }
-    send(&output, &Value::from_entries([("ok", true.into())])).during("answer")?;
-    while let Some(wish) = receive(&mut reader).during("read a wish")? {
-        let answer = match Wish::parse(&wish).and_then(|wish| server.grant(wish)) {
-            Ok(value) => Value::from_entries([("ok", value)]),
-            Err(reason) => Value::from_entries([("error", reason.into())]),
-        };
-        send(&output, &answer).during("answer")?;
+    send(&output, &Reply::Ok(Response::Done)).during("answer")?;
+    while let Some(wish) = receive(&mut reader).during("read a request")? {
+        send(&output, &server.grant(wish)).during("answer")?;
     }
     // The controller has finished or died. The kernel removes the mount when this process exits.
     Ok(())
@@ -85,23 +81,25 @@ enum Served {
 }
 
 impl Served {
-    fn grant(&self, wish: Wish) -> Result<Value, String> {
+    fn grant(&self, wish: Wish) -> Reply {
         let image = match self {
             Served::Store(server) => return server.grant(wish),
             Served::Image(image) => image,
         };
         match wish {
             Wish::Crash(keep, _) if keep.chance > 0 => {
-                Err("on a loop device nothing unsynced is kept by chance".to_owned())
+                Err("a disk on a loop device does not support `keep`".to_owned())
             }
-            Wish::Crash(..) => image.crash().map(|loss| loss_value(&loss)).during("crash"),
-            Wish::Settle | Wish::Sync => image.settle().map(|()| Value::Nil).during("settle"),
-            Wish::MoveOut => image.move_out().map(|()| Value::Nil).during("move the files out"),
+            Wish::Crash(..) => image.crash().map(Response::Loss).during("crash"),
+            Wish::Settle | Wish::Sync => image.settle().map(|()| Response::Done).during("settle"),
+            Wish::MoveOut => image.move_out().map(|()| Response::Done).during("move the files out"),
             // This kind of disk never delays operations.
-            Wish::Hurry(_) => Ok(Value::Nil),
-            Wish::Serve { .. } | Wish::Image { .. } => Err("it serves already".to_owned()),
+            Wish::Hurry(_) => Ok(Response::Done),
+            Wish::Serve { .. } | Wish::Image { .. } => {
+                Err("a directory is served already".to_owned())
+            }
             Wish::Add(_) | Wish::Tally(_) | Wish::Lift(_) | Wish::Stats => {
-                Err("a disk on a loop device can lose power, no more".to_owned())
+                Err("a disk on a loop device supports only power failures".to_owned())
             }
         }
     }
@@ -177,40 +175,42 @@ fn attach(path: &Path) -> io::Result<OwnedFd> {
 }
 
 impl Server {
-    fn grant(&self, wish: Wish) -> Result<Value, String> {
+    fn grant(&self, wish: Wish) -> Reply {
         let none = |id| format!("there is no rule {id}");
         match wish {
-            Wish::Serve { .. } | Wish::Image { .. } => Err("it serves already".to_owned()),
-            Wish::MoveOut => Err("the files are in their place".to_owned()),
+            Wish::Serve { .. } | Wish::Image { .. } => {
+                Err("a directory is served already".to_owned())
+            }
+            Wish::MoveOut => Err("only the files of an image can be moved out".to_owned()),
             Wish::Add(rule) => {
                 let id = self.store.rules.add(rule)?;
                 if self.store.rules.reading() {
                     // Reads served from the page cache would bypass the rules.
                     self.revoke();
                 }
-                Ok(id.cast_signed().into())
+                Ok(Response::Rule(id))
             }
             Wish::Tally(id) => {
-                self.store.rules.tally(id).map(|t| tally_value(&t)).ok_or_else(|| none(id))
+                self.store.rules.tally(id).map(Response::Tally).ok_or_else(|| none(id))
             }
             Wish::Lift(id) => {
                 let tally = self.store.rules.lift(id).ok_or_else(|| none(id))?;
                 self.revoke();
-                Ok(tally_value(&tally))
+                Ok(Response::Tally(tally))
             }
             Wish::Hurry(on) => {
                 self.later.hurry(on);
-                Ok(Value::Nil)
+                Ok(Response::Done)
             }
             Wish::Crash(keep, seed) => {
                 let loss = self.store.crash(keep, &mut Rng::new(seed)).during("crash")?;
                 self.revoke();
-                Ok(loss_value(&loss))
+                Ok(Response::Loss(loss))
             }
             Wish::Settle => {
                 self.store.settle().during("settle")?;
                 self.revoke();
-                Ok(Value::Nil)
+                Ok(Response::Done)
             }
             Wish::Sync => {
                 self.store.settle().during("sync")?;
@@ -218,9 +218,9 @@ impl Server {
                 // the requests that this call causes.
                 write_back(&self.data).during("sync")?;
                 self.store.settle().during("sync")?;
-                Ok(Value::Nil)
+                Ok(Response::Done)
             }
-            Wish::Stats => Ok(stats_value(&self.stats())),
+            Wish::Stats => Ok(Response::Stats(self.stats())),
         }
     }
 
@@ -248,6 +248,7 @@ impl Server {
         }
     }
 }
+
 /// Makes the kernel write back the cached pages of all files in a folder of the mount. For FUSE,
 /// `fsync` waits until these writes have arrived, but `syncfs` does not.
 fn write_back(folder: &Path) -> io::Result<()> {

@@ -5,10 +5,9 @@ use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use danso_vocab::Value;
-use danso_vocab::codec::json;
+use serde::de::DeserializeOwned;
 
-use super::message::{STARTER, Stats, Wish, loss_of, stats_of, tally_of};
+use super::message::{STARTER, Stats, Wish};
 use super::pages::Keep;
 use super::rules::{Rule, Tally};
 use super::store::Loss;
@@ -87,7 +86,7 @@ impl Disk {
                 controller,
             },
         };
-        ask(&helper, &serve)?;
+        ask::<()>(&helper, &serve)?;
         let namespace = Some(MountNamespace::open(helper.pid(), "ns/mnt")?);
         Ok(Disk { data, way, helper, namespace })
     }
@@ -100,7 +99,7 @@ impl Disk {
     pub(crate) fn open_remote(command: Command, data: &Path, log: &Path) -> io::Result<Disk> {
         let helper = Helper::start(command, log)?;
         let (data, trash) = (data.to_owned(), text(&trash(data))?);
-        ask(&helper, &Wish::Serve { data: text(&data)?, trash, controller: STARTER })?;
+        ask::<()>(&helper, &Wish::Serve { data: text(&data)?, trash, controller: STARTER })?;
         Ok(Disk { data, way: Way::Fuse, helper, namespace: None })
     }
 
@@ -152,9 +151,7 @@ impl Disk {
     /// # Errors
     /// If a pattern is malformed, or the helper is gone.
     pub fn add(&self, rule: Rule) -> io::Result<RuleId> {
-        let id = self.ask(&Wish::Add(rule))?;
-        let id = id.int().ok_or_else(|| io::Error::other("a rule without a number"))?;
-        Ok(RuleId(id.cast_unsigned()))
+        self.ask(&Wish::Add(rule)).map(RuleId)
     }
 
     /// The observed effects of a rule so far.
@@ -162,7 +159,7 @@ impl Disk {
     /// # Errors
     /// If there is no such rule, or the helper is gone.
     pub fn tally(&self, rule: RuleId) -> io::Result<Tally> {
-        tally_of(&self.ask(&Wish::Tally(rule.0))?).map_err(io::Error::other)
+        self.ask(&Wish::Tally(rule.0))
     }
 
     /// Removes a rule and returns its observed effects.
@@ -170,7 +167,7 @@ impl Disk {
     /// # Errors
     /// If there is no such rule, or the helper is gone.
     pub fn lift(&self, rule: RuleId) -> io::Result<Tally> {
-        tally_of(&self.ask(&Wish::Lift(rule.0))?).map_err(io::Error::other)
+        self.ask(&Wish::Lift(rule.0))
     }
 
     /// While on, nothing is delayed: a killed process exits only when its disk has answered all its
@@ -179,7 +176,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone.
     pub fn hurry(&self, on: bool) -> io::Result<()> {
-        self.ask(&Wish::Hurry(on)).map(drop)
+        self.ask(&Wish::Hurry(on))
     }
 
     /// Simulates a power failure: all unsynced data is lost, except for the part that `keep` lets
@@ -188,7 +185,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone, or files cannot be restored: then their state is undefined.
     pub fn crash(&self, keep: Keep, seed: u64) -> io::Result<Loss> {
-        loss_of(&self.ask(&Wish::Crash(keep, seed))?).map_err(io::Error::other)
+        self.ask(&Wish::Crash(keep, seed))
     }
 
     /// Treats the current state as durable. To be called when files were changed from outside.
@@ -196,7 +193,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone.
     pub fn settle(&self) -> io::Result<()> {
-        self.ask(&Wish::Settle).map(drop)
+        self.ask(&Wish::Settle)
     }
 
     /// Makes all writes of programs so far durable, as `sync` does.
@@ -204,7 +201,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone, or a file cannot be synced.
     pub fn sync(&self) -> io::Result<()> {
-        self.ask(&Wish::Sync).map(drop)
+        self.ask(&Wish::Sync)
     }
 
     /// The operations so far.
@@ -212,10 +209,10 @@ impl Disk {
     /// # Errors
     /// If the helper is gone.
     pub fn stats(&self) -> io::Result<Stats> {
-        stats_of(&self.ask(&Wish::Stats)?).map_err(io::Error::other)
+        self.ask(&Wish::Stats)
     }
 
-    fn ask(&self, wish: &Wish) -> io::Result<Value> {
+    fn ask<T: DeserializeOwned>(&self, wish: &Wish) -> io::Result<T> {
         ask(&self.helper, wish)
     }
 }
@@ -234,7 +231,7 @@ impl Drop for Disk {
             }
             Way::Fuse => {}
             Way::Loop => {
-                let moved = self.ask(&Wish::MoveOut).map(drop);
+                let moved = self.ask::<()>(&Wish::MoveOut);
                 self.helper.end();
                 let image = image(&self.data);
                 if let Err(error) = moved.and_then(|()| std::fs::remove_file(&image)) {
@@ -267,16 +264,10 @@ fn text(path: &Path) -> io::Result<String> {
     text.ok_or_else(|| io::Error::other(format!("{} is not UTF-8", path.display())))
 }
 
-fn ask(helper: &Helper, wish: &Wish) -> io::Result<Value> {
-    let answer = helper.ask(&json::to_string(&wish.value()));
+/// Sends a request; `T` is the type of its result.
+fn ask<T: DeserializeOwned>(helper: &Helper, wish: &Wish) -> io::Result<T> {
     let named = |e: io::Error| io::Error::new(e.kind(), format!("the disk helper: {e}"));
-    let mut answer = json::from_str(&answer.map_err(named)?).map_err(io::Error::other)?;
-    let Value::Map(fields) = &mut answer else {
-        return Err(io::Error::other(format!("the disk helper says {answer}")));
-    };
-    match (fields.remove("ok"), fields.remove("error")) {
-        (Some(value), _) => Ok(value),
-        (None, Some(Value::Str(reason))) => Err(io::Error::other(reason)),
-        _ => Err(io::Error::other("invalid response of the disk helper")),
-    }
+    let line = helper.ask(&serde_json::to_string(wish)?).map_err(named)?;
+    let reply: Result<T, String> = serde_json::from_str(&line).map_err(|e| named(e.into()))?;
+    reply.map_err(io::Error::other)
 }

@@ -7,6 +7,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 
 use danso_vocab::Rng;
+use serde::{Deserialize, Serialize};
 
 /// Bytes in a page: the unit in which the kernel writes back.
 pub(super) const PAGE: u64 = 4096;
@@ -27,7 +28,7 @@ pub(super) struct Unsynced {
 }
 
 /// How much unsynced data survives a power failure.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keep {
     /// The probability that a page (or sector) reached the disk, in millionths.
     pub chance: u64,

@@ -8,6 +8,7 @@ use std::time::Duration;
 use danso_vocab::Rng;
 use glob::{MatchOptions, Pattern};
 use nix::errno::Errno;
+use serde::{Deserialize, Serialize};
 
 use super::pages::WHOLE;
 use crate::progress::lock;
@@ -18,7 +19,7 @@ pub const LONGEST: Duration = Duration::from_secs(2);
 const PLACES: usize = 32;
 
 /// An operation of a node on its disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Op {
     /// Opening a file.
     Open,
@@ -76,7 +77,7 @@ impl Op {
 }
 
 /// The fault to inject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Harm {
     /// The operation fails with this error number, without effect.
     Fail(i32),
@@ -93,7 +94,7 @@ pub enum Harm {
 }
 
 /// A fault, with the operations and files it applies to, and how often.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
     /// The affected operations.
     pub ops: Vec<Op>,
@@ -111,7 +112,7 @@ pub struct Rule {
 }
 
 /// The observed effects of a rule.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
     /// The number of affected operations, by kind.
     pub hits: Vec<(Op, u64)>,

@@ -10,8 +10,9 @@ use super::active::{Active, Effect, Inject, inject};
 use super::args::Args;
 use super::choices::Choices;
 use super::{Arg, ArgKind, idle};
-use crate::cluster::{Cluster, Shape};
+use crate::cluster::Cluster;
 use crate::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
+use crate::shaping::ShapeGuard;
 
 const PARTIES: &[&str] = &["peers", "clients", "all"];
 const DIRECTIONS: &[&str] = &["both", "in", "out"];
@@ -121,7 +122,7 @@ pub(super) struct Shaped {
     pub(super) links: Vec<Link>,
     cluster: Arc<Cluster>,
     policy: Policy,
-    shape: Shape,
+    guard: ShapeGuard,
     before: LinkStats,
 }
 
@@ -134,21 +135,21 @@ impl Shaped {
     ) -> Result<Shaped, String> {
         let before = cluster.network.total(&links);
         let policies = links.iter().map(|l| (*l, policy)).collect();
-        let shape = cluster.shape(policies).map_err(|e| e.to_string())?;
-        Ok(Shaped { links, cluster, policy, shape, before })
+        let guard = cluster.shaper.shape(policies).map_err(|e| e.to_string())?;
+        Ok(Shaped { links, cluster, policy, guard, before })
     }
 
     /// Suspends the policy, or applies it again.
     pub(super) fn set(&self, on: bool) -> Result<(), String> {
         let policies = self.links.iter().filter(|_| on).map(|l| (*l, self.policy)).collect();
-        self.cluster.reshape(&self.shape, policies).map_err(|e| e.to_string())
+        self.guard.replace(policies).map_err(|e| e.to_string())
     }
 
     /// Removes the policy and returns what the network counted since it began.
     pub(super) fn end(self) -> Result<Effect, String> {
         // Counted before the release: traffic that a hold releases was held.
         let now = self.cluster.network.total(&self.links);
-        self.cluster.unshape(&self.shape).map_err(|e| e.to_string())?;
+        self.guard.remove().map_err(|e| e.to_string())?;
         let stopped = now.stopped.saturating_sub(self.before.stopped);
         // A blocked link passes nothing that could be affected in another way.
         let touched = match self.policy.block {

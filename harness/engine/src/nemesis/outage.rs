@@ -9,9 +9,10 @@ use danso_vocab::NodeId;
 use super::active::none_failed;
 use super::ends::{How, all_down, let_up, take_down};
 use super::links::Reach;
-use crate::cluster::{Cluster, Shape};
+use crate::cluster::Cluster;
 use crate::disk::{Loss, Tally};
 use crate::network::Policy;
+use crate::shaping::ShapeGuard;
 use crate::task;
 
 /// Nodes that are down, cut off or not.
@@ -19,7 +20,7 @@ pub(super) struct Outage {
     pub(super) nodes: Vec<NodeId>,
     /// How those that were running ended.
     pub(super) killed: Vec<String>,
-    shape: Option<Shape>,
+    shape: Option<ShapeGuard>,
     /// Why they are not cut off, if they should be.
     pub(super) not_cut_off: Option<String>,
 }
@@ -37,7 +38,7 @@ impl Outage {
             }
             links.sort();
             links.dedup();
-            match cluster.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
+            match cluster.shaper.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
                 Ok(made) => shape = Some(made),
                 Err(error) => not_cut_off = Some(error.to_string()),
             }
@@ -52,7 +53,7 @@ impl Outage {
     /// Restores their links and starts them.
     pub(super) async fn end(mut self, cluster: &Cluster) -> Result<(), String> {
         let joined = match self.shape.take() {
-            Some(shape) => cluster.unshape(&shape).map_err(|e| e.to_string()),
+            Some(shape) => shape.remove().map_err(|e| e.to_string()),
             None => Ok(()),
         };
         let_up(cluster, &self.nodes).await.and(joined)

@@ -18,6 +18,7 @@ use danso_vocab::NodeId;
 use nix::errno::Errno;
 use tokio::runtime::Handle;
 
+pub use self::message::fuzz;
 use self::ruleset::{Member, Ruleset, Way};
 use super::loopback::Slice;
 use super::roster::Roster;

@@ -17,6 +17,7 @@ use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 
 use self::gate::Gates;
+pub use self::http::fuzz::fuzz;
 use self::relay::Relay;
 use super::draw;
 use super::loopback::{Slice, bind};

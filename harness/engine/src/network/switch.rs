@@ -10,6 +10,7 @@ mod damage;
 mod ending;
 pub(super) mod failure;
 mod forward;
+pub(super) mod fuzz;
 mod gate;
 mod lane;
 mod lanes;

@@ -59,7 +59,6 @@ enum StoredStep {
 }
 
 /// The bytes of a certificate file.
-#[inline]
 pub fn write(certificate: &Certificate) -> Vec<u8> {
     let numbers = |ops: &[OpId]| ops.iter().map(|op| op.0).collect::<Vec<_>>();
     let (orders, core) = match &certificate.proof {
@@ -100,7 +99,6 @@ fn store_step(step: Removal) -> StoredStep {
 ///
 /// # Errors
 /// If it is not in this format, or its proof is for another verdict.
-#[inline]
 pub fn read(bytes: &[u8]) -> Result<Certificate, ReadError> {
     let stored: Stored<FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
@@ -166,6 +164,7 @@ mod tests {
         for proof in [Proof::Valid(orders), Proof::Invalid(core)] {
             let certificate = certificate(proof);
             assert_eq!(read(&write(&certificate)).unwrap(), certificate);
+            crate::fuzz::mutate(&[&write(&certificate)], 3_000, crate::fuzz::certificate);
         }
     }
 

@@ -4,6 +4,9 @@
 //! (`:ns/x` is `ns/x`), a set to the sorted list of its elements, a tagged literal to the form
 //! without its tag, keys of maps to text. A ratio, a decimal or a float becomes an integer if it is
 //! exactly one (`1.0E7`, `4/2`, `3N`), and its canonical text otherwise; see [`super::number`].
+//!
+//! The `edn-*` crates are not used, because a history is read as a stream, in bounded memory, and
+//! errors must name their column.
 
 mod number;
 mod text;

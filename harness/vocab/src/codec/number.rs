@@ -3,6 +3,8 @@
 //! A number that equals a 64-bit integer is that integer, however it is written: `2.0`, `2e0`, `4/2`.
 //! Any other is its *canonical text*, which is the same for equal numbers: `1.50`, `15e-1` and `3/2`
 //! are all `1.5`.
+//!
+//! No crate for big numbers is used, because numbers are only normalized, never computed with.
 
 use crate::Value;
 

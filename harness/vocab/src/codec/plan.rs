@@ -99,7 +99,6 @@ struct StoredExpect {
 }
 
 /// The bytes of `plan.json`.
-#[inline]
 pub fn write(plan: &Plan) -> Vec<u8> {
     let stored = Stored {
         format: FORMAT,
@@ -187,7 +186,6 @@ fn store_injection(injection: &Injection) -> StoredInjection<AsJson<'_>> {
 ///
 /// # Errors
 /// If it is not a plan of this format.
-#[inline]
 pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     let stored: Stored<String, FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
@@ -337,6 +335,11 @@ mod tests {
         let back = read(&bytes).unwrap();
         assert_eq!(back, plan);
         assert_eq!(write(&back), bytes);
+    }
+
+    #[test]
+    fn mutated_plans_are_read_without_panic() {
+        crate::fuzz::mutate(&[&write(&plan())], 3_000, crate::fuzz::plan);
     }
 
     #[test]

@@ -86,7 +86,6 @@ struct StoredCounts {
 }
 
 /// The bytes of `results.json`.
-#[inline]
 pub fn write(results: &Results) -> Vec<u8> {
     let stored = Stored {
         format: FORMAT,
@@ -192,7 +191,6 @@ fn store_fault(fault: &FaultReport) -> StoredFault {
 ///
 /// # Errors
 /// If it is not in this format.
-#[inline]
 pub fn read(bytes: &[u8]) -> Result<Results, ReadError> {
     let stored: Stored<FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;

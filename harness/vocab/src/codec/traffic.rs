@@ -117,18 +117,21 @@ pub struct Traffic {
 ///
 /// # Errors
 /// The first line that is not part of a traffic log.
-#[inline]
 pub fn read(bytes: &[u8]) -> Result<Traffic, ReadError> {
     let mut lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
     let wrong = |number: usize, error: &serde_json::Error| ReadError {
         line: number + 1,
         ..ReadError::json(error)
     };
-    let (_, head) = lines.next().ok_or_else(|| ReadError::whole("an empty file".to_owned()))?;
+    let (_, head) =
+        lines.next().ok_or_else(|| ReadError::whole("the traffic log is empty".to_owned()))?;
     let head: Head = serde_json::from_slice(head).map_err(|e| wrong(0, &e))?;
     check_format(head.format)?;
     if head.kind != KIND {
-        return Err(ReadError::whole(format!("this is `{}`, and no traffic log", head.kind)));
+        return Err(ReadError::whole(format!(
+            "this file is of kind `{}`, not a traffic log",
+            head.kind
+        )));
     }
     let mut traffic = Traffic::default();
     for (number, line) in lines {
@@ -144,7 +147,7 @@ pub fn read(bytes: &[u8]) -> Result<Traffic, ReadError> {
         let fate = fate.ok_or_else(|| ReadError {
             line: number + 1,
             column: 1,
-            message: format!("`{}` is not a fate of a message", stored.fate),
+            message: format!("unknown fate `{}`", stored.fate),
         })?;
         let Stored { sent, arrived, from, to, protocol, ports, bytes, packets, flags, .. } = stored;
         traffic.messages.push(Message {
@@ -194,6 +197,7 @@ mod tests {
         let bytes = writer.end(7).unwrap();
         assert_eq!(read(&bytes).unwrap(), Traffic { messages, left_out: Some(7) });
         assert!(bytes.starts_with(b"{\"format\":1,\"kind\":\"traffic\"}\n{\"sent\":1200,"));
+        crate::fuzz::mutate(&[&bytes], 3_000, crate::fuzz::traffic);
         // A killed writer.
         let torn = read(&bytes[..bytes.len() - 20]).unwrap();
         assert_eq!((torn.messages.len(), torn.left_out), (8, None));
@@ -204,7 +208,7 @@ mod tests {
         for (text, word) in [
             ("", "empty"),
             ("{\"format\":9,\"kind\":\"traffic\"}\n", "format 9"),
-            ("{\"format\":1,\"kind\":\"other\"}\n", "no traffic log"),
+            ("{\"format\":1,\"kind\":\"other\"}\n", "not a traffic log"),
             ("{\"format\":1,\"kind\":\"traffic\"}\n{\"sent\":1}\n", "line 2"),
         ] {
             let error = read(text.as_bytes()).unwrap_err().to_string();

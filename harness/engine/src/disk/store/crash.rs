@@ -5,6 +5,7 @@ use std::sync::Arc;
 use danso_vocab::Rng;
 use nix::Result;
 use nix::fcntl::OFlag;
+use serde::{Deserialize, Serialize};
 
 use super::Store;
 use crate::disk::inode::Inode;
@@ -13,7 +14,7 @@ use crate::disk::pages::{Keep, WHOLE};
 use crate::progress::lock;
 
 /// The effects of a power failure.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Loss {
     /// Files that had unsynced changes.
     pub files: u64,

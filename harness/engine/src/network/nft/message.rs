@@ -1,6 +1,9 @@
 //! Messages to the kernel's packet filter (`nfnetlink`, subsystem `nf_tables`), encoded directly:
 //! the `nft` program is not installed on every machine, and the kernel must delete the table when
 //! *our* socket closes.
+//!
+//! The crate `rustables` is not used, because the few messages needed are a small, fixed part of
+//! nf_tables.
 
 /// From `linux/netfilter/nfnetlink.h`: the subsystem, and the messages that begin and end a batch.
 const SUBSYSTEM: u16 = 10;
@@ -189,6 +192,16 @@ pub(super) fn find(mut attributes: &[u8], wanted: u16) -> Option<&[u8]> {
     }
 }
 
+/// Reads any bytes as messages of the kernel, with nested attributes.
+pub fn fuzz(data: &[u8]) {
+    for answer in answers(data) {
+        for outer in (0..8).filter_map(|kind| find(answer.attributes, kind)) {
+            let mut inner = (0..8).filter_map(|kind| find(outer, kind));
+            assert!(inner.all(|inner| inner.len() < outer.len()));
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -213,5 +226,13 @@ mod tests {
         assert_eq!(find(inner, 2), Some(7_u64.to_be_bytes().as_slice()));
         assert_eq!(find(attributes, 5), None);
         assert_eq!(answers(&[9, 0, 0, 0]).count(), 0);
+    }
+
+    #[test]
+    fn mutated_messages_are_read_without_panic() {
+        let batch = Messages::batch(|batch| {
+            batch.order(Verb::NewTable, |m| m.nested(4, |m| m.long(2, 7)));
+        });
+        danso_vocab::fuzz::mutate(&[batch.as_bytes()], 5_000, fuzz);
     }
 }

@@ -2,6 +2,7 @@
 //! is not HTTP, or that the parser does not support, passes unchanged.
 
 mod framing;
+pub(super) mod fuzz;
 mod head;
 #[cfg(test)]
 mod tests;

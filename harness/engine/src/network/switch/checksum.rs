@@ -3,18 +3,12 @@
 /// The sum of `bytes` as big-endian 16-bit words, an odd last byte padded with zero, not yet
 /// folded. Sums of pieces add up if all pieces but the last have an even length.
 pub(super) fn sum(bytes: &[u8]) -> u64 {
-    let (mut rest, mut total) = (bytes, 0u64);
-    // Patterns instead of `chunks_exact`, which is not inlined when this crate is compiled for size.
-    while let &[a, b, c, d, e, f, g, h, ref more @ ..] = rest {
-        let word = u64::from_be_bytes([a, b, c, d, e, f, g, h]);
-        // 2^32 is congruent to 1 in this arithmetic, so the halves may be added.
-        total += (word >> 32) + (word & 0xffff_ffff);
-        rest = more;
-    }
-    while let &[a, b, ref more @ ..] = rest {
-        total += u64::from(u16::from_be_bytes([a, b]));
-        rest = more;
-    }
+    let (longs, rest) = bytes.as_chunks::<8>();
+    let (words, rest) = rest.as_chunks::<2>();
+    // 2^32 is congruent to 1 in this arithmetic, so the halves may be added.
+    let halves = |long: u64| (long >> 32) + (long & 0xffff_ffff);
+    let mut total: u64 = longs.iter().map(|long| halves(u64::from_be_bytes(*long))).sum();
+    total += words.iter().map(|word| u64::from(u16::from_be_bytes(*word))).sum::<u64>();
     if let [last] = rest {
         total += u64::from(*last) << 8;
     }

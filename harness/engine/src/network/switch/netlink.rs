@@ -1,6 +1,9 @@
 //! The few rtnetlink messages that the switch needs, encoded directly: a link's state and size, an
 //! address, a veth pair. Netlink and not `ioctl`, because inside a user namespace only netlink may
 //! set a queue's length; and not the `ip` program, because it is not installed on every machine.
+//!
+//! The crate `rtnetlink` is not used, because it is asynchronous, and these messages are sent by
+//! threads inside a namespace that have no runtime.
 
 use std::net::Ipv6Addr;
 use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};

@@ -1,4 +1,7 @@
 //! The layout of an IP packet and of the headers before it.
+//!
+//! The crate `etherparse` is not used, because the switch needs only a few offsets, at which it
+//! changes packets in place, including fragments and super-packets.
 
 /// `struct virtio_net_hdr`: says whether the packet is a super-packet or lacks its checksum.
 /// Forwarded unchanged if no fault applies to the packet, because the same kernel that sent the

@@ -49,7 +49,6 @@ struct StoredAnomaly<V> {
 }
 
 /// The bytes of a certificate file.
-#[inline]
 pub fn write(certificate: &TxnCertificate) -> Vec<u8> {
     let numbers = |ops: &[OpId]| Some(ops.iter().map(|op| op.0).collect::<Vec<_>>());
     let params = with_levels(certificate.params.clone(), &[("causal", "strong-session-causal")]);
@@ -110,7 +109,6 @@ fn store_steps(cycle: &[Dependency]) -> Vec<StoredStep<AsJson<'_>>> {
 ///
 /// # Errors
 /// If it is not in this format, or its proof is for another verdict.
-#[inline]
 pub fn read(bytes: &[u8]) -> Result<Option<TxnCertificate>, ReadError> {
     #[derive(Deserialize)]
     struct Kind {
@@ -213,6 +211,12 @@ mod tests {
         assert_eq!(read(text.as_bytes()).unwrap(), Some(requiring("prefix,causal")));
         let old = text.replace("strong-session-", "");
         assert_eq!(read(old.as_bytes()).unwrap(), Some(requiring("prefix,causal-cerone")));
+    }
+
+    #[test]
+    fn mutated_certificates_are_read_without_panic() {
+        let seed = write(&certificate(TxnProof::Serial(vec![OpId(2), OpId(0)])));
+        crate::fuzz::mutate(&[&seed], 3_000, crate::fuzz::certificate);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //!
 //! Every key begins with 0. The transactions of a session are in the order of their first lines,
 //! and there is no clock. Transaction -1 stands for all that were aborted.
+//!
+//! No crate reads this format.
 
 use std::ops::Range;
 

@@ -1,4 +1,6 @@
 //! Histories between tabs or spaces: Jepsen's `history.txt`, and `jepsen.log` around it.
+//!
+//! No crate reads these formats.
 
 use serde::Deserialize;
 

@@ -1,6 +1,9 @@
 //! [`Framing`]: finds heads, bodies and ends of HTTP/1 messages in a stream, however the stream is
 //! divided into pieces. Data that the parser does not support is classified as foreign, with
 //! everything after it.
+//!
+//! `httparse` parses heads and chunk sizes; hyper is not used for the rest, because the proxy must
+//! forward the original bytes, and continue with data that is not HTTP.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,6 @@
 //! [`Pcap`]: a capture file for packet analysers.
+//!
+//! No crate is used, because the format is only written, and consists of two fixed headers.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};

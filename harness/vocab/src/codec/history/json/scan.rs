@@ -1,5 +1,8 @@
 //! The fast path for one JSON object. It supports the notation of almost all events and returns
 //! whether it succeeded; the slow path reads the rest.
+//!
+//! serde_json is not used, because this reads into reused tokens without allocating, and keeps the
+//! digits of numbers.
 
 use crate::codec::digits::{integer, unquoted};
 use crate::codec::history::row::{Field, Row};

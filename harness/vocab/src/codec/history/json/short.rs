@@ -1,6 +1,9 @@
 //! Lines in exactly the notation of danso, without spaces, of operations with short words and plain
 //! values: most lines of a long history. They are read without building values. All other lines are
 //! left to [`scan`](super::scan) and the full parser.
+//!
+//! serde_json is not used, because it would spend most of the time of a check on building values
+//! that these lines do not need.
 
 use std::num::NonZeroU64;
 

@@ -1,5 +1,8 @@
 //! Records inside an object, as in `{"test": "a", "operations": [...]}`. The array is read record by
 //! record, so its length is not limited.
+//!
+//! serde_json is not used for the enclosing object, because errors in records must name their line
+//! in the file.
 
 use super::cell::brief;
 use super::collect::Collector;

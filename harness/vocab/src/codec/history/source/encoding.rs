@@ -1,4 +1,6 @@
 //! UTF-16, as Windows writes it, read as UTF-8.
+//!
+//! The standard library decodes the units, so no crate is needed.
 
 use std::io::{self, Read};
 

@@ -1,0 +1,201 @@
+//! The phases of a run, in order, and those that start, heal and stop the cluster.
+
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use danso_vocab::event::note;
+use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, warning};
+use futures_util::future::join_all;
+
+use super::{Controller, Facts, RunError};
+use crate::collect::collect;
+use crate::target::Fut;
+use crate::{observe, redact, task};
+
+/// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
+const LONGEST_SILENCE: Duration = Duration::from_secs(120);
+/// How long the target's setup may take, and how long its teardown.
+const SETUP: Duration = Duration::from_secs(120);
+
+impl Controller {
+    /// Performs the whole run, and stops the cluster however it ends.
+    pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<Facts, RunError> {
+        warnings.iter().for_each(|warning| self.note(warning.clone()));
+        let elsewhere = self.setup.network.remote().is_some();
+        let listener = observe::nodes(elsewhere, self.recorder.clone());
+        self.cluster.processes.listen(Some(listener));
+        let mut result = match self.set_up_remote().await {
+            Ok(()) => self.phases().await,
+            Err(error) => Err(RunError::Start(error)),
+        };
+        let since = Instant::now();
+        self.setup.monitor.enter("stopping");
+        if let Some(text) = self.cluster.leaders.warning() {
+            self.note(warning::note(&text));
+        }
+        if self.set_up.load(Ordering::Relaxed)
+            && let Err(error) =
+                self.for_cluster(self.setup.target.teardown(&self.cluster.members)).await
+        {
+            tracing::warn!(error, "teardown");
+            let warning = warning::teardown_failed(&error);
+            self.note(warning.clone());
+            warnings.push(warning);
+        }
+        self.cluster.down().await;
+        collect(&self.cluster, &self.setup.site).await;
+        let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {
+            let path = self.setup.site.node(node);
+            redact::logs(&path).map_err(|error| RunError::Folder { path, error })
+        });
+        let left = self.clean_up_remote().await;
+        self.cluster.processes.listen(None);
+        // Such a run has no report that would show the warnings.
+        if let Err(RunError::Start(error)) = &mut result {
+            let texts = warnings.iter().filter_map(warning::text);
+            error.extend(texts.map(|text| format!("\n  warning: {text}")));
+        }
+        let mut facts = result?;
+        redacted?;
+        facts.teardown = since.elapsed();
+        facts.left = left;
+        Ok(facts)
+    }
+
+    /// Runs the target's setup or teardown.
+    async fn for_cluster(&self, work: Fut<'_, Result<(), String>>) -> Result<(), String> {
+        let done = tokio::time::timeout(SETUP, self.cluster.for_nodes(&[], work)).await;
+        done.unwrap_or_else(|_| Err(format!("timed out after {SETUP:?}")))
+    }
+
+    async fn phases(&self) -> Result<Facts, RunError> {
+        let interrupt = &self.setup.interrupt;
+        self.setup.monitor.enter("starting");
+        let ready = tokio::select! {
+            ready = self.start() => ready.map_err(RunError::Start)?,
+            () = interrupt.wait() => Duration::ZERO,
+        };
+        let samples = observe::samples(&self.cluster, &self.recorder);
+        let mut workers = self.create_workers();
+        let cpu = cpu_time();
+        if interrupt.raised().is_none() {
+            workers = self.load(workers).await?;
+        }
+        let stop_load = self.setup.stop_load.raised();
+        let cpu = cpu_time().saturating_sub(cpu);
+        if interrupt.raised().is_none() {
+            self.heal().await;
+        }
+        if interrupt.raised().is_none() {
+            self.closing(workers).await?;
+        }
+        drop(samples);
+        let interrupted = interrupt.raised().or(stop_load);
+        if let Some(reason) = &interrupted {
+            self.note(Note::new(note::INTERRUPTED, reason.as_str()));
+        }
+        self.phase("end");
+        let isolation = match self.cluster.processes.isolation() {
+            _ if self.setup.network.remote().is_some() => "a mark, on their machines".to_owned(),
+            _ if self.setup.target.platform().is_some() => "the platform that runs them".to_owned(),
+            Ok((isolation, None)) => isolation.word().to_owned(),
+            Ok((isolation, Some(unavailable))) => format!("{} ({unavailable})", isolation.word()),
+            Err(error) => error.to_string(),
+        };
+        let base = self.recorder.base();
+        let clients = self.retry_policy.summary();
+        let teardown = Duration::ZERO;
+        Ok(Facts { base, ready, teardown, cpu, isolation, clients, left: None, interrupted })
+    }
+
+    async fn start(&self) -> Result<Duration, String> {
+        let since = Instant::now();
+        let target = &self.setup.target;
+        for stage in target.stages(&self.cluster.nodes()) {
+            let mut elsewhere = Vec::new();
+            for node in &stage {
+                if !self.cluster.start(*node)? {
+                    elsewhere.push(*node);
+                }
+            }
+            self.cluster.started(&stage).await?;
+            // For nodes without processes started by danso, no other component records this.
+            for node in elsewhere {
+                self.note(Note::new(note::NODE_UP, ()).nodes([node]));
+            }
+        }
+        let took = since.elapsed();
+        tracing::info!(after = ?took, "all nodes serve");
+        self.set_up.store(true, Ordering::Relaxed);
+        let setup = self.for_cluster(target.setup(&self.cluster.members)).await;
+        setup.map_err(|e| format!("setup: {e}"))?;
+        // A power failure must lose what the load wrote, not the files of a new database.
+        let disks = self.cluster.disks.clone();
+        let synced = task::spawn_blocking(move || disks.sync()).await;
+        synced.map_err(|e| e.to_string())?.map_err(|e| e.to_string())?;
+        if !target.starts() && self.setup.connect.is_none() {
+            self.opening().await?;
+        }
+        Ok(took)
+    }
+
+    /// Queries the data that the system already holds, and records it.
+    async fn opening(&self) -> Result<(), String> {
+        let info = WorkerInfo { worker: 0, workers: 1, nodes: self.plan.target.nodes() };
+        // The operation that reads the object at the end of the run reads it now, too. The
+        // generator is not asked for a second step.
+        let probe = match (self.setup.closing)(info).next(&mut Rng::new(0)) {
+            Step::Invoke(call) => Some(call),
+            Step::Wait(_) | Step::Done => None,
+        };
+        let probe = probe.filter(|call| {
+            call.key.is_none() && call.arg.is_nil() && self.setup.reads.contains(&*call.f)
+        });
+        let found = self.setup.target.opening(probe.as_ref()).await?;
+        if !found.is_empty() {
+            self.note(Note::new(note::OPENING, Value::Map(found)));
+        }
+        Ok(())
+    }
+
+    /// Starts the nodes that are down and waits until all are ready. Faults are healed by now.
+    async fn heal(&self) {
+        self.phase("heal");
+        for node in self.cluster.nodes() {
+            if self.cluster.processes.pid(node).is_none()
+                && let Err(error) = self.cluster.start(node)
+            {
+                tracing::warn!(%node, error, "cannot be started again");
+            }
+        }
+        let nodes = self.cluster.nodes();
+        let recovering = join_all(nodes.iter().map(|n| self.cluster.ready(*n, self.recovery(*n))));
+        let recovered = tokio::select! {
+            recovered = recovering => recovered,
+            () = self.setup.interrupt.wait() => return,
+        };
+        for (node, served) in nodes.into_iter().zip(recovered) {
+            if let Err(reason) = served {
+                self.note(Note::new("not-recovered", reason).nodes([node]));
+            }
+        }
+    }
+
+    /// How long a node may take to become ready after healing. A connection that was cut stays
+    /// silent after its link is restored for up to as long as it had been cut: its kernel doubles
+    /// the time between retransmissions, up to two minutes.
+    fn recovery(&self, node: NodeId) -> Duration {
+        let lasted = self.plan.schedule.injections.iter().map(|i| i.lasts).max();
+        self.setup.target.node_ready_timeout(node) + lasted.unwrap_or_default().min(LONGEST_SILENCE)
+    }
+}
+
+/// CPU time this process has used so far, its own threads only.
+fn cpu_time() -> Duration {
+    use nix::sys::resource::{UsageWho, getrusage};
+    let Ok(usage) = getrusage(UsageWho::RUSAGE_SELF) else { return Duration::ZERO };
+    let time = |t: nix::sys::time::TimeVal| {
+        Duration::new(t.tv_sec().unsigned_abs(), t.tv_usec().unsigned_abs() as u32 * 1_000)
+    };
+    time(usage.user_time()) + time(usage.system_time())
+}

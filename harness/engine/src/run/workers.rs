@@ -1,0 +1,138 @@
+//! The phases in which workers invoke operations: the load, with its faults, and the closing
+//! operations.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use danso_vocab::{Rng, WorkerInfo};
+use futures_util::future::select_all;
+use tokio::sync::watch;
+use tokio::task::{JoinHandle, JoinSet};
+
+use super::{CLOSING, Controller, Generators, RunError};
+use crate::interpreter::{Pace, Worker, WorkerContext};
+use crate::network::Party;
+use crate::schedule::{self, Context};
+use crate::target::Startup;
+use crate::task;
+
+/// How long operations may still run after the end of the load, even if their timeout is longer.
+const LAST_ANSWERS: Duration = Duration::from_secs(5);
+
+impl Controller {
+    /// Creates the workers of the plan.
+    pub(super) fn create_workers(&self) -> Vec<Worker> {
+        let context = WorkerContext {
+            cluster: self.cluster.clone(),
+            connect: self.setup.connect.clone(),
+            recorder: self.recorder.clone(),
+            monitor: self.setup.monitor.clone(),
+            workers: self.plan.load.workers(),
+            timeout: self.plan.load.timeout,
+            retry_policy: self.retry_policy.clone(),
+            reads: Arc::new(self.setup.reads.clone()),
+        };
+        (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
+    }
+
+    /// Runs the load and injects the faults at the same time.
+    pub(super) async fn load(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
+        let (workers, startups) = self.start_clients(workers).await?;
+        let (end, over) = watch::channel(false);
+        let pace =
+            Pace { rate: self.plan.load.rate, over: over.clone(), grace: Some(LAST_ANSWERS) };
+        let timer = async {
+            // A client that does not announce that it is ready shows it by its first answer, so
+            // workers run already. The time of the load and of its faults begins after that.
+            if !startups.is_empty() {
+                let first = select_all(startups.into_iter().map(|startup| startup.finished));
+                tokio::select! {
+                    _ = tokio::time::timeout(self.setup.target.ready_timeout(), first) => {}
+                    () = self.setup.interrupt.wait() => {}
+                }
+            }
+            self.phase("load");
+            let faults = self.inject_faults(over);
+            tokio::select! {
+                () = tokio::time::sleep(self.plan.load.time) => {}
+                () = self.setup.interrupt.wait() => {}
+                () = self.setup.stop_load.wait() => {}
+            }
+            end.send_replace(true);
+            faults.await
+        };
+        let working = self.run_workers(workers, &self.setup.load, "load", pace);
+        let (faults, workers) = tokio::join!(biased; timer, working);
+        faults.map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))?;
+        workers
+    }
+
+    /// Starts the client of each worker. Returns the workers, and the clients that are not ready.
+    async fn start_clients(
+        &self,
+        mut workers: Vec<Worker>,
+    ) -> Result<(Vec<Worker>, Vec<Startup>), RunError> {
+        let started = self.setup.network.runtime(Party::Clients).spawn(async move {
+            let startups = workers.iter_mut().filter_map(Worker::start_client).collect();
+            (workers, startups)
+        });
+        started.await.map_err(|error| RunError::Internal(format!("a client panicked: {error}")))
+    }
+
+    /// Injects the faults of the schedule, whose times count from now, until `over` is true.
+    fn inject_faults(&self, over: watch::Receiver<bool>) -> JoinHandle<()> {
+        let context = Context {
+            cluster: self.cluster.clone(),
+            recorder: self.recorder.clone(),
+            undo: self.undo.clone(),
+            monitor: self.setup.monitor.clone(),
+            start: tokio::time::Instant::now(),
+            over,
+        };
+        task::spawn(schedule::execute(self.plan.schedule.clone(), context))
+    }
+
+    /// Runs all workers on the clients' runtime, each with its own generator and random stream.
+    async fn run_workers(
+        &self,
+        workers: Vec<Worker>,
+        generators: &Generators,
+        label: &str,
+        pace: Pace,
+    ) -> Result<Vec<Worker>, RunError> {
+        let clients = self.setup.network.runtime(Party::Clients);
+        let count = self.plan.load.workers();
+        let mut working = JoinSet::new();
+        for (index, worker) in workers.into_iter().enumerate() {
+            let generator = generators(WorkerInfo {
+                worker: index as u32,
+                workers: count,
+                nodes: self.cluster.homes().len() as u16,
+            });
+            let rng = Rng::new(self.plan.load.streams[index]).split(label);
+            working.spawn_on(worker.work(generator, rng, pace.clone()), &clients);
+        }
+        let mut done = Vec::new();
+        while let Some(worker) = working.join_next().await {
+            done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
+        }
+        done.sort_by_key(Worker::index);
+        Ok(done)
+    }
+
+    /// Runs the closing operations, at full speed.
+    pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<(), RunError> {
+        self.phase("closing");
+        let (end, over) = watch::channel(false);
+        let pace = Pace { rate: None, over, grace: None };
+        let working = self.run_workers(workers, &self.setup.closing, "closing", pace);
+        tokio::pin!(working);
+        tokio::select! {
+            done = &mut working => return done.map(drop),
+            () = tokio::time::sleep(CLOSING) => {}
+            () = self.setup.interrupt.wait() => {}
+        }
+        end.send_replace(true);
+        working.await.map(drop)
+    }
+}
