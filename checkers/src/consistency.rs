@@ -2,87 +2,75 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `linearizable`, `sequential`, … | one level each: its definition, and how it is decided |
-//! | `levels` | the list of the levels, their order and their names, and which objects have them |
-//! | `subject` | a history, and the procedure that decides a level for its kind of object |
-//! | `local` | registers: whether each one is linearizable, which implies all levels |
-//! | `memory` | registers: the operations of a history, and the write that each read shows |
-//! | `one_order` | registers: one order of all operations that explains all reads, if it is soon found |
-//! | `arrivals` | registers: whether the order in which processes learn of writes explains their reads |
-//! | `beginning` | registers: whether the first operations violate a level |
-//! | `orders` | registers: whether one order explains all reads, or those of a process |
-//! | `causes` | registers: whether one order explains all reads, if each shows only what can have influenced it |
-//! | `sessions` | registers: whether the reads of a process include what they must include |
-//! | `minimal` | the fewest operations that violate a level |
-//! | `entries` | logs and growing sets: the operations of a history, and what each read shows |
-//! | `numbers` | numbers for processes and objects |
-//! | `past` | logs and growing sets: whether reads include what they must include |
-//! | `totals` | growing counters: whether reads show as much as they must |
-//! | `replay` | other sets, counters and queues: whether one order of all operations explains their results |
-//! | `converge` | whether replicas converge |
-//! | `words` | histories in the notation of another checker |
-//! | `explain` | anomalies |
+//! | `levels` | the levels, each with its definition; their order and their names |
+//! | `object`, `rule`, `ids` | the kinds of objects, what a level demands of reads, index types |
+//! | `analysis` | selects the algorithm for a level and a kind of object |
+//! | `execution`, `reads_from` | registers: the operations, and the write that each read shows |
+//! | `sessions` | registers: the session guarantees |
+//! | `version_order` | registers: sequential consistency, causal memory and PRAM |
+//! | `causal_convergence` | registers: causal+ |
+//! | `locality`, `greedy_order`, `arrival_order` | registers: fast paths that prove that a level holds |
+//! | `prefix` | registers: a fast path that finds early violations |
+//! | `entries` | logs and growing sets: the operations, and what each read shows |
+//! | `visibility` | logs and growing sets: whether reads include what must be visible to them |
+//! | `counters` | growing counters: whether reads show as much as they must |
+//! | `replay` | any object with a sequential specification: sequential consistency |
+//! | `convergence` | whether replicas converge |
+//! | `translate` | histories in the notation of another checker |
+//! | `counterexample`, `dependencies`, `explain` | the fewest operations that violate a level, their cycle, and its anomaly |
 
-mod arrivals;
-mod beginning;
-mod bounded_staleness;
-mod causal;
-mod causal_plus;
-mod causes;
-mod converge;
+mod analysis;
+mod arrival_order;
+mod causal_convergence;
+mod convergence;
+mod counterexample;
+mod counters;
+mod dependencies;
 mod entries;
-mod eventual;
+mod execution;
 mod explain;
-mod last_write;
+mod greedy_order;
+mod ids;
 mod levels;
-mod linearizable;
-mod local;
-mod memory;
-mod minimal;
-mod monotonic_reads;
-mod monotonic_writes;
-mod numbers;
-mod one_order;
-mod orders;
-mod past;
-mod pram;
-mod read_your_writes;
+mod locality;
+mod object;
+mod prefix;
+mod reads_from;
 mod replay;
-mod sequential;
+mod rule;
 mod sessions;
-mod subject;
 #[cfg(test)]
 mod tests;
-mod totals;
-mod words;
-mod writes_follow_reads;
+mod translate;
+mod version_order;
+mod visibility;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use danso_checkers_common::known::{Fit, Known};
 use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::{
-    Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, Params, Value, Verdict,
+    Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, ParamSpec, Params, Value,
+    Verdict,
 };
 
-use crate::registry::{AnyChecker, CheckerSpec, Made, find};
-use converge::Settle;
-use levels::{Answer, LEVELS, Object, Standing, levels_of, parse};
-use memory::Begin;
+use analysis::{Analysis, Decision, ObjectSpec};
+use convergence::ConvergenceParams;
+use execution::{AccessKind, ImplicitValues, is_register_op};
+use levels::{Decisions, LEVELS, bounded_staleness, levels_of, parse};
+use object::ObjectKind;
 use replay::{Replay, replay};
-use subject::{Given, Subject};
 
 /// Decides which consistency levels allow a history of single operations.
 pub struct Consistency {
-    kind: &'static Kind,
+    kind: &'static CheckerRow,
     model: Box<dyn Linearizability>,
     replay: Option<Box<dyn Replay>>,
     initial: Value,
     deleted: Value,
-    settle: Settle,
+    convergence: ConvergenceParams,
     /// The greatest staleness that is allowed, in nanoseconds.
     staleness: Option<u64>,
     /// The levels that must hold; none to find out which do.
@@ -92,43 +80,43 @@ pub struct Consistency {
 const NAME: &str = "consistency";
 
 /// A checker whose objects have consistency levels.
-struct Kind {
+struct CheckerRow {
     checker: &'static str,
-    object: Object,
+    object: ObjectKind,
     /// The checker that decides whether they are linearizable.
     model: &'static str,
 }
 
-const fn kind(checker: &'static str, object: Object, model: &'static str) -> Kind {
-    Kind { checker, object, model }
+const fn kind(checker: &'static str, object: ObjectKind, model: &'static str) -> CheckerRow {
+    CheckerRow { checker, object, model }
 }
 
-const KINDS: &[Kind] = &[
-    kind("register", Object::Register, "register"),
-    kind("cas-register", Object::Register, "cas-register"),
-    kind("eventual-register", Object::Register, "cas-register"),
-    kind("last-write-register", Object::Register, "cas-register"),
-    kind("kv", Object::Register, "kv"),
-    kind("kv-map", Object::Register, "kv"),
-    kind("append-log", Object::Log, "append-log"),
-    kind("set", Object::GrowingSet, "lin-set"),
-    kind("set-full", Object::GrowingSet, "lin-set"),
-    kind("g-set", Object::GrowingSet, "lin-set"),
-    kind("g-counter", Object::GrowingCounter, "counter"),
-    kind("pn-counter", Object::Counter, "counter"),
-    kind("counter", Object::Counter, "counter"),
-    kind("or-set", Object::Set, "lin-set"),
-    kind("lin-set", Object::Set, "lin-set"),
-    kind("fifo-queue", Object::Queue, "fifo-queue"),
-    kind("drained-queue", Object::Queue, "drained-queue"),
-    kind("priority-queue", Object::Queue, "priority-queue"),
-    kind("max-priority-queue", Object::Queue, "max-priority-queue"),
-    kind("stack", Object::Queue, "stack"),
-    kind("bag", Object::Queue, "bag"),
+const KINDS: &[CheckerRow] = &[
+    kind("register", ObjectKind::Register, "register"),
+    kind("cas-register", ObjectKind::Register, "cas-register"),
+    kind("eventual-register", ObjectKind::Register, "cas-register"),
+    kind("last-write-register", ObjectKind::Register, "cas-register"),
+    kind("kv", ObjectKind::Register, "kv"),
+    kind("kv-map", ObjectKind::Register, "kv"),
+    kind("append-log", ObjectKind::Log, "append-log"),
+    kind("set", ObjectKind::GrowingSet, "lin-set"),
+    kind("set-full", ObjectKind::GrowingSet, "lin-set"),
+    kind("g-set", ObjectKind::GrowingSet, "lin-set"),
+    kind("g-counter", ObjectKind::GrowingCounter, "counter"),
+    kind("pn-counter", ObjectKind::Counter, "counter"),
+    kind("counter", ObjectKind::Counter, "counter"),
+    kind("or-set", ObjectKind::Set, "lin-set"),
+    kind("lin-set", ObjectKind::Set, "lin-set"),
+    kind("fifo-queue", ObjectKind::Queue, "fifo-queue"),
+    kind("drained-queue", ObjectKind::Queue, "drained-queue"),
+    kind("priority-queue", ObjectKind::Queue, "priority-queue"),
+    kind("max-priority-queue", ObjectKind::Queue, "max-priority-queue"),
+    kind("stack", ObjectKind::Queue, "stack"),
+    kind("bag", ObjectKind::Queue, "bag"),
 ];
 
 /// Any other object that can be linearizable.
-const OTHER: &Kind = &kind("", Object::Other, "");
+const OTHER: &CheckerRow = &kind("", ObjectKind::Other, "");
 
 /// The parameters that select levels.
 const PARAMS: [&str; 2] = ["consistency", "consistency-models"];
@@ -164,58 +152,84 @@ const ANOMALIES: &[&str] = &[
     "aborted-delivered",
 ];
 
-/// Whether these parameters select consistency levels of `spec`, which has no parameter for them.
-pub(crate) fn is_selected(spec: &CheckerSpec, given: &BTreeMap<String, Value>) -> bool {
-    let is_own = |name: &str| spec.params.iter().any(|param| param.name == name);
-    PARAMS.iter().any(|name| given.contains_key(*name) && !is_own(name))
+/// Whether a parameter selects levels.
+pub(crate) fn selects_levels(param: &str) -> bool {
+    PARAMS.contains(&param)
 }
 
-/// The checker of the consistency levels in `given`, which also has the parameters of `spec`.
-pub(crate) fn checker(spec: &CheckerSpec, given: &BTreeMap<String, Value>) -> Made {
-    let is_level = |name: &String| PARAMS.contains(&name.as_str());
-    let is_own = |name: &String| !is_level(name) && name != bounded_staleness::PARAM;
-    let own = given.iter().filter(|(name, _)| is_own(name));
-    let own: BTreeMap<_, _> = own.map(|(name, value)| (name.clone(), value.clone())).collect();
-    let made = spec.checker(&own)?;
-    let other = made.object().map(|_| OTHER);
-    let Some(kind) = KINDS.iter().find(|kind| kind.checker == spec.name).or(other) else {
-        // There is no such parameter.
-        Params::complete(spec.params, given)?;
-        return Ok(made);
-    };
-    let mut required = Vec::new();
-    for (name, value) in given.iter().filter(|(name, _)| is_level(name)) {
-        required.extend(parse(name, value, kind.object)?);
+/// Whether a parameter belongs to the levels rather than to the checker of the object.
+pub(crate) fn is_level_param(param: &str) -> bool {
+    selects_levels(param) || param == bounded_staleness::PARAM
+}
+
+/// The levels that parameters require of an object.
+pub(crate) struct Requirement {
+    kind: &'static CheckerRow,
+    /// The levels that must hold; none to find out which do.
+    levels: Vec<usize>,
+    /// The greatest staleness that is allowed, in nanoseconds.
+    staleness: Option<u64>,
+}
+
+impl Requirement {
+    /// Reads the parameters of the levels for the checker with this name. `None` if its objects have
+    /// no levels: it is not listed here, and does not check linearizability either.
+    ///
+    /// # Errors
+    /// If the object does not have such a level, or the bound of staleness is invalid.
+    pub(crate) fn parse(
+        checker: &str,
+        checks_linearizability: bool,
+        given: &BTreeMap<String, Value>,
+    ) -> Result<Option<Requirement>, ParamError> {
+        let listed = KINDS.iter().find(|kind| kind.checker == checker);
+        let Some(kind) = listed.or(checks_linearizability.then_some(OTHER)) else {
+            return Ok(None);
+        };
+        let mut levels = Vec::new();
+        for (name, value) in given.iter().filter(|(name, _)| selects_levels(name)) {
+            levels.extend(parse(name, value, kind.object)?);
+        }
+        Ok(Some(Requirement { kind, staleness: staleness(given, &levels)?, levels }))
     }
-    let staleness = staleness(given, &required)?;
-    let is_strict = required.iter().all(|level| LEVELS[*level].name == "linearizable");
-    if is_strict && !required.is_empty() && made.object().is_some() {
-        return Ok(made);
+
+    /// Whether linearizability is required, and no other level.
+    pub(crate) fn is_linearizability(&self) -> bool {
+        let is_it = |level: &usize| LEVELS[*level].name == "linearizable";
+        !self.levels.is_empty() && self.levels.iter().all(is_it)
     }
-    let params = Params::complete(spec.params, &own)?;
-    let initial = params.get("initial").clone();
-    let model = match (made, find(kind.model)) {
-        (AnyChecker::Object(model), Some(other)) if other.name == spec.name => model,
-        (AnyChecker::Object(model), None) => model,
-        (made, other) => match other.map(|other| other.starting(initial.clone())).transpose()? {
-            Some(AnyChecker::Object(model)) => model,
-            _ => return Ok(made),
-        },
-    };
-    let has = |name: &str| spec.params.iter().any(|param| param.name == name);
-    let settle = Settle {
-        grace: if has("grace") { params.duration("grace")? } else { Duration::ZERO },
-        replicas: if has("replicas") {
-            params.int("replicas", 0..=u16::MAX.into())? as u16
-        } else {
-            0
-        },
-    };
-    let deleted = if kind.model == "kv" { initial.clone() } else { Value::Nil };
-    let replay = replay(kind.model, &initial);
-    let checker =
-        Consistency { kind, model, replay, initial, deleted, settle, staleness, required };
-    Ok(AnyChecker::Whole(Box::new(checker)))
+
+    /// The name of the checker that decides whether the objects are linearizable; empty if that is
+    /// their own.
+    pub(crate) fn model(&self) -> &'static str {
+        self.kind.model
+    }
+
+    /// The checker of these levels. `params` are the complete parameters of the object's own checker,
+    /// which `specs` describes.
+    ///
+    /// # Errors
+    /// If a parameter of convergence is invalid.
+    pub(crate) fn checker(
+        self,
+        model: Box<dyn Linearizability>,
+        specs: &[ParamSpec],
+        params: &Params,
+    ) -> Result<Consistency, ParamError> {
+        let Requirement { kind, levels: required, staleness } = self;
+        let has = |name: &str| specs.iter().any(|param| param.name == name);
+        let mut convergence = ConvergenceParams::default();
+        if has("grace") {
+            convergence.grace = params.duration("grace")?;
+        }
+        if has("replicas") {
+            convergence.replicas = params.int("replicas", 0..=u16::MAX.into())? as u16;
+        }
+        let initial = params.get("initial").clone();
+        let deleted = if kind.model == "kv" { initial.clone() } else { Value::Nil };
+        let replay = replay(kind.model, &initial);
+        Ok(Consistency { kind, model, replay, initial, deleted, convergence, staleness, required })
+    }
 }
 
 /// The greatest staleness that is allowed, in nanoseconds.
@@ -231,8 +245,8 @@ fn staleness(
         let want = "left out, since it is the bound of the level bounded-staleness";
         return Err(params.bad(bounded_staleness::PARAM, want));
     }
-    let most = params.duration(bounded_staleness::PARAM)?;
-    Ok(Some(u64::try_from(most.as_nanos()).unwrap_or(u64::MAX)))
+    let bound = params.duration(bounded_staleness::PARAM)?;
+    Ok(Some(u64::try_from(bound.as_nanos()).unwrap_or(u64::MAX)))
 }
 
 impl Checker for Consistency {
@@ -258,14 +272,14 @@ impl Checker for Consistency {
         limits: &Limits,
     ) -> (Finding, Option<IsolationLevels>) {
         let object = self.kind.object;
-        let by_key = (self.kind.checker == "kv-map").then(|| words::by_key(history));
+        let by_key = (self.kind.checker == "kv-map").then(|| translate::by_key(history));
         let history = by_key.as_ref().unwrap_or(history);
         let known = Known { names: names(object), certain: &[], before: &[] };
         let understood = || Finding::valid(NAME, String::new());
         let understood = match known.names {
             // Their own checkers decide that.
             [] => understood(),
-            _ if history.fs().all(|f| object == Object::Register && memory::is_known(f)) => {
+            _ if history.fs().all(|f| object == ObjectKind::Register && is_register_op(f)) => {
                 understood()
             }
             _ => known.check(history, |op| fit(object, op), understood),
@@ -276,7 +290,7 @@ impl Checker for Consistency {
         let is_read = |op: Op<'_>| {
             op.is_ok() && matches!(op.f(), "read" | "get" | "cas" | "contains" | "member")
         };
-        if !matches!(object, Object::Queue | Object::Other) && !history.ops().any(is_read) {
+        if !matches!(object, ObjectKind::Queue | ObjectKind::Other) && !history.ops().any(is_read) {
             let why = "no read succeeded, so nothing was tested";
             return (Finding::unknown(NAME, why), None);
         }
@@ -284,50 +298,51 @@ impl Checker for Consistency {
             let why = format!("{op} stored a value that the history does not name");
             return (Finding::unknown(NAME, why), None);
         }
-        let begin = Begin { initial: &self.initial, deleted: &self.deleted };
-        let given = Given {
-            object,
+        let implicit = ImplicitValues { initial: &self.initial, deleted: &self.deleted };
+        let spec = ObjectSpec {
+            kind: object,
             model: &*self.model,
             replay: self.replay.as_deref(),
-            begin,
-            settle: self.settle,
+            implicit,
+            convergence: self.convergence,
             staleness: self.staleness,
         };
         let is_other =
             !matches!(self.kind.model, "" | "kv") && self.kind.model != self.kind.checker;
-        let plain = is_other.then(|| words::plain(history, object, &self.initial)).flatten();
-        let subject = Subject::new(given, history, plain.as_ref().unwrap_or(history), limits);
-        let mut standing = Standing::new(object);
+        let translated =
+            is_other.then(|| translate::for_model(history, object, &self.initial)).flatten();
+        let analysis = Analysis::new(spec, history, translated.as_ref().unwrap_or(history), limits);
+        let mut decisions = Decisions::new(object);
         for level in self.order() {
-            if !matches!(standing.get(level), Some(Answer::Holds | Answer::Violated(_))) {
-                standing.set(level, (LEVELS[level].decide)(&subject));
+            if !matches!(decisions.get(level), Some(Decision::Holds | Decision::Violated(_))) {
+                decisions.set(level, (LEVELS[level].decide)(&analysis));
             }
         }
-        let mut finding = self.finding(history, &standing);
-        for note in subject.into_notes() {
+        let mut finding = self.finding(history, &decisions);
+        for note in analysis.into_notes() {
             finding.reason += &format!("; {note}");
         }
         finding.reason += &understood.reason;
-        (finding, Some(standing.finish(&self.required)))
+        (finding, Some(decisions.finish(&self.required)))
     }
 }
 
-/// The operations of an object that is not understood otherwise.
-fn names(object: Object) -> &'static [&'static str] {
+/// The names of the operations of an object; none if its own checker rejects unknown operations.
+fn names(object: ObjectKind) -> &'static [&'static str] {
     match object {
-        Object::Register => memory::NAMES,
-        Object::Log => &["append", "read"],
-        Object::GrowingSet => &["add", "read", "contains"],
-        Object::GrowingCounter => &["add", "read"],
-        Object::Counter | Object::Set | Object::Queue | Object::Other => &[],
+        ObjectKind::Register => AccessKind::NAMES,
+        ObjectKind::Log => &["append", "read"],
+        ObjectKind::GrowingSet => &["add", "read", "contains"],
+        ObjectKind::GrowingCounter => &["add", "read"],
+        ObjectKind::Counter | ObjectKind::Set | ObjectKind::Queue | ObjectKind::Other => &[],
     }
 }
 
 /// How an operation fits. One of another form ends the check with its own reason.
-fn fit(object: Object, op: Op<'_>) -> Fit {
+fn fit(object: ObjectKind, op: Op<'_>) -> Fit {
     let is_known = match object {
-        Object::Register => memory::is_known(op.f()),
-        Object::GrowingSet => match LinSet::word(op.f()) {
+        ObjectKind::Register => is_register_op(op.f()),
+        ObjectKind::GrowingSet => match LinSet::word(op.f()) {
             Some(SetWord::Remove) => {
                 return Fit::Odd(
                     "nothing is removed from this set; --model lin-set and --model or-set know removals",
@@ -335,7 +350,7 @@ fn fit(object: Object, op: Op<'_>) -> Fit {
             }
             word => word.is_some() || op.f() == "broadcast",
         },
-        Object::GrowingCounter => op.f() == "read" || added(op.f(), &Value::Int(1)).is_some(),
+        ObjectKind::GrowingCounter => op.f() == "read" || added(op.f(), &Value::Int(1)).is_some(),
         _ => names(object).contains(&op.f()),
     };
     if is_known { Fit::Known } else { Fit::other(op) }
@@ -350,7 +365,7 @@ impl Consistency {
         }
         let first: &[&str] = match self.kind.object {
             // The others may need all the time there is.
-            Object::Queue => &["eventual", "linearizable"],
+            ObjectKind::Queue => &["eventual", "linearizable"],
             _ => &["linearizable"],
         };
         let place = |level: &usize| {
@@ -362,25 +377,27 @@ impl Consistency {
         order
     }
 
-    fn finding(&self, history: &History, standing: &Standing) -> Finding {
+    fn finding(&self, history: &History, decisions: &Decisions) -> Finding {
         let name = |level: &usize| LEVELS[*level].name;
         let all: Vec<usize> = levels_of(self.kind.object).collect();
         let levels = if self.required.is_empty() { &all } else { &self.required };
-        let answers = || levels.iter().filter_map(|level| Some((level, standing.get(*level)?)));
-        let violated = answers().filter_map(|(_, answer)| match answer {
-            Answer::Violated(anomaly) => Some(anomaly.clone()),
+        let decided = || levels.iter().filter_map(|level| Some((level, decisions.get(*level)?)));
+        let violated = decided().filter_map(|(_, decision)| match decision {
+            Decision::Violated(anomaly) => Some(anomaly.clone()),
             _ => None,
         });
         let mut anomalies: Vec<_> = violated.collect();
         anomalies.dedup();
-        let open = answers().find_map(|(level, answer)| match answer {
-            Answer::Open(why) => Some(format!("whether {} holds is not known: {why}", name(level))),
+        let open = decided().find_map(|(level, decision)| match decision {
+            Decision::Undecided(why) => {
+                Some(format!("whether {} holds is not known: {why}", name(level)))
+            }
             _ => None,
         });
-        let holds = answers().any(|(_, answer)| *answer == Answer::Holds);
+        let holds = decided().any(|(_, decision)| *decision == Decision::Holds);
         if self.required.is_empty() && holds {
-            let open = answers().filter_map(|(level, answer)| match answer {
-                Answer::Open(why) => Some(format!("{} ({why})", name(level))),
+            let open = decided().filter_map(|(level, decision)| match decision {
+                Decision::Undecided(why) => Some(format!("{} ({why})", name(level))),
                 _ => None,
             });
             let why = match open.collect::<Vec<_>>().join(", ") {
@@ -389,7 +406,7 @@ impl Consistency {
             };
             let mut finding = Finding::valid(NAME, format!("no level was required{why}"));
             // They show why the stronger levels do not hold.
-            finding.anomalies = standing.examples();
+            finding.anomalies = decisions.examples();
             return finding;
         }
         if !anomalies.is_empty() {

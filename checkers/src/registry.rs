@@ -12,7 +12,7 @@ use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
 
-use crate::consistency;
+use crate::consistency::{self, Requirement};
 
 /// A checker that can be selected by name.
 pub struct CheckerSpec {
@@ -122,19 +122,47 @@ impl CheckerSpec {
     /// # Errors
     /// If a name is unknown or a value is invalid.
     pub fn checker(&self, given: &BTreeMap<String, Value>) -> Made {
-        let is_default = |name: &str, value: &Value| {
-            value.is_nil() && self.params.iter().any(|param| param.name == name)
-        };
+        let is_default = |name: &str, value: &Value| value.is_nil() && self.has_param(name);
         let given = given.iter().filter(|(name, value)| !is_default(name, value));
-        let given = given.map(|(name, value)| (name.clone(), value.clone())).collect();
-        if consistency::is_selected(self, &given) {
-            return consistency::checker(self, &given);
+        let given: BTreeMap<_, _> =
+            given.map(|(name, value)| (name.clone(), value.clone())).collect();
+        if given.keys().any(|name| consistency::selects_levels(name) && !self.has_param(name)) {
+            return self.checker_of_levels(&given);
         }
         let params = Params::complete(self.params, &given)?;
         Ok(match self.make {
             Make::Object(make) => AnyChecker::Object(make(&params)?),
             Make::Whole(make) => AnyChecker::Whole(make(&params)?),
         })
+    }
+
+    fn has_param(&self, name: &str) -> bool {
+        self.params.iter().any(|param| param.name == name)
+    }
+
+    /// The checker of the consistency levels in `given`, which also has this checker's own parameters.
+    fn checker_of_levels(&self, given: &BTreeMap<String, Value>) -> Made {
+        let mut own = given.clone();
+        own.retain(|name, _| !consistency::is_level_param(name));
+        let made = self.checker(&own)?;
+        let Some(requirement) = Requirement::parse(self.name, made.object().is_some(), given)?
+        else {
+            // Reports that there is no such parameter.
+            Params::complete(self.params, given)?;
+            return Ok(made);
+        };
+        if requirement.is_linearizability() && made.object().is_some() {
+            return Ok(made);
+        }
+        let params = Params::complete(self.params, &own)?;
+        let model = match find(requirement.model()).filter(|other| other.name != self.name) {
+            Some(other) => other.starting(params.get("initial").clone())?,
+            None => made,
+        };
+        let AnyChecker::Object(model) = model else {
+            unreachable!("a test creates the checker of the levels of each object")
+        };
+        Ok(AnyChecker::Whole(Box::new(requirement.checker(model, self.params, &params)?)))
     }
 
     /// The checker of objects with this initial value. It has no effect on checkers without one.
@@ -245,6 +273,14 @@ mod tests {
             assert_eq!(find(name).and_then(CheckerSpec::initial).map(|p| p.name), Some(*param));
         }
         assert!(find("registre").is_none());
+    }
+
+    #[test]
+    fn every_object_with_levels_has_a_model() {
+        let given = [("consistency".to_owned(), "all".into())].into();
+        let made = CHECKERS.iter().filter_map(|spec| spec.checker(&given).ok());
+        let names: Vec<_> = made.map(|checker| checker.name()).collect();
+        assert!(names.iter().filter(|name| **name == "consistency").count() > 30, "{names:?}");
     }
 
     #[test]

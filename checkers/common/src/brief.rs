@@ -4,20 +4,27 @@ use std::fmt::{Display, Write};
 
 use danso_vocab::Op;
 
+use crate::limits::CheckError;
+
 /// Maximum length of the text of one operation, state or event, in characters.
-const LONGEST: usize = 400;
+const MAX_CHARS: usize = 400;
 
 /// The text of `what`, truncated if it is too long: a value may be a megabyte.
-pub fn brief(what: impl Display) -> String {
-    let mut words = Cut { text: String::new(), left: LONGEST };
+pub fn brief(value: impl Display) -> String {
+    let mut text = Truncated { text: String::new(), remaining: MAX_CHARS };
     // An error only means that the limit was reached.
-    match write!(words, "{what}") {
-        Ok(()) => words.text,
-        Err(_) => words.text + "…",
+    match write!(text, "{value}") {
+        Ok(()) => text.text,
+        Err(_) => text.text + "…",
     }
 }
 
 /// The error for an operation whose argument or result has another form than this.
+pub fn malformed(op: Op<'_>, expected: &str) -> CheckError {
+    CheckError::Input(strange(op, expected))
+}
+
+/// The text of [`malformed`].
 pub fn strange(op: Op<'_>, expected: &str) -> String {
     format!("cannot read `{}`: expected {expected}", brief(op))
 }
@@ -31,15 +38,15 @@ pub fn joined(items: impl IntoIterator<Item: Display>, word: &str) -> String {
     }
 }
 
-struct Cut {
+struct Truncated {
     text: String,
-    left: usize,
+    remaining: usize,
 }
 
-impl Write for Cut {
+impl Write for Truncated {
     fn write_str(&mut self, more: &str) -> std::fmt::Result {
         for letter in more.chars() {
-            self.left = self.left.checked_sub(1).ok_or(std::fmt::Error)?;
+            self.remaining = self.remaining.checked_sub(1).ok_or(std::fmt::Error)?;
             self.text.push(letter);
         }
         Ok(())
@@ -53,7 +60,7 @@ mod tests {
     #[test]
     fn long_words_are_cut_between_letters() {
         assert_eq!(brief("short"), "short");
-        assert_eq!(brief("ü".repeat(LONGEST)), "ü".repeat(LONGEST));
-        assert_eq!(brief("ü".repeat(1 << 20)), "ü".repeat(LONGEST) + "…");
+        assert_eq!(brief("ü".repeat(MAX_CHARS)), "ü".repeat(MAX_CHARS));
+        assert_eq!(brief("ü".repeat(1 << 20)), "ü".repeat(MAX_CHARS) + "…");
     }
 }

@@ -4,7 +4,11 @@ use std::borrow::Cow;
 
 use danso_vocab::history::Interner;
 use danso_vocab::{History, Value};
+use index_vec::Idx;
 use rustc_hash::FxHashMap;
+
+use crate::index::OptionIdx;
+use crate::index_types;
 
 /// Value ids from here on stand for integers: the id minus this.
 pub const INTEGERS: u32 = 1 << 31;
@@ -36,20 +40,25 @@ pub fn integer(history: &History, id: u32) -> Option<i64> {
     }
 }
 
+index_types! {
+    /// The number of a value. Callers convert it to an index type of their own.
+    struct Number;
+}
+
 /// Numbers values from 0 in order of first occurrence. Small integers, and the first values of a
 /// history, cost an array access; all others a hash of four bytes.
 pub struct Numbering<'v> {
-    ids: Ids,
+    ids: IndexByValue<Number>,
     /// Values other than small integers, because they can also occur inside another value.
     values: FxHashMap<&'v Value, u32>,
     len: u32,
 }
 
-#[expect(clippy::len_without_is_empty, reason = "nothing asks for it")]
+#[expect(clippy::len_without_is_empty, reason = "no caller needs it")]
 impl<'v> Numbering<'v> {
     /// A numbering for about this many operations.
     pub fn new(ops: usize) -> Numbering<'v> {
-        Numbering { ids: Ids::new(ops), values: FxHashMap::default(), len: 0 }
+        Numbering { ids: IndexByValue::new(ops), values: FxHashMap::default(), len: 0 }
     }
 
     /// The number of values that have a number.
@@ -63,15 +72,14 @@ impl<'v> Numbering<'v> {
         if let Some(int) = id.checked_sub(INTEGERS) {
             return self.integer(int);
         }
-        let known = *self.ids.others.at(id);
-        if known != NONE {
-            return known;
+        if let Some(known) = self.ids.others.at(id).get() {
+            return known.raw();
         }
         let number = match stored(history.value(id)) {
             Some(value) => self.value(value),
             None => self.fresh(),
         };
-        *self.ids.others.at(id) = number;
+        *self.ids.others.at(id) = Number::from_raw(number).into();
         number
     }
 
@@ -92,14 +100,11 @@ impl<'v> Numbering<'v> {
 
     #[inline]
     fn integer(&mut self, int: u32) -> u32 {
-        let next = self.len;
-        let slot = self.ids.integers.at(int);
-        if *slot == NONE {
-            *slot = next;
+        let next = || {
             self.len += 1;
-            return next;
-        }
-        *slot
+            Number::from_raw(self.len - 1)
+        };
+        self.ids.integers.at(int).get_or_insert_with(next).raw()
     }
 
     fn fresh(&mut self) -> u32 {
@@ -127,21 +132,22 @@ impl std::ops::Deref for Values {
     }
 }
 
-/// A number for each value id, at first [`NONE`].
-pub struct Ids {
-    integers: Sparse<u32>,
-    others: Sparse<u32>,
+/// An optional index for each value id of a history.
+pub struct IndexByValue<I> {
+    integers: Sparse<OptionIdx<I>>,
+    others: Sparse<OptionIdx<I>>,
 }
 
-impl Ids {
-    /// For about this many operations.
-    pub fn new(ops: usize) -> Ids {
-        Ids { integers: Sparse::new(ops, NONE), others: Sparse::new(ops, NONE) }
+impl<I: Idx> IndexByValue<I> {
+    /// For about this many operations. No value has an index at first.
+    pub fn new(ops: usize) -> IndexByValue<I> {
+        let empty = || Sparse::new(ops, OptionIdx::NONE);
+        IndexByValue { integers: empty(), others: empty() }
     }
 
+    /// The entry of a value id.
     #[inline]
-    /// The entry of an identifier.
-    pub fn at(&mut self, id: u32) -> &mut u32 {
+    pub fn at(&mut self, id: u32) -> &mut OptionIdx<I> {
         match id.checked_sub(INTEGERS) {
             Some(int) => self.integers.at(int),
             None => self.others.at(id),
@@ -151,44 +157,44 @@ impl Ids {
 
 /// A map from integers, with an array for the small ones.
 pub struct Sparse<T> {
-    near: Vec<T>,
+    dense: Vec<T>,
     limit: usize,
-    far: FxHashMap<u32, T>,
-    blank: T,
+    sparse: FxHashMap<u32, T>,
+    default: T,
 }
 
 impl<T: Copy> Sparse<T> {
-    /// For about this many operations. All entries are `blank` at first.
-    pub fn new(ops: usize, blank: T) -> Sparse<T> {
+    /// For about this many operations. All entries are `default` at first.
+    pub fn new(ops: usize, default: T) -> Sparse<T> {
         let limit = ops.saturating_mul(2).saturating_add(64);
-        Sparse { near: Vec::new(), limit, far: FxHashMap::default(), blank }
+        Sparse { dense: Vec::new(), limit, sparse: FxHashMap::default(), default }
     }
 
     /// The entry of a key.
     #[inline(always)]
     pub fn at(&mut self, key: u32) -> &mut T {
-        if (key as usize) < self.near.len() {
-            &mut self.near[key as usize]
+        if (key as usize) < self.dense.len() {
+            &mut self.dense[key as usize]
         } else {
-            self.beyond(key)
+            self.grow(key)
         }
     }
 
-    fn beyond(&mut self, key: u32) -> &mut T {
-        let place = key as usize;
-        if place >= self.limit {
-            return self.far.entry(key).or_insert(self.blank);
+    fn grow(&mut self, key: u32) -> &mut T {
+        let position = key as usize;
+        if position >= self.limit {
+            return self.sparse.entry(key).or_insert(self.default);
         }
-        let len = (place + 1).max(self.near.len() * 2).min(self.limit);
-        self.near.resize(len, self.blank);
-        &mut self.near[place]
+        let len = (position + 1).max(self.dense.len() * 2).min(self.limit);
+        self.dense.resize(len, self.default);
+        &mut self.dense[position]
     }
 }
 
-/// The item with this number; `blank` ones are added until there is one.
-pub fn entry<T: Clone>(items: &mut Vec<T>, number: u32, blank: T) -> &mut T {
+/// The item with this number; `default` ones are added until there is one.
+pub fn entry<T: Clone>(items: &mut Vec<T>, number: u32, default: T) -> &mut T {
     if number as usize >= items.len() {
-        items.resize(number as usize + 1, blank);
+        items.resize(number as usize + 1, default);
     }
     &mut items[number as usize]
 }

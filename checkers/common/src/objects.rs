@@ -1,9 +1,13 @@
 //! The objects of a history.
 
 use danso_vocab::{Anomaly, History, Op, Status, Time, Value};
+use index_vec::IndexVec;
 
+use crate::index::OptionIdx;
+use crate::index_types;
 use crate::ledger::{FindingBuilder, anomaly};
-use crate::numbering::{Ids, NONE};
+use crate::limits::CheckError;
+use crate::numbering::IndexByValue;
 
 /// The operations with one key, or all of a history without keys.
 pub struct Object<'h> {
@@ -40,6 +44,11 @@ impl<'h> Object<'h> {
     }
 }
 
+index_types! {
+    /// An object, by first appearance.
+    struct ObjectIdx;
+}
+
 /// The objects of a history by first appearance, with the operations whose names are `known`. 4 bytes
 /// an operation.
 ///
@@ -50,28 +59,29 @@ pub fn objects<'h>(
     known: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Object<'h>>, String> {
     let known: Vec<bool> = history.fs().map(known).collect();
-    // By key: the position of its object.
-    let (mut places, mut without_key) = (Ids::new(history.len()), NONE);
-    let (mut all, mut keyed, mut bare) = (Vec::new(), None, None);
+    let (mut by_key, mut without_key) = (IndexByValue::new(history.len()), OptionIdx::NONE);
+    let (mut all, mut keyed, mut keyless) = (IndexVec::<ObjectIdx, _>::new(), None, None);
     for op in history.ops().filter(|op| known[usize::from(op.f_id())]) {
         let key = op.key_id();
-        let first = if key.is_some() { &mut keyed } else { &mut bare };
+        let first = if key.is_some() { &mut keyed } else { &mut keyless };
         if first.is_none() && op.status() != Status::Fail {
             *first = Some(op);
         }
-        let place = key.map_or(&mut without_key, |key| places.at(key));
-        if *place == NONE {
-            *place = all.len() as u32;
-            all.push(Object { history, rows: Vec::new() });
-        }
-        all[*place as usize].rows.push(op.row() as u32);
+        let slot = key.map_or(&mut without_key, |key| by_key.at(key));
+        let object = slot.get_or_insert_with(|| all.push(Object { history, rows: Vec::new() }));
+        all[object].rows.push(op.row() as u32);
     }
-    match (keyed, bare) {
-        (Some(keyed), Some(bare)) => Err(format!(
-            "operation {bare} names no key although {keyed} does, so its object is unknown"
-        )),
-        _ => Ok(all),
+    match (keyed, keyless) {
+        (Some(keyed), Some(keyless)) => Err(partly_keyed(keyed, keyless).into()),
+        _ => Ok(all.raw),
     }
+}
+
+/// The error for a history in which only some operations have a key.
+pub fn partly_keyed(keyed: Op<'_>, keyless: Op<'_>) -> CheckError {
+    CheckError::Input(format!(
+        "operation {keyless} names no key although {keyed} does, so its object is unknown"
+    ))
 }
 
 /// Judges the objects with operations of these names, until an error says why that is impossible.

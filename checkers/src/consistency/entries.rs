@@ -1,7 +1,7 @@
 //! [`Entries`]: the operations of logs and growing sets, and what each read shows.
 //!
-//! An entry is an element of a set, or a place in a log. It remains once it was added, so a read that
-//! lacks it precedes the operation that adds it. A log has one order: an entry has the same place in
+//! An entry is an element of a set, or an offset of a log. It remains once it was added, so a read that
+//! lacks it precedes the operation that adds it. A log has one order: an entry has the same offset in
 //! all reads. A read of another order shows what was never written, and no level allows that.
 //!
 //! If a value was added more than once, or part of a log was never read, it is not always known which
@@ -11,95 +11,101 @@
 mod logs;
 mod sets;
 
-use std::borrow::Cow;
-
-use danso_checkers_common::brief::strange;
+use danso_checkers_common::brief::malformed;
+use danso_checkers_common::index::{OptionIdx, Row, indices};
+use danso_checkers_common::index_types;
+use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::{misread, twin};
-use danso_isolation::explain;
-use danso_isolation::graph::Kinds;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
+use index_vec::IndexVec;
 
-use super::explain::summary;
-use super::levels::Object;
-use super::numbers::Numbers;
+use super::dependencies::{Cycle, Kinds};
+use super::explain::{cycle_anomaly, key_phrase, unwritten_value};
+use super::ids::{KeyIdx, OpIdx, ProcessIdx};
+use super::object::ObjectKind;
 
-/// No operation, or no entry.
-pub(super) const NONE: u32 = u32::MAX;
+index_types! {
+    /// An entry. Those of a log with known offsets have consecutive indices.
+    pub(super) struct EntryIdx;
+}
 
-/// The place of a log's entry that follows all those that operations show.
+/// The offset of a log's entry that follows all those that operations show.
 pub(super) const AT_END: u32 = u32::MAX;
 
-/// See the [module](self).
+/// The operations and entries of all logs or sets of a history; see the [module](self).
 pub(super) struct Entries {
-    /// By invocation.
-    pub(super) steps: Vec<Step>,
-    pub(super) entries: Vec<Entry>,
-    shown: Vec<u32>,
-    /// Where the entries of each log begin.
-    starts: Vec<u32>,
-    pub(super) objects: usize,
+    pub(super) ops: IndexVec<OpIdx, EntryOp>,
+    pub(super) entries: IndexVec<EntryIdx, Entry>,
+    /// The lists of entries that reads show, one after the other.
+    shown: Vec<EntryIdx>,
+    /// Where the entries of each log begin, and where those of the last one end.
+    starts: IndexVec<KeyIdx, EntryIdx>,
+    /// The number of logs or sets, and that of processes.
+    pub(super) keys: usize,
     pub(super) processes: usize,
     pub(super) is_log: bool,
     /// Why the writers of some entries are not known.
-    pub(super) doubt: Option<String>,
+    pub(super) ambiguity: Option<String>,
 }
 
 /// An operation that may have taken effect.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Step {
-    pub(super) row: u32,
-    pub(super) process: u32,
-    pub(super) object: u32,
+pub(super) struct EntryOp {
+    pub(super) row: Row,
+    pub(super) process: ProcessIdx,
+    pub(super) key: KeyIdx,
     inv: u32,
     res: u32,
     /// The entry that it adds, if it certainly took effect.
-    pub(super) adds: u32,
-    /// The entries that it shows, as a part of a list.
+    pub(super) adds: OptionIdx<EntryIdx>,
+    /// The entries that it shows, as a range of [`Entries::shown`].
     shown: (u32, u32),
-    pub(super) lacks: Lacks,
+    pub(super) lacks: Absent,
 }
 
-/// What a read shows to be absent.
+/// The entries that a read shows to be absent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lacks {
+pub(super) enum Absent {
     Nothing,
     /// All elements of the set that it does not show.
     Others,
     /// This element.
-    One(u32),
-    /// The entries of a log from this place on; those [`AT_END`] only if that is certain.
+    One(EntryIdx),
+    /// The entries of a log from this offset on; those [`AT_END`] only if that is certain.
     From {
-        place: u32,
-        end: bool,
+        offset: u32,
+        at_end: bool,
     },
 }
 
-/// An element of a set, or a place in a log.
-#[derive(Clone, Copy, Debug)]
+/// An element of a set, or an offset of a log.
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Entry {
-    pub(super) place: u32,
+    pub(super) offset: u32,
     /// The operation that added it, if that is known.
-    pub(super) writer: u32,
-    /// In a log: the entry before it with a known writer.
-    pub(super) before: u32,
-}
-
-impl Entry {
-    const NEW: Entry = Entry { place: 0, writer: NONE, before: NONE };
+    pub(super) writer: OptionIdx<OpIdx>,
+    /// In a log: the last entry before it with a known writer.
+    pub(super) previous: OptionIdx<EntryIdx>,
 }
 
 /// Why there are no [`Entries`].
 #[derive(Clone, Debug)]
-pub(super) enum Refusal {
+pub(super) enum EntriesError {
     /// No level allows the history.
     Violated(Box<Anomaly>),
     /// An operation is not understood.
-    Unclear(String),
+    Undecided(CheckError),
 }
 
-impl Refusal {
-    fn unclear(op: Op<'_>, expected: &str) -> Refusal {
-        Refusal::Unclear(strange(op, expected))
+impl From<CheckError> for EntriesError {
+    fn from(error: CheckError) -> EntriesError {
+        EntriesError::Undecided(error)
+    }
+}
+
+impl EntriesError {
+    fn malformed(op: Op<'_>, expected: &str) -> EntriesError {
+        malformed(op, expected).into()
     }
 }
 
@@ -108,82 +114,116 @@ impl Entries {
     ///
     /// # Errors
     /// If a read shows what no operation can have added, or an operation is not understood.
-    pub(super) fn new(object: Object, history: &History, guess: bool) -> Result<Entries, Refusal> {
+    pub(super) fn new(
+        object: ObjectKind,
+        history: &History,
+        guess: bool,
+    ) -> Result<Entries, EntriesError> {
         match object {
-            Object::Log => logs::entries(history, guess),
+            ObjectKind::Log => logs::entries(history, guess),
             _ => sets::entries(history, guess),
         }
     }
 
-    /// The entries that an operation shows. A read of a whole log shows them by place.
-    pub(super) fn shown(&self, step: u32) -> &[u32] {
-        let (from, end) = self.steps[step as usize].shown;
+    /// The operations with their indices.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (OpIdx, &EntryOp)> + Clone {
+        indices(self.ops.len()).zip(&self.ops)
+    }
+
+    /// The entries that an operation shows. A read of a whole log shows them by offset.
+    pub(super) fn shown(&self, read: OpIdx) -> &[EntryIdx] {
+        let (from, end) = self.ops[read].shown;
         &self.shown[from as usize..end as usize]
     }
 
-    /// The first known operation that added an entry to a log at this place or later.
-    pub(super) fn next(&self, log: u32, place: u32) -> Option<u32> {
-        let (start, end) = (self.starts[log as usize], self.starts[log as usize + 1]);
-        let writers = (start.saturating_add(place)..end).map(|e| self.entries[e as usize].writer);
-        writers.into_iter().find(|writer| *writer != NONE)
+    /// The entries that an operation shows; of a log only the last one, which implies the others.
+    pub(super) fn last_shown(&self, read: OpIdx) -> &[EntryIdx] {
+        let shown = self.shown(read);
+        if self.is_log { &shown[shown.len().saturating_sub(1)..] } else { shown }
+    }
+
+    /// The entries of a log that have an offset, in its order.
+    fn log(&self, key: KeyIdx) -> impl DoubleEndedIterator<Item = EntryIdx> + Clone + use<> {
+        (self.starts[key].raw()..self.starts[key + 1].raw()).map(EntryIdx::from_raw)
+    }
+
+    /// The first known operation that added an entry to a log at this offset or later.
+    pub(super) fn first_writer_from(&self, key: KeyIdx, offset: u32) -> Option<OpIdx> {
+        let log = &self.entries.raw[self.starts[key].index()..self.starts[key + 1].index()];
+        log.get(offset as usize..)?.iter().find_map(|entry| entry.writer.get())
+    }
+
+    /// The writer of the last entry before this one that has a known writer.
+    pub(super) fn previous_writer(&self, entry: EntryIdx) -> Option<OpIdx> {
+        self.entries[self.entries[entry].previous.get()?].writer.get()
+    }
+
+    /// The last known operation that a read of this entry follows: its writer, or that of an earlier
+    /// entry.
+    pub(super) fn nearest_writer(&self, entry: EntryIdx) -> Option<OpIdx> {
+        self.entries[entry].writer.get().or_else(|| self.previous_writer(entry))
     }
 
     /// Whether an operation can have added what a read shows.
-    fn explains(&self, add: u32, read: u32) -> bool {
-        let (writer, reader) = (&self.steps[add as usize], &self.steps[read as usize]);
+    fn can_be_seen(&self, add: OpIdx, read: OpIdx) -> bool {
+        let (writer, reader) = (&self.ops[add], &self.ops[read]);
         // Operations of a process that only touch have overlapping ranks.
         writer.inv < reader.res && !(writer.process == reader.process && add >= read)
     }
 
     /// The anomaly of operations that must precede each other.
-    pub(super) fn anomaly(
-        &self,
-        name: &'static str,
-        history: &History,
-        cycle: &[(u32, Kinds)],
-    ) -> Anomaly {
-        let op = |step: u32| history.row(self.steps[step as usize].row as usize);
-        let why = |from: u32, to: u32, kind| {
+    pub(super) fn anomaly(&self, name: &'static str, history: &History, cycle: &Cycle) -> Anomaly {
+        let op = |at: OpIdx| self.ops[at].row.op(history);
+        let verb = if self.is_log { "appended" } else { "added" };
+        let update = |at: OpIdx| format!("{verb} {}{}", op(at).arg(), key_phrase("to", op(at)));
+        let reason = |from: OpIdx, to: OpIdx, kind| {
             let (a, b) = (op(from).id(), op(to).id());
             match kind {
-                Kinds::WR => format!("{b} shows what {a} added"),
-                Kinds::RW => format!("{a} lacks what {b} added"),
-                _ => format!("{a} added an earlier entry of the log than {b}"),
+                Kinds::WR => format!("{a} {}, and {b} saw it", update(from)),
+                Kinds::RW if self.ops[to].adds.is_none() => {
+                    format!("{a} lacks an entry that {b} saw")
+                }
+                Kinds::RW => {
+                    let value = op(to).arg();
+                    format!("{a} did not see {value}, so it precedes {b}, which {}", update(to))
+                }
+                _ => format!("{a} {} before {b} {verb} {}", update(from), op(to).arg()),
             }
         };
-        let mut anomaly = explain::steps(name, cycle, &|step| (op(step), summary(op(step))), &why);
-        let first = op(cycle[0].0).key();
-        let is_alone = cycle.iter().all(|(step, _)| op(*step).key() == first);
-        anomaly.key = first.filter(|_| is_alone).map(Cow::into_owned);
-        anomaly
+        cycle_anomaly(name, cycle, &op, &reason)
     }
 }
 
-impl Step {
-    fn new(op: Op<'_>, (process, object): (u32, u32)) -> Step {
-        Step {
-            row: op.row() as u32,
+impl EntryOp {
+    fn new(op: Op<'_>, (process, key): (ProcessIdx, KeyIdx)) -> EntryOp {
+        EntryOp {
+            row: op.into(),
             process,
-            object,
+            key,
             inv: op.inv_rank(),
             res: op.res_rank(),
-            adds: NONE,
+            adds: OptionIdx::NONE,
             shown: (0, 0),
-            lacks: Lacks::Nothing,
+            lacks: Absent::Nothing,
         }
     }
 }
 
-/// The refusal of a read that shows a value that no operation can have added. `adds` selects the
+/// The error for a read that shows a value that no operation can have added. `adds` selects the
 /// operations that add values.
-fn invented(history: &History, read: Op<'_>, value: &Value, adds: fn(&str) -> bool) -> Refusal {
+fn never_added(
+    history: &History,
+    read: Op<'_>,
+    value: &Value,
+    adds: fn(&str) -> bool,
+) -> EntriesError {
     let of_object = || history.ops().filter(|op| op.key_id() == read.key_id() && adds(op.f()));
     let with = |value: &Value| of_object().filter(|op| *op.arg() == *value).collect::<Vec<_>>();
     if let Some(twin) = twin(value).filter(|twin| !with(twin).is_empty()) {
-        return Refusal::Unclear(misread(read, value, &twin));
+        return CheckError::Input(misread(read, value, &twin)).into();
     }
     let all = with(value);
     let add = all.iter().find(|op| op.status() != Status::Fail).or(all.first()).copied();
-    let words = ["added", "operation that adds it"];
-    Refusal::Violated(Box::new(super::explain::invented(read, value, add, words)))
+    let anomaly = unwritten_value(read, value, add, ["added", "operation that adds it"]);
+    EntriesError::Violated(Box::new(anomaly))
 }

@@ -1,173 +1,205 @@
-//! Why a level does not allow a few operations: a cycle of what must precede what.
+//! Explains why a level does not allow a few operations: as a cycle of dependencies, if there is one.
+//!
+//! The cycle is found by saturation: session order and reads-from are given, and each read adds the
+//! `ww` and `rw` dependencies that follow from the transitive closure so far. Polynomial in the number
+//! of operations, which is at most [`MAX_OPS`].
 
 use std::borrow::Cow;
 
 use danso_checkers_common::brief::brief;
-use danso_isolation::cycles::{Path, cycle};
+use danso_checkers_common::index::{Row, indices};
 use danso_isolation::explain;
-use danso_isolation::graph::{Edges, Kinds};
+use danso_linearizable::models::register::swap;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
+use index_vec::{IndexVec, index_vec};
 
-use super::memory::{INITIAL, Memory};
+use super::dependencies::{Cycle, Dependencies, Kinds};
+use super::execution::{Execution, Source, read_value};
+use super::ids::{OpIdx, ProcessIdx};
+use super::rule::ReadScope;
 
-/// Whose reads one order has to explain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reads {
-    All,
-    OfOneProcess,
-    /// All, but each shows the last write among those that can have influenced it.
-    Influenced,
-}
+/// The greatest number of operations among which a cycle is searched: a set of them is a `u64`.
+const MAX_OPS: usize = 64;
 
-/// The greatest number of operations for which a cycle is looked for.
-const MOST: usize = 64;
-
-/// The anomaly of these operations, which violate a level together.
-pub(super) fn anomaly(
+/// The anomaly of operations on registers that violate a level together.
+pub(super) fn register_anomaly(
     name: &'static str,
     history: &History,
-    memory: &Memory,
-    reads: Reads,
+    execution: &Execution,
+    scope: ReadScope,
 ) -> Anomaly {
-    let op = |step: u32| history.row(memory.steps[step as usize].row as usize);
-    let all: Vec<Op<'_>> = (0..memory.steps.len() as u32).map(op).collect();
-    let processes = 0..memory.processes as u32;
-    let found = match reads {
-        _ if all.len() > MOST => None,
-        Reads::OfOneProcess => processes
-            .filter_map(|p| Order::new(memory, reads, Some(p)).cycle())
-            .min_by_key(|(steps, _)| steps.len()),
-        _ => Order::new(memory, reads, None).cycle(),
+    let op = |at: OpIdx| execution.ops[at].row.op(history);
+    let found = match scope {
+        _ if execution.ops.len() > MAX_OPS => None,
+        ReadScope::PerProcess => indices(execution.processes)
+            .filter_map(|process| Saturation::new(execution, scope, Some(process)).find_cycle())
+            .min_by_key(|(cycle, _)| cycle.len()),
+        _ => Saturation::new(execution, scope, None).find_cycle(),
     };
-    let key = all.first().and_then(|op| op.key());
-    let is_alone = all.iter().all(|op| op.key() == key);
-    let key = key.filter(|_| is_alone).map(Cow::into_owned);
-    let Some((steps, forced)) = found else {
-        let rows: Vec<u32> = memory.steps.iter().map(|step| step.row).collect();
-        return unexplained(name, history, &rows, UNREAD);
-    };
-    let show = |step| (op(step), summary(op(step)));
-    let why = |from: u32, to: u32, kind| {
-        let (a, b) = (op(from), op(to));
-        let on = |op: Op<'_>| op.key().map(|key| format!(" from {key}")).unwrap_or_default();
+    let rows: Vec<Row> = execution.ops.iter().map(|op| op.row).collect();
+    let Some((cycle, inferred)) = found else { return unexplained_reads(name, history, &rows) };
+    let reason = |from: OpIdx, to: OpIdx, kind| {
+        let (a, b) = (op(from).id(), op(to).id());
         match kind {
-            Kinds::WR => format!("{} read what {} wrote", b.id(), a.id()),
+            Kinds::WR => format!("{b} {}, so it follows {a}, which wrote that", reading(op(to))),
             Kinds::RW => {
-                format!("{} read {}{}, which {} then replaced", a.id(), shown(a), on(a), b.id())
+                format!("{a} {}, so it precedes {b}, which overwrote that", reading(op(from)))
             }
             _ => {
-                let reader = forced.iter().find(|forced| (forced.0, forced.1) == (from, to));
-                let reader = reader.map_or(a.id(), |(_, _, reader)| op(*reader).id());
-                format!("{reader} read what {} wrote although {} precedes it", b.id(), a.id())
+                let edge = inferred.iter().find(|edge| (edge.older, edge.newer) == (from, to));
+                let reader = op(edge.map_or(from, |edge| edge.reader));
+                format!(
+                    "{a} precedes {}, which {}, so it also precedes {b}, which wrote that",
+                    reader.id(),
+                    reading(reader)
+                )
             }
         }
     };
-    let mut anomaly = explain::steps(name, &steps, &show, &why);
-    anomaly.ops = all.iter().map(|op| op.id()).collect();
-    anomaly.key = key;
-    anomaly
+    let all: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
+    Anomaly {
+        ops: all.iter().map(|op| op.id()).collect(),
+        key: common_key(&all).map(Cow::into_owned),
+        ..cycle_anomaly(name, &cycle, &op, &reason)
+    }
 }
 
-const UNREAD: &str = "no order explains what these read";
+/// The anomaly of a cycle. `reason` explains the dependencies that follow from data.
+pub(super) fn cycle_anomaly<'h>(
+    name: &'static str,
+    cycle: &Cycle,
+    op: &dyn Fn(OpIdx) -> Op<'h>,
+    reason: &dyn Fn(OpIdx, OpIdx, Kinds) -> String,
+) -> Anomaly {
+    let ops: Vec<Op<'_>> = cycle.iter().map(|(at, _)| op(*at)).collect();
+    let cycle: Vec<_> = cycle.iter().map(|(at, kind)| (at.raw(), *kind)).collect();
+    let vertex = |at: u32| (op(at.into()), summary(op(at.into())));
+    let reason = |from: u32, to: u32, kind| reason(from.into(), to.into(), kind);
+    let anomaly = explain::steps(name, &cycle, &vertex, &reason);
+    Anomaly { key: common_key(&ops).map(Cow::into_owned), ..anomaly }
+}
 
 /// The anomaly of operations that show one of several writes, where none of them fits.
-pub(super) fn reads(name: &'static str, history: &History, rows: &[u32]) -> Anomaly {
-    unexplained(name, history, rows, UNREAD)
+pub(super) fn unexplained_reads(name: &'static str, history: &History, rows: &[Row]) -> Anomaly {
+    unexplained(name, history, rows, "no order explains what these operations read")
 }
 
 /// The anomaly of operations whose results no order explains.
-pub(super) fn results(name: &'static str, history: &History, rows: &[u32]) -> Anomaly {
-    let words = "no order of these that keeps to the order of each process explains their results";
-    unexplained(name, history, rows, words)
+pub(super) fn unexplained_results(name: &'static str, history: &History, rows: &[Row]) -> Anomaly {
+    let claim = "no order of these operations that respects session order explains their results";
+    unexplained(name, history, rows, claim)
 }
 
-fn unexplained(name: &'static str, history: &History, rows: &[u32], words: &str) -> Anomaly {
-    let all: Vec<Op<'_>> = rows.iter().map(|row| history.row(*row as usize)).collect();
+fn unexplained(name: &'static str, history: &History, rows: &[Row], claim: &str) -> Anomaly {
+    let all: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
     let ids: Vec<String> = all.iter().map(|op| op.id().to_string()).collect();
-    let key = all
-        .first()
-        .and_then(|op| op.key())
-        .filter(|key| all.iter().all(|op| op.key().as_ref() == Some(key)));
-    let because = brief(format!("{words}: {}", ids.join(", ")));
-    explain::anomaly(name, key.as_deref(), &all, because)
+    let because = brief(format!("{claim}: {}", ids.join(", ")));
+    explain::anomaly(name, common_key(&all).as_deref(), &all, because)
 }
 
-/// The anomaly of a read of a value that no operation can have left. `write` is the one that had it;
-/// the words say what such operations did, and what one is.
-pub(super) fn invented(
+/// The key of these operations, if all have the same one.
+fn common_key<'h>(ops: &[Op<'h>]) -> Option<Cow<'h, Value>> {
+    ops.first()?.key().filter(|key| ops.iter().all(|op| op.key().as_ref() == Some(key)))
+}
+
+/// The anomaly of a read of a value that no operation can have left. `write` is an operation with that
+/// value; `verb` says what such operations did, and `noun` what one is.
+pub(super) fn unwritten_value(
     read: Op<'_>,
     value: &Value,
     write: Option<Op<'_>>,
-    [wrote, is]: [&str; 2],
+    [verb, noun]: [&str; 2],
 ) -> Anomaly {
-    let on = read.key().map(|key| format!(" of {key}")).unwrap_or_default();
-    let said = format!("{}'s {}{on} ({}) shows {value}", read.process(), read.f(), read.id());
+    let (process, f, key, id) = (read.process(), read.f(), key_phrase("of", read), read.id());
     let (name, why) = match write {
-        None => ("thin-air", format!("no operation {wrote} it")),
+        None => ("thin-air", format!("no operation {verb} it")),
         Some(write) if write.status() == Status::Fail => {
-            ("aborted-read", format!("the {is} failed ({})", write.id()))
+            ("aborted-read", format!("the {noun} failed ({})", write.id()))
         }
-        Some(write) => ("future-read", format!("the {is} ({}) began later", write.id())),
+        Some(write) => ("future-read", format!("the {noun} ({}) began later", write.id())),
     };
     let ops: Vec<Op<'_>> = [read].into_iter().chain(write).collect();
-    explain::anomaly(name, read.key().as_deref(), &ops, format!("{said}, but {why}"))
+    let because = format!("{process}'s {f}{key} ({id}) shows {value}, but {why}");
+    explain::anomaly(name, read.key().as_deref(), &ops, because)
+}
+
+/// ` of key x`, with this preposition; empty if the operation has no key.
+pub(super) fn key_phrase(preposition: &str, op: Op<'_>) -> String {
+    op.key().map(|key| format!(" {preposition} key {key}")).unwrap_or_default()
+}
+
+/// The value that a read returned, or that a compare-and-set found.
+pub(super) fn value_read_by(op: Op<'_>) -> Value {
+    match op.f() {
+        "cas" => swap(&op.arg()).map(|(old, _)| old.clone()).unwrap_or_default(),
+        _ => read_value(&op.ret().unwrap_or_default()).clone(),
+    }
+}
+
+/// `read key x as 1`, or `read 1` if there are no keys.
+fn reading(op: Op<'_>) -> String {
+    match op.key() {
+        Some(key) => format!("read key {key} as {}", value_read_by(op)),
+        None => format!("read {}", value_read_by(op)),
+    }
 }
 
 /// An operation in a few words: `write x 1`.
-pub(super) fn summary(op: Op<'_>) -> String {
+fn summary(op: Op<'_>) -> String {
     let key = op.key().map(|key| format!(" {key}")).unwrap_or_default();
-    let value = if op.arg().is_nil() { shown(op) } else { op.arg().to_string() };
+    let value = op.ret().filter(|_| op.arg().is_nil()).unwrap_or_else(|| op.arg());
     brief(format!("{}{key} {value}", op.f()))
 }
 
-fn shown(op: Op<'_>) -> String {
-    match op.ret() {
-        Some(ret) if op.arg().is_nil() => ret.to_string(),
-        _ => op.arg().to_string(),
-    }
+/// A `ww` dependency that follows from a read of the newer write.
+struct InferredEdge {
+    older: OpIdx,
+    newer: OpIdx,
+    reader: OpIdx,
 }
 
-/// Steps of a cycle with the kinds of their edges, and edges between writes with the read that
-/// needs them.
-type Cycle = (Path, Vec<(u32, u32, u32)>);
-
-/// What must precede what, among at most [`MOST`] operations.
-struct Order<'m> {
-    memory: &'m Memory,
-    reads: Reads,
-    process: Option<u32>,
-    edges: Vec<(u32, u32, Kinds)>,
-    forced: Vec<(u32, u32, u32)>,
-    /// The operations that precede each one, as a set.
-    before: Vec<u64>,
+/// The dependencies that are known so far among at most [`MAX_OPS`] operations.
+struct Saturation<'e> {
+    execution: &'e Execution,
+    scope: ReadScope,
+    /// The only process whose reads count.
+    process: Option<ProcessIdx>,
+    edges: Vec<(OpIdx, OpIdx, Kinds)>,
+    inferred: Vec<InferredEdge>,
+    /// The operations that precede each one, as a bit set.
+    ancestors: IndexVec<OpIdx, u64>,
 }
 
-impl<'m> Order<'m> {
-    fn new(memory: &'m Memory, reads: Reads, process: Option<u32>) -> Order<'m> {
-        let (mut edges, mut last) = (Vec::new(), vec![None; memory.processes]);
-        for (at, step) in (0..).zip(&memory.steps) {
-            let before = last[step.process as usize].replace(at);
-            edges.extend(before.map(|before| (before, at, Kinds::PROCESS)));
-            edges.extend(step.source().map(|from| (from, at, Kinds::WR)));
+/// Whether a bit set contains an operation.
+fn contains(set: u64, op: OpIdx) -> bool {
+    set >> op.raw() & 1 == 1
+}
+
+impl<'e> Saturation<'e> {
+    fn new(execution: &'e Execution, scope: ReadScope, process: Option<ProcessIdx>) -> Self {
+        let mut last: IndexVec<ProcessIdx, _> = index_vec![None; execution.processes];
+        let mut edges = Vec::new();
+        for (at, op) in execution.iter() {
+            edges.extend(last[op.process].replace(at).map(|last| (last, at, Kinds::PROCESS)));
+            edges.extend(op.source().map(|write| (write, at, Kinds::WR)));
         }
-        let before = vec![0; memory.steps.len()];
-        let mut order = Order { memory, reads, process, edges, forced: Vec::new(), before };
-        order.close();
-        order
+        let (inferred, ancestors) = (Vec::new(), index_vec![0; execution.ops.len()]);
+        let mut saturation = Saturation { execution, scope, process, edges, inferred, ancestors };
+        saturation.close_transitively();
+        saturation
     }
 
-    fn precedes(&self, a: u32, b: u32) -> bool {
-        self.before[b as usize] >> a & 1 == 1
+    fn precedes(&self, a: OpIdx, b: OpIdx) -> bool {
+        contains(self.ancestors[b], a)
     }
 
-    /// Completes the sets of preceding operations.
-    fn close(&mut self) {
+    fn close_transitively(&mut self) {
         loop {
             let mut changed = false;
             for (from, to, _) in &self.edges {
-                let set = self.before[*to as usize] | self.before[*from as usize] | 1 << from;
-                changed |= set != self.before[*to as usize];
-                self.before[*to as usize] = set;
+                let set = self.ancestors[*to] | self.ancestors[*from] | 1 << from.raw();
+                changed |= set != self.ancestors[*to];
+                self.ancestors[*to] = set;
             }
             if !changed {
                 return;
@@ -176,31 +208,31 @@ impl<'m> Order<'m> {
     }
 
     /// Adds what follows from the reads until there is a cycle; `None` if there is none.
-    fn cycle(mut self) -> Option<Cycle> {
-        let count = self.memory.steps.len() as u32;
-        let influence = self.before.clone();
-        while (0..count).all(|step| !self.precedes(step, step)) {
+    fn find_cycle(mut self) -> Option<(Cycle, Vec<InferredEdge>)> {
+        let (execution, count) = (self.execution, self.execution.ops.len());
+        let (causal_past, is_causal) =
+            (self.ancestors.clone(), self.scope == ReadScope::CausalPast);
+        while indices(count).all(|op| !self.precedes(op, op)) {
             let mut new = Vec::new();
-            for (read, step) in (0..).zip(&self.memory.steps).filter(|(_, step)| step.reads()) {
-                if self.process.is_some_and(|process| process != step.process) {
+            for (reader, op) in execution.iter().filter(|(_, op)| op.reads()) {
+                if self.process.is_some_and(|process| process != op.process) {
                     continue;
                 }
-                let others = (0..).zip(&self.memory.steps);
-                let others = others.filter(|(at, other): &(u32, _)| {
-                    other.writes && other.key == step.key && *at != read && *at != step.from
+                let others = execution.iter().filter(|(at, other)| {
+                    other.writes && other.key == op.key && *at != reader && op.source() != Some(*at)
                 });
                 for (write, _) in others {
-                    let sees = match self.reads {
-                        Reads::Influenced => influence[read as usize] >> write & 1 == 1,
-                        _ => self.precedes(write, read),
+                    let is_visible = match is_causal {
+                        true => contains(causal_past[reader], write),
+                        false => self.precedes(write, reader),
                     };
-                    let is_replaced = step.from == INITIAL
-                        || self.reads != Reads::Influenced && self.precedes(step.from, write);
-                    if is_replaced && (self.reads != Reads::Influenced || sees) {
-                        new.push((read, write, Kinds::RW));
-                    } else if sees {
-                        new.push((write, step.from, Kinds::WW));
-                        self.forced.push((write, step.from, read));
+                    let overwrites = op.read_from == Source::INITIAL
+                        || !is_causal && op.source().is_some_and(|it| self.precedes(it, write));
+                    if overwrites && (!is_causal || is_visible) {
+                        new.push((reader, write, Kinds::RW));
+                    } else if let Some(newer) = op.source().filter(|_| is_visible) {
+                        new.push((write, newer, Kinds::WW));
+                        self.inferred.push(InferredEdge { older: write, newer, reader });
                     }
                 }
             }
@@ -209,10 +241,10 @@ impl<'m> Order<'m> {
                 return None;
             }
             self.edges.extend(new);
-            self.close();
+            self.close_transitively();
         }
-        let mut edges = Edges::new(vec![(0, u32::MAX); count as usize]);
-        self.edges.iter().for_each(|(from, to, kind)| edges.add(*from, *to, *kind));
-        Some((cycle(edges)?, self.forced))
+        let mut graph = Dependencies::new(count);
+        self.edges.iter().for_each(|(from, to, kind)| graph.add(*from, *to, *kind));
+        Some((graph.find_cycle()?, self.inferred))
     }
 }

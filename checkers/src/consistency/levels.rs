@@ -1,13 +1,24 @@
-//! The levels: their names, which implies which, and which objects have them.
+//! The levels: their names, which implies which, and which objects have them. Each has a module with
+//! its definition.
+
+pub(super) mod bounded_staleness;
+pub(super) mod causal;
+pub(super) mod causal_plus;
+mod eventual;
+mod last_write;
+mod linearizable;
+mod monotonic_reads;
+mod monotonic_writes;
+pub(super) mod pram;
+mod read_your_writes;
+pub(super) mod sequential;
+mod writes_follow_reads;
 
 use danso_vocab::suggest::similar;
 use danso_vocab::{Anomaly, IsolationLevel, IsolationLevels, LevelStatus, ParamError, Value};
 
-use super::subject::Subject;
-use super::{
-    bounded_staleness, causal, causal_plus, eventual, last_write, linearizable, monotonic_reads,
-    monotonic_writes, pram, read_your_writes, sequential, writes_follow_reads,
-};
+use super::analysis::{Analysis, Decision};
+use super::object::ObjectKind;
 
 /// A consistency level.
 pub(super) struct Level {
@@ -15,12 +26,12 @@ pub(super) struct Level {
     /// The next weaker levels.
     pub(super) implies: &'static [&'static str],
     /// What violates it, in addition to reads of values that were never written.
-    #[allow(dead_code, reason = "a test compares them with the list that the checker has")]
+    #[allow(dead_code, reason = "a test compares them with the list of the checker")]
     pub(super) anomalies: &'static [&'static str],
     /// The objects that have it.
-    pub(super) objects: &'static [Object],
+    pub(super) objects: &'static [ObjectKind],
     /// Whether it allows a history.
-    pub(super) decide: fn(&Subject<'_>) -> Answer,
+    pub(super) decide: fn(&Analysis<'_>) -> Decision,
 }
 
 /// All levels, each after those that it implies.
@@ -39,58 +50,13 @@ pub(super) const LEVELS: &[Level] = &[
     linearizable::LEVEL,
 ];
 
-/// The kinds of objects that differ in the levels they have, or in how these are decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Object {
-    /// Registers, and keys of a store.
-    Register,
-    /// Lists that only grow at their end.
-    Log,
-    /// Sets from which nothing is removed.
-    GrowingSet,
-    GrowingCounter,
-    Counter,
-    Set,
-    /// Anything whose elements are taken out: also stacks and bags.
-    Queue,
-    /// Anything else that can be linearizable.
-    Other,
-}
-
-/// The objects with all levels: a read shows which writes it includes.
-pub(super) const COMPLETE: &[Object] = &[Object::Register, Object::Log, Object::GrowingSet];
-
-/// The objects of which one read can be older than another one.
-pub(super) const AGEING: &[Object] =
-    &[Object::Register, Object::Log, Object::GrowingSet, Object::GrowingCounter];
-
-/// The objects with more levels than linearizability.
-pub(super) const REPLICATED: &[Object] = &[
-    Object::Register,
-    Object::Log,
-    Object::GrowingSet,
-    Object::GrowingCounter,
-    Object::Counter,
-    Object::Set,
-    Object::Queue,
-];
-
-/// Whether a level allows a history.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Answer {
-    Holds,
-    Violated(Anomaly),
-    /// It is not known, for this reason.
-    Open(String),
-}
-
 /// The number of a level.
 pub(super) fn number(name: &str) -> Option<usize> {
     LEVELS.iter().position(|level| level.name == name)
 }
 
 /// The levels that an object has.
-pub(super) fn levels_of(object: Object) -> impl DoubleEndedIterator<Item = usize> {
+pub(super) fn levels_of(object: ObjectKind) -> impl DoubleEndedIterator<Item = usize> {
     (0..LEVELS.len()).filter(move |level| LEVELS[*level].objects.contains(&object))
 }
 
@@ -104,7 +70,11 @@ pub(super) fn implies(strong: usize, weak: usize) -> bool {
 ///
 /// # Errors
 /// If an object does not have a level of this name.
-pub(super) fn parse(param: &str, value: &Value, object: Object) -> Result<Vec<usize>, ParamError> {
+pub(super) fn parse(
+    param: &str,
+    value: &Value,
+    object: ObjectKind,
+) -> Result<Vec<usize>, ParamError> {
     let texts = value.list().map_or(std::slice::from_ref(value), |list| list);
     let separators = |c: char| c.is_whitespace() || ",[]{}#".contains(c);
     let texts = texts.iter().filter_map(Value::str).flat_map(|text| text.split(separators));
@@ -127,7 +97,7 @@ pub(super) fn parse(param: &str, value: &Value, object: Object) -> Result<Vec<us
     Ok(levels)
 }
 
-fn unknown(param: &str, value: &Value, name: &str, object: Object) -> ParamError {
+fn unknown(param: &str, value: &Value, name: &str, object: ObjectKind) -> ParamError {
     let known: Vec<&str> = levels_of(object).rev().map(|level| LEVELS[level].name).collect();
     let nearest = similar(name, &known).filter(|_| !name.is_empty());
     let nearest = nearest.map_or_else(String::new, |name| format!("; did you mean `{name}`?"));
@@ -139,32 +109,35 @@ fn unknown(param: &str, value: &Value, name: &str, object: Object) -> ParamError
 }
 
 /// What is known of the levels of an object.
-pub(super) struct Standing {
-    object: Object,
-    answers: Vec<Option<Answer>>,
+pub(super) struct Decisions {
+    object: ObjectKind,
+    decisions: Vec<Option<Decision>>,
 }
 
-impl Standing {
-    pub(super) fn new(object: Object) -> Standing {
-        Standing { object, answers: vec![None; LEVELS.len()] }
+impl Decisions {
+    pub(super) fn new(object: ObjectKind) -> Decisions {
+        Decisions { object, decisions: vec![None; LEVELS.len()] }
     }
 
-    /// The answer for a level, or what follows from those for others.
-    pub(super) fn get(&self, level: usize) -> Option<&Answer> {
-        let all = || self.answers.iter().enumerate().filter_map(|(l, a)| Some((l, a.as_ref()?)));
-        let holds = |(other, answer): &(usize, &Answer)| {
-            implies(*other, level) && matches!(answer, Answer::Holds)
+    /// The decision for a level, or what follows from those for others.
+    pub(super) fn get(&self, level: usize) -> Option<&Decision> {
+        let all = || self.decisions.iter().enumerate().filter_map(|(l, a)| Some((l, a.as_ref()?)));
+        let holds = |(other, decision): &(usize, &Decision)| {
+            implies(*other, level) && matches!(decision, Decision::Holds)
         };
-        let violated = |(other, answer): &(usize, &Answer)| {
-            implies(level, *other) && matches!(answer, Answer::Violated(_))
+        let violated = |(other, decision): &(usize, &Decision)| {
+            implies(level, *other) && matches!(decision, Decision::Violated(_))
         };
-        let own = self.answers[level].as_ref().filter(|own| !matches!(own, Answer::Open(_)));
-        own.or_else(|| all().find(holds).or_else(|| all().find(violated)).map(|(_, answer)| answer))
-            .or(self.answers[level].as_ref())
+        let own =
+            self.decisions[level].as_ref().filter(|own| !matches!(own, Decision::Undecided(_)));
+        own.or_else(|| {
+            all().find(holds).or_else(|| all().find(violated)).map(|(_, decision)| decision)
+        })
+        .or(self.decisions[level].as_ref())
     }
 
-    pub(super) fn set(&mut self, level: usize, answer: Answer) {
-        self.answers[level] = Some(answer);
+    pub(super) fn set(&mut self, level: usize, decision: Decision) {
+        self.decisions[level] = Some(decision);
     }
 
     /// The levels that were decided, for a finding.
@@ -178,8 +151,8 @@ impl Standing {
             let weaker =
                 shown().filter(|weak| *weak != at && implies(at, *weak) && !between(*weak));
             let status = match self.get(at) {
-                Some(Answer::Holds) => LevelStatus::Allowed,
-                Some(Answer::Violated(anomaly)) => {
+                Some(Decision::Holds) => LevelStatus::Allowed,
+                Some(Decision::Violated(anomaly)) => {
                     LevelStatus::RuledOut { anomaly: anomaly.name.clone() }
                 }
                 _ => LevelStatus::Undecided,
@@ -201,8 +174,8 @@ impl Standing {
         let levels = self.finish(&[]);
         let weakest = levels.weakest_ruled_out().filter_map(|level| self.get(number(&level.name)?));
         let mut examples = Vec::<Anomaly>::new();
-        for answer in weakest {
-            if let Answer::Violated(anomaly) = answer
+        for decision in weakest {
+            if let Decision::Violated(anomaly) = decision
                 && !examples.contains(anomaly)
             {
                 examples.push(anomaly.clone());

@@ -1,34 +1,40 @@
-//! [`Replay`]: whether one order of all operations explains their results, for any object with a
-//! sequential specification. The order keeps to that of each process, but not to real time.
+//! [`Replay`]: sequential consistency of any object with a sequential specification: whether one order
+//! of all operations explains their results. The order respects session order, but not real time.
 //!
-//! Operations are tried in the order of their invocations, and taken back where no other one fits.
-//! What was found not to lead to an end is remembered. An operation that never changes the object
-//! is taken as soon as its result fits.
+//! `search.rs` has the algorithm. If it gives up on a long history, short windows of the history are
+//! searched instead: a violation in a window, with all that its operations need, is one of the whole.
 
 mod search;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::limits::{CheckError, LimitExceeded};
 use danso_linearizable::models::{
     Bag, CasRegister, Counter, DrainedQueue, FifoQueue, Kv, LinSet, PriorityQueue, Stack,
 };
 use danso_vocab::{Access, AnyOf, History, Limits, Model, Op, Ret, Status, Unit, Value};
 use rustc_hash::FxHashMap;
 
-use super::minimal::{Needs, fewest};
+use super::counterexample::{Candidate, GroupIdx, Prerequisites};
 use search::search;
 
-/// See the [module](self).
+/// A sequential specification, without the type of its states.
 pub(super) trait Replay: Send + Sync {
     /// Whether an order explains the results of the operations in these rows.
     ///
     /// # Errors
-    /// If the search ends without a result: why.
-    fn explains(&self, history: &History, rows: &[u32], limits: &Limits) -> Result<bool, String>;
+    /// If the search reaches a limit.
+    fn explains(
+        &self,
+        history: &History,
+        rows: &[Row],
+        limits: &Limits,
+    ) -> Result<bool, LimitExceeded>;
 
     /// Which of these operations need which others, if the rest is to have an order whenever the
     /// whole has one.
-    fn needs(&self, history: &History, rows: &[u32]) -> Needs;
+    fn prerequisites(&self, history: &History, rows: &[Row]) -> Prerequisites;
 
     /// Whether the object has this operation.
     fn knows(&self, op: Op<'_>) -> bool;
@@ -37,37 +43,46 @@ pub(super) trait Replay: Send + Sync {
 /// The objects of a checker of linearizability; none if it has another specification.
 pub(super) fn replay(model: &str, initial: &Value) -> Option<Box<dyn Replay>> {
     Some(match model {
-        "register" | "cas-register" => Box::new(Sequence(CasRegister::new(initial.clone()))),
-        "kv" => Box::new(Sequence(Kv::new(initial.clone()))),
-        "counter" => Box::new(Sequence(Counter::new(initial.int().unwrap_or_default()))),
-        "lin-set" => Box::new(Sequence(LinSet)),
-        "fifo-queue" => Box::new(Sequence(FifoQueue)),
-        "drained-queue" => Box::new(Sequence(AnyOf(DrainedQueue))),
-        "priority-queue" => Box::new(Sequence(PriorityQueue::min())),
-        "max-priority-queue" => Box::new(Sequence(PriorityQueue::max())),
-        "stack" => Box::new(Sequence(Stack)),
-        "bag" => Box::new(Sequence(AnyOf(Bag))),
+        "register" | "cas-register" => Box::new(Specification(CasRegister::new(initial.clone()))),
+        "kv" => Box::new(Specification(Kv::new(initial.clone()))),
+        "counter" => Box::new(Specification(Counter::new(initial.int().unwrap_or_default()))),
+        "lin-set" => Box::new(Specification(LinSet)),
+        "fifo-queue" => Box::new(Specification(FifoQueue)),
+        "drained-queue" => Box::new(Specification(AnyOf(DrainedQueue))),
+        "priority-queue" => Box::new(Specification(PriorityQueue::min())),
+        "max-priority-queue" => Box::new(Specification(PriorityQueue::max())),
+        "stack" => Box::new(Specification(Stack)),
+        "bag" => Box::new(Specification(AnyOf(Bag))),
         _ => return None,
     })
 }
 
-struct Sequence<M>(M);
+struct Specification<M>(M);
 
 /// What is known of an operation's result.
 fn result(ret: Option<&Value>) -> Ret<'_> {
     ret.map_or(Ret::Unknown, Ret::Saw)
 }
 
-impl<M: Model> Replay for Sequence<M> {
-    fn explains(&self, history: &History, rows: &[u32], limits: &Limits) -> Result<bool, String> {
+impl<M: Model> Replay for Specification<M> {
+    fn explains(
+        &self,
+        history: &History,
+        rows: &[Row],
+        limits: &Limits,
+    ) -> Result<bool, LimitExceeded> {
         search(&self.0, history, rows, limits)
     }
 
-    fn needs(&self, history: &History, rows: &[u32]) -> Needs {
-        let ops: Vec<Held<'_>> = rows.iter().map(|row| Held::new(history, *row)).collect();
-        match ops.iter().map(|held| held.access(&self.0)).collect::<Option<Vec<_>>>() {
-            Some(accesses) => of_registers(&ops, &accesses),
-            None => of_elements(&ops, ops.iter().map(|held| held.unit(&self.0)).collect()),
+    fn prerequisites(&self, history: &History, rows: &[Row]) -> Prerequisites {
+        let ops: Vec<Operation<'_>> =
+            rows.iter().map(|row| Operation::new(history, *row)).collect();
+        match ops.iter().map(|operation| operation.access(&self.0)).collect::<Option<Vec<_>>>() {
+            Some(accesses) => register_prerequisites(&ops, &accesses),
+            None => element_prerequisites(
+                &ops,
+                ops.iter().map(|operation| operation.unit(&self.0)).collect(),
+            ),
         }
     }
 
@@ -78,16 +93,16 @@ impl<M: Model> Replay for Sequence<M> {
 }
 
 /// An operation with its argument and result.
-struct Held<'h> {
+struct Operation<'h> {
     op: Op<'h>,
     arg: Cow<'h, Value>,
     ret: Option<Cow<'h, Value>>,
 }
 
-impl<'h> Held<'h> {
-    fn new(history: &'h History, row: u32) -> Held<'h> {
-        let op = history.row(row as usize);
-        Held { op, arg: op.arg(), ret: op.ret() }
+impl<'h> Operation<'h> {
+    fn new(history: &'h History, row: Row) -> Operation<'h> {
+        let op = row.op(history);
+        Operation { op, arg: op.arg(), ret: op.ret() }
     }
 
     fn unit(&self, model: &impl Model) -> Unit<'_> {
@@ -106,44 +121,46 @@ impl<'h> Held<'h> {
 
 /// All operations on an element go or none. If the effect of some operation is not limited to
 /// one, all changes have to stay.
-fn of_elements(ops: &[Held<'_>], units: Vec<Unit<'_>>) -> Needs {
-    let mut needs = Needs::new(ops.len());
-    let mut elements = FxHashMap::<(Option<u32>, &Value), u32>::default();
-    for ((at, held), unit) in (0..).zip(ops).zip(&units) {
+fn element_prerequisites(ops: &[Operation<'_>], units: Vec<Unit<'_>>) -> Prerequisites {
+    let mut prerequisites = Prerequisites::new(ops.len());
+    let mut elements = FxHashMap::<(Option<u32>, &Value), GroupIdx>::default();
+    for ((at, operation), unit) in indices(ops.len()).zip(ops).zip(&units) {
         match unit {
             Unit::Observer => {}
             Unit::Of(value) => {
-                let key = (held.op.key_id(), *value);
-                let group = *elements.entry(key).or_insert_with(|| needs.group(Vec::new()));
-                needs.join(group, at);
-                needs.need(at, group);
+                let key = (operation.op.key_id(), *value);
+                let group =
+                    *elements.entry(key).or_insert_with(|| prerequisites.add_group(Vec::new()));
+                prerequisites.add_member(group, at);
+                prerequisites.require(at, group);
             }
-            Unit::Fixed => needs.fix(at),
+            Unit::Fixed => prerequisites.pin(at),
         }
     }
-    if needs.has_fixed() {
-        let changes = (0..).zip(units).filter(|(_, unit)| *unit != Unit::Observer);
-        changes.for_each(|(at, _)| needs.fix(at));
+    if prerequisites.has_pinned() {
+        let changes = indices(ops.len()).zip(units).filter(|(_, unit)| *unit != Unit::Observer);
+        changes.for_each(|(at, _)| prerequisites.pin(at));
     }
-    needs
+    prerequisites
 }
 
 /// An operation on a register needs all writes of the value that it finds. If it only shows which
 /// value is not there, it needs all writes.
-fn of_registers(ops: &[Held<'_>], accesses: &[Option<Access<'_>>]) -> Needs {
-    let mut needs = Needs::new(ops.len());
+fn register_prerequisites(ops: &[Operation<'_>], accesses: &[Option<Access<'_>>]) -> Prerequisites {
+    let mut prerequisites = Prerequisites::new(ops.len());
     let (mut writes, mut all) = (FxHashMap::default(), FxHashMap::default());
     let accesses = || {
-        let all = (0..).zip(ops).zip(accesses);
-        all.filter_map(|((at, held), access)| Some((at, held.op.key_id(), (*access)?)))
+        let all = indices(ops.len()).zip(ops).zip(accesses);
+        all.filter_map(|((at, operation), access)| Some((at, operation.op.key_id(), (*access)?)))
     };
     for (at, key, access) in accesses() {
         let changes = access.needs() != access.leaves();
         if let Some(value) = access.leaves().filter(|_| changes) {
-            let of_value = *writes.entry((key, value)).or_insert_with(|| needs.group(Vec::new()));
-            let of_key = *all.entry(key).or_insert_with(|| needs.group(Vec::new()));
-            needs.join(of_value, at);
-            needs.join(of_key, at);
+            let of_value =
+                *writes.entry((key, value)).or_insert_with(|| prerequisites.add_group(Vec::new()));
+            let of_key = *all.entry(key).or_insert_with(|| prerequisites.add_group(Vec::new()));
+            prerequisites.add_member(of_value, at);
+            prerequisites.add_member(of_key, at);
         }
     }
     for (at, key, access) in accesses() {
@@ -151,78 +168,89 @@ fn of_registers(ops: &[Held<'_>], accesses: &[Option<Access<'_>>]) -> Needs {
             Access::Misses(_) => all.get(&key),
             _ => access.needs().and_then(|value| writes.get(&(key, value))),
         };
-        group.into_iter().for_each(|group| needs.need(at, *group));
+        group.into_iter().for_each(|group| prerequisites.require(at, *group));
     }
-    needs
+    prerequisites
 }
 
-/// The greatest number of operations of which parts of a long history consist, and of neighbours
-/// with which one begins.
-const MOST: usize = 40;
-const FEW: usize = 16;
+/// The number of consecutive operations in a window.
+const WINDOW: usize = 16;
+
+/// The greatest number of operations in a window together with those that they need.
+const MAX_WINDOW: usize = 40;
 
 /// Operations whose results no order explains; none if one does.
 ///
 /// # Errors
-/// If that is not known: why.
-pub(super) fn breach(
+/// If an operation is not understood, or the search reaches a limit.
+pub(super) fn find_violation(
     replay: &dyn Replay,
     history: &History,
     limits: &Limits,
-) -> Result<Option<Vec<u32>>, String> {
+) -> Result<Option<Vec<Row>>, CheckError> {
     if let Some(op) = history.ops().find(|op| !replay.knows(*op)) {
-        return Err(format!("`{op}` is not an operation of this object"));
+        return Err(CheckError::Input(format!("`{op}` is not an operation of this object")));
     }
-    let all: Vec<u32> =
-        history.ops().filter(|op| op.status() != Status::Fail).map(|op| op.row() as u32).collect();
-    let is_keyed = |row: &u32| history.row(*row as usize).key_id().is_some();
+    let all: Vec<Row> =
+        history.ops().filter(|op| op.status() != Status::Fail).map(Row::from).collect();
+    let is_keyed = |row: &Row| row.op(history).key_id().is_some();
     if all.iter().any(is_keyed) && !all.iter().all(is_keyed) {
-        return Err("only some operations name a key".to_owned());
+        return Err(CheckError::Input("only some operations name a key".to_owned()));
     }
-    let mut objects = FxHashMap::<Option<u32>, Vec<u32>>::default();
+    let mut objects = FxHashMap::<Option<u32>, Vec<Row>>::default();
     for row in &all {
-        objects.entry(history.row(*row as usize).key_id()).or_default().push(*row);
+        objects.entry(row.op(history).key_id()).or_default().push(*row);
     }
-    let mut objects: Vec<Vec<u32>> = objects.into_values().collect();
+    let mut objects: Vec<Vec<Row>> = objects.into_values().collect();
     objects.sort_unstable();
-    let mut late = None;
-    // What one object shows on its own is found sooner.
+    let mut exceeded = None;
+    // What one object shows on its own is found faster.
     let whole = (objects.len() > 1).then_some(&all);
     for rows in objects.iter().chain(whole) {
         match replay.explains(history, rows, limits) {
             Ok(true) => {}
-            Ok(false) => return Ok(Some(smallest(replay, history, rows, limits))),
-            Err(why) => {
-                late = Some(why);
-                if let Some(part) = part(replay, history, rows, limits) {
-                    return Ok(Some(smallest(replay, history, &part, limits)));
+            Ok(false) => return Ok(Some(minimal_counterexample(replay, history, rows, limits))),
+            Err(limit) => {
+                exceeded = Some(limit.into());
+                if let Some(part) = violating_window(replay, history, rows, limits) {
+                    return Ok(Some(minimal_counterexample(replay, history, &part, limits)));
                 }
             }
         }
     }
-    late.map_or(Ok(None), Err)
+    exceeded.map_or(Ok(None), Err)
 }
 
 /// A part of a long history that no order explains, if there is one with a few neighbours and what
 /// they need.
-fn part(replay: &dyn Replay, history: &History, rows: &[u32], limits: &Limits) -> Option<Vec<u32>> {
-    let needs = replay.needs(history, rows);
-    if needs.has_fixed() {
+fn violating_window(
+    replay: &dyn Replay,
+    history: &History,
+    rows: &[Row],
+    limits: &Limits,
+) -> Option<Vec<Row>> {
+    let prerequisites = replay.prerequisites(history, rows);
+    if prerequisites.has_pinned() {
         return None;
     }
-    let all: Vec<u32> = (0..rows.len() as u32).collect();
-    let starts = (0..all.len()).step_by(FEW / 2).take_while(|_| !limits.stop.is_tripped());
+    let all: Vec<Candidate> = indices(rows.len()).collect();
+    let starts = (0..all.len()).step_by(WINDOW / 2).take_while(|_| !limits.stop.is_tripped());
     starts.into_iter().find_map(|from| {
-        let part = needs.complete(&all[from..all.len().min(from + FEW)], MOST)?;
-        let part: Vec<u32> = part.iter().map(|at| rows[*at as usize]).collect();
+        let part = prerequisites.closure(&all[from..all.len().min(from + WINDOW)], MAX_WINDOW)?;
+        let part: Vec<Row> = part.iter().map(|at| rows[at.index()]).collect();
         (replay.explains(history, &part, limits) == Ok(false)).then_some(part)
     })
 }
 
 /// As few of these operations as possible whose results no order explains.
-fn smallest(replay: &dyn Replay, history: &History, rows: &[u32], limits: &Limits) -> Vec<u32> {
-    let needs = replay.needs(history, rows);
-    fewest(rows, &needs, &limits.stop, &mut |rows| {
+fn minimal_counterexample(
+    replay: &dyn Replay,
+    history: &History,
+    rows: &[Row],
+    limits: &Limits,
+) -> Vec<Row> {
+    let prerequisites = replay.prerequisites(history, rows);
+    prerequisites.minimize(rows, &limits.stop, &mut |rows| {
         replay.explains(history, rows, limits) == Ok(false)
     })
 }

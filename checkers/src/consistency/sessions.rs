@@ -1,4 +1,4 @@
-//! Session guarantees: whether the reads of a process include what they must include.
+//! Session guarantees for registers: whether the reads of a process include what they must include.
 //!
 //! A read must include certain writes: it may return one of them or a later one, but none that is
 //! older. Which of two writes to a register is older is not always known. These are:
@@ -9,46 +9,46 @@
 //!
 //! A guarantee holds if each process can order all writes to each register accordingly, such that
 //! every read returns a value no older than those that it must include.
+//!
+//! **Algorithm.** Our own. One pass over each session collects the constraints between writes; the
+//! guarantee is violated if they have a cycle, or if a read that must include a write returns the
+//! initial value.
+//!
+//! **Invariant.** Of the writes that the next read of a register must include, only the last one of
+//! each process is kept: the others are older by the first rule.
+//!
+//! **Cost.** O(n · p) for n operations and p processes, plus sorting. Sessions without a possibly
+//! stale read are skipped.
 
 mod index;
 pub(super) mod ranks;
 
-use danso_isolation::cycles::cycle;
-use danso_isolation::graph::{Edges, Kinds};
-use danso_isolation::report::LATE;
+use danso_checkers_common::index::{OptionIdx, indices};
+use danso_checkers_common::limits::check_time;
 use danso_vocab::Limits;
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
 
-use super::explain::Reads;
-use super::memory::{INITIAL, Memory, NONE};
-use super::past::Past;
-use super::subject::Rule;
-use index::Index;
+use super::dependencies::{Dependencies, Kinds};
+use super::execution::{Execution, Source};
+use super::ids::{KeyIdx, OpIdx, ProcessIdx};
+use super::rule::SessionGuarantee::{
+    self, MonotonicReads, MonotonicWrites, ReadYourWrites, WritesFollowReads,
+};
+use super::rule::{ReadScope, Rule, SearchResult, Visibility};
+use index::SessionIndex;
 
-/// The writes that a read must include.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Must {
-    /// Those that its process made before.
-    OwnWrites,
-    /// Those that its process read before.
-    OwnReads,
-    /// If its process has read a write of another one: the writes that this one had made before.
-    EarlierWrites,
-    /// If its process has read a write of another one: the writes that this one had read before.
-    Causes,
-}
-
-/// How to decide the level that demands this.
-pub(super) const fn rule(must: Must) -> Rule {
+/// How to decide a session guarantee.
+pub(super) const fn rule(guarantee: SessionGuarantee) -> Rule {
     Rule {
-        breach: match must {
-            Must::OwnWrites => |memory, limits| breach(memory, Must::OwnWrites, limits),
-            Must::OwnReads => |memory, limits| breach(memory, Must::OwnReads, limits),
-            Must::EarlierWrites => |memory, limits| breach(memory, Must::EarlierWrites, limits),
-            Must::Causes => |memory, limits| breach(memory, Must::Causes, limits),
+        find_violation: match guarantee {
+            ReadYourWrites => |it, limits| find_violation(it, ReadYourWrites, limits),
+            MonotonicReads => |it, limits| find_violation(it, MonotonicReads, limits),
+            MonotonicWrites => |it, limits| find_violation(it, MonotonicWrites, limits),
+            WritesFollowReads => |it, limits| find_violation(it, WritesFollowReads, limits),
         },
-        reads: Reads::OfOneProcess,
-        past: Past::Session(must),
+        scope: ReadScope::PerProcess,
+        visibility: Visibility::Session(guarantee),
     }
 }
 
@@ -56,251 +56,263 @@ pub(super) const fn rule(must: Must) -> Rule {
 ///
 /// # Errors
 /// If the time is up.
-pub(super) fn breach(
-    memory: &Memory,
-    must: Must,
+pub(super) fn find_violation(
+    execution: &Execution,
+    guarantee: SessionGuarantee,
     limits: &Limits,
-) -> Result<Option<Vec<u32>>, String> {
-    let index = Index::new(memory);
-    let mut registers = Registers::new(memory.keys);
-    for process in 0..memory.processes as u32 {
-        if limits.stop.is_tripped() {
-            return Err(LATE.to_owned());
-        }
-        if !index.sessions.of(process).iter().any(|(at, step)| index.is_suspect(*at, step)) {
+) -> SearchResult {
+    let index = SessionIndex::new(execution);
+    let mut registers = Registers::new(execution.keys);
+    for process in indices(execution.processes) {
+        check_time(&limits.stop)?;
+        if !index.sessions.of(process).iter().any(|(at, op)| index.may_be_stale(*at, op)) {
             continue;
         }
-        let mut session = Session::new(&index, &mut registers, must, process);
-        if let Some(found) = session.breach() {
+        let mut session = Session::new(&index, &mut registers, guarantee, process);
+        if let Some(found) = session.find_violation() {
             return Ok(Some(found));
         }
     }
     Ok(None)
 }
 
-/// A write, and the operations that make a read include it.
+/// A write that a read must include.
 #[derive(Clone, Copy)]
-struct Included {
-    write: u32,
-    /// Of the write.
-    process: u32,
-    why: [u32; 2],
+struct RequiredWrite {
+    write: OpIdx,
+    writer: ProcessIdx,
+    /// The operations that require it.
+    evidence: [OpIdx; 2],
 }
 
 /// A register in the view of one process.
 #[derive(Default)]
 struct Register {
     /// Of the writes that the next read must include, the last one of each process.
-    included: Vec<Included>,
-    /// Whether that has changed since the last read, and what that returned.
+    required: Vec<RequiredWrite>,
+    /// Whether `required` has changed since the last read.
     changed: bool,
-    last: Option<u32>,
-    /// What the process has read since its last write, with the reads.
-    read: Vec<(u32, u32)>,
+    /// What the last read returned.
+    last_read: Option<Source>,
+    /// The writes that the process has read since its own last write, with the reads.
+    observed: Vec<(OpIdx, OpIdx)>,
 }
 
 impl Register {
     fn clear(&mut self) {
-        self.included.clear();
-        self.read.clear();
-        (self.changed, self.last) = (false, None);
+        self.required.clear();
+        self.observed.clear();
+        (self.changed, self.last_read) = (false, None);
     }
 }
 
-/// All registers, of which each process uses those with suspect reads.
+/// The views of all registers, which one process after another reuses. A process claims only those of
+/// which it has a possibly stale read.
 struct Registers {
-    all: Vec<Register>,
-    /// The last process that used each one.
-    user: Vec<u32>,
-    /// Those of the current process.
-    used: Vec<u32>,
+    all: IndexVec<KeyIdx, Register>,
+    /// The last process that claimed each one.
+    owner: IndexVec<KeyIdx, OptionIdx<ProcessIdx>>,
 }
 
 impl Registers {
     fn new(count: usize) -> Registers {
         let all = (0..count).map(|_| Register::default()).collect();
-        Registers { all, user: vec![NONE; count], used: Vec::new() }
+        Registers { all, owner: index_vec![OptionIdx::NONE; count] }
     }
 
-    fn open(&mut self, key: u32, process: u32) {
-        if self.user[key as usize] != process {
-            self.user[key as usize] = process;
-            self.all[key as usize].clear();
-            self.used.push(key);
+    fn claim(&mut self, key: KeyIdx, process: ProcessIdx) {
+        if self.owner[key].replace(process) != Some(process) {
+            self.all[key].clear();
         }
     }
 
-    /// A register, if this process uses it.
-    fn of(&mut self, key: u32, process: u32) -> Option<&mut Register> {
-        self.all.get_mut(key as usize).filter(|_| self.user[key as usize] == process)
+    /// A register, if this process has claimed it.
+    fn get_mut(&mut self, key: KeyIdx, process: ProcessIdx) -> Option<&mut Register> {
+        (self.owner[key] == process).then(|| &mut self.all[key])
     }
 }
 
-/// One write is older than another one, because of these operations.
-struct Older {
-    older: u32,
-    newer: u32,
-    why: [u32; 3],
+/// One write is older than another one.
+struct Constraint {
+    older: OpIdx,
+    newer: OpIdx,
+    /// The operations that prove it.
+    evidence: [OpIdx; 3],
 }
 
 /// The operations of one process.
-struct Session<'i, 'm> {
-    index: &'i Index<'m>,
-    must: Must,
-    process: u32,
+struct Session<'i, 'e> {
+    index: &'i SessionIndex<'e>,
+    guarantee: SessionGuarantee,
+    process: ProcessIdx,
     registers: &'i mut Registers,
-    /// How far the process has seen the operations of each other one.
-    seen: FxHashMap<u32, u32>,
-    known: Vec<Older>,
+    /// How many operations of each other process this one has seen.
+    seen: FxHashMap<ProcessIdx, u32>,
+    constraints: Vec<Constraint>,
 }
 
-impl<'i, 'm> Session<'i, 'm> {
+impl<'i, 'e> Session<'i, 'e> {
     fn new(
-        index: &'i Index<'m>,
+        index: &'i SessionIndex<'e>,
         registers: &'i mut Registers,
-        must: Must,
-        process: u32,
-    ) -> Session<'i, 'm> {
-        registers.used.clear();
-        for (at, step) in index.sessions.of(process) {
-            if index.is_suspect(*at, step) {
-                registers.open(step.key, process);
+        guarantee: SessionGuarantee,
+        process: ProcessIdx,
+    ) -> Session<'i, 'e> {
+        for (at, op) in index.sessions.of(process) {
+            if index.may_be_stale(*at, op) {
+                registers.claim(op.key, process);
             }
         }
-        Session { index, must, process, registers, seen: FxHashMap::default(), known: Vec::new() }
+        let (seen, constraints) = (FxHashMap::default(), Vec::new());
+        Session { index, guarantee, process, registers, seen, constraints }
     }
 
-    fn breach(&mut self) -> Option<Vec<u32>> {
-        for (at, step) in self.index.sessions.of(self.process) {
-            if step.reads() {
-                if matches!(self.must, Must::EarlierWrites | Must::Causes)
-                    && let Some(from) = step.source()
+    fn find_violation(&mut self) -> Option<Vec<OpIdx>> {
+        for (at, op) in self.index.sessions.of(self.process) {
+            if op.reads() {
+                if matches!(self.guarantee, MonotonicWrites | WritesFollowReads)
+                    && let Some(write) = op.source()
                 {
-                    self.observe(*at, from);
+                    self.observe(*at, write);
                 }
-                if let Some(found) = self.read(*at, step.key, step.from) {
+                if let Some(found) = self.read(*at, op.key, op.read_from) {
                     return Some(found);
                 }
             }
-            if step.writes {
-                self.write(*at, step.key);
+            if op.writes {
+                self.write(*at, op.key);
             }
         }
-        self.contradiction()
+        self.find_cycle()
     }
 
     /// Adds what follows from a read of a write of another process.
-    fn observe(&mut self, read: u32, write: u32) {
-        let Index { memory, sessions, place, .. } = self.index;
-        let other = memory.steps[write as usize].process;
-        if other == self.process {
+    fn observe(&mut self, read: OpIdx, write: OpIdx) {
+        let SessionIndex { execution, sessions, position, .. } = self.index;
+        let writer = execution.ops[write].process;
+        if writer == self.process {
             return;
         }
-        let (seen, upto) = (self.seen.entry(other).or_default(), place[write as usize]);
+        let (seen, upto) = (self.seen.entry(writer).or_default(), position[write]);
         let new = (*seen).min(upto)..upto;
         *seen = upto.max(*seen);
-        for (at, step) in &sessions.of(other)[new.start as usize..new.end as usize] {
-            match self.must {
-                Must::Causes => {
-                    if let Some(from) = step.source() {
-                        self.include(step.key, from, [read, *at]);
+        for (at, op) in &sessions.of(writer)[new.start as usize..new.end as usize] {
+            match self.guarantee {
+                WritesFollowReads => {
+                    if let Some(cause) = op.source() {
+                        self.require(op.key, cause, [read, *at]);
                     }
                 }
-                _ if step.writes => self.include(step.key, *at, [read, write]),
+                _ if op.writes => self.require(op.key, *at, [read, write]),
                 _ => {}
             }
         }
     }
 
-    /// Adds a write that later reads must include, because of these operations.
-    fn include(&mut self, key: u32, write: u32, why: [u32; 2]) {
-        let Some(register) = self.registers.of(key, self.process) else { return };
-        let process = self.index.memory.steps[write as usize].process;
-        match register.included.iter_mut().find(|known| known.process == process) {
-            Some(known) if known.write >= write => return,
-            Some(known) => (known.write, known.why) = (write, why),
-            None => register.included.push(Included { write, process, why }),
+    /// Adds a write that later reads must include.
+    fn require(&mut self, key: KeyIdx, write: OpIdx, evidence: [OpIdx; 2]) {
+        let Some(register) = self.registers.get_mut(key, self.process) else { return };
+        let writer = self.index.execution.ops[write].process;
+        match register.required.iter_mut().find(|other| other.writer == writer) {
+            Some(other) if other.write >= write => return,
+            Some(other) => (other.write, other.evidence) = (write, evidence),
+            None => register.required.push(RequiredWrite { write, writer, evidence }),
         }
         register.changed = true;
     }
 
-    fn read(&mut self, read: u32, key: u32, from: u32) -> Option<Vec<u32>> {
-        let register = self.registers.of(key, self.process)?;
-        if register.changed || register.last != Some(from) {
-            for Included { write, why: [one, other], .. } in &register.included {
-                let why = [read, *one, *other];
-                match from {
-                    INITIAL => return Some([&[*write], &why[..]].concat()),
-                    from if from == *write => {}
-                    from => self.known.push(Older { older: *write, newer: from, why }),
+    /// Adds the constraints of a read. Returns a violation if it shows the initial value too late.
+    fn read(&mut self, read: OpIdx, key: KeyIdx, source: Source) -> Option<Vec<OpIdx>> {
+        let register = self.registers.get_mut(key, self.process)?;
+        if register.changed || register.last_read != Some(source) {
+            for RequiredWrite { write: older, evidence: [one, other], .. } in &register.required {
+                let (older, evidence) = (*older, [read, *one, *other]);
+                match source.write() {
+                    None => return Some([&[older], &evidence[..]].concat()),
+                    Some(newer) if newer == older => {}
+                    Some(newer) => self.constraints.push(Constraint { older, newer, evidence }),
                 }
             }
-            (register.changed, register.last) = (false, Some(from));
+            (register.changed, register.last_read) = (false, Some(source));
         }
-        if from != INITIAL {
-            register.read.push((from, read));
-            if self.must == Must::OwnReads {
-                self.include(key, from, [read; 2]);
+        if let Some(write) = source.write() {
+            register.observed.push((write, read));
+            if self.guarantee == MonotonicReads {
+                self.require(key, write, [read; 2]);
             }
         }
         None
     }
 
-    fn write(&mut self, write: u32, key: u32) {
-        let Some(register) = self.registers.of(key, self.process) else { return };
-        for (older, read) in register.read.drain(..) {
-            self.known.push(Older { older, newer: write, why: [read; 3] });
+    fn write(&mut self, write: OpIdx, key: KeyIdx) {
+        let Some(register) = self.registers.get_mut(key, self.process) else { return };
+        for (older, read) in register.observed.drain(..) {
+            self.constraints.push(Constraint { older, newer: write, evidence: [read; 3] });
         }
-        if self.must == Must::OwnWrites {
-            self.include(key, write, [write; 2]);
+        if self.guarantee == ReadYourWrites {
+            self.require(key, write, [write; 2]);
         }
     }
 
-    /// Operations whose writes cannot be ordered.
-    fn contradiction(&self) -> Option<Vec<u32>> {
-        let steps = &self.index.memory.steps;
-        let key = |write: u32| steps[write as usize].key;
-        // What is known agrees with the likely order of all writes, except for these. A cycle
-        // contains some of them, and only writes between the two of one.
-        let start = |write: u32| self.index.start[write as usize];
-        let known = || self.known.iter().map(|known| (known.older, known.newer));
-        let late = known().chain(self.index.twisted.iter().copied());
-        let late = late.filter(|(older, newer)| start(*older) >= start(*newer));
-        let late =
-            late.filter(|(older, _)| self.registers.user[key(*older) as usize] == self.process);
-        let mut spans: Vec<(u32, u32, u32)> =
-            late.map(|(older, newer)| (key(older), start(newer), start(older))).collect();
-        if spans.is_empty() {
-            return None;
-        }
+    /// The constraints as pairs of the older and the newer write.
+    fn pairs(&self) -> impl Iterator<Item = (OpIdx, OpIdx)> {
+        self.constraints.iter().map(|constraint| (constraint.older, constraint.newer))
+    }
+
+    /// The writes that can be on a cycle of constraints, in ascending order. A cycle contains a
+    /// constraint that contradicts the likely order of all writes, and only writes between the two of
+    /// such a constraint.
+    fn writes_near_inversions(&self) -> Vec<OpIdx> {
+        let key = |write: OpIdx| self.index.execution.ops[write].key;
+        let time = |write: OpIdx| self.index.likely_time[write];
+        let inversions = self.pairs().chain(self.index.inversions.iter().copied());
+        let inversions = inversions.filter(|(older, newer)| {
+            time(*older) >= time(*newer) && self.registers.owner[key(*older)] == self.process
+        });
+        let mut spans: Vec<(KeyIdx, u32, u32)> =
+            inversions.map(|(older, newer)| (key(older), time(newer), time(older))).collect();
         spans.sort_unstable();
         let mut writes = Vec::new();
-        let mut done = (NONE, 0);
-        for (key, first, last) in spans {
-            let first = if done.0 == key { first.max(done.1) } else { first };
-            writes.extend(self.index.between(key, first, last));
-            done = (key, if done.0 == key { done.1.max(last + 1) } else { last + 1 });
+        for spans in spans.chunk_by(|one, other| one.0 == other.0) {
+            let mut covered = 0;
+            for (key, first, last) in spans.iter().copied() {
+                writes.extend(self.index.writes_between(key, first.max(covered), last));
+                covered = covered.max(last + 1);
+            }
         }
         writes.sort_unstable();
-        let number: FxHashMap<u32, u32> = writes.iter().copied().zip(0..).collect();
+        writes
+    }
+
+    /// Writes that cannot be ordered, with the operations that prove it.
+    fn find_cycle(&self) -> Option<Vec<OpIdx>> {
+        let writes = self.writes_near_inversions();
+        if writes.is_empty() {
+            return None;
+        }
+        // The graph has only these writes, numbered from 0.
+        let node: FxHashMap<OpIdx, OpIdx> =
+            writes.iter().copied().zip(indices(writes.len())).collect();
         let mut pairs = Vec::new();
         let mut last = FxHashMap::default();
-        for write in &writes {
-            let step = &steps[*write as usize];
-            pairs.extend(last.insert((step.key, step.process), *write).map(|b| (b, *write)));
-            pairs.extend(step.source().map(|from| (from, *write)));
+        for write in writes.iter().copied() {
+            let op = &self.index.execution.ops[write];
+            pairs.extend(last.insert((op.key, op.process), write).map(|older| (older, write)));
+            pairs.extend(op.source().map(|older| (older, write)));
         }
-        pairs.extend(known());
-        pairs.retain(|(a, b)| number.contains_key(a) && number.contains_key(b));
-        let mut edges = Edges::new(vec![(0, u32::MAX); writes.len()]);
-        pairs.iter().for_each(|(a, b)| edges.add(number[a], number[b], Kinds::WW));
-        let path = cycle(edges)?;
-        let cycle: Vec<u32> = path.iter().map(|(node, _)| writes[*node as usize]).collect();
+        let mut graph = Dependencies::new(writes.len());
+        for (older, newer) in pairs.into_iter().chain(self.pairs()) {
+            if let (Some(older), Some(newer)) = (node.get(&older), node.get(&newer)) {
+                graph.add(*older, *newer, Kinds::WW);
+            }
+        }
+        let cycle = graph.find_cycle()?;
+        let cycle: Vec<OpIdx> = cycle.iter().map(|(node, _)| writes[node.index()]).collect();
         let mut found = cycle.clone();
         for (older, newer) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
-            let is_it = |known: &&Older| (known.older, known.newer) == (*older, *newer);
-            let why = self.known.iter().find(is_it);
-            found.extend(why.into_iter().flat_map(|known| known.why));
+            let constraint =
+                self.constraints.iter().find(|it| (it.older, it.newer) == (*older, *newer));
+            found.extend(constraint.into_iter().flat_map(|constraint| constraint.evidence));
         }
         Some(found)
     }

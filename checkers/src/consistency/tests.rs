@@ -4,34 +4,34 @@
 
 mod examples;
 mod exhaustive;
+mod fast_paths;
 mod growing;
 mod oracle;
 mod random;
 mod replayed;
 mod settled;
-mod soon;
 mod stores;
 mod timed;
 
 use danso_checkers_common::testing::show;
 use danso_vocab::{History, Limits, Value};
 
-use super::levels::{LEVELS, implies, number};
-use super::memory::{Accesses, Begin};
-use super::sessions::{Must, rule};
-use super::subject::{Rule, breach};
-use super::{causal, causal_plus, pram, sequential};
+use super::execution::ImplicitValues;
+use super::levels::{LEVELS, causal, causal_plus, implies, number, pram, sequential};
+use super::reads_from::ReadsFrom;
+use super::rule::{Rule, SessionGuarantee};
+use super::sessions::rule;
 use oracle::Small;
 
 const NIL: &Value = &Value::Nil;
-const BEGIN: Begin<'static> = Begin { initial: NIL, deleted: NIL };
+const IMPLICIT: ImplicitValues<'static> = ImplicitValues { initial: NIL, deleted: NIL };
 
 /// The levels that are decided here, the strongest last.
 const RULES: [(&str, Rule); 8] = [
-    ("read-your-writes", rule(Must::OwnWrites)),
-    ("monotonic-reads", rule(Must::OwnReads)),
-    ("monotonic-writes", rule(Must::EarlierWrites)),
-    ("writes-follow-reads", rule(Must::Causes)),
+    ("read-your-writes", rule(SessionGuarantee::ReadYourWrites)),
+    ("monotonic-reads", rule(SessionGuarantee::MonotonicReads)),
+    ("monotonic-writes", rule(SessionGuarantee::MonotonicWrites)),
+    ("writes-follow-reads", rule(SessionGuarantee::WritesFollowReads)),
     ("pram", pram::RULE),
     ("causal", causal::RULE),
     ("causal+", causal_plus::RULE),
@@ -40,12 +40,12 @@ const RULES: [(&str, Rule); 8] = [
 
 /// Whether each level allows a history.
 fn allowed(history: &History) -> [bool; 8] {
-    let accesses = Accesses::new(history, BEGIN).unwrap();
-    if accesses.unexplained().unwrap().is_some() {
+    let reads_from = ReadsFrom::new(history, IMPLICIT).unwrap();
+    if reads_from.unwritten_read().unwrap().is_some() {
         return [false; 8];
     }
     RULES.map(|(name, rule)| {
-        let found = breach(&accesses, rule, &Limits::default());
+        let found = reads_from.find_violation(rule, &Limits::default());
         found.unwrap_or_else(|why| panic!("{name}: {why}")).is_none()
     })
 }

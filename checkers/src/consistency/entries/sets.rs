@@ -1,105 +1,116 @@
-//! The elements of growing sets.
+//! The elements of growing sets. O(n + elements read); equal reads are sorted only once.
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::{OptionIdx, indices};
 use danso_checkers_common::numbering::Numbering;
 use danso_checkers_common::rows::Rows;
 use danso_vocab::{History, Op, Status, Value};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
 
-use super::{Entries, Entry, Lacks, NONE, Numbers, Refusal, Step, invented};
-use crate::consistency::memory;
+use super::{Absent, Entries, EntriesError, Entry, EntryIdx, EntryOp, never_added};
+use crate::consistency::execution::read_value;
+use crate::consistency::ids::{DenseIds, KeyIdx, OpIdx, ValueIdx};
 
 /// An operation of a growing set.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Word {
+enum SetOp {
     Add,
     Contains,
     Read,
 }
 
-fn word(f: &str) -> Option<Word> {
-    match f {
-        "add" | "insert" | "broadcast" => Some(Word::Add),
-        "contains" | "member" => Some(Word::Contains),
-        "read" => Some(Word::Read),
-        _ => None,
+impl SetOp {
+    fn from_name(f: &str) -> Option<SetOp> {
+        match f {
+            "add" | "insert" | "broadcast" => Some(SetOp::Add),
+            "contains" | "member" => Some(SetOp::Contains),
+            "read" => Some(SetOp::Read),
+            _ => None,
+        }
     }
 }
 
 /// The elements by set and value.
 struct Elements<'h> {
     values: Numbering<'h>,
-    numbers: FxHashMap<(u32, u32), u32>,
+    entries: FxHashMap<(KeyIdx, ValueIdx), EntryIdx>,
 }
 
-impl Elements<'_> {
-    /// The number of an element.
-    fn of(&mut self, set: u32, value: u32) -> u32 {
-        let next = self.numbers.len() as u32;
-        *self.numbers.entry((set, value)).or_insert(next)
+impl<'h> Elements<'h> {
+    fn entry(&mut self, set: KeyIdx, value: ValueIdx) -> EntryIdx {
+        let next = EntryIdx::new(self.entries.len());
+        *self.entries.entry((set, value)).or_insert(next)
+    }
+
+    /// The element for a member of a read.
+    fn member(&mut self, set: KeyIdx, value: &'h Value) -> EntryIdx {
+        let value = self.values.value(value).into();
+        self.entry(set, value)
+    }
+
+    /// The element that is the argument of an operation.
+    fn argument(&mut self, set: KeyIdx, history: &'h History, op: Op<'h>) -> EntryIdx {
+        let value = self.values.id(history, op.arg_id()).into();
+        self.entry(set, value)
     }
 }
 
-pub(super) fn entries(history: &History, guess: bool) -> Result<Entries, Refusal> {
-    let words: Vec<Option<Word>> = history.fs().map(word).collect();
-    let mut numbers = Numbers::new(history.len());
+pub(super) fn entries(history: &History, guess: bool) -> Result<Entries, EntriesError> {
+    let kinds: Vec<Option<SetOp>> = history.fs().map(SetOp::from_name).collect();
+    let mut ids = DenseIds::new(history.len());
     let mut elements =
-        Elements { values: Numbering::new(history.len()), numbers: FxHashMap::default() };
-    let (mut steps, mut shown) = (Vec::with_capacity(history.len()), Vec::new());
-    // Equal reads of a set share one list.
-    let mut lists = FxHashMap::<(u32, u32), (u32, u32)>::default();
+        Elements { values: Numbering::new(history.len()), entries: FxHashMap::default() };
+    let (mut ops, mut shown) = (IndexVec::with_capacity(history.len()), Vec::new());
+    // Equal reads of a set share one list: by set and value id.
+    let mut lists = FxHashMap::<(KeyIdx, u32), (u32, u32)>::default();
     for op in history.ops().filter(|op| op.status() != Status::Fail) {
-        let Some(word) = words[usize::from(op.f_id())] else { continue };
-        if word != Word::Add && !op.is_ok() {
+        let Some(kind) = kinds[usize::from(op.f_id())] else { continue };
+        if kind != SetOp::Add && !op.is_ok() {
             continue;
         }
-        let mut step = Step::new(op, numbers.of(history, op));
-        if word == Word::Read {
+        let mut new = EntryOp::new(op, ids.assign(history, op));
+        if kind == SetOp::Read {
             let id = op.ret_id().unwrap_or_default();
-            step.lacks = Lacks::Others;
-            step.shown = match lists.get(&(step.object, id)) {
+            new.lacks = Absent::Others;
+            new.shown = match lists.get(&(new.key, id)) {
                 Some(list) => *list,
                 None => {
-                    let mut all = Vec::new();
-                    for value in members(history, op)? {
-                        let value = elements.values.value(value);
-                        all.push(elements.of(step.object, value));
-                    }
+                    let members = members(history, op)?.iter();
+                    let mut all: Vec<_> = members.map(|it| elements.member(new.key, it)).collect();
                     all.sort_unstable();
                     all.dedup();
                     let list = (shown.len() as u32, (shown.len() + all.len()) as u32);
                     shown.append(&mut all);
-                    lists.insert((step.object, id), list);
+                    lists.insert((new.key, id), list);
                     list
                 }
             };
         } else {
-            let value = elements.values.id(history, op.arg_id());
-            let element = elements.of(step.object, value);
-            match (word, op.ret().and_then(|ret| ret.bool())) {
-                (Word::Add, _) => step.adds = element,
+            let element = elements.argument(new.key, history, op);
+            match (kind, op.ret().and_then(|ret| ret.bool())) {
+                (SetOp::Add, _) => new.adds = element.into(),
                 (_, Some(true)) => {
-                    step.shown = (shown.len() as u32, shown.len() as u32 + 1);
+                    new.shown = (shown.len() as u32, shown.len() as u32 + 1);
                     shown.push(element);
                 }
-                (_, Some(false)) => step.lacks = Lacks::One(element),
-                _ => return Err(Refusal::unclear(op, "true or false")),
+                (_, Some(false)) => new.lacks = Absent::One(element),
+                _ => return Err(EntriesError::malformed(op, "true or false")),
             }
         }
-        steps.push(step);
+        ops.push(new);
     }
-    let (processes, objects) = numbers.count().map_err(Refusal::Unclear)?;
-    let entries = vec![Entry::NEW; elements.numbers.len()];
+    let (processes, keys) = ids.counts()?;
     let all = Entries {
-        steps,
-        entries,
+        ops,
+        entries: index_vec![Entry::default(); elements.entries.len()],
         shown,
-        starts: Vec::new(),
-        objects,
+        starts: IndexVec::new(),
+        keys,
         processes,
         is_log: false,
-        doubt: None,
+        ambiguity: None,
     };
     find_writers(history, all, &mut elements, guess)
 }
@@ -110,33 +121,31 @@ fn find_writers<'h>(
     mut all: Entries,
     elements: &mut Elements<'h>,
     guess: bool,
-) -> Result<Entries, Refusal> {
-    let adds_any = (0..).zip(&all.steps).filter(|(_, step)| step.adds != NONE);
-    let adders = Rows::new(all.entries.len(), adds_any.map(|(at, step)| (step.adds, at)));
-    let op = |all: &Entries, step: u32| history.row(all.steps[step as usize].row as usize);
-    let mut is_shown = vec![false; all.entries.len()];
-    for read in 0..all.steps.len() as u32 {
-        for element in all.shown(read) {
-            is_shown[*element as usize] = true;
-            if !adders.of(*element).iter().any(|add| all.explains(*add, read)) {
-                let (op, set) = (op(&all, read), all.steps[read as usize].object);
+) -> Result<Entries, EntriesError> {
+    let adds = all.iter().filter_map(|(at, op)| Some((op.adds.get()?, at)));
+    let adds = Rows::new(all.entries.len(), adds);
+    let op = |all: &Entries, at: OpIdx| all.ops[at].row.op(history);
+    let mut is_shown: IndexVec<EntryIdx, _> = index_vec![false; all.entries.len()];
+    for read in indices(all.ops.len()) {
+        for element in all.shown(read).iter().copied() {
+            is_shown[element] = true;
+            if !adds.of(element).iter().any(|add| all.can_be_seen(*add, read)) {
+                let (op, set) = (op(&all, read), all.ops[read].key);
                 let list = if op.f() == "read" { members(history, op)? } else { &[] };
-                let value = list.iter().find(|value| {
-                    let value = elements.values.value(value);
-                    elements.of(set, value) == *element
-                });
+                let value = list.iter().find(|value| elements.member(set, value) == element);
                 let value = value.cloned().unwrap_or_else(|| op.arg().into_owned());
-                return Err(invented(history, op, &value, |f| word(f) == Some(Word::Add)));
+                let is_add = |f: &str| SetOp::from_name(f) == Some(SetOp::Add);
+                return Err(never_added(history, op, &value, is_add));
             }
         }
     }
-    for element in (0..all.entries.len() as u32).filter(|element| is_shown[*element as usize]) {
-        all.entries[element as usize].writer = match *adders.of(element) {
-            [only] => only,
-            [first, ..] if guess => first,
+    for element in indices::<EntryIdx>(all.entries.len()).filter(|element| is_shown[*element]) {
+        all.entries[element].writer = match *adds.of(element) {
+            [only] => only.into(),
+            [first, ..] if guess => first.into(),
             [first, second, ..] => {
                 let (first, second) = (op(&all, first), op(&all, second));
-                all.doubt.get_or_insert_with(|| {
+                all.ambiguity.get_or_insert_with(|| {
                     format!(
                         "{} was added twice ({} and {}), so reads do not show which of the two they saw",
                         first.arg(),
@@ -144,30 +153,30 @@ fn find_writers<'h>(
                         second.id()
                     )
                 });
-                NONE
+                OptionIdx::NONE
             }
-            [] => NONE,
+            [] => OptionIdx::NONE,
         };
     }
     // Operations of unknown outcome that no read needs are left out.
-    for at in 0..all.steps.len() as u32 {
-        let adds = all.steps[at as usize].adds;
-        if adds != NONE && all.entries[adds as usize].writer != at && !op(&all, at).is_ok() {
-            all.steps[at as usize].adds = NONE;
+    for at in indices::<OpIdx>(all.ops.len()) {
+        let is_unneeded = all.ops[at].adds.get().is_some_and(|it| all.entries[it].writer != at);
+        if is_unneeded && !op(&all, at).is_ok() {
+            all.ops[at].adds = OptionIdx::NONE;
         }
     }
     Ok(all)
 }
 
 /// The elements that a read of a whole set returned.
-fn members<'h>(history: &'h History, op: Op<'h>) -> Result<&'h [Value], Refusal> {
+fn members<'h>(history: &'h History, op: Op<'h>) -> Result<&'h [Value], EntriesError> {
     match op.ret_id().map(|id| history.value(id)) {
-        Some(Cow::Borrowed(ret)) => match memory::shown(ret) {
+        Some(Cow::Borrowed(ret)) => match read_value(ret) {
             Value::Nil => Ok(&[]),
             Value::List(list) => Ok(list),
-            _ => Err(Refusal::unclear(op, "a list")),
+            _ => Err(EntriesError::malformed(op, "a list")),
         },
         Some(ret) if ret.is_nil() => Ok(&[]),
-        _ => Err(Refusal::unclear(op, "a list")),
+        _ => Err(EntriesError::malformed(op, "a list")),
     }
 }

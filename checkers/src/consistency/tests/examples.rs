@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::testing::{cases, events_of, seed, show};
 use danso_linearizable::models::CasRegister;
 use danso_linearizable::shrink::restrict;
@@ -13,12 +14,11 @@ use danso_vocab::{
 use super::oracle::Small;
 use super::random::{small, timed};
 use super::replayed::is_sequential;
-use super::{BEGIN, RULES};
+use super::{IMPLICIT, RULES};
+use crate::consistency::counterexample::minimal_counterexample;
 use crate::consistency::levels::{LEVELS, implies, number};
-use crate::consistency::memory::Accesses;
-use crate::consistency::minimal::smallest;
+use crate::consistency::reads_from::ReadsFrom;
 use crate::consistency::replay::{self, replay};
-use crate::consistency::subject::breach;
 use crate::registry::{AnyChecker, find};
 
 fn checker(levels: &str) -> AnyChecker {
@@ -30,14 +30,18 @@ fn check(history: &History, levels: &str) -> (Finding, Option<IsolationLevels>) 
     checker(levels).check_levels(history, &Limits::default())
 }
 
+fn raw(rows: &[Row]) -> Vec<u32> {
+    rows.iter().map(|row| row.raw()).collect()
+}
+
 /// Whether a level allows a history.
 type Definition<'a> = &'a dyn Fn(&History) -> bool;
 
 /// Whether a level allows some operations, or `None` if these prove nothing about the others.
 fn allows(history: &History, rows: &[u32], level: Definition<'_>) -> Option<bool> {
     let part = restrict(history, rows, History::NEVER)?.history;
-    let accesses = crate::consistency::memory::Accesses::new(&part, super::BEGIN);
-    if accesses.is_ok_and(|accesses| accesses.unexplained().unwrap().is_some()) {
+    let reads_from = crate::consistency::reads_from::ReadsFrom::new(&part, super::IMPLICIT);
+    if reads_from.is_ok_and(|reads_from| reads_from.unwritten_read().unwrap().is_some()) {
         return None;
     }
     Some(level(&part))
@@ -131,23 +135,27 @@ fn none_can_be_left_out_if_values_are_written_often() {
     for _ in 0..cases(8_000) / 4 {
         let history = repeated(&timed(&mut rng));
         // As if there were too many choices.
-        let accesses = Accesses::limited(&history, BEGIN, 0).unwrap();
+        let reads_from = ReadsFrom::with_max_work(&history, IMPLICIT, 0).unwrap();
         let swaps = history.ops().any(|op| op.f() == "cas");
-        if accesses.doubt().is_none() || accesses.unexplained().unwrap().is_some() || swaps {
+        if reads_from.ambiguity().is_none()
+            || reads_from.unwritten_read().unwrap().is_some()
+            || swaps
+        {
             continue;
         }
         for (level, rule) in RULES {
-            let Ok(Some(found)) = breach(&accesses, rule, &limits) else { continue };
-            let is_violated = |part: &Accesses<'_>| breach(part, rule, &limits).unwrap().is_some();
-            let part = smallest(&accesses, &found, &limits, &is_violated);
-            assert_fewest(&history, &part.rows(), level, &|part| {
+            let Ok(Some(found)) = reads_from.find_violation(rule, &limits) else { continue };
+            let is_violated =
+                |part: &ReadsFrom<'_>| part.find_violation(rule, &limits).unwrap().is_some();
+            let part = minimal_counterexample(&reads_from, &found, &limits, &is_violated);
+            assert_fewest(&history, &raw(&part.rows()), level, &|part| {
                 Small::new(part).is_allowed(level)
             });
             seen[0] += 1;
         }
-        if let Some(rows) = replay::breach(&*replay, &history, &limits).unwrap() {
+        if let Some(rows) = replay::find_violation(&*replay, &history, &limits).unwrap() {
             let model = CasRegister::new(Value::Nil);
-            assert_fewest(&history, &rows, "replay", &|part| is_sequential(&model, part));
+            assert_fewest(&history, &raw(&rows), "replay", &|part| is_sequential(&model, part));
             seen[1] += 1;
         }
     }

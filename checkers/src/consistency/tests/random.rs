@@ -4,9 +4,8 @@ use danso_checkers_common::testing::{cases, history, seed, show};
 use danso_vocab::{Call, Event, History, Limits, NodeId, Outcome, Process, Rng, Time, Value};
 
 use super::oracle::Small;
-use super::{BEGIN, RULES, compare};
-use crate::consistency::memory::{Accesses, GUESSES};
-use crate::consistency::subject::{breach, breach_with};
+use super::{IMPLICIT, RULES, compare};
+use crate::consistency::reads_from::{GUESSES, ReadsFrom};
 
 /// How a random history is made.
 struct Shape {
@@ -231,16 +230,18 @@ fn guesses_prove_only_what_holds() {
     for _ in 0..cases(16_000) / 2 {
         let history = small(&mut rng);
         // As if there were too many choices.
-        let accesses = Accesses::limited(&history, BEGIN, 0).unwrap();
-        if accesses.doubt().is_none() || accesses.unexplained().unwrap().is_some() {
+        let reads_from = ReadsFrom::with_max_work(&history, IMPLICIT, 0).unwrap();
+        if reads_from.ambiguity().is_none() || reads_from.unwritten_read().unwrap().is_some() {
             continue;
         }
         let definitions = Small::new(&history);
         for (name, rule) in RULES {
             let want = definitions.is_allowed(name);
-            let holds =
-                |guess| breach_with(&accesses, rule, Some(guess), &Limits::default()) == Ok(None);
-            let is_violated = breach(&accesses, rule, &Limits::default()).unwrap().is_some();
+            let holds = |guess| {
+                reads_from.find_violation_with(Some(guess), rule, &Limits::default()) == Ok(None)
+            };
+            let is_violated =
+                reads_from.find_violation(rule, &Limits::default()).unwrap().is_some();
             let holds = (0..GUESSES).any(holds);
             assert!(!holds || want, "{name}\n{}", show(&history));
             assert!(!is_violated || !want, "{name}\n{}", show(&history));
