@@ -17,6 +17,7 @@ mod plan;
 mod replay;
 mod report;
 mod run;
+mod schema;
 mod serve;
 mod shrink;
 mod signals;
@@ -80,6 +81,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Plan(args) => plan::plan(&args),
         Command::List(args) => list::list(&args),
+        Command::Schema => schema::schema(),
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Bench(args) => bench::bench(&args),
         Command::Maelstrom { command: MaelstromCommand::Test(args) } => maelstrom::test(&args),

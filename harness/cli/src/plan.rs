@@ -5,6 +5,7 @@ pub(crate) mod lookup;
 pub(crate) mod options;
 pub(crate) mod parts;
 pub(crate) mod planner;
+pub(crate) mod schema;
 pub(crate) mod spec;
 
 use danso_vocab::Plan;

@@ -98,7 +98,7 @@ fn upper_camel_case(name: &str) -> String {
 }
 
 /// Rewrites what schemars derives into the simplest form for TOML, which has no null.
-fn simplify(schema: &mut Schema) {
+pub fn simplify(schema: &mut Schema) {
     transform_subschemas(&mut simplify, schema);
     let Some(object) = schema.as_object_mut() else { return };
     remove_null(object);

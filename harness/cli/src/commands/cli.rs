@@ -14,6 +14,7 @@ use crate::commands::plan::PlanArgs;
 use crate::commands::replay::{self, ReplayArgs};
 use crate::commands::report::ReportArgs;
 use crate::commands::run::RunArgs;
+use crate::commands::schema;
 use crate::commands::serve::{self, ServeArgs};
 use crate::commands::shrink::{self, ShrinkArgs};
 use crate::commands::suite::{self, SuiteArgs};
@@ -101,6 +102,9 @@ pub(crate) enum Command {
     /// List targets, workloads, faults, checkers or models, or show the details of one.
     #[command(after_help = list::EXAMPLES)]
     List(ListArgs),
+    /// Print the JSON Schema of test files, for completion in editors.
+    #[command(after_help = schema::EXAMPLES)]
+    Schema,
     /// Report which faults this machine supports, and how to enable the others.
     Doctor(DoctorArgs),
     /// Measure danso itself: controller cost per operation, throughput of a healthy cluster.

@@ -5,6 +5,7 @@ mod file;
 mod mode;
 pub(crate) mod places;
 mod set;
+pub(crate) mod tables;
 pub(crate) mod text;
 mod values;
 

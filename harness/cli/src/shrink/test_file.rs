@@ -209,7 +209,7 @@ fn resilience(client: &Resilience) -> Value {
     let mut map: BTreeMap<_, _> = [
         ("retries".to_owned(), Value::Int(i64::from(client.retries))),
         ("backoff".to_owned(), time(client.backoff)),
-        ("most".to_owned(), time(client.most)),
+        ("max".to_owned(), time(client.most)),
         ("breaker".to_owned(), Value::Int(i64::from(client.breaker))),
         ("open".to_owned(), time(client.open)),
         ("bulkhead".to_owned(), Value::Int(i64::from(client.bulkhead))),

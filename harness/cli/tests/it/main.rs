@@ -34,6 +34,7 @@ mod released;
 mod replay;
 mod reports;
 mod runs;
+mod schema;
 mod serve;
 mod shrink;
 mod sql;

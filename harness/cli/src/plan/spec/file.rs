@@ -1,136 +1,42 @@
-//! The test file: its tables, and their conversion to a [`Spec`].
+//! Converts the tables of a test file to a [`Spec`].
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_adapters::{Mistake, nearest};
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 
 use super::places::Places;
+use super::tables::{
+    ChosenFaults, ExpectTable, FaultTable, LoadTable, OneOrMore, ResilienceTable, TestFile,
+};
 use super::values::values;
 use super::{Faults, Spec, duration, ipv6, no_such, one_line, setting, text, verdict};
 use crate::common::error::usage;
 use crate::plan::lookup;
 
-/// All settings of a test file. For `--set`, only the given ones are present.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct File {
-    name: Option<String>,
-    seed: Option<u64>,
-    network: Option<String>,
-    ip: Option<String>,
-    workload: Option<String>,
-    #[serde(default)]
-    params: toml::Table,
-    #[serde(default)]
-    load: Load,
-    target: Option<toml::Table>,
-    client: Option<toml::Table>,
-    fault: Option<Vec<Fault>>,
-    #[serde(default)]
-    schedule: toml::Table,
-    faults: Option<Chosen>,
-    #[serde(default)]
-    expect: Expect,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Load {
-    processes: Option<u32>,
-    rate: Option<u32>,
-    #[serde(default, deserialize_with = "time")]
-    time: Option<String>,
-    #[serde(default, deserialize_with = "time")]
-    timeout: Option<String>,
-    client: Option<Client>,
-}
-
-/// `[load.client]`: see [`Resilience`].
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Client {
-    #[serde(default, deserialize_with = "time")]
-    attempt: Option<String>,
-    retries: Option<u32>,
-    #[serde(default, deserialize_with = "time")]
-    backoff: Option<String>,
-    #[serde(default, deserialize_with = "time")]
-    most: Option<String>,
-    breaker: Option<u32>,
-    #[serde(default, deserialize_with = "time")]
-    open: Option<String>,
-    bulkhead: Option<u32>,
-}
-
-/// A time, also one without a unit: the code that parses it reports the correct notation.
-fn time<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a time, as in \"30s\"")]
-    enum Time {
-        Text(String),
-        Number(i64),
-    }
-    Ok(Some(match Time::deserialize(value)? {
-        Time::Text(text) => text,
-        Time::Number(number) => number.to_string(),
-    }))
-}
-
-impl Client {
+impl ResilienceTable {
     /// These settings, with missing ones from `usual`.
     fn over(self, usual: &Resilience) -> Result<Resilience, Mistake> {
         let time = |name: &str, given: Option<String>| {
             let read = given.map(|text| duration(&format!("load.client.{name}"), &text));
             read.transpose().map_err(|e| Mistake::new(e).at(name))
         };
+        let (max, most) = (time("max", self.max)?, time("most", self.most)?);
+        if max.is_some() && most.is_some() {
+            return Err(Mistake::new("`most` is the former name of `max`: remove it").at("most"));
+        }
         Ok(Resilience {
             attempt: time("attempt", self.attempt)?.or(usual.attempt),
             retries: self.retries.unwrap_or(usual.retries),
             backoff: time("backoff", self.backoff)?.unwrap_or(usual.backoff),
-            most: time("most", self.most)?.unwrap_or(usual.most),
+            most: max.or(most).unwrap_or(usual.most),
             breaker: self.breaker.unwrap_or(usual.breaker),
             open: time("open", self.open)?.unwrap_or(usual.open),
             bulkhead: self.bulkhead.unwrap_or(usual.bulkhead),
         })
     }
-}
-
-/// `faults = "kill,pause"`, or `[faults.NAME]` with the user's own commands.
-#[derive(Deserialize)]
-#[serde(untagged, expecting = "faults needs kinds, as in \"kill,pause\", or [faults.NAME] tables")]
-enum Chosen {
-    Kinds(String),
-    Custom(BTreeMap<String, toml::Table>),
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Fault {
-    kind: String,
-    #[serde(default)]
-    args: toml::Table,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Expect {
-    verdict: Option<String>,
-    anomaly: Option<OneOrMore>,
-    ok_rate: Option<f64>,
-    ok_rate_during_faults: Option<f64>,
-    min_ops: Option<u64>,
-}
-
-/// A name, or a list of them.
-#[derive(Deserialize)]
-#[serde(untagged, expecting = "anomaly needs a name or a list of names")]
-enum OneOrMore {
-    One(String),
-    More(Vec<String>),
 }
 
 impl Spec {
@@ -140,7 +46,7 @@ impl Spec {
     /// If it cannot be read or contains an error.
     pub(super) fn from_file(path: &str) -> anyhow::Result<Spec> {
         let places = text::read(path)?;
-        let mut file: File = text::parse(&places)?;
+        let mut file: TestFile = text::parse(&places)?;
         let stem = Path::new(path).file_stem().map(|s| s.to_string_lossy().into_owned());
         let mut spec = Spec::bundled("");
         spec.name = stem.unwrap_or_default();
@@ -167,7 +73,7 @@ impl Spec {
     /// # Errors
     /// If one is invalid: its position.
     pub(super) fn take_typed(&mut self, typed: Places, path: &[&str]) -> anyhow::Result<()> {
-        let file: File = text::parse(&typed)?;
+        let file: TestFile = text::parse(&typed)?;
         if file.target.is_some() || file.client.is_some() {
             let file = &typed.file;
             return Err(usage(format!("{file}: set one field at a time, as in target.nodes=5")));
@@ -177,7 +83,7 @@ impl Spec {
     }
 
     /// Applies everything except `[target]` and `[client]`.
-    fn take(&mut self, file: File) -> anyhow::Result<()> {
+    fn take(&mut self, file: TestFile) -> anyhow::Result<()> {
         self.name = file.name.unwrap_or_else(|| std::mem::take(&mut self.name));
         self.seed = file.seed.or(self.seed);
         if let Some(network) = file.network {
@@ -198,8 +104,8 @@ impl Spec {
 
     fn take_faults(
         &mut self,
-        list: Option<Vec<Fault>>,
-        chosen: Option<Chosen>,
+        list: Option<Vec<FaultTable>>,
+        chosen: Option<ChosenFaults>,
     ) -> anyhow::Result<()> {
         if list.is_none() && chosen.is_none() {
             return Ok(());
@@ -212,7 +118,7 @@ impl Spec {
             requests.push(Request { kind: fault.kind, args });
             places.push(vec!["fault".to_owned(), i]);
         }
-        if let Some(Chosen::Custom(tables)) = &chosen {
+        if let Some(ChosenFaults::Custom(tables)) = &chosen {
             for (name, args) in tables {
                 let mut args = values(args).map_err(|m| self.mistaken(m, &["faults", name]))?;
                 args.entry("name".to_owned()).or_insert_with(|| name.as_str().into());
@@ -222,17 +128,17 @@ impl Spec {
         }
         self.requested = places;
         match chosen {
-            Some(Chosen::Kinds(_)) if !requests.is_empty() => {
+            Some(ChosenFaults::Kinds(_)) if !requests.is_empty() => {
                 let why = "give either faults or [[fault]], not both";
                 return Err(self.blame(Some(setting(&["faults"])), why));
             }
-            Some(Chosen::Kinds(kinds)) => self.choose(&kinds, Some(setting(&["faults"]))),
+            Some(ChosenFaults::Kinds(kinds)) => self.choose(&kinds, Some(setting(&["faults"]))),
             _ => self.faults = Faults::Requests(requests),
         }
         Ok(())
     }
 
-    fn take_load(&mut self, load: Load) -> anyhow::Result<()> {
+    fn take_load(&mut self, load: LoadTable) -> anyhow::Result<()> {
         self.processes = load.processes.unwrap_or(self.processes);
         self.rate = load.rate.or(self.rate);
         if let Some(time) = &load.time {
@@ -250,7 +156,7 @@ impl Spec {
         Ok(())
     }
 
-    fn take_expect(&mut self, expect: Expect) -> anyhow::Result<()> {
+    fn take_expect(&mut self, expect: ExpectTable) -> anyhow::Result<()> {
         if let Some(word) = &expect.verdict {
             let about = Some(setting(&["expect", "verdict"]));
             self.verdict = verdict(word).map_err(|e| self.blame(about, &e))?;

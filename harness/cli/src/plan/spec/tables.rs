@@ -1,0 +1,201 @@
+//! The tables of a test file, as serde reads them. The comments of the fields are their descriptions
+//! in the schema and in the reference.
+
+use std::collections::BTreeMap;
+
+use schemars::{JsonSchema, Schema};
+use serde::{Deserialize, Deserializer};
+use serde_json::json;
+
+/// A table whose keys the schema adds from a registry.
+type AnyTable = serde_json::Map<String, serde_json::Value>;
+
+/// A test of danso: a target, a workload, faults and the expected result.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(title = "danso test file")]
+pub(crate) struct TestFile {
+    /// The name of the test, and of the folder of its runs. Default: the name of the file.
+    #[schemars(example = &"etcd-partitions")]
+    pub(super) name: Option<String>,
+    /// The seed of all random choices. Default: a random one, which is printed.
+    #[schemars(example = 7)]
+    pub(super) seed: Option<u64>,
+    /// The network backend, which injects network faults. `auto` selects the best one that works here.
+    #[schemars(example = &"proxy", extend("default" = "auto"))]
+    #[schemars(extend("enum" = ["auto", "switch", "nft", "proxy", "none", "hosts"]))]
+    pub(super) network: Option<String>,
+    /// The address family of the nodes.
+    #[schemars(example = &"v6", extend("default" = "v4", "enum" = ["v4", "v6"]))]
+    pub(super) ip: Option<String>,
+    /// The operations of the clients, and their checkers. Maelstrom's names need a target of that kind.
+    /// Default: the first workload that the target supports.
+    #[schemars(example = &"set")]
+    pub(super) workload: Option<String>,
+    /// The parameters of the workload.
+    #[serde(default)]
+    #[schemars(with = "AnyTable", example = json!({ "keys": 4 }))]
+    pub(super) params: toml::Table,
+    /// How many operations the clients perform, and for how long.
+    #[serde(default)]
+    #[schemars(example = json!({ "time": "1m", "rate": 200 }))]
+    pub(super) load: LoadTable,
+    /// The system to test. Its `kind` is that of a system that you describe, or the name of a bundled
+    /// target.
+    #[schemars(with = "Option<AnyTable>", example = json!({ "kind": "raft-kv" }))]
+    pub(super) target: Option<toml::Table>,
+    /// How to perform the operations on a system that you describe. Bundled targets have their own
+    /// client.
+    #[schemars(with = "Option<AnyTable>")]
+    #[schemars(example = json!({ "kind": "command", "command": ["./client"] }))]
+    pub(super) client: Option<toml::Table>,
+    /// Faults with arguments. Each is a table `[[fault]]` with the `kind` of the fault and its `args`.
+    #[schemars(with = "Option<Vec<AnyTable>>")]
+    #[schemars(example = json!([{ "kind": "kill", "args": { "every": "5s" } }]))]
+    pub(super) fault: Option<Vec<FaultTable>>,
+    /// How the faults are arranged.
+    #[serde(default)]
+    #[schemars(with = "AnyTable", example = json!({ "keep-quorum": true }))]
+    pub(super) schedule: toml::Table,
+    /// Kinds of faults, separated by commas, whose times and arguments danso chooses: `auto` is all
+    /// that this machine supports, `swarm` a random half of them. Or tables `[faults.NAME]` with the
+    /// arguments of a `custom` fault. Without `faults` and `[[fault]]`, no fault is injected.
+    #[schemars(with = "serde_json::Value", default, example = &"partition,kill")]
+    #[schemars(extend("default" = "none"))]
+    pub(super) faults: Option<ChosenFaults>,
+    /// The expected result, and what a run must achieve to be `valid`.
+    #[serde(default)]
+    #[schemars(example = json!({ "verdict": "invalid" }))]
+    pub(super) expect: ExpectTable,
+}
+
+/// The clients and their pace.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Load", title = "`[load]`")]
+pub(super) struct LoadTable {
+    /// The number of concurrent clients.
+    #[schemars(example = 5, extend("default" = 10))]
+    pub(super) processes: Option<u32>,
+    /// Operations per second of all clients together. Default: unlimited.
+    #[schemars(example = 200)]
+    pub(super) rate: Option<u32>,
+    /// The duration of the load. Healing and the final reads follow it.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"2m", extend("default" = "30s"))]
+    pub(super) time: Option<String>,
+    /// How long a client waits for an operation before its outcome is `info`.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"500ms", extend("default" = "1s"))]
+    pub(super) timeout: Option<String>,
+    /// What clients do when a node does not respond.
+    #[schemars(example = json!({ "retries": 3 }))]
+    pub(super) client: Option<ResilienceTable>,
+}
+
+/// Retries, circuit breakers and bulkheads, as client libraries have them. By default there are none.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Resilience", title = "`[load.client]`")]
+pub(super) struct ResilienceTable {
+    /// The timeout of one attempt. Default: that of the operation.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"200ms", transform = without_default)]
+    pub(super) attempt: Option<String>,
+    /// How often an operation is retried. One that is not idempotent may then take effect twice.
+    #[schemars(example = 3, extend("default" = 0))]
+    pub(super) retries: Option<u32>,
+    /// The delay before the first retry. It doubles with each further one, and the actual delay is
+    /// random between half of it and all of it.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"10ms", extend("default" = "50ms"))]
+    pub(super) backoff: Option<String>,
+    /// The longest delay before a retry.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"200ms", extend("default" = "1s"))]
+    pub(super) max: Option<String>,
+    /// The former name of `max`.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"200ms", extend("deprecated" = true), transform = without_default)]
+    pub(super) most: Option<String>,
+    /// After this many consecutive failures the circuit breaker of a node opens; 0 for never.
+    #[schemars(example = 5, extend("default" = 0))]
+    pub(super) breaker: Option<u32>,
+    /// How long clients avoid a node whose circuit breaker has opened.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"2s", extend("default" = "1s"))]
+    pub(super) open: Option<String>,
+    /// The greatest number of concurrent operations on one node; further ones fail. 0 for no limit.
+    #[schemars(example = 8, extend("default" = 0))]
+    pub(super) bulkhead: Option<u32>,
+}
+
+/// Removes the default that `#[serde(default)]` adds, which is null.
+fn without_default(schema: &mut Schema) {
+    schema.remove("default");
+}
+
+/// A time, also one without a unit: the code that parses it reports the correct notation.
+fn time<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a time, as in \"30s\"")]
+    enum Time {
+        Text(String),
+        Number(i64),
+    }
+    Ok(Some(match Time::deserialize(value)? {
+        Time::Text(text) => text,
+        Time::Number(number) => number.to_string(),
+    }))
+}
+
+/// `faults = "kill,pause"`, or `[faults.NAME]` with the user's own commands.
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "faults needs kinds, as in \"kill,pause\", or [faults.NAME] tables")]
+pub(super) enum ChosenFaults {
+    Kinds(String),
+    Custom(BTreeMap<String, toml::Table>),
+}
+
+/// One `[[fault]]`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(super) struct FaultTable {
+    pub(super) kind: String,
+    #[serde(default)]
+    pub(super) args: toml::Table,
+}
+
+/// `verdict` and `anomaly` decide whether the test passes in a suite. A run that does not meet the
+/// other keys is `unknown`.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Expect", title = "`[expect]`")]
+pub(super) struct ExpectTable {
+    /// The expected verdict.
+    #[schemars(example = &"invalid", extend("default" = "valid"))]
+    #[schemars(extend("enum" = ["valid", "unknown", "invalid"]))]
+    pub(super) verdict: Option<String>,
+    /// With `verdict = "invalid"`: the expected anomaly, or several of which one must be found.
+    /// Default: any.
+    #[schemars(example = &"stale-read")]
+    pub(super) anomaly: Option<OneOrMore>,
+    /// The least share of operations that must succeed after healing.
+    #[schemars(range(min = 0, max = 1), example = 0.5, extend("default" = 0.8))]
+    pub(super) ok_rate: Option<f64>,
+    /// The least share of the operations begun during a fault that must succeed before it heals.
+    #[schemars(range(min = 0, max = 1), example = 0.5)]
+    pub(super) ok_rate_during_faults: Option<f64>,
+    /// The least number of operations that must succeed.
+    #[schemars(example = 100, extend("default" = 1))]
+    pub(super) min_ops: Option<u64>,
+}
+
+/// A name, or a list of them.
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "anomaly needs a name or a list of names")]
+#[schemars(inline)]
+pub(super) enum OneOrMore {
+    One(String),
+    More(Vec<String>),
+}

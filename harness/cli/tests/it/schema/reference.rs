@@ -1,0 +1,208 @@
+//! Writes `docs/test-file.md` from the schema: a section for each table, a row for each key.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use serde_json::Value as Json;
+
+use super::own_keys;
+
+/// The chapters, each with the JSON pointers of the parts of the schema whose tables it describes.
+const CHAPTERS: &[(&str, &[&str])] = &[
+    ("Load and expectations", &["/properties/load", "/properties/expect"]),
+    ("Targets", &["/properties/target"]),
+    ("Clients", &["/properties/client"]),
+    ("Faults", &["/properties/schedule", "/definitions/CommonArgs", "/properties/fault"]),
+    ("Parameters of workloads", &["/allOf"]),
+    ("Bundled targets", &["/properties/target"]),
+];
+
+pub(super) fn markdown(schema: &Json) -> String {
+    let mut out = include_str!("introduction.md").to_owned() + "\n";
+    for (title, _) in CHAPTERS {
+        writeln!(out, "- [{title}](#{})", anchor(title)).unwrap();
+    }
+    out += "\n## Top level\n";
+    out += &rows(schema, schema);
+    let mut written = BTreeSet::new();
+    for (title, pointers) in CHAPTERS {
+        write!(out, "\n## {title}\n").unwrap();
+        let mut names = Vec::new();
+        for pointer in *pointers {
+            names.extend(pointer.strip_prefix("/definitions/"));
+            references(schema.pointer(pointer).unwrap(), &mut names);
+        }
+        names.retain(|name| name.ends_with("Bundled") == title.starts_with("Bundled"));
+        for name in names {
+            sections(schema, name, &mut written, &mut out);
+        }
+    }
+    out
+}
+
+/// Writes the section of a definition unless it is written, and then those that it refers to.
+fn sections<'s>(
+    schema: &'s Json,
+    name: &'s str,
+    written: &mut BTreeSet<&'s str>,
+    out: &mut String,
+) {
+    if !written.insert(name) {
+        return;
+    }
+    let table = &schema["definitions"][name];
+    let description = table["description"].as_str().unwrap();
+    write!(out, "\n### {}\n\n{}\n", title(schema, name), escaped(description)).unwrap();
+    *out += &rows(schema, table);
+    let mut names = Vec::new();
+    references(table, &mut names);
+    for name in names {
+        sections(schema, name, written, out);
+    }
+}
+
+/// Collects the names of the definitions to which this part of the schema refers.
+fn references<'s>(part: &'s Json, names: &mut Vec<&'s str>) {
+    names.extend(referred(part));
+    match part {
+        Json::Array(parts) => parts.iter().for_each(|part| references(part, names)),
+        Json::Object(parts) => parts.values().for_each(|part| references(part, names)),
+        _ => {}
+    }
+}
+
+fn referred(part: &Json) -> Option<&str> {
+    part["$ref"].as_str()?.strip_prefix("#/definitions/").filter(|name| !name.contains('/'))
+}
+
+fn title(schema: &Json, name: &str) -> String {
+    let table = &schema["definitions"][name];
+    match (table["title"].as_str(), table["properties"]["kind"]["const"].as_str()) {
+        (Some(title), _) => title.to_owned(),
+        (None, Some(kind)) if name.ends_with("Client") => format!("Client `{kind}`"),
+        (None, Some(kind)) => format!("Target `{kind}`"),
+        (None, None) => words(name),
+    }
+}
+
+/// `HttpStepList` as "HTTP step list".
+fn words(name: &str) -> String {
+    let mut text = name[..1].to_owned();
+    for c in name[1..].chars() {
+        text.extend(c.is_uppercase().then_some(' '));
+        text.push(c.to_ascii_lowercase());
+    }
+    let acronyms = ["Http", "Sql", "Tcp", "Tls"];
+    acronyms.iter().fold(text, |text, word| text.replace(word, &word.to_uppercase()))
+}
+
+/// The anchor of a heading, as GitHub makes it.
+fn anchor(title: &str) -> String {
+    let kept = title.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-'));
+    kept.collect::<String>().replace(' ', "-").to_lowercase()
+}
+
+/// The keys of a table: the required ones first, former names last.
+fn rows(schema: &Json, table: &Json) -> String {
+    let required = table["required"].as_array().cloned().unwrap_or_default();
+    let is_required = |name: &str| required.iter().any(|key| key == name);
+    let mut keys: Vec<_> = own_keys(table).collect();
+    keys.sort_by_key(|(name, key)| {
+        (*name != "kind", !is_required(name), key["deprecated"] == true)
+    });
+    let mut out = String::new();
+    for (name, key) in keys {
+        let description = key["description"].as_str().unwrap();
+        let computed = description.split_once(" Default: ");
+        let computed = computed.or(description.split_once(" The default is "));
+        // A default of several sentences stays in the description.
+        let computed = computed.filter(|(_, text)| !text.contains(". "));
+        let (description, computed) = computed.unwrap_or((description, "none"));
+        let default = match key.get("default") {
+            _ if is_required(name) => "required".to_owned(),
+            Some(value) => format!("`{}`", toml(value)),
+            None => computed.trim_end_matches('.').to_owned(),
+        };
+        let example = format!("`{}`", toml(&key["examples"][0]));
+        let cells =
+            [&format!("`{name}`"), &type_name(schema, key), &default, &example, description];
+        let cells = cells.map(|cell| escaped(cell).replace('|', "\\|"));
+        writeln!(out, "| {} |", cells.join(" | ")).unwrap();
+    }
+    if out.is_empty() {
+        return out;
+    }
+    format!(
+        "\n| key | type | default | example | meaning |\n| --- | --- | --- | --- | --- |\n{out}"
+    )
+}
+
+/// Text in which Markdown finds no HTML tag.
+fn escaped(text: &str) -> String {
+    let escape = |(at, part): (usize, &str)| match at % 2 {
+        0 => part.replace('<', "&lt;"),
+        _ => part.to_owned(),
+    };
+    text.split('`').enumerate().map(escape).collect::<Vec<_>>().join("`")
+}
+
+/// The type of a key in words; empty if the schema allows any value.
+pub(super) fn type_name(schema: &Json, key: &Json) -> String {
+    let name = |part: &Json| type_name(schema, part);
+    let literals = |values: &[Json]| {
+        let values = values.iter().map(|value| format!("`{}`", toml(value)));
+        values.collect::<Vec<_>>().join(", ")
+    };
+    let choices = key["anyOf"].as_array().or(key["oneOf"].as_array());
+    if let Some(title) = key["title"].as_str() {
+        title.to_owned()
+    } else if let Some(definition) = referred(key).or(referred(&key["allOf"][0])) {
+        format!("[table](#{})", anchor(&title(schema, definition)))
+    } else if let Some(value) = key.get("const") {
+        literals(std::slice::from_ref(value))
+    } else if let Some(values) = key["enum"].as_array() {
+        format!("one of {}", literals(values))
+    } else if key["type"] == "object" {
+        container("table", &name(&key["additionalProperties"]))
+    } else if key["type"] == "array" {
+        container("list", &name(&key["items"]))
+    } else if let Some(choices) = choices {
+        let mut names: Vec<_> = choices.iter().map(name).collect();
+        names.dedup();
+        names.join(" or ")
+    } else if let Some(types) = key["type"].as_array() {
+        types.iter().filter_map(Json::as_str).collect::<Vec<_>>().join(" or ")
+    } else {
+        key["type"].as_str().unwrap_or_default().to_owned()
+    }
+}
+
+/// The name of a list or table with items of this type.
+fn container(name: &str, items: &str) -> String {
+    match items {
+        "" => name.to_owned(),
+        "string" | "integer" | "boolean" | "table" => format!("{name} of {items}s"),
+        _ if items.starts_with("[table]") && !items.contains(" or ") => {
+            format!("{name} of {}", items.replacen("table", "tables", 1))
+        }
+        _ => format!("{name}, each item: {items}"),
+    }
+}
+
+/// A value in TOML's notation, in one line.
+pub(super) fn toml(value: &Json) -> String {
+    let entry = |(key, value): (&String, &Json)| {
+        let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));
+        let key = if is_bare && !key.is_empty() { key.clone() } else { format!("{key:?}") };
+        format!("{key} = {}", toml(value))
+    };
+    match value {
+        Json::Array(items) => {
+            format!("[{}]", items.iter().map(toml).collect::<Vec<_>>().join(", "))
+        }
+        Json::Object(table) if !table.is_empty() => {
+            format!("{{ {} }}", table.iter().map(entry).collect::<Vec<_>>().join(", "))
+        }
+        other => other.to_string(),
+    }
+}
