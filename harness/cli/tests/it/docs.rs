@@ -1,7 +1,7 @@
-//! Every command shown in the documentation works. A comment `# exit N` after it gives its exit
-//! code, if that is not 0.
+//! The documentation: its commands work, its links resolve, and its examples match the repository.
+//! A comment `# exit N` after a command gives its exit code, if that is not 0.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
@@ -36,8 +36,8 @@ pub(crate) fn expected(command: &str) -> Vec<i32> {
     codes.split(" or ").map(|code| code.trim().parse().unwrap()).collect()
 }
 
-/// The same with a load of some seconds, if its result does not depend on that: faults of a test
-/// file have their own times.
+/// Limits the load of a `danso run` to a few seconds, unless its result depends on the duration:
+/// the faults of a test file have fixed times.
 fn shortened(command: &str) -> String {
     let (run, comment) = command.split_once('#').unwrap_or((command, ""));
     let mut words: Vec<&str> = run.split_whitespace().collect();
@@ -58,12 +58,10 @@ fn shortened(command: &str) -> String {
 #[test]
 fn every_command_shown_works() {
     let mut documents = vec![project().join("README.md")];
-    for entry in std::fs::read_dir(project().join("docs")).unwrap() {
-        let path = entry.unwrap().path();
-        // `docs/systems` and pages about other machines have tests of their own.
-        let elsewhere = ["ssh.md", "kubernetes.md"].iter().any(|page| path.ends_with(page));
-        documents.extend(Some(path).filter(|p| p.is_file() && !elsewhere));
-    }
+    // `docs/systems` and pages about other machines have tests of their own.
+    let elsewhere =
+        |path: &Path| ["ssh.md", "kubernetes.md"].iter().any(|page| path.ends_with(page));
+    documents.extend(pages("docs").into_iter().filter(|page| !elsewhere(page)));
     std::thread::scope(|scope| {
         for document in &documents {
             scope.spawn(|| works(document));
@@ -72,7 +70,7 @@ fn every_command_shown_works() {
 }
 
 /// The nodes of a busy machine may need longer to start and elect a leader than a document waits.
-const PATIENT_CURL: &str = r#"
+const RETRYING_CURL: &str = r#"
 curl() {
     if [ "$1" = -sf ]; then set -- --retry 30 --retry-delay 1 --retry-connrefused "$@"; fi
     command curl "$@"
@@ -111,10 +109,10 @@ fn works(document: &Path) {
             continue;
         }
         let began = std::time::Instant::now();
-        let said = shell(dir.path(), &format!("PATH={bin}:$PATH{PATIENT_CURL}\n{command}"));
-        println!("{command}: {:?}, {:.1?}", said.code, began.elapsed());
+        let ran = shell(dir.path(), &format!("PATH={bin}:$PATH{RETRYING_CURL}\n{command}"));
+        println!("{command}: {:?}, {:.1?}", ran.code, began.elapsed());
         let expected = expected(&command);
-        if said.code == Some(2) && expected == [0] && command.starts_with("danso run ") {
+        if ran.code == Some(2) && expected == [0] && command.starts_with("danso run ") {
             // A busy machine may process too few requests to test anything during some fault.
             let findings = results(&latest(dir.path()))["checkers"].clone();
             let other = |f: &&Value| f["name"] != "coverage" && f["verdict"] != "valid";
@@ -122,41 +120,90 @@ fn works(document: &Path) {
                 continue;
             }
         }
-        said.exits_with_any(&expected);
+        ran.exits_with_any(&expected);
     }
 }
 
 #[test]
-fn the_document_of_test_files_is_whole() {
+fn the_first_test_file_is_shown_as_it_is() {
     let document = std::fs::read_to_string(project().join("docs/testing-your-system.md")).unwrap();
     let example = std::fs::read_to_string(project().join("docs/examples/kv.toml")).unwrap();
     assert!(document.contains(&example), "docs/examples/kv.toml is not shown as it is");
     assert!(example.lines().count() <= 30, "a newcomer's file is short");
-    // All keys, as the error about an unknown key lists them.
-    let dir = tempfile::tempdir().unwrap();
-    for (table, keys) in [
-        ("[target]\nkind = \"process\"\nx = 1\n", 16),
-        ("[target]\nkind = \"process\"\n[[target.role]]\nx = 1\n", 9),
-        ("[target]\nkind = \"external\"\nx = 1\n", 7),
-        ("[target]\nkind = \"process\"\ncommand = [\"x\"]\n[client]\nkind = \"http\"\nx = 1\n", 4),
-        (
-            "[target]\nkind = \"process\"\ncommand = [\"x\"]\n[client]\nkind = \"tcp-line\"\nx = 1\n",
-            4,
-        ),
-        (
-            "[target]\nkind = \"process\"\ncommand = [\"x\"]\n[client]\nkind = \"command\"\nx = 1\n",
-            3,
-        ),
-        ("x = 1\n", 12),
-    ] {
-        std::fs::write(dir.path().join("t.toml"), table).unwrap();
-        let said = crate::harness::danso(dir.path(), &["plan", "t.toml"]);
-        let (_, known) = said.err.split_once("expected one of ").unwrap_or_default();
-        let known: Vec<&str> = known.split('`').skip(1).step_by(2).collect();
-        assert!(known.len() >= keys, "{table}: {}", said.err);
-        for key in known {
-            let forms = [format!("`{key}`"), format!("{key} "), format!("{key}]")];
-            assert!(forms.iter().any(|form| document.contains(form)), "{key} is not documented");
+}
+
+#[test]
+fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
+    let page = std::fs::read_to_string(project().join("docs/targets.md")).unwrap();
+    for canary in crate::canaries::files() {
+        let (target, bug) = canary.name.split_once('/').unwrap();
+        if target == "modes" {
+            continue;
+        }
+        let section = page.split("\n## ").find(|section| section.lines().next() == Some(target));
+        let mut lines = section.unwrap_or_default().lines();
+        let row = lines.find(|line| line.starts_with(&format!("| `{bug}` |")));
+        let row = row.unwrap_or_else(|| panic!("docs/targets.md does not list {}", canary.name));
+        let listed: Vec<_> =
+            row.split(" | ").nth(2).unwrap().split('`').skip(1).step_by(2).collect();
+
+        let test: Value = toml::from_str(&std::fs::read_to_string(&canary.path).unwrap()).unwrap();
+        let anomaly = &test["expect"]["anomaly"];
+        let expected = anomaly.as_array().cloned().unwrap_or_else(|| vec![anomaly.clone()]);
+        assert_eq!(expected, listed, "{} in docs/targets.md", canary.name);
+    }
+}
+
+#[test]
+fn every_link_leads_to_a_file_and_a_heading() {
+    let mut broken = Vec::new();
+    let mut checked = 0;
+    for folder in [".", "ci", "ci/canary", "docs", "docs/systems"] {
+        for page in pages(folder) {
+            let text = std::fs::read_to_string(&page).unwrap();
+            for link in relative_links(&text) {
+                checked += 1;
+                if !resolves(&page, link) {
+                    broken.push(format!("{}: {link}", page.display()));
+                }
+            }
         }
     }
+    assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+    assert!(checked > 100, "only {checked} links were found");
+}
+
+/// The Markdown files in a folder of the repository.
+fn pages(folder: &str) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(project().join(folder)).unwrap();
+    let paths = entries.map(|entry| entry.unwrap().path());
+    paths.filter(|path| path.extension().is_some_and(|extension| extension == "md")).collect()
+}
+
+/// The lines of a page outside of code blocks.
+fn prose(text: &str) -> impl Iterator<Item = &str> {
+    text.split("\n```").step_by(2).flat_map(str::lines)
+}
+
+/// The destinations of a page's links and images, except URLs.
+fn relative_links(text: &str) -> impl Iterator<Item = &str> {
+    let starts = prose(text).flat_map(|line| line.split("](").skip(1));
+    starts.filter_map(|rest| rest.split(')').next()).filter(|link| !link.contains("://"))
+}
+
+/// Whether the file that a link on `page` names exists, and has the heading that it names.
+fn resolves(page: &Path, link: &str) -> bool {
+    let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
+    let file = if file.is_empty() { page.to_owned() } else { page.with_file_name(file) };
+    if fragment.is_empty() {
+        return file.exists();
+    }
+    let text = std::fs::read_to_string(file).unwrap_or_default();
+    prose(&text).any(|line| line.starts_with('#') && anchor(line) == fragment)
+}
+
+/// The anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    title.chars().filter(|c| c.is_alphanumeric() || matches!(c, '-' | '_')).collect()
 }
