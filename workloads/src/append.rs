@@ -18,7 +18,7 @@ use danso_vocab::{
 };
 
 use crate::generators::weighted;
-use crate::levels::{self, Levels, Promise};
+use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas::SETTLE;
 use crate::rounds::Rounds;
@@ -29,7 +29,7 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost, duplicated and reordered appends, stale reads: lists that must be linearizable",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(AppendGenerator::new(params, info)?)),
     closing: |params, info| LEVELS.read_keys(params, info),
     checkers: |params| LEVELS.checkers(params, || models::append_log()),
 };
@@ -64,7 +64,7 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// The calls of a worker during the load.
-struct Load {
+struct AppendGenerator {
     rounds: Rounds,
     weights: Vec<u64>,
     /// The next value, and the difference to the one after it.
@@ -72,19 +72,19 @@ struct Load {
     workers: i64,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl AppendGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<AppendGenerator, ParamError> {
         let weights = mix::weights(params, OPS)?;
         let (value, workers) = (info.worker.into(), info.workers.max(1).into());
         let mut rounds = Rounds::new(params, info)?;
-        if LEVELS.promise(params)? == Promise::Converging {
+        if LEVELS.required(params)? == RequiredLevels::Converging {
             rounds = rounds.endless();
         }
-        Ok(Load { rounds, weights, value, workers })
+        Ok(AppendGenerator { rounds, weights, value, workers })
     }
 }
 
-impl Generator for Load {
+impl Generator for AppendGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = self.rounds.next(rng);
         if weighted(&self.weights, rng) != Some(0) {
@@ -102,13 +102,13 @@ mod tests {
 
     use super::*;
 
-    const SEAT: WorkerInfo = WorkerInfo { worker: 1, workers: 4, nodes: 3 };
+    const WORKER: WorkerInfo = WorkerInfo { worker: 1, workers: 4, nodes: 3 };
 
     #[test]
     fn values_are_unique_and_lists_stay_short() {
         let given = [("keys".to_owned(), 2.into()), ("ops-per-key".to_owned(), 40.into())];
         let params = Params::complete(PARAMS, &given.into()).unwrap();
-        let mut load = Load::new(&params, SEAT).unwrap();
+        let mut load = AppendGenerator::new(&params, WORKER).unwrap();
         let mut rng = Rng::new(3);
         let mut last = None;
         for made in 0..200 {

@@ -12,7 +12,7 @@ use danso_vocab::{
     Workload,
 };
 
-use crate::closing::AskHome;
+use crate::closing::FinalRead;
 use crate::generators::weighted;
 use crate::mix;
 
@@ -22,8 +22,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "money created or lost by transfers that took effect in part: the total must not change",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |_, info| Ok(Box::new(AskHome::once(info, Call::new("read", ())))),
+    generator: |params, info| Ok(Box::new(BankGenerator::new(params, info)?)),
+    closing: |_, info| Ok(Box::new(FinalRead::once(info, Call::new("read", ())))),
     checkers: |params| {
         let bank = Bank::starting(&opening(params).unwrap_or_default());
         let overdrawn = params.get("negative-balances").bool() == Some(true);
@@ -80,31 +80,35 @@ pub fn opening(params: &Params) -> Result<Value, ParamError> {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct BankGenerator {
     accounts: u64,
-    most: u64,
+    max_transfer: u64,
     weights: Vec<u64>,
 }
 
-impl Load {
-    fn new(params: &Params, _: WorkerInfo) -> Result<Load, ParamError> {
-        let most = params.int("max-transfer", 1..=i64::from(u32::MAX))? as u64;
+impl BankGenerator {
+    fn new(params: &Params, _: WorkerInfo) -> Result<BankGenerator, ParamError> {
+        let max_transfer = params.int("max-transfer", 1..=i64::from(u32::MAX))? as u64;
         opening(params)?;
         if params.get("negative-balances").bool().is_none() {
             return Err(mix::bad(params, "negative-balances", "true or false"));
         }
-        Ok(Load { accounts: accounts(params)?, most, weights: mix::weights(params, OPS)? })
+        Ok(BankGenerator {
+            accounts: accounts(params)?,
+            max_transfer,
+            weights: mix::weights(params, OPS)?,
+        })
     }
 }
 
-impl Generator for Load {
+impl Generator for BankGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()));
         }
         let from = rng.below(self.accounts);
         let to = (from + 1 + rng.below(self.accounts - 1)) % self.accounts;
-        let amount = rng.between(1, self.most);
+        let amount = rng.between(1, self.max_transfer);
         let transfer = [("from", from), ("to", to), ("amount", amount)];
         Step::Invoke(Call::new(
             "transfer",
@@ -134,7 +138,7 @@ mod tests {
     #[test]
     fn money_moves_between_two_accounts() {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
-        let mut load = Load::new(&params(&[("accounts", 2.into())]), info).unwrap();
+        let mut load = BankGenerator::new(&params(&[("accounts", 2.into())]), info).unwrap();
         let mut rng = Rng::new(2);
         let mut amounts = std::collections::BTreeSet::new();
         for _ in 0..300 {
@@ -152,7 +156,7 @@ mod tests {
             ("total", Value::Int(-1)),
             ("negative-balances", 1.into()),
         ] {
-            assert!(Load::new(&params(&[(name, value)]), info).is_err(), "{name}");
+            assert!(BankGenerator::new(&params(&[(name, value)]), info).is_err(), "{name}");
         }
     }
 }

@@ -23,8 +23,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost records and records that count twice: a job for workers that crash or are slow",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(Closing::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(BatchGenerator::new(params, info)?)),
+    closing: |params, info| Ok(Box::new(BatchClosing::new(params, info)?)),
     checkers: |_| vec![Box::new(SetFull::new().apart_from(&["claim", "finish"]))],
 };
 
@@ -75,7 +75,7 @@ fn task(outcome: &Outcome) -> Option<Value> {
     }
 }
 
-struct Load {
+struct BatchGenerator {
     lease: i64,
     slow: u64,
     crash: u64,
@@ -85,9 +85,9 @@ struct Load {
     late: bool,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
-        Ok(Load {
+impl BatchGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<BatchGenerator, ParamError> {
+        Ok(BatchGenerator {
             lease: lease(params)?,
             slow: params.int("slow", 0..=100)? as u64,
             crash: params.int("crash", 0..=100)? as u64,
@@ -99,7 +99,7 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for BatchGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if let Some(task) = self.claimed.take() {
             if !std::mem::take(&mut self.late) && rng.chance(self.slow, 100) {
@@ -126,7 +126,7 @@ impl Generator for Load {
 }
 
 /// What the first worker does next.
-enum Left {
+enum ClosingStep {
     Claim,
     Finish(Value),
     /// Other workers' tasks are not over yet.
@@ -136,46 +136,46 @@ enum Left {
 }
 
 /// Processes what is left, then reads the result.
-struct Closing {
+struct BatchClosing {
     lease: i64,
-    left: Left,
+    next: ClosingStep,
 }
 
-impl Closing {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
-        let left = if info.worker == 0 { Left::Claim } else { Left::Nothing };
-        Ok(Closing { lease: lease(params)?, left })
+impl BatchClosing {
+    fn new(params: &Params, info: WorkerInfo) -> Result<BatchClosing, ParamError> {
+        let next = if info.worker == 0 { ClosingStep::Claim } else { ClosingStep::Nothing };
+        Ok(BatchClosing { lease: lease(params)?, next })
     }
 }
 
-impl Generator for Closing {
+impl Generator for BatchClosing {
     fn next(&mut self, _: &mut Rng) -> Step {
-        match &self.left {
-            Left::Claim => claim(self.lease),
-            Left::Finish(task) => Step::Invoke(Call::new("finish", task.clone())),
-            Left::Wait => {
-                self.left = Left::Claim;
+        match &self.next {
+            ClosingStep::Claim => claim(self.lease),
+            ClosingStep::Finish(task) => Step::Invoke(Call::new("finish", task.clone())),
+            ClosingStep::Wait => {
+                self.next = ClosingStep::Claim;
                 Step::Wait(Duration::from_millis(self.lease as u64 / 4 + 1))
             }
-            Left::Read => Step::Invoke(Call::new("read", ())),
-            Left::Nothing => Step::Done,
+            ClosingStep::Read => Step::Invoke(Call::new("read", ())),
+            ClosingStep::Nothing => Step::Done,
         }
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
-        self.left = match (&*call.f, outcome) {
-            ("read", Outcome::Ok(_)) => Left::Nothing,
-            ("read", _) => Left::Read,
+        self.next = match (&*call.f, outcome) {
+            ("read", Outcome::Ok(_)) => ClosingStep::Nothing,
+            ("read", _) => ClosingStep::Read,
             ("claim", Outcome::Ok(claimed)) => match task(outcome) {
-                Some(task) => Left::Finish(task),
+                Some(task) => ClosingStep::Finish(task),
                 None if claimed.get("unfinished").and_then(Value::int).unwrap_or(0) > 0 => {
-                    Left::Wait
+                    ClosingStep::Wait
                 }
-                None => Left::Read,
+                None => ClosingStep::Read,
             },
             // Whatever became of the task: if it is not finished, it will be claimed again.
-            ("finish", Outcome::Ok(_)) => Left::Claim,
-            _ => Left::Wait,
+            ("finish", Outcome::Ok(_)) => ClosingStep::Claim,
+            _ => ClosingStep::Wait,
         };
     }
 }
@@ -190,7 +190,7 @@ mod tests {
     fn some_workers_are_slow_and_some_crash() {
         let params = Params::complete(PARAMS, &BTreeMap::new()).unwrap();
         let info = WorkerInfo { worker: 1, workers: 4, nodes: 3 };
-        let mut load = Load::new(&params, info).unwrap();
+        let mut load = BatchGenerator::new(&params, info).unwrap();
         let mut rng = Rng::new(5);
         let (mut claimed, mut finished, mut waited) = (0, 0, 0);
         for n in 0..20_000 {
@@ -213,7 +213,7 @@ mod tests {
     fn the_closing_phase_finishes_everything_and_reads_once() {
         let params = Params::complete(PARAMS, &BTreeMap::new()).unwrap();
         let info = WorkerInfo { worker: 0, workers: 4, nodes: 3 };
-        let mut closing = Closing::new(&params, info).unwrap();
+        let mut closing = BatchClosing::new(&params, info).unwrap();
         let mut rng = Rng::new(5);
         let unfinished = |n: i64| Outcome::Ok(Value::from_entries([("unfinished", n.into())]));
         let task = Outcome::Ok(Value::from_entries([("task", 3.into())]));

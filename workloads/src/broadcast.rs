@@ -22,7 +22,7 @@ pub const WORKLOAD: Workload = Workload {
     about: "messages that do not reach all nodes",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Grow::new(params, info, OPS)?)),
+    generator: |params, info| Ok(Box::new(UniqueAdds::new(params, info, OPS)?)),
     closing,
     checkers,
 };
@@ -59,36 +59,36 @@ pub(crate) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
 
 /// The calls of a worker during the load: worker *w* of *n* adds *w*, *w* + *n*, *w* + 2*n*…, and
 /// reads.
-pub(crate) struct Grow {
+pub(crate) struct UniqueAdds {
     weights: Vec<u64>,
     ops: &'static [OpSpec],
     next: i64,
     step: i64,
 }
 
-impl Grow {
+impl UniqueAdds {
     /// The first of `ops` adds, the second reads.
     pub(crate) fn new(
         params: &Params,
         info: WorkerInfo,
         ops: &'static [OpSpec],
-    ) -> Result<Grow, ParamError> {
-        LEVELS.promise(params)?;
-        Grow::plain(params, info, ops)
+    ) -> Result<UniqueAdds, ParamError> {
+        LEVELS.required(params)?;
+        UniqueAdds::without_levels(params, info, ops)
     }
 
-    /// The same for a workload without consistency levels, or with other ones.
-    pub(crate) fn plain(
+    /// Like [`UniqueAdds::new`], for a workload without consistency levels, or with other ones.
+    pub(crate) fn without_levels(
         params: &Params,
         info: WorkerInfo,
         ops: &'static [OpSpec],
-    ) -> Result<Grow, ParamError> {
+    ) -> Result<UniqueAdds, ParamError> {
         let weights = mix::weights(params, ops)?;
-        Ok(Grow { weights, ops, next: info.worker.into(), step: info.workers.max(1).into() })
+        Ok(UniqueAdds { weights, ops, next: info.worker.into(), step: info.workers.max(1).into() })
     }
 }
 
-impl Generator for Grow {
+impl Generator for UniqueAdds {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()));
@@ -109,7 +109,7 @@ mod tests {
         let mut given = Vec::new();
         for worker in 0..3 {
             let mut load =
-                Grow::new(&params, WorkerInfo { worker, workers: 3, nodes: 3 }, OPS).unwrap();
+                UniqueAdds::new(&params, WorkerInfo { worker, workers: 3, nodes: 3 }, OPS).unwrap();
             let mut rng = Rng::new(worker.into());
             for _ in 0..300 {
                 let Step::Invoke(call) = load.next(&mut rng) else { panic!("it never ends") };

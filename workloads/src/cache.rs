@@ -13,9 +13,9 @@ use danso_vocab::{
 };
 
 use crate::generators::weighted;
-use crate::lists::Lists;
+use crate::lists::ListsAsReads;
 use crate::mix;
-use crate::rounds::{Closing, KEY_DIST, Rounds};
+use crate::rounds::{KEY_DIST, ReadRounds, Rounds};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -25,9 +25,9 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         params.duration("staleness")?;
-        Ok(Box::new(Load::new(params, info, OPS, |n| Call::new("write", n))?))
+        Ok(Box::new(UniqueWrites::new(params, info, OPS, |n| Call::new("write", n))?))
     },
-    closing: |params, _| Ok(Box::new(Closing::new(params)?)),
+    closing: |params, _| Ok(Box::new(ReadRounds::new(params)?)),
     checkers: |params| staleness(params).into_iter().collect(),
 };
 
@@ -38,7 +38,7 @@ fn staleness(params: &Params) -> Option<Box<dyn Checker>> {
         ("staleness".to_owned(), params.get("staleness").clone()),
     ];
     let made = danso_checkers::find("register")?.checker(&given.into());
-    Some(Box::new(Lists(made.ok()?.into_checker())))
+    Some(Box::new(ListsAsReads(made.ok()?.into_checker())))
 }
 
 const OPS: &[OpSpec] = &[
@@ -52,7 +52,7 @@ const OPS: &[OpSpec] = &[
 ];
 
 /// The greatest number of keys in a list, unless it is of all keys with a common beginning.
-const LISTED: usize = 4;
+const MAX_LISTED_KEYS: usize = 4;
 
 const PARAMS: &[ParamSpec] = &[
     ParamSpec { name: "keys", about: "keys in use at a time", default: || 8.into() },
@@ -77,7 +77,7 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// The calls of a worker during the load: keys that change in rounds, and unique values.
-pub(crate) struct Load {
+pub(crate) struct UniqueWrites {
     rounds: Rounds,
     weights: Vec<u64>,
     /// The call that writes the n-th value.
@@ -86,15 +86,15 @@ pub(crate) struct Load {
     step: i64,
 }
 
-impl Load {
+impl UniqueWrites {
     /// The first of `ops` reads, the second writes, and the third, if there is one, lists.
     pub(crate) fn new(
         params: &Params,
         info: WorkerInfo,
         ops: &[OpSpec],
         write: fn(i64) -> Call,
-    ) -> Result<Load, ParamError> {
-        Ok(Load {
+    ) -> Result<UniqueWrites, ParamError> {
+        Ok(UniqueWrites {
             rounds: Rounds::new(params, info)?,
             weights: mix::weights(params, ops)?,
             write,
@@ -104,11 +104,11 @@ impl Load {
     }
 }
 
-impl Load {
+impl UniqueWrites {
     /// What to list: some keys, or all with the same beginning as this one.
-    fn several(&mut self, key: Value, rng: &mut Rng) -> Value {
+    fn list_argument(&mut self, key: Value, rng: &mut Rng) -> Value {
         if rng.chance(1, 2) {
-            let others = (1..LISTED).map(|_| self.rounds.next(rng));
+            let others = (1..MAX_LISTED_KEYS).map(|_| self.rounds.next(rng));
             return Value::List(others.chain([key]).collect::<BTreeSet<_>>().into_iter().collect());
         }
         let mut prefix = key.to_string();
@@ -117,12 +117,12 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for UniqueWrites {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = self.rounds.next(rng);
         Step::Invoke(match weighted(&self.weights, rng) {
             Some(0) => Call::new("read", ()).on(key),
-            Some(2) => Call::new("list", self.several(key, rng)),
+            Some(2) => Call::new("list", self.list_argument(key, rng)),
             _ => {
                 self.next += self.step;
                 (self.write)(self.next).on(key)

@@ -10,9 +10,9 @@ use danso_vocab::{
     Call, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo, Workload,
 };
 
-use crate::closing::AskHome;
+use crate::closing::FinalRead;
 use crate::generators::weighted;
-use crate::levels::{self, Levels, Promise};
+use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas::SETTLE;
 
@@ -22,11 +22,11 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost, repeated and invisible additions: one counter that must be linearizable",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(CounterGenerator::new(params, info)?)),
     closing: |params, info| {
         let read = Call::new("read", ());
-        match LEVELS.promise(params)? {
-            Promise::Usual => Ok(Box::new(AskHome::once(info, read))),
+        match LEVELS.required(params)? {
+            RequiredLevels::Usual => Ok(Box::new(FinalRead::once(info, read))),
             _ => LEVELS.read_replicas(params, info, vec![read]),
         }
     },
@@ -58,15 +58,15 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// The calls of a worker during the load.
-struct Load {
+struct CounterGenerator {
     weights: Vec<u64>,
     /// The amount of each add; `None` if it is drawn.
     step: Option<i64>,
 }
 
-impl Load {
-    fn new(params: &Params, _: WorkerInfo) -> Result<Load, ParamError> {
-        LEVELS.promise(params)?;
+impl CounterGenerator {
+    fn new(params: &Params, _: WorkerInfo) -> Result<CounterGenerator, ParamError> {
+        LEVELS.required(params)?;
         let weights = mix::weights(params, OPS)?;
         let mixed = params.get("step").str() == Some("mixed");
         let one = || {
@@ -74,11 +74,11 @@ impl Load {
             sane.map_err(|_| mix::bad(params, "step", "`mixed` or an integer from 1 to 1000000"))
         };
         let step = if mixed { None } else { Some(one()?) };
-        Ok(Load { weights, step })
+        Ok(CounterGenerator { weights, step })
     }
 }
 
-impl Generator for Load {
+impl Generator for CounterGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()));
@@ -97,7 +97,7 @@ mod tests {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
         let steps = |step: Value| {
             let params = Params::complete(PARAMS, &[("step".to_owned(), step)].into()).unwrap();
-            let mut load = Load::new(&params, info).ok()?;
+            let mut load = CounterGenerator::new(&params, info).ok()?;
             let mut rng = Rng::new(4);
             let mut seen = std::collections::BTreeSet::new();
             for _ in 0..300 {

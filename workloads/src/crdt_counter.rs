@@ -24,7 +24,7 @@ pub const WORKLOAD: Workload = Workload {
             to the sum",
     ops: OPS,
     params: PARAMS,
-    generator: |params, _| Ok(Box::new(Load::new(params)?)),
+    generator: |params, _| Ok(Box::new(CrdtCounterGenerator::new(params)?)),
     closing,
     checkers,
 };
@@ -90,22 +90,26 @@ fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct CrdtCounterGenerator {
     keys: u64,
     negative: bool,
     weights: Vec<u64>,
 }
 
-impl Load {
-    fn new(params: &Params) -> Result<Load, ParamError> {
+impl CrdtCounterGenerator {
+    fn new(params: &Params) -> Result<CrdtCounterGenerator, ParamError> {
         let object = object(params)?;
-        levels_of(object).promise(params)?;
+        levels_of(object).required(params)?;
         let negative = object == Object::PnCounter;
-        Ok(Load { keys: keys(params)?, negative, weights: mix::weights(params, OPS)? })
+        Ok(CrdtCounterGenerator {
+            keys: keys(params)?,
+            negative,
+            weights: mix::weights(params, OPS)?,
+        })
     }
 }
 
-impl Generator for Load {
+impl Generator for CrdtCounterGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = key(rng.below(self.keys));
         if weighted(&self.weights, rng) != Some(0) {
@@ -125,7 +129,8 @@ mod tests {
     fn only_what_may_shrink_is_shrunk() {
         let least = |object: &str| {
             let given = [("object".to_owned(), object.into())].into();
-            let mut load = Load::new(&Params::complete(PARAMS, &given).unwrap()).ok()?;
+            let mut load =
+                CrdtCounterGenerator::new(&Params::complete(PARAMS, &given).unwrap()).ok()?;
             let mut rng = Rng::new(2);
             let calls = (0..500).filter_map(|_| match load.next(&mut rng) {
                 Step::Invoke(call) => call.arg.int(),

@@ -4,10 +4,10 @@
 //! `consistency` selects other levels.
 //!
 //! All workers add and remove the same elements repeatedly, some of them all the time and others
-//! seldom: what is lost shows only in elements that no worker has used since. Where the target reports which
-//! additions a removal took away (`add` returns a tag, `remove` the tags it removed), the expected
-//! state of every element is known; see [`Object::OrSet`]. Valid only if the target's client sends
-//! its requests to the node it was assigned and to no other.
+//! seldom: what is lost shows only in elements that no worker has used since. Where the target
+//! reports which additions a removal took away (`add` returns a tag, `remove` the tags it removed),
+//! the expected state of every element is known; see [`Object::OrSet`]. Valid only if the target's
+//! client sends its requests to the node it was assigned and to no other.
 
 use danso_checkers::eventual::{Object, eventual};
 use danso_vocab::{
@@ -27,7 +27,7 @@ pub const WORKLOAD: Workload = Workload {
             were added and not removed since",
     ops: OPS,
     params: PARAMS,
-    generator: |params, _| Ok(Box::new(Load::new(params)?)),
+    generator: |params, _| Ok(Box::new(OrSetGenerator::new(params)?)),
     closing,
     checkers,
 };
@@ -82,21 +82,21 @@ fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct OrSetGenerator {
     keys: u64,
     elements: u64,
     weights: Vec<u64>,
 }
 
-impl Load {
-    fn new(params: &Params) -> Result<Load, ParamError> {
-        LEVELS.promise(params)?;
+impl OrSetGenerator {
+    fn new(params: &Params) -> Result<OrSetGenerator, ParamError> {
+        LEVELS.required(params)?;
         let elements = params.int("elements", 1..=1_000_000)? as u64;
-        Ok(Load { keys: keys(params)?, elements, weights: mix::weights(params, OPS)? })
+        Ok(OrSetGenerator { keys: keys(params)?, elements, weights: mix::weights(params, OPS)? })
     }
 }
 
-impl Generator for Load {
+impl Generator for OrSetGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = key(rng.below(self.keys));
         let op = weighted(&self.weights, rng).map_or("read", |op| OPS[op].f);
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn elements_come_again() {
-        let mut load = Load::new(&Params::complete(PARAMS, &[].into()).unwrap()).unwrap();
+        let mut load = OrSetGenerator::new(&Params::complete(PARAMS, &[].into()).unwrap()).unwrap();
         let mut rng = Rng::new(2);
         let mut seen = std::collections::BTreeSet::new();
         for _ in 0..20_000 {
@@ -123,6 +123,6 @@ mod tests {
         }
         assert!((80..=100).contains(&seen.len()), "{}", seen.len());
         let none = [("elements".to_owned(), 0.into())].into();
-        assert!(Load::new(&Params::complete(PARAMS, &none).unwrap()).is_err());
+        assert!(OrSetGenerator::new(&Params::complete(PARAMS, &none).unwrap()).is_err());
     }
 }

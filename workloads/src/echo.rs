@@ -3,7 +3,7 @@
 use danso_checkers::accounting::Echo;
 use danso_vocab::{Call, OpSpec, Workload};
 
-use crate::closing::AskHome;
+use crate::closing::FinalRead;
 use crate::generators::draw;
 
 /// The workload.
@@ -12,11 +12,11 @@ pub const WORKLOAD: Workload = Workload {
     about: "responses to the request of another client",
     ops: &[OpSpec { f: "echo", about: "the same value", reads: false }],
     params: &[],
-    generator: |_, _| Ok(Box::new(draw(|rng| say(rng.below(1 << 20))))),
-    closing: |_, info| Ok(Box::new(AskHome::once(info, say(info.worker.into())))),
+    generator: |_, _| Ok(Box::new(draw(|rng| echo(rng.below(1 << 20))))),
+    closing: |_, info| Ok(Box::new(FinalRead::once(info, echo(info.worker.into())))),
     checkers: |_| vec![Box::new(Echo)],
 };
 
-fn say(number: u64) -> Call {
+fn echo(number: u64) -> Call {
     Call::new("echo", format!("please echo {number}"))
 }

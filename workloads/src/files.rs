@@ -6,8 +6,8 @@
 use danso_checkers::models::cas_register;
 use danso_vocab::{Call, OpSpec, ParamSpec, Value, Workload};
 
-use crate::cache::Load;
-use crate::rounds::{Closing, KEY_DIST};
+use crate::cache::UniqueWrites;
+use crate::rounds::{KEY_DIST, ReadRounds};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -15,17 +15,17 @@ pub const WORKLOAD: Workload = Workload {
     about: "incomplete files, and files that differ between readers",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info, OPS, content)?)),
-    closing: |params, _| Ok(Box::new(Closing::new(params)?)),
+    generator: |params, info| Ok(Box::new(UniqueWrites::new(params, info, OPS, content)?)),
+    closing: |params, _| Ok(Box::new(ReadRounds::new(params)?)),
     checkers: |_| vec![cas_register(Value::Nil)],
 };
 
 /// The greatest number of records in a file.
-const LONGEST: i64 = 12;
+const MAX_RECORDS: i64 = 12;
 
 /// The call that replaces a file by its n-th content.
 fn content(n: i64) -> Call {
-    let records = n * 100..n * 100 + 1 + n % LONGEST;
+    let records = n * 100..n * 100 + 1 + n % MAX_RECORDS;
     Call::new("write", Value::List(records.map(Value::Int).collect()))
 }
 

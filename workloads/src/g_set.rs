@@ -5,7 +5,7 @@
 
 use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
 
-use crate::broadcast::{Grow, checkers, closing};
+use crate::broadcast::{UniqueAdds, checkers, closing};
 use crate::levels;
 use crate::replicas::SETTLE;
 
@@ -16,7 +16,7 @@ pub const WORKLOAD: Workload = Workload {
             to all added elements",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Grow::new(params, info, OPS)?)),
+    generator: |params, info| Ok(Box::new(UniqueAdds::new(params, info, OPS)?)),
     closing,
     checkers,
 };

@@ -86,14 +86,14 @@ pub fn weighted(weights: &[u64], rng: &mut Rng) -> Option<usize> {
 }
 
 /// The number of parts of [`skewed`].
-const PARTS: u64 = 12;
+const SKEW_BUCKETS: u64 = 12;
 
 /// A number below `count`. Half of them are in the first of twelve parts, a quarter in the second
 /// one, and so on. So some are in use all the time and others were not used for a while, however
 /// many calls there are per second.
 pub(crate) fn skewed(count: u64, rng: &mut Rng) -> u64 {
-    let part = u64::from(rng.below(1 << (PARTS - 1)).trailing_zeros()).min(PARTS - 1);
-    let (from, to) = (count * part / PARTS, count * (part + 1) / PARTS);
+    let part = u64::from(rng.below(1 << (SKEW_BUCKETS - 1)).trailing_zeros()).min(SKEW_BUCKETS - 1);
+    let (from, to) = (count * part / SKEW_BUCKETS, count * (part + 1) / SKEW_BUCKETS);
     if from == to { rng.below(count) } else { rng.between(from, to - 1) }
 }
 

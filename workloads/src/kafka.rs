@@ -26,8 +26,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost, duplicated and skipped messages: logs with offsets",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(Closing::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(KafkaGenerator::new(params, info)?)),
+    closing: |params, info| Ok(Box::new(KafkaClosing::new(params, info)?)),
     checkers: |params| {
         let judge = settle(params).map(|settle| Box::new(Kafka::settle(settle)));
         judge.into_iter().map(|judge| judge as Box<dyn danso_vocab::Checker>).collect()
@@ -116,7 +116,7 @@ fn map<'a>(offsets: impl Iterator<Item = (&'a String, i64)>) -> Value {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct KafkaGenerator {
     keys: Vec<String>,
     weights: Vec<u64>,
     next: i64,
@@ -124,11 +124,11 @@ struct Load {
     positions: Positions,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl KafkaGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<KafkaGenerator, ParamError> {
         settle(params)?;
         let keys = keys(params)?;
-        Ok(Load {
+        Ok(KafkaGenerator {
             weights: mix::weights(params, OPS)?,
             next: info.worker.into(),
             step: info.workers.max(1).into(),
@@ -138,7 +138,7 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for KafkaGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let op = weighted(&self.weights, rng).map_or("poll", |op| OPS[op].f);
         let read: Vec<_> = self.positions.0.iter().filter(|(_, next)| **next > 0).collect();
@@ -178,7 +178,7 @@ impl Generator for Load {
 }
 
 /// The closing phase of one worker per node: reads everything, and polls once more.
-struct Closing {
+struct KafkaClosing {
     positions: Positions,
     settle: Duration,
     /// Empty answers that are still required.
@@ -187,11 +187,11 @@ struct Closing {
 }
 
 /// The pause before a failed poll is repeated.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-impl Closing {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
-        Ok(Closing {
+impl KafkaClosing {
+    fn new(params: &Params, info: WorkerInfo) -> Result<KafkaClosing, ParamError> {
+        Ok(KafkaClosing {
             positions: Positions::start(&keys(params)?),
             settle: settle(params)?,
             left: 2 * u32::from(info.is_first_at_home()),
@@ -200,7 +200,7 @@ impl Closing {
     }
 }
 
-impl Generator for Closing {
+impl Generator for KafkaClosing {
     fn next(&mut self, _: &mut Rng) -> Step {
         match self.pause.take() {
             _ if self.left == 0 => Step::Done,
@@ -215,10 +215,10 @@ impl Generator for Closing {
                 if !self.positions.advance(shown) {
                     self.left -= 1;
                     // A poll is final only if it begins strictly after that time.
-                    self.pause = Some(self.settle + AGAIN);
+                    self.pause = Some(self.settle + RETRY_DELAY);
                 }
             }
-            _ => self.pause = Some(AGAIN),
+            _ => self.pause = Some(RETRY_DELAY),
         }
     }
 }
@@ -227,7 +227,7 @@ impl Generator for Closing {
 mod tests {
     use super::*;
 
-    const SEAT: WorkerInfo = WorkerInfo { worker: 0, workers: 2, nodes: 2 };
+    const WORKER: WorkerInfo = WorkerInfo { worker: 0, workers: 2, nodes: 2 };
 
     fn params() -> Params {
         Params::complete(PARAMS, &[("keys".to_owned(), 1.into())].into()).unwrap()
@@ -242,8 +242,8 @@ mod tests {
 
     #[test]
     fn a_worker_reads_on_and_goes_back_to_what_was_committed() {
-        let mut load = Load::new(&params(), SEAT).unwrap();
-        let at = |load: &Load| load.positions.0["log-0"];
+        let mut load = KafkaGenerator::new(&params(), WORKER).unwrap();
+        let at = |load: &KafkaGenerator| load.positions.0["log-0"];
         let poll = load.positions.poll();
         load.observe(&poll, &Outcome::Ok(shows(&[[0, 5], [3, 7]])));
         assert_eq!(at(&load), 4);
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn in_the_end_everything_is_read_and_looked_for_once_more() {
-        let mut closing = Closing::new(&params(), SEAT).unwrap();
+        let mut closing = KafkaClosing::new(&params(), WORKER).unwrap();
         let mut rng = Rng::new(1);
         let answers = [shows(&[[0, 1]]), shows(&[[1, 2]]), shows(&[]), shows(&[])];
         let mut asked = Vec::new();
@@ -281,7 +281,7 @@ mod tests {
         assert_eq!(asked, [0, 1, 2, 2]);
         assert!(waited > Duration::from_secs(2), "{waited:?}");
         let mut silent =
-            Closing::new(&params(), WorkerInfo { worker: 1, nodes: 1, ..SEAT }).unwrap();
+            KafkaClosing::new(&params(), WorkerInfo { worker: 1, nodes: 1, ..WORKER }).unwrap();
         assert_eq!(silent.next(&mut rng), Step::Done);
     }
 }

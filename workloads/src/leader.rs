@@ -8,7 +8,7 @@ use danso_vocab::{
     Call, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo, Workload,
 };
 
-use crate::closing::AskEach;
+use crate::closing::FinalReads;
 use crate::generators::weighted;
 use crate::mix;
 
@@ -18,10 +18,10 @@ pub const WORKLOAD: Workload = Workload {
     about: "two leaders in one term, decreasing terms",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(LeaderGenerator::new(params, info)?)),
     closing: |params, info| {
         let asks = (0..elections(params)?).map(|n| Call::new("leader", ()).on(election(n)));
-        Ok(Box::new(AskEach::new(info, asks.collect())))
+        Ok(Box::new(FinalReads::new(info, asks.collect())))
     },
     checkers: |_| vec![Box::new(Leader::new().linearizable())],
 };
@@ -49,17 +49,17 @@ fn elections(params: &Params) -> Result<u64, ParamError> {
     params.int("elections", 1..=10_000).map(|elections| elections as u64)
 }
 
-struct Load {
+struct LeaderGenerator {
     elections: u64,
     weights: Vec<u64>,
     arg: Value,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl LeaderGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<LeaderGenerator, ParamError> {
         let lease = params.int("lease-ms", 1..=600_000)?;
         let candidate = format!("p{}", info.worker);
-        Ok(Load {
+        Ok(LeaderGenerator {
             elections: elections(params)?,
             weights: mix::weights(params, OPS)?,
             arg: Value::from_entries([("candidate", candidate.into()), ("ttl-ms", lease.into())]),
@@ -67,7 +67,7 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for LeaderGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let election = election(rng.below(self.elections));
         let op = weighted(&self.weights, rng).map_or("leader", |op| OPS[op].f);

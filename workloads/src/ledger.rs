@@ -12,7 +12,7 @@ use danso_vocab::{
     WorkerInfo, Workload,
 };
 
-use crate::closing::{AskEach, AskHome};
+use crate::closing::{FinalRead, FinalReads};
 use crate::generators::weighted;
 use crate::mix;
 
@@ -22,8 +22,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "coins spent twice, and nodes with different blocks: a ledger of which a node may be malicious",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |_, info| Ok(Box::new(Closing::new(info))),
+    generator: |params, info| Ok(Box::new(LedgerGenerator::new(params, info)?)),
+    closing: |_, info| Ok(Box::new(LedgerClosing::new(info))),
     checkers: |_| checker().into_iter().collect(),
 };
 
@@ -46,7 +46,7 @@ const PARAMS: &[ParamSpec] = &[ParamSpec {
 }];
 
 /// The calls of a worker during the load.
-struct Load {
+struct LedgerGenerator {
     weights: Vec<u64>,
     owner: i64,
     coin: i64,
@@ -54,15 +54,15 @@ struct Load {
     step: i64,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl LedgerGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<LedgerGenerator, ParamError> {
         let (owner, workers) = (i64::from(info.worker), i64::from(info.workers));
         let (coin, step) = (owner / 2, (workers + 1) / 2);
-        Ok(Load { weights: mix::weights(params, OPS)?, owner, coin, step: step.max(1) })
+        Ok(LedgerGenerator { weights: mix::weights(params, OPS)?, owner, coin, step: step.max(1) })
     }
 }
 
-impl Generator for Load {
+impl Generator for LedgerGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()));
@@ -79,13 +79,13 @@ impl Generator for Load {
     }
 }
 
-/// The number of reads after which a node that gets no more blocks has got its last one.
-const PATIENCE: u32 = 30;
+/// After this many reads without a new block, the chain of a node counts as complete.
+const MAX_IDLE_READS: u32 = 30;
 
 /// The last spend, and the read of this worker's node.
-struct Closing {
-    spend: AskEach,
-    read: AskHome,
+struct LedgerClosing {
+    spend: FinalReads,
+    read: FinalRead,
     /// The height of the block with the last spend, if this worker made it.
     height: usize,
     /// How many blocks its node had, and how many reads have shown no more.
@@ -93,16 +93,16 @@ struct Closing {
     stuck: u32,
 }
 
-impl Closing {
-    fn new(info: WorkerInfo) -> Closing {
+impl LedgerClosing {
+    fn new(info: WorkerInfo) -> LedgerClosing {
         // The load has no negative coins.
-        let spend = AskEach::new(info, vec![Call::new("spend", [-1, 0])]);
-        let read = AskHome::once(info, Call::new("read", ()));
-        Closing { spend, read, height: 0, blocks: 0, stuck: 0 }
+        let spend = FinalReads::new(info, vec![Call::new("spend", [-1, 0])]);
+        let read = FinalRead::once(info, Call::new("read", ()));
+        LedgerClosing { spend, read, height: 0, blocks: 0, stuck: 0 }
     }
 }
 
-impl Generator for Closing {
+impl Generator for LedgerClosing {
     fn next(&mut self, rng: &mut Rng) -> Step {
         match self.spend.next(rng) {
             Step::Done => self.read.next(rng),
@@ -122,7 +122,7 @@ impl Generator for Closing {
         }
         // Others may have decided the last block before this worker's node has it. A node with other
         // blocks never gets it.
-        let is_behind = self.blocks < self.height && self.stuck < PATIENCE;
+        let is_behind = self.blocks < self.height && self.stuck < MAX_IDLE_READS;
         let behind = Outcome::Fail("behind".into());
         self.read.observe(call, if is_behind { &behind } else { outcome });
     }
@@ -140,7 +140,8 @@ mod tests {
         let mut coins = BTreeMap::<i64, BTreeSet<i64>>::new();
         let (mut spends, mut rng) = (0, Rng::new(1));
         for worker in 0..4 {
-            let mut load = Load::new(&params, WorkerInfo { worker, workers: 4, nodes: 4 }).unwrap();
+            let mut load =
+                LedgerGenerator::new(&params, WorkerInfo { worker, workers: 4, nodes: 4 }).unwrap();
             for n in 0..300 {
                 let Step::Invoke(call) = load.next(&mut rng) else { panic!("the load never ends") };
                 let refused = Outcome::Fail("spent".into());
@@ -165,7 +166,7 @@ mod tests {
     #[test]
     fn the_chain_is_read_after_a_last_spend() {
         let info = WorkerInfo { worker: 0, workers: 4, nodes: 4 };
-        let (mut closing, mut rng) = (Closing::new(info), Rng::new(1));
+        let (mut closing, mut rng) = (LedgerClosing::new(info), Rng::new(1));
         let (spend, read) = (Call::new("spend", [-1, 0]), Call::new("read", ()));
         assert_eq!(closing.next(&mut rng), Step::Invoke(spend.clone()));
         closing.observe(&spend, &Outcome::Ok(2.into()));
@@ -179,7 +180,7 @@ mod tests {
         }
         assert_eq!(closing.next(&mut rng), Step::Done);
         // A node that is stuck is not read for ever.
-        let mut closing = Closing::new(info);
+        let mut closing = LedgerClosing::new(info);
         closing.observe(&spend, &Outcome::Ok(9.into()));
         let mut reads = 0;
         while closing.next(&mut rng) != Step::Done {
@@ -188,8 +189,8 @@ mod tests {
                 reads += 1;
             }
         }
-        assert_eq!(reads, 1 + PATIENCE);
-        let mut other = Closing::new(WorkerInfo { worker: 1, ..info });
+        assert_eq!(reads, 1 + MAX_IDLE_READS);
+        let mut other = LedgerClosing::new(WorkerInfo { worker: 1, ..info });
         assert_eq!(other.next(&mut rng), Step::Invoke(Call::new("read", ())));
     }
 }

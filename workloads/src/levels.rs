@@ -1,5 +1,5 @@
-//! The parameter `consistency`: the levels that must hold of the objects of a workload, and the final reads
-//! that show them.
+//! The parameter `consistency`: the levels that must hold of the objects of a workload, and the
+//! final reads that show them.
 //!
 //! | levels | final reads |
 //! | --- | --- |
@@ -7,15 +7,15 @@
 //! | `eventual`, `last-write`, `all` | every object at every node, several times while the replicas converge and once after that |
 //! | the others, such as `causal` | every object by every client, at once: each session continues where its last operation ended |
 //!
-//! A workload that checks a level in its own way names it as its usual one. All other levels are decided
-//! by the checker of the object, which also rejects those that the object does not have.
+//! A workload that checks a level in its own way names it as its usual one. All other levels are
+//! decided by the checker of the object, which also rejects those that the object does not have.
 
 use std::collections::BTreeMap;
 
 use danso_checkers::CheckerSpec;
 use danso_vocab::{Call, Checker, Generator, ParamError, ParamSpec, Params, Value, WorkerInfo};
 
-use crate::closing::AskEach;
+use crate::closing::FinalReads;
 use crate::mix::bad;
 use crate::replicas::{self, SETTLE};
 use crate::rounds;
@@ -62,7 +62,7 @@ pub(crate) struct Levels {
 
 /// What must hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Promise {
+pub(crate) enum RequiredLevels {
     /// The usual level.
     Usual,
     /// Other levels, some of which concern the final states of all replicas.
@@ -76,12 +76,12 @@ impl Levels {
     ///
     /// # Errors
     /// If the objects do not have such a level.
-    pub(crate) fn promise(&self, params: &Params) -> Result<Promise, ParamError> {
+    pub(crate) fn required(&self, params: &Params) -> Result<RequiredLevels, ParamError> {
         let given = params.get(NAME);
         // Plans of earlier versions lack the parameter.
         if given.is_nil() || given.str() == Some(self.usual) {
             return match params.get(STALENESS.name).is_nil() {
-                true => Ok(Promise::Usual),
+                true => Ok(RequiredLevels::Usual),
                 false => Err(bad(params, STALENESS.name, "given with bounded-staleness only")),
             };
         }
@@ -91,8 +91,8 @@ impl Levels {
         let names = names.to_lowercase().replace('_', "-");
         let mut names = names.split(|c: char| !(c.is_alphanumeric() || c == '-' || c == '+'));
         match names.any(|name| CONVERGING.contains(&name)) {
-            true => Ok(Promise::Converging),
-            false => Ok(Promise::Sessions),
+            true => Ok(RequiredLevels::Converging),
+            false => Ok(RequiredLevels::Sessions),
         }
     }
 
@@ -102,8 +102,8 @@ impl Levels {
         params: &Params,
         usual: impl FnOnce() -> Box<dyn Checker>,
     ) -> Vec<Box<dyn Checker>> {
-        match self.promise(params) {
-            Ok(Promise::Converging | Promise::Sessions) => {
+        match self.required(params) {
+            Ok(RequiredLevels::Converging | RequiredLevels::Sessions) => {
                 self.checker(params).into_iter().collect()
             }
             _ => vec![usual()],
@@ -135,11 +135,13 @@ impl Levels {
         params: &Params,
         info: WorkerInfo,
     ) -> Result<Box<dyn Generator>, ParamError> {
-        Ok(match self.promise(params)? {
-            Promise::Usual | Promise::Sessions => Box::new(rounds::Closing::new(params)?),
-            Promise::Converging => {
+        Ok(match self.required(params)? {
+            RequiredLevels::Usual | RequiredLevels::Sessions => {
+                Box::new(rounds::ReadRounds::new(params)?)
+            }
+            RequiredLevels::Converging => {
                 let reads = (0..rounds::keys(params)?).map(rounds::read).collect();
-                Box::new(replicas::Closing::new(reads, replicas::settle(params)?, info))
+                Box::new(replicas::ReadReplicas::new(reads, replicas::settle(params)?, info))
             }
         })
     }
@@ -154,10 +156,10 @@ impl Levels {
         info: WorkerInfo,
         reads: Vec<Call>,
     ) -> Result<Box<dyn Generator>, ParamError> {
-        Ok(match self.promise(params)? {
-            Promise::Sessions => Box::new(AskEach::by_all(reads)),
-            Promise::Usual | Promise::Converging => {
-                Box::new(replicas::Closing::new(reads, replicas::settle(params)?, info))
+        Ok(match self.required(params)? {
+            RequiredLevels::Sessions => Box::new(FinalReads::by_all(reads)),
+            RequiredLevels::Usual | RequiredLevels::Converging => {
+                Box::new(replicas::ReadReplicas::new(reads, replicas::settle(params)?, info))
             }
         })
     }

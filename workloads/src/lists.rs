@@ -1,4 +1,5 @@
-//! Lists: operations that read several keys, and promise for each value what a read of its key promises.
+//! Lists: operations that read several keys, and promise for each value what a read of its key
+//! promises.
 //!
 //! | argument of `list` | result |
 //! | --- | --- |
@@ -15,9 +16,9 @@ use danso_vocab::{
 };
 
 /// Checks the values of lists as reads of their keys.
-pub(crate) struct Lists(pub(crate) Box<dyn Checker>);
+pub(crate) struct ListsAsReads(pub(crate) Box<dyn Checker>);
 
-impl Checker for Lists {
+impl Checker for ListsAsReads {
     fn name(&self) -> &'static str {
         self.0.name()
     }

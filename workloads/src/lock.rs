@@ -11,8 +11,8 @@
 //! until it releases it, as most programs do, and it always releases it: so a holder that lingers
 //! and the client that acquired the lock in the meantime are two holders.
 //!
-//! **Simpler locks.** `mix` may leave out `write`, `read` and, if leases expire, `release`. If `acquire`
-//! returns no token, the argument of `release` is `{owner}`.
+//! **Simpler locks.** `mix` may leave out `write`, `read` and, if leases expire, `release`. If
+//! `acquire` returns no token, the argument of `release` is `{owner}`.
 //!
 //! **Values.** Worker *w* of *n* writes *w*, *w* + *n*, *w* + 2*n*…, each to the resource with the
 //! same name as its lock.
@@ -25,7 +25,7 @@ use danso_vocab::{
     Workload,
 };
 
-use crate::closing::AskEach;
+use crate::closing::FinalReads;
 use crate::mix;
 
 /// The workload.
@@ -34,18 +34,18 @@ pub const WORKLOAD: Workload = Workload {
     about: "two holders of a lock, decreasing fencing tokens, accepted writes with an old token",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(LockGenerator::new(params, info)?)),
     closing: |params, info| {
-        let load = Load::new(params, info)?;
+        let load = LockGenerator::new(params, info)?;
         let calls = match load.reads {
             // The others may still be held.
             0 => vec![load.acquire(lock(load.locks))],
             _ => (0..load.locks).map(|n| Call::new("read", ()).on(lock(n))).collect(),
         };
-        Ok(Box::new(AskEach::new(info, calls)))
+        Ok(Box::new(FinalReads::new(info, calls)))
     },
     checkers: |params| {
-        let lease = match forgets(params) {
+        let lease = match may_skip_release(params) {
             Ok(true) => lease(params).unwrap_or_default().as_nanos(),
             // 0: held until it is released.
             _ => 0,
@@ -103,7 +103,7 @@ fn default_mix() -> Value {
 }
 
 /// How long a holder that does not write keeps its lock, at most.
-const HOLD: Duration = Duration::from_millis(50);
+const MAX_HOLD_TIME: Duration = Duration::from_millis(50);
 
 fn lock(number: u64) -> Value {
     Value::Str(format!("l{number}"))
@@ -118,7 +118,7 @@ fn lease(params: &Params) -> Result<Duration, ParamError> {
 }
 
 /// Whether holders may skip the release, so that the lock is freed only when the lease expires.
-fn forgets(params: &Params) -> Result<bool, ParamError> {
+fn may_skip_release(params: &Params) -> Result<bool, ParamError> {
     match params.get("held-until").str() {
         Some("lease") => Ok(true),
         Some("release") => Ok(false),
@@ -128,7 +128,7 @@ fn forgets(params: &Params) -> Result<bool, ParamError> {
 
 /// The next action of a holder.
 #[derive(Clone, Copy, Debug)]
-enum Plan {
+enum HolderAction {
     /// Wait until the lease has expired.
     Linger,
     /// Keep the lock for a moment.
@@ -140,17 +140,17 @@ enum Plan {
 }
 
 /// A lock that this worker acquired.
-struct Held {
+struct HeldLock {
     lock: Value,
     token: Option<i64>,
-    plan: Plan,
+    plan: HolderAction,
 }
 
-struct Load {
+struct LockGenerator {
     locks: u64,
     lease: Duration,
     linger: u64,
-    forgets: bool,
+    may_skip_release: bool,
     /// The weights of `acquire` and `read`.
     acquires: u64,
     reads: u64,
@@ -159,13 +159,13 @@ struct Load {
     owner: Value,
     value: i64,
     step: i64,
-    held: Option<Held>,
+    held: Option<HeldLock>,
     /// The lock that was just acquired, and its token.
     got: Option<(Value, Option<i64>)>,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl LockGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<LockGenerator, ParamError> {
         // Plans of earlier releases have no mix.
         let usual = Params::stored([("mix".to_owned(), default_mix())].into());
         let weights = mix::weights(if params.get("mix").is_nil() { &usual } else { params }, OPS)?;
@@ -173,11 +173,11 @@ impl Load {
         if acquires == 0 {
             return Err(mix::bad(params, "mix", "a map in which `acquire` is not 0"));
         }
-        if releases == 0 && !forgets(params)? {
+        if releases == 0 && !may_skip_release(params)? {
             let want = "a map in which `release` is not 0, since held-until is `release`";
             return Err(mix::bad(params, "mix", want));
         }
-        Ok(Load {
+        Ok(LockGenerator {
             acquires,
             reads,
             releases: releases > 0,
@@ -185,7 +185,7 @@ impl Load {
             locks: locks(params)?,
             lease: lease(params)?,
             linger: params.int("linger", 0..=100)? as u64,
-            forgets: forgets(params)?,
+            may_skip_release: may_skip_release(params)?,
             owner: format!("w{}", info.worker).into(),
             value: info.worker.into(),
             step: info.workers.max(1).into(),
@@ -202,9 +202,10 @@ impl Load {
 
     /// What a holder does when it has finished. One whose lock has no token may not expire, so it
     /// always releases it.
-    fn finish(&self, token: Option<i64>, rng: &mut Rng) -> Option<Plan> {
-        let releases = self.releases && (!self.forgets || token.is_none() || rng.chance(9, 10));
-        releases.then_some(Plan::Release)
+    fn finish(&self, token: Option<i64>, rng: &mut Rng) -> Option<HolderAction> {
+        let releases =
+            self.releases && (!self.may_skip_release || token.is_none() || rng.chance(9, 10));
+        releases.then_some(HolderAction::Release)
     }
 
     fn write(&mut self, lock: Value, token: Option<i64>) -> Step {
@@ -215,18 +216,18 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for LockGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if let Some((lock, token)) = self.got.take() {
             let lingers = rng.chance(self.linger, 100);
             let plan = match (lingers, self.writes) {
-                (true, _) => Plan::Linger,
-                (false, true) => Plan::Write(rng.between(1, 3)),
-                (false, false) => Plan::Hold,
+                (true, _) => HolderAction::Linger,
+                (false, true) => HolderAction::Write(rng.between(1, 3)),
+                (false, false) => HolderAction::Hold,
             };
-            self.held = Some(Held { lock, token, plan });
+            self.held = Some(HeldLock { lock, token, plan });
         }
-        let Some(Held { lock, token, plan }) = self.held.take() else {
+        let Some(HeldLock { lock, token, plan }) = self.held.take() else {
             let lock = lock(rng.below(self.locks));
             if rng.chance(self.reads, self.reads + self.acquires) {
                 return Step::Invoke(Call::new("read", ()).on(lock));
@@ -234,24 +235,28 @@ impl Generator for Load {
             return Step::Invoke(self.acquire(lock));
         };
         match plan {
-            Plan::Linger => {
-                let next = if self.writes { Some(Plan::Write(1)) } else { self.finish(token, rng) };
-                self.held = next.map(|plan| Held { lock, token, plan });
+            HolderAction::Linger => {
+                let next = if self.writes {
+                    Some(HolderAction::Write(1))
+                } else {
+                    self.finish(token, rng)
+                };
+                self.held = next.map(|plan| HeldLock { lock, token, plan });
                 Step::Wait(self.lease + self.lease / 4)
             }
-            Plan::Hold => {
-                self.held = self.finish(token, rng).map(|plan| Held { lock, token, plan });
-                Step::Wait(HOLD.min(self.lease / 4) * rng.between(1, 10) as u32 / 10)
+            HolderAction::Hold => {
+                self.held = self.finish(token, rng).map(|plan| HeldLock { lock, token, plan });
+                Step::Wait(MAX_HOLD_TIME.min(self.lease / 4) * rng.between(1, 10) as u32 / 10)
             }
-            Plan::Write(times) => {
+            HolderAction::Write(times) => {
                 let next = match times {
-                    2.. => Some(Plan::Write(times - 1)),
+                    2.. => Some(HolderAction::Write(times - 1)),
                     _ => self.finish(token, rng),
                 };
-                self.held = next.map(|plan| Held { lock: lock.clone(), token, plan });
+                self.held = next.map(|plan| HeldLock { lock: lock.clone(), token, plan });
                 self.write(lock, token)
             }
-            Plan::Release => {
+            HolderAction::Release => {
                 let owner = || Value::from_entries([("owner", self.owner.clone())]);
                 Step::Invoke(Call::new("release", token.map_or_else(owner, Value::Int)).on(lock))
             }
@@ -267,9 +272,9 @@ impl Generator for Load {
             // After a write that failed or has an unknown outcome the worker does not write again.
             // With `held-until = "release"`, or without a token, it still releases the lock.
             ("write", Outcome::Fail(_) | Outcome::Info(_)) => {
-                let expires = |held: &Held| self.forgets && held.token.is_some();
+                let expires = |held: &HeldLock| self.may_skip_release && held.token.is_some();
                 self.held = self.held.take().filter(|held| self.releases && !expires(held));
-                self.held.iter_mut().for_each(|held| held.plan = Plan::Release);
+                self.held.iter_mut().for_each(|held| held.plan = HolderAction::Release);
             }
             _ => {}
         }

@@ -15,7 +15,7 @@ use danso_vocab::{
     Workload,
 };
 
-use crate::closing::AskHome;
+use crate::closing::FinalRead;
 use crate::txns::{self, REGISTERS};
 
 /// The workload.
@@ -30,11 +30,11 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         txns::checker(REGISTERS, params)?;
-        Ok(Box::new(Load::new(params, info)?))
+        Ok(Box::new(LongForkGenerator::new(params, info)?))
     },
     closing: |params, info| {
         let group = group(params)?;
-        Ok(Box::new(AskHome::once(info, Call::new("txn", reads(0, group)))))
+        Ok(Box::new(FinalRead::once(info, Call::new("txn", reads(0, group)))))
     },
     checkers: |params| {
         if params.get(CONSISTENCY).is_nil() {
@@ -60,7 +60,7 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// How often a worker reads a group that does not become complete.
-const PATIENCE: u32 = 20;
+const MAX_READS_PER_GROUP: u32 = 20;
 
 fn group(params: &Params) -> Result<i64, ParamError> {
     params.int("group", 2..=64)
@@ -72,7 +72,7 @@ fn reads(number: i64, group: i64) -> Vec<Value> {
 }
 
 /// The transactions of a worker.
-struct Load {
+struct LongForkGenerator {
     worker: i64,
     workers: i64,
     group: i64,
@@ -85,11 +85,11 @@ struct Load {
     next: i64,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl LongForkGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<LongForkGenerator, ParamError> {
         let (worker, workers) = (info.worker.into(), info.workers.max(1).into());
         let group = group(params)?;
-        let mut load = Load {
+        let mut load = LongForkGenerator {
             worker,
             workers,
             group,
@@ -111,14 +111,14 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for LongForkGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if let Some(key) = self.own.pop() {
             let value = self.next;
             self.next += self.workers;
             return Step::Invoke(Call::new("txn", vec![txns::write(key, value)]));
         }
-        if self.reads == PATIENCE {
+        if self.reads == MAX_READS_PER_GROUP {
             self.advance();
             return self.next(rng);
         }
@@ -146,14 +146,17 @@ mod tests {
 
     use super::*;
 
-    fn load(worker: u32) -> Load {
+    fn load(worker: u32) -> LongForkGenerator {
         let params = Params::complete(PARAMS, &BTreeMap::new()).unwrap();
-        Load::new(&params, WorkerInfo { worker, workers: 6, nodes: 1 }).unwrap()
+        LongForkGenerator::new(&params, WorkerInfo { worker, workers: 6, nodes: 1 }).unwrap()
     }
 
     /// Runs `turns` transactions of six workers in turn. Writes of worker `dead` fail.
-    fn run(turns: usize, dead: Option<usize>) -> (Vec<Load>, Vec<(usize, Call, Outcome)>) {
-        let mut loads: Vec<Load> = (0..6).map(load).collect();
+    fn run(
+        turns: usize,
+        dead: Option<usize>,
+    ) -> (Vec<LongForkGenerator>, Vec<(usize, Call, Outcome)>) {
+        let mut loads: Vec<LongForkGenerator> = (0..6).map(load).collect();
         let (mut store, mut rng, mut calls) = (BTreeMap::new(), Rng::new(1), Vec::new());
         for turn in 0..turns {
             let load = &mut loads[turn % 6];

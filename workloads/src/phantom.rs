@@ -8,7 +8,7 @@
 use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
 
 use crate::txns::{
-    self, CONSISTENCY, KEY_DIST, KEYS, LENGTH, Load, MIN_LENGTH, ReadAll, WRITES_PER_KEY,
+    self, CONSISTENCY, KEY_DIST, KEYS, LENGTH, MIN_LENGTH, ReadAll, TxnGenerator, WRITES_PER_KEY,
 };
 
 /// The workload.
@@ -23,7 +23,7 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         txns::checker("closed-predicate", params)?;
-        Ok(Box::new(Load::new(params, info, read, insert)?))
+        Ok(Box::new(TxnGenerator::new(params, info, read, insert)?))
     },
     closing: |_, info| Ok(Box::new(ReadAll::new(info, read))),
     checkers: |params| txns::checker("closed-predicate", params).into_iter().collect(),

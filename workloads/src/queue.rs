@@ -36,9 +36,9 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost, duplicated, invented and reordered messages of a queue",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(Closing::new(params, info)?)),
-    checkers: |params| vec![Box::new(promise(params).unwrap_or(delivery(Guarantee::AtLeastOnce)))],
+    generator: |params, info| Ok(Box::new(QueueGenerator::new(params, info)?)),
+    closing: |params, info| Ok(Box::new(QueueClosing::new(params, info)?)),
+    checkers: |params| vec![Box::new(checker(params).unwrap_or(delivery(Guarantee::AtLeastOnce)))],
 };
 
 const OPS: &[OpSpec] = &[
@@ -98,10 +98,10 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// Pause between two drains of a partition.
-const AGAIN: Duration = Duration::from_millis(250);
+const DRAIN_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Failed drains or listings of one partition before the worker moves on to the next one.
-const FAILURES: u32 = 40;
+const MAX_FAILURES: u32 = 40;
 
 fn guarantee(params: &Params) -> Result<Guarantee, ParamError> {
     match params.get("guarantee").str() {
@@ -116,7 +116,7 @@ fn guarantee(params: &Params) -> Result<Guarantee, ParamError> {
 }
 
 /// The guarantees of the queue.
-fn promise(params: &Params) -> Result<Delivery, ParamError> {
+fn checker(params: &Params) -> Result<Delivery, ParamError> {
     let order = match params.get("order").str() {
         Some("partition") => Order::PerPartition,
         Some("producer") => Order::PerProducer,
@@ -124,13 +124,13 @@ fn promise(params: &Params) -> Result<Delivery, ParamError> {
         _ => return Err(mix::bad(params, "order", "`partition`, `producer` or `none`")),
     };
     let guarantee = guarantee(params)?;
-    let promise = delivery(guarantee).order(order);
-    let promise = match params.get("idempotent").bool() {
-        Some(true) => promise.idempotent(),
-        Some(false) => promise,
+    let checker = delivery(guarantee).order(order);
+    let checker = match params.get("idempotent").bool() {
+        Some(true) => checker.idempotent(),
+        Some(false) => checker,
         None => return Err(mix::bad(params, "idempotent", "true or false")),
     };
-    Ok(if guarantee == Guarantee::AtMostOnce { promise } else { promise.acknowledged() })
+    Ok(if guarantee == Guarantee::AtMostOnce { checker } else { checker.acknowledged() })
 }
 
 fn partitions(params: &Params) -> Result<u64, ParamError> {
@@ -142,7 +142,7 @@ fn partition(number: u64) -> Value {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct QueueGenerator {
     partitions: u64,
     /// Weights of `enqueue` and `dequeue`.
     weights: [u64; 2],
@@ -156,9 +156,9 @@ struct Load {
     held: Option<(Value, Value)>,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
-        promise(params)?;
+impl QueueGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<QueueGenerator, ParamError> {
+        checker(params)?;
         let both = mix::weights(params, &OPS[..2])?;
         let weights = match info.worker % 4 {
             _ if info.workers < 4 => [both[0], both[1]],
@@ -168,7 +168,7 @@ impl Load {
         };
         let ack = params.int("ack", 0..=100)?;
         let nack = params.int("nack", 0..=100 - ack)?;
-        Ok(Load {
+        Ok(QueueGenerator {
             partitions: partitions(params)?,
             weights,
             shares: [ack as u64, nack as u64],
@@ -192,7 +192,7 @@ impl Load {
     }
 }
 
-impl Generator for Load {
+impl Generator for QueueGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if let Some(call) = self.settle(rng) {
             return Step::Invoke(call);
@@ -218,10 +218,10 @@ impl Generator for Load {
 }
 
 /// The closing phase of a worker: drains its share of the partitions, one after the other.
-struct Closing {
+struct QueueClosing {
     partitions: VecDeque<u64>,
     /// Drains of one partition that may leave messages behind.
-    patience: u32,
+    max_drains: u32,
     drained: u32,
     failures: u32,
     /// The partition is empty; its dead letters are listed next.
@@ -229,15 +229,15 @@ struct Closing {
     pause: bool,
 }
 
-impl Closing {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
+impl QueueClosing {
+    fn new(params: &Params, info: WorkerInfo) -> Result<QueueClosing, ParamError> {
         let workers = u64::from(info.workers.max(1));
         let mine = |p: &u64| p % workers == u64::from(info.worker);
         let seconds = params.int("patience", 0..=3_600)? as u64;
-        let patience = Duration::from_secs(seconds).as_millis() / AGAIN.as_millis();
-        Ok(Closing {
+        let max_drains = Duration::from_secs(seconds).as_millis() / DRAIN_INTERVAL.as_millis();
+        Ok(QueueClosing {
             partitions: (0..partitions(params)?).filter(mine).collect(),
-            patience: patience as u32,
+            max_drains: max_drains as u32,
             drained: 0,
             failures: 0,
             empty: false,
@@ -251,10 +251,10 @@ impl Closing {
     }
 }
 
-impl Generator for Closing {
+impl Generator for QueueClosing {
     fn next(&mut self, _: &mut Rng) -> Step {
         if std::mem::take(&mut self.pause) {
-            return Step::Wait(AGAIN);
+            return Step::Wait(DRAIN_INTERVAL);
         }
         let Some(number) = self.partitions.front() else { return Step::Done };
         let f = if self.empty { "dead-letters" } else { "drain" };
@@ -265,7 +265,7 @@ impl Generator for Closing {
         let Outcome::Ok(ret) = outcome else {
             self.failures += 1;
             self.pause = true;
-            if self.failures >= FAILURES {
+            if self.failures >= MAX_FAILURES {
                 self.next_partition();
             }
             return;
@@ -275,7 +275,7 @@ impl Generator for Closing {
         }
         let left = ret.get("left").and_then(Value::list).is_some_and(|left| !left.is_empty());
         self.drained += 1;
-        self.empty = !left || self.drained > self.patience;
+        self.empty = !left || self.drained > self.max_drains;
         self.pause = !self.empty;
     }
 }
@@ -297,7 +297,7 @@ mod tests {
 
     /// The calls of a worker if every dequeue returns a new delivery.
     fn run(params: &Params, worker: u32) -> BTreeMap<String, Vec<Call>> {
-        let mut load = Load::new(params, info(worker)).unwrap();
+        let mut load = QueueGenerator::new(params, info(worker)).unwrap();
         let mut rng = Rng::new(worker.into());
         let mut calls = BTreeMap::<String, Vec<Call>>::new();
         for n in 0..3_000 {
@@ -321,7 +321,8 @@ mod tests {
                 assert!(sent.insert(call.arg.clone()), "{call:?}");
             }
         }
-        let alone = Load::new(&params, WorkerInfo { worker: 0, workers: 1, nodes: 1 }).unwrap();
+        let alone =
+            QueueGenerator::new(&params, WorkerInfo { worker: 0, workers: 1, nodes: 1 }).unwrap();
         assert_eq!(alone.weights, [2, 5]);
     }
 
@@ -340,7 +341,7 @@ mod tests {
 
     /// The calls of a closing phase if the first `leaves` drains leave something behind.
     fn closing(params: &Params, mut leaves: u32) -> Vec<String> {
-        let mut closing = Closing::new(params, info(1)).unwrap();
+        let mut closing = QueueClosing::new(params, info(1)).unwrap();
         let mut rng = Rng::new(0);
         let mut asked = Vec::new();
         loop {
@@ -370,7 +371,7 @@ mod tests {
         assert_eq!(asked.iter().filter(|a| *a == "drain 1").count(), 5);
         assert_eq!(asked.last().map(String::as_str), Some("dead-letters 7"));
         // A partition that does not answer is given up eventually.
-        let mut deaf = Closing::new(&params(&[]), info(1)).unwrap();
+        let mut deaf = QueueClosing::new(&params(&[]), info(1)).unwrap();
         let mut rng = Rng::new(0);
         for _ in 0..200 {
             if let Step::Invoke(call) = deaf.next(&mut rng) {
@@ -391,9 +392,9 @@ mod tests {
             ("idempotent", "yes".into()),
             ("mix", Value::from_entries([("ack", 1.into())])),
         ] {
-            let refused = Load::new(&params(&[(name, value.clone())]), info(0));
+            let refused = QueueGenerator::new(&params(&[(name, value.clone())]), info(0));
             assert!(refused.is_err(), "{name} = {value}");
         }
-        assert!(Closing::new(&params(&[("patience", (-1).into())]), info(0)).is_err());
+        assert!(QueueClosing::new(&params(&[("patience", (-1).into())]), info(0)).is_err());
     }
 }

@@ -30,7 +30,7 @@ use danso_vocab::{
 };
 
 use crate::generators::weighted;
-use crate::levels::{self, Levels, Promise};
+use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas::{self, SETTLE};
 use crate::rounds::{KEY_DIST, Rounds};
@@ -42,7 +42,7 @@ pub const WORKLOAD: Workload = Workload {
             or whose replicas must converge",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(RegisterGenerator::new(params, info)?)),
     closing: |params, info| LEVELS.read_keys(params, info),
     checkers,
 };
@@ -127,7 +127,7 @@ impl Values {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct RegisterGenerator {
     rounds: Rounds,
     values: Values,
     weights: Vec<u64>,
@@ -135,18 +135,18 @@ struct Load {
     seen: Option<(Value, Value)>,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl RegisterGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<RegisterGenerator, ParamError> {
         let mut rounds = Rounds::new(params, info)?;
-        if LEVELS.promise(params)? != Promise::Usual {
+        if LEVELS.required(params)? != RequiredLevels::Usual {
             rounds = rounds.endless();
         }
         let (values, weights) = (Values::new(params, info)?, mix::weights(params, OPS)?);
-        Ok(Load { rounds, values, weights, seen: None })
+        Ok(RegisterGenerator { rounds, values, weights, seen: None })
     }
 }
 
-impl Generator for Load {
+impl Generator for RegisterGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = self.rounds.next(rng);
         let op = weighted(&self.weights, rng).map_or("read", |op| OPS[op].f);
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
     use crate::rounds::key;
 
-    const SEAT: WorkerInfo = WorkerInfo { worker: 1, workers: 4, nodes: 3 };
+    const WORKER: WorkerInfo = WorkerInfo { worker: 1, workers: 4, nodes: 3 };
 
     fn params(given: &[(&str, Value)]) -> Params {
         let given = given.iter().map(|(k, v)| ((*k).to_owned(), v.clone())).collect();
@@ -190,7 +190,7 @@ mod tests {
 
     /// The calls of a single worker on registers that work.
     fn run(params: &Params, calls: usize) -> Vec<Call> {
-        let mut load = (WORKLOAD.generator)(params, SEAT).unwrap();
+        let mut load = (WORKLOAD.generator)(params, WORKER).unwrap();
         let (mut rng, mut store) = (Rng::new(11), BTreeMap::<Value, Value>::new());
         let mut made = Vec::new();
         for _ in 0..calls {
@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn the_closing_reads_every_register_that_holds_something() {
         let params = params(&[("keys", 3.into())]);
-        let mut closing = (WORKLOAD.closing)(&params, SEAT).unwrap();
+        let mut closing = (WORKLOAD.closing)(&params, WORKER).unwrap();
         let mut rng = Rng::new(0);
         for number in 0..6 {
             let Step::Invoke(call) = closing.next(&mut rng) else { panic!("stopped at {number}") };
@@ -278,7 +278,7 @@ mod tests {
         ]);
         let calls = run(&params, 1_000);
         assert!(calls.iter().all(|c| [key(0), key(1)].contains(c.key.as_ref().unwrap())));
-        let mut closing = (WORKLOAD.closing)(&params, SEAT).unwrap();
+        let mut closing = (WORKLOAD.closing)(&params, WORKER).unwrap();
         let mut rng = Rng::new(0);
         assert_eq!(closing.next(&mut rng), Step::Invoke(Call::new("read", ()).on(key(0))));
         let idle = WorkerInfo { worker: 3, workers: 4, nodes: 3 };
@@ -314,9 +314,9 @@ mod tests {
             ("consistency", "strong".into()),
             ("consistency", "snapshot-isolation".into()),
         ] {
-            let refused = (WORKLOAD.generator)(&params(&[(name, value.clone())]), SEAT);
+            let refused = (WORKLOAD.generator)(&params(&[(name, value.clone())]), WORKER);
             assert!(refused.is_err(), "{name} = {value}");
         }
-        assert!((WORKLOAD.generator)(&params(&[("values", 5.into())]), SEAT).is_ok());
+        assert!((WORKLOAD.generator)(&params(&[("values", 5.into())]), WORKER).is_ok());
     }
 }

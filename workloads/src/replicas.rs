@@ -19,35 +19,35 @@ pub(crate) fn settle(params: &Params) -> Result<Duration, ParamError> {
 
 /// Number of reads, evenly spread over the time to settle, that only measure how long replicas take
 /// to converge.
-const LOOKS: u32 = 6;
+const PROBE_ROUNDS: u32 = 6;
 
 /// Number of keys read each time.
-const LOOKED_AT: usize = 16;
+const KEYS_PER_PROBE: usize = 16;
 
 /// How often a failed final read is retried, and the pause before each retry.
-const RETRIES: u32 = 5;
-const PAUSE: Duration = Duration::from_millis(200);
+const MAX_RETRIES: u32 = 5;
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Reads some keys several times while the replicas settle, and all of them at the end. One worker
 /// of each node does it.
-pub(crate) struct Closing {
+pub(crate) struct ReadReplicas {
     reads: Vec<Call>,
     pause: Duration,
     /// The number of the current round of reads; the last round is the final one.
-    look: u32,
+    round: u32,
     next: usize,
     failed: u32,
     wait: Option<Duration>,
 }
 
-impl Closing {
-    /// These reads by the worker with this seat.
-    pub(crate) fn new(reads: Vec<Call>, settle: Duration, info: WorkerInfo) -> Closing {
-        let look = if info.is_first_at_home() { 0 } else { LOOKS + 1 };
-        Closing {
+impl ReadReplicas {
+    /// Makes these reads if this is the first worker of its node.
+    pub(crate) fn new(reads: Vec<Call>, settle: Duration, info: WorkerInfo) -> ReadReplicas {
+        let round = if info.is_first_at_home() { 0 } else { PROBE_ROUNDS + 1 };
+        ReadReplicas {
             reads,
-            pause: settle / LOOKS + Duration::from_nanos(1),
-            look,
+            pause: settle / PROBE_ROUNDS + Duration::from_nanos(1),
+            round,
             next: 0,
             failed: 0,
             wait: None,
@@ -55,20 +55,20 @@ impl Closing {
     }
 }
 
-impl Generator for Closing {
+impl Generator for ReadReplicas {
     fn next(&mut self, _: &mut Rng) -> Step {
         if let Some(wait) = self.wait.take() {
             return Step::Wait(wait);
         }
-        if self.look > LOOKS {
+        if self.round > PROBE_ROUNDS {
             return Step::Done;
         }
-        let read = if self.look < LOOKS { LOOKED_AT } else { usize::MAX };
+        let read = if self.round < PROBE_ROUNDS { KEYS_PER_PROBE } else { usize::MAX };
         match self.reads.get(self.next).filter(|_| self.next < read) {
             Some(call) => Step::Invoke(call.clone()),
             None => {
-                (self.look, self.next) = (self.look + 1, 0);
-                match self.look > LOOKS {
+                (self.round, self.next) = (self.round + 1, 0);
+                match self.round > PROBE_ROUNDS {
                     true => Step::Done,
                     false => Step::Wait(self.pause),
                 }
@@ -77,10 +77,10 @@ impl Generator for Closing {
     }
 
     fn observe(&mut self, _: &Call, outcome: &Outcome) {
-        let again = self.look == LOOKS && self.failed < RETRIES;
+        let again = self.round == PROBE_ROUNDS && self.failed < MAX_RETRIES;
         if again && !matches!(outcome, Outcome::Ok(_)) {
             self.failed += 1;
-            self.wait = Some(PAUSE);
+            self.wait = Some(RETRY_DELAY);
         } else {
             self.failed = 0;
             self.next += 1;
@@ -94,9 +94,9 @@ mod tests {
 
     use super::*;
 
-    fn closing(worker: u32, settle: Duration) -> Closing {
+    fn closing(worker: u32, settle: Duration) -> ReadReplicas {
         let reads = (0..20).map(|key| Call::new("read", ()).on(key)).collect();
-        Closing::new(reads, settle, WorkerInfo { worker, workers: 5, nodes: 3 })
+        ReadReplicas::new(reads, settle, WorkerInfo { worker, workers: 5, nodes: 3 })
     }
 
     #[test]
@@ -139,7 +139,7 @@ mod tests {
                 }
             }
         }
-        assert_eq!(tries[0], LOOKS + 1 + RETRIES);
-        assert_eq!(tries[19], 1 + RETRIES);
+        assert_eq!(tries[0], PROBE_ROUNDS + 1 + MAX_RETRIES);
+        assert_eq!(tries[19], 1 + MAX_RETRIES);
     }
 }

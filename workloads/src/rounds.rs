@@ -87,23 +87,23 @@ impl Rounds {
 /// The closing phase of a worker: reads every key once, round by round, until a round shows
 /// nothing. The worker does not know how many rounds the load went through, but the load wrote to
 /// every round it began.
-pub(crate) struct Closing {
+pub(crate) struct ReadRounds {
     keys: u64,
     next: u64,
     shown: bool,
 }
 
-impl Closing {
+impl ReadRounds {
     /// Reads `keys` keys at a time.
     ///
     /// # Errors
     /// If that is out of range.
-    pub(crate) fn new(params: &Params) -> Result<Closing, ParamError> {
-        Ok(Closing { keys: keys(params)?, next: 0, shown: false })
+    pub(crate) fn new(params: &Params) -> Result<ReadRounds, ParamError> {
+        Ok(ReadRounds { keys: keys(params)?, next: 0, shown: false })
     }
 }
 
-impl Generator for Closing {
+impl Generator for ReadRounds {
     fn next(&mut self, _: &mut Rng) -> Step {
         if self.next.is_multiple_of(self.keys) && self.next > 0 && !std::mem::take(&mut self.shown)
         {

@@ -32,8 +32,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "missing, repeated and misplaced compensations, lost and stuck sagas: orders over three services",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Load::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(Closing::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(OrderGenerator::new(params, info)?)),
+    closing: |params, info| Ok(Box::new(OrderClosing::new(params, info)?)),
     checkers: |params| {
         // The parameters were validated when the generators were created.
         vec![sagas(Definition::orders(recovery(params).unwrap_or_default()))]
@@ -77,11 +77,11 @@ const SERVICES: [&str; 3] = ["inventory", "payment", "shipping"];
 const COORDINATOR: &str = "coordinator";
 
 /// An item that is never in stock, and an address that is never served.
-const NO_ITEM: &str = "unicorn";
-const NO_ADDRESS: &str = "nowhere";
+const UNAVAILABLE_ITEM: &str = "unicorn";
+const UNSERVED_ADDRESS: &str = "nowhere";
 
 /// More than the balance of any customer.
-const TOO_MUCH: i64 = 1_000_000_000_000;
+const UNAFFORDABLE_AMOUNT: i64 = 1_000_000_000_000;
 
 fn recovery(params: &Params) -> Result<Duration, ParamError> {
     params.int("recovery", 100..=15_000).map(|ms| Duration::from_millis(ms as u64))
@@ -98,7 +98,7 @@ fn entries(outcome: &Outcome) -> Option<&[Value]> {
 }
 
 /// The calls of a worker during the load.
-struct Load {
+struct OrderGenerator {
     items: u64,
     customers: u64,
     refused: u64,
@@ -111,10 +111,10 @@ struct Load {
     reading: usize,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl OrderGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<OrderGenerator, ParamError> {
         recovery(params)?;
-        Ok(Load {
+        Ok(OrderGenerator {
             items: params.int("items", 1..=100_000)? as u64,
             customers: params.int("customers", 1..=100_000)? as u64,
             refused: params.int("refused", 0..=100)? as u64,
@@ -136,17 +136,17 @@ impl Load {
             "order",
             Value::from_entries([
                 ("saga", format!("s{}-{}", self.worker, self.orders).into()),
-                ("item", if refused == Some(0) { NO_ITEM.into() } else { item.into() }),
+                ("item", if refused == Some(0) { UNAVAILABLE_ITEM.into() } else { item.into() }),
                 ("quantity", quantity.into()),
                 ("customer", customer.into()),
-                ("amount", if refused == Some(1) { TOO_MUCH } else { amount }.into()),
-                ("address", if refused == Some(2) { NO_ADDRESS } else { "home" }.into()),
+                ("amount", if refused == Some(1) { UNAFFORDABLE_AMOUNT } else { amount }.into()),
+                ("address", if refused == Some(2) { UNSERVED_ADDRESS } else { "home" }.into()),
             ]),
         )
     }
 }
 
-impl Generator for Load {
+impl Generator for OrderGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let op = weighted(&self.weights, rng).map_or("order", |op| OPS[op].f);
         Step::Invoke(match op {
@@ -168,7 +168,7 @@ impl Generator for Load {
 
 /// The reads of the closing phase, in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Task {
+enum ClosingStep {
     /// The coordinator's journal until no saga is open.
     Quiescence,
     /// A journal to its end.
@@ -179,28 +179,28 @@ enum Task {
     Done,
 }
 
-impl Task {
-    fn next(self) -> Task {
+impl ClosingStep {
+    fn next(self) -> ClosingStep {
         match self {
-            Task::Quiescence => Task::Journal(0),
-            Task::Journal(i) if i + 1 < SERVICES.len() => Task::Journal(i + 1),
-            Task::Journal(_) => Task::State(0),
-            Task::State(i) if i + 1 < SERVICES.len() => Task::State(i + 1),
-            Task::State(_) => Task::Tail,
-            Task::Tail | Task::Done => Task::Done,
+            ClosingStep::Quiescence => ClosingStep::Journal(0),
+            ClosingStep::Journal(i) if i + 1 < SERVICES.len() => ClosingStep::Journal(i + 1),
+            ClosingStep::Journal(_) => ClosingStep::State(0),
+            ClosingStep::State(i) if i + 1 < SERVICES.len() => ClosingStep::State(i + 1),
+            ClosingStep::State(_) => ClosingStep::Tail,
+            ClosingStep::Tail | ClosingStep::Done => ClosingStep::Done,
         }
     }
 }
 
 /// The pause before a read is repeated.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Failures of one read before it is given up; the missing data makes the verdict unknown.
-const PATIENCE: u32 = 60;
+const MAX_FAILURES: u32 = 60;
 
 /// The closing phase of the first worker.
-struct Closing {
-    task: Task,
+struct OrderClosing {
+    task: ClosingStep,
     reads_states: bool,
     /// How many entries of this task's journal have been read.
     from: usize,
@@ -214,16 +214,16 @@ struct Closing {
     pause: bool,
 }
 
-impl Closing {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
-        Ok(Closing {
-            task: if info.worker == 0 { Task::Quiescence } else { Task::Done },
+impl OrderClosing {
+    fn new(params: &Params, info: WorkerInfo) -> Result<OrderClosing, ParamError> {
+        Ok(OrderClosing {
+            task: if info.worker == 0 { ClosingStep::Quiescence } else { ClosingStep::Done },
             reads_states: mix::has(params, "state"),
             from: 0,
             decided: 0,
             open: BTreeSet::new(),
             waited: Duration::ZERO,
-            limit: recovery(params)? + 5 * AGAIN,
+            limit: recovery(params)? + 5 * RETRY_DELAY,
             failures: 0,
             pause: false,
         })
@@ -231,7 +231,7 @@ impl Closing {
 
     fn advance(&mut self) {
         self.task = match self.task.next() {
-            Task::State(_) if !self.reads_states => Task::Tail,
+            ClosingStep::State(_) if !self.reads_states => ClosingStep::Tail,
             next => next,
         };
         (self.from, self.failures) = (0, 0);
@@ -252,7 +252,7 @@ impl Closing {
             return;
         }
         match self.task {
-            Task::Quiescence if !self.open.is_empty() && self.waited < self.limit => {
+            ClosingStep::Quiescence if !self.open.is_empty() && self.waited < self.limit => {
                 self.pause = true;
             }
             _ => self.advance(),
@@ -260,17 +260,19 @@ impl Closing {
     }
 }
 
-impl Generator for Closing {
+impl Generator for OrderClosing {
     fn next(&mut self, _: &mut Rng) -> Step {
         if std::mem::take(&mut self.pause) {
-            self.waited += AGAIN;
-            return Step::Wait(AGAIN);
+            self.waited += RETRY_DELAY;
+            return Step::Wait(RETRY_DELAY);
         }
         match self.task {
-            Task::Quiescence | Task::Tail => Step::Invoke(page(COORDINATOR, self.decided)),
-            Task::Journal(i) => Step::Invoke(page(SERVICES[i], self.from)),
-            Task::State(i) => Step::Invoke(Call::new("state", SERVICES[i])),
-            Task::Done => Step::Done,
+            ClosingStep::Quiescence | ClosingStep::Tail => {
+                Step::Invoke(page(COORDINATOR, self.decided))
+            }
+            ClosingStep::Journal(i) => Step::Invoke(page(SERVICES[i], self.from)),
+            ClosingStep::State(i) => Step::Invoke(Call::new("state", SERVICES[i])),
+            ClosingStep::Done => Step::Done,
         }
     }
 
@@ -278,17 +280,17 @@ impl Generator for Closing {
         let Outcome::Ok(_) = outcome else {
             self.failures += 1;
             self.pause = true;
-            if self.failures > PATIENCE {
+            if self.failures > MAX_FAILURES {
                 self.advance();
             }
             return;
         };
         let read = entries(outcome).unwrap_or_default();
         match self.task {
-            Task::Quiescence | Task::Tail => self.decided(read),
-            Task::Journal(_) if !read.is_empty() => self.from += read.len(),
-            Task::Journal(_) | Task::State(_) => self.advance(),
-            Task::Done => {}
+            ClosingStep::Quiescence | ClosingStep::Tail => self.decided(read),
+            ClosingStep::Journal(_) if !read.is_empty() => self.from += read.len(),
+            ClosingStep::Journal(_) | ClosingStep::State(_) => self.advance(),
+            ClosingStep::Done => {}
         }
     }
 }
@@ -309,7 +311,8 @@ mod tests {
         let (mut names, mut refused) = (BTreeSet::new(), [0; 3]);
         let mut orders = 0;
         for worker in 0..3 {
-            let mut load = Load::new(&params(&[]), WorkerInfo { worker, ..FIRST }).unwrap();
+            let mut load =
+                OrderGenerator::new(&params(&[]), WorkerInfo { worker, ..FIRST }).unwrap();
             let mut rng = Rng::new(worker.into());
             for _ in 0..1_000 {
                 let Step::Invoke(call) = load.next(&mut rng) else { panic!("it never ends") };
@@ -319,9 +322,9 @@ mod tests {
                 orders += 1;
                 assert!(names.insert(call.arg.get("saga").cloned()));
                 let is = |field: &str, value: Value| call.arg.get(field) == Some(&value);
-                refused[0] += i32::from(is("item", NO_ITEM.into()));
-                refused[1] += i32::from(is("amount", TOO_MUCH.into()));
-                refused[2] += i32::from(is("address", NO_ADDRESS.into()));
+                refused[0] += i32::from(is("item", UNAVAILABLE_ITEM.into()));
+                refused[1] += i32::from(is("amount", UNAFFORDABLE_AMOUNT.into()));
+                refused[2] += i32::from(is("address", UNSERVED_ADDRESS.into()));
             }
         }
         assert!(orders > 2_700, "{orders}");
@@ -330,7 +333,7 @@ mod tests {
 
     #[test]
     fn the_end_waits_for_open_sagas_then_reads_everything() {
-        let mut closing = Closing::new(&params(&[]), FIRST).unwrap();
+        let mut closing = OrderClosing::new(&params(&[]), FIRST).unwrap();
         let mut rng = Rng::new(0);
         let entry =
             |kind: &str| Value::from_entries([("saga", "s1".into()), ("kind", kind.into())]);
@@ -359,7 +362,7 @@ mod tests {
                 }
             }
         }
-        assert_eq!(closing.task, Task::Done);
+        assert_eq!(closing.task, ClosingStep::Done);
         assert_eq!(waits, 3);
         asked.dedup();
         let order =
@@ -368,12 +371,12 @@ mod tests {
         let tail = ["journal coordinator".to_owned()];
         assert_eq!(asked, order.into_iter().chain(states).chain(tail).collect::<Vec<_>>());
         let other = WorkerInfo { worker: 1, ..FIRST };
-        assert_eq!(Closing::new(&params(&[]), other).unwrap().next(&mut rng), Step::Done);
+        assert_eq!(OrderClosing::new(&params(&[]), other).unwrap().next(&mut rng), Step::Done);
     }
 
     #[test]
     fn no_operation_waits_for_ever() {
-        let mut closing = Closing::new(&params(&[("recovery", 1_000.into())]), FIRST).unwrap();
+        let mut closing = OrderClosing::new(&params(&[("recovery", 1_000.into())]), FIRST).unwrap();
         let mut rng = Rng::new(0);
         let mut steps = 0;
         loop {
@@ -390,7 +393,7 @@ mod tests {
     #[test]
     fn nonsense_is_refused() {
         for (name, value) in [("items", 0), ("customers", 0), ("refused", 101), ("recovery", 0)] {
-            let refused = Load::new(&params(&[(name, value.into())]), FIRST);
+            let refused = OrderGenerator::new(&params(&[(name, value.into())]), FIRST);
             assert!(refused.is_err(), "{name} = {value}");
         }
     }

@@ -17,9 +17,9 @@ use danso_vocab::{
     Call, Checker, OpSpec, ParamError, ParamSpec, Params, Value, WorkerInfo, Workload,
 };
 
-use crate::broadcast::Grow;
-use crate::closing::AskHome;
-use crate::levels::{self, Levels, Promise};
+use crate::broadcast::UniqueAdds;
+use crate::closing::FinalRead;
+use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas;
 
@@ -32,13 +32,13 @@ pub const WORKLOAD: Workload = Workload {
     generator: |params, info| Ok(Box::new(load(params, info)?)),
     closing: |params, info| {
         let (read, settle) = (Call::new("read", ()), replicas::settle(params)?);
-        match LEVELS.promise(params)? {
-            Promise::Usual => Ok(Box::new(AskHome::twice(info, read, settle))),
+        match LEVELS.required(params)? {
+            RequiredLevels::Usual => Ok(Box::new(FinalRead::twice(info, read, settle))),
             _ => LEVELS.read_replicas(params, info, vec![read]),
         }
     },
-    checkers: |params| match LEVELS.promise(params) {
-        Ok(Promise::Usual) => judges(params).into_iter().collect(),
+    checkers: |params| match LEVELS.required(params) {
+        Ok(RequiredLevels::Usual) => selected_checker(params).into_iter().collect(),
         _ => LEVELS.checkers(params, || Box::new(Set)),
     },
 };
@@ -77,7 +77,7 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// The checker that the parameter `judge` selects.
-fn judges(params: &Params) -> Option<Box<dyn Checker>> {
+fn selected_checker(params: &Params) -> Option<Box<dyn Checker>> {
     match params.get("judge").str() {
         Some("final") => Some(Box::new(Set)),
         Some("all") => Some(Box::new(SetFull::new())),
@@ -87,15 +87,15 @@ fn judges(params: &Params) -> Option<Box<dyn Checker>> {
 }
 
 /// The calls of a worker during the load.
-fn load(params: &Params, info: WorkerInfo) -> Result<Grow, ParamError> {
-    if judges(params).is_none() {
+fn load(params: &Params, info: WorkerInfo) -> Result<UniqueAdds, ParamError> {
+    if selected_checker(params).is_none() {
         return Err(mix::bad(params, "judge", "`final`, `all` or `linearizable`"));
     }
     let other = params.get("judge").str() != Some("final");
-    if LEVELS.promise(params)? != Promise::Usual && other {
+    if LEVELS.required(params)? != RequiredLevels::Usual && other {
         return Err(mix::bad(params, "judge", "left out, since `consistency` is given"));
     }
-    Grow::plain(params, info, OPS)
+    UniqueAdds::without_levels(params, info, OPS)
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 //! The list may lag, but a client sees its own orders, and what it has seen stays there. Worker *w* of
 //! *n* places the orders *w*, *w* + *n*, *w* + 2*n*…: none twice.
 //!
-//! **Closing.** One worker places a last order and lists all orders `settle` ms later. Only this list is
-//! complete: every earlier one may lack orders.
+//! **Closing.** One worker places a last order and lists all orders `settle` ms later. Only this
+//! list is complete: every earlier one may lack orders.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use danso_vocab::{
     WorkerInfo, Workload,
 };
 
-use crate::broadcast::Grow;
-use crate::closing::AskHome;
+use crate::broadcast::UniqueAdds;
+use crate::closing::FinalRead;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -23,8 +23,8 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost and repeated orders, and clients that miss their own: a read model that lags",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(Grow::plain(params, info, OPS)?)),
-    closing: |params, info| Ok(Box::new(Closing::new(params, info)?)),
+    generator: |params, info| Ok(Box::new(UniqueAdds::without_levels(params, info, OPS)?)),
+    closing: |params, info| Ok(Box::new(ShopClosing::new(params, info)?)),
     checkers: |_| {
         let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(SetFull::new())];
         checkers.extend(sessions());
@@ -61,30 +61,30 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// Places a last order and, some time later, lists all of them. Only the first worker does it.
-struct Closing {
+struct ShopClosing {
     /// The last order; the load has no negative ones. An attempt that fails has a number of its own.
     order: i64,
     placed: bool,
     settle: Option<Duration>,
-    list: AskHome,
+    list: FinalRead,
 }
 
-impl Closing {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Closing, ParamError> {
+impl ShopClosing {
+    fn new(params: &Params, info: WorkerInfo) -> Result<ShopClosing, ParamError> {
         let settle = Duration::from_millis(params.int("settle", 0..=10_000)? as u64);
-        Ok(Closing {
+        Ok(ShopClosing {
             order: -1,
             placed: info.worker != 0,
             settle: (info.worker == 0).then_some(settle),
             list: match info.worker {
-                0 => AskHome::once(info, Call::new("read", ())),
-                _ => AskHome::never(),
+                0 => FinalRead::once(info, Call::new("read", ())),
+                _ => FinalRead::never(),
             },
         })
     }
 }
 
-impl Generator for Closing {
+impl Generator for ShopClosing {
     fn next(&mut self, rng: &mut Rng) -> Step {
         if !self.placed {
             return Step::Invoke(Call::new("add", self.order));
@@ -112,7 +112,7 @@ mod tests {
     fn the_final_list_follows_a_last_order() {
         let params = Params::complete(PARAMS, &BTreeMap::new()).unwrap();
         let info = WorkerInfo { worker: 0, workers: 4, nodes: 3 };
-        let mut closing = Closing::new(&params, info).unwrap();
+        let mut closing = ShopClosing::new(&params, info).unwrap();
         let mut rng = Rng::new(5);
         let read = || Call::new("read", ());
         for (call, outcome) in [
@@ -126,7 +126,7 @@ mod tests {
         assert_eq!(closing.next(&mut rng), Step::Invoke(read()));
         closing.observe(&read(), &Outcome::Ok(Value::List(Vec::new())));
         assert_eq!(closing.next(&mut rng), Step::Done);
-        let mut other = Closing::new(&params, WorkerInfo { worker: 1, ..info }).unwrap();
+        let mut other = ShopClosing::new(&params, WorkerInfo { worker: 1, ..info }).unwrap();
         assert_eq!(other.next(&mut rng), Step::Done);
     }
 

@@ -6,7 +6,7 @@
 use danso_vocab::{OpSpec, ParamSpec, Workload};
 
 use crate::txns::{
-    self, ANOMALIES, CONSISTENCY, KEY_DIST, KEYS, LENGTH, LISTS, Load, MIN_LENGTH, ReadAll,
+    self, ANOMALIES, CONSISTENCY, KEY_DIST, KEYS, LENGTH, LISTS, MIN_LENGTH, ReadAll, TxnGenerator,
     WRITES_PER_KEY,
 };
 
@@ -22,7 +22,7 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         txns::checker(LISTS, params)?;
-        Ok(Box::new(Load::new(params, info, txns::read, txns::append)?))
+        Ok(Box::new(TxnGenerator::new(params, info, txns::read, txns::append)?))
     },
     closing: |_, info| Ok(Box::new(ReadAll::new(info, txns::read))),
     checkers: |params| txns::checker(LISTS, params).into_iter().collect(),

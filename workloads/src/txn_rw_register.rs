@@ -7,8 +7,8 @@
 use danso_vocab::{OpSpec, ParamSpec, Value, Workload};
 
 use crate::txns::{
-    self, ANOMALIES, CONSISTENCY, KEY_DIST, KEYS, LENGTH, Load, MIN_LENGTH, REGISTERS, ReadAll,
-    WRITES_PER_KEY,
+    self, ANOMALIES, CONSISTENCY, KEY_DIST, KEYS, LENGTH, MIN_LENGTH, REGISTERS, ReadAll,
+    TxnGenerator, WRITES_PER_KEY,
 };
 
 /// The workload.
@@ -23,7 +23,7 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         txns::checker(REGISTERS, params)?;
-        Ok(Box::new(Load::new(params, info, txns::read, txns::write)?))
+        Ok(Box::new(TxnGenerator::new(params, info, txns::read, txns::write)?))
     },
     closing: |_, info| Ok(Box::new(ReadAll::new(info, txns::read))),
     checkers: |params| txns::checker(REGISTERS, params).into_iter().collect(),

@@ -90,18 +90,18 @@ fn int(
 }
 
 /// A count of writes that all workers share through the values that they write and read.
-pub(crate) struct Clock {
+pub(crate) struct LogicalClock {
     worker: i64,
     workers: i64,
     count: i64,
 }
 
 /// How far a single read can move the clock, in case a system returns an invented value.
-const JUMP: i64 = 1_000;
+const MAX_JUMP: i64 = 1_000;
 
-impl Clock {
-    pub(crate) fn new(info: WorkerInfo) -> Clock {
-        Clock { worker: info.worker.into(), workers: info.workers.max(1).into(), count: 0 }
+impl LogicalClock {
+    pub(crate) fn new(info: WorkerInfo) -> LogicalClock {
+        LogicalClock { worker: info.worker.into(), workers: info.workers.max(1).into(), count: 0 }
     }
 
     /// A value that no other call returns, for any worker.
@@ -117,7 +117,7 @@ impl Clock {
         let seen = mops.iter().filter_map(|mop| greatest(mop.list()?.get(2)?)).max();
         if let Some(seen) = seen {
             let count = seen / self.workers;
-            self.count = count.min(self.count.saturating_add(JUMP)).max(self.count);
+            self.count = count.min(self.count.saturating_add(MAX_JUMP)).max(self.count);
         }
     }
 }
@@ -134,7 +134,7 @@ fn greatest(result: &Value) -> Option<i64> {
 }
 
 /// The keys in use.
-pub(crate) struct Pool {
+pub(crate) struct KeyPool {
     slots: Vec<Slot>,
     weights: Vec<u64>,
     /// The next new key.
@@ -150,21 +150,21 @@ struct Slot {
     life: i64,
 }
 
-impl Pool {
+impl KeyPool {
     /// `weights` are the frequencies of the keys relative to each other; each key gets about
     /// `writes` writes.
-    pub(crate) fn new(weights: Vec<u64>, writes: u64, info: WorkerInfo) -> Pool {
+    pub(crate) fn new(weights: Vec<u64>, writes: u64, info: WorkerInfo) -> KeyPool {
         let total: u64 = weights.iter().sum();
         let slot = |(key, weight): (i64, &u64)| {
             let life = (writes * total / (weight * u64::from(info.workers.max(1)))).max(1) as i64;
             Slot { key, end: life, life }
         };
         let slots: Vec<Slot> = (0..).zip(&weights).map(slot).collect();
-        Pool { next: slots.len() as i64, slots, weights }
+        KeyPool { next: slots.len() as i64, slots, weights }
     }
 
     /// One of the keys in use at this time.
-    pub(crate) fn key(&mut self, clock: &Clock, rng: &mut Rng) -> i64 {
+    pub(crate) fn key(&mut self, clock: &LogicalClock, rng: &mut Rng) -> i64 {
         let ended = |slot: &&mut Slot| slot.end <= clock.count;
         while let Some(slot) = self.slots.iter_mut().filter(ended).min_by_key(|slot| slot.end) {
             slot.key = self.next;
@@ -196,16 +196,16 @@ pub(crate) fn append(key: i64, value: i64) -> Value {
 }
 
 /// The transactions of a worker: as many reads as writes, in any order.
-pub(crate) struct Load {
-    pool: Pool,
-    clock: Clock,
+pub(crate) struct TxnGenerator {
+    pool: KeyPool,
+    clock: LogicalClock,
     least: u64,
-    most: u64,
+    max_length: u64,
     read: Read,
     write: Write,
 }
 
-impl Load {
+impl TxnGenerator {
     /// From the parameters above.
     ///
     /// # Errors
@@ -215,11 +215,11 @@ impl Load {
         info: WorkerInfo,
         read: Read,
         write: Write,
-    ) -> Result<Load, ParamError> {
-        let most = int(params, LENGTH, 1..=100)?;
+    ) -> Result<TxnGenerator, ParamError> {
+        let max_length = int(params, LENGTH, 1..=100)?;
         let least = int(params, MIN_LENGTH, 1..=100)?;
-        if least > most {
-            return Err(bad(params, MIN_LENGTH.name, &format!("at most length, {most}")));
+        if least > max_length {
+            return Err(bad(params, MIN_LENGTH.name, &format!("at most length, {max_length}")));
         }
         let keys = int(params, KEYS, 1..=1_000)?;
         let weights = match params.get(KEY_DIST.name) {
@@ -229,8 +229,8 @@ impl Load {
             _ => return Err(bad(params, KEY_DIST.name, "`exponential` or `uniform`")),
         };
         let writes = int(params, WRITES_PER_KEY, 1..=100_000)?;
-        let pool = Pool::new(weights, writes, info);
-        Ok(Load { pool, clock: Clock::new(info), least, most, read, write })
+        let pool = KeyPool::new(weights, writes, info);
+        Ok(TxnGenerator { pool, clock: LogicalClock::new(info), least, max_length, read, write })
     }
 }
 
@@ -239,10 +239,10 @@ fn exponential(keys: u64) -> Vec<u64> {
     (0..keys).map(|key| 1 << 20_u64.saturating_sub(key)).collect()
 }
 
-impl Generator for Load {
+impl Generator for TxnGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let mut mops = Vec::new();
-        for _ in 0..rng.between(self.least, self.most) {
+        for _ in 0..rng.between(self.least, self.max_length) {
             let key = self.pool.key(&self.clock, rng);
             let reads = rng.chance(1, 2);
             mops.push(if reads { (self.read)(key) } else { (self.write)(key, self.clock.value()) });
@@ -256,9 +256,9 @@ impl Generator for Load {
 }
 
 /// The number of keys that a closing transaction reads.
-const BATCH: i64 = 50;
+const KEYS_PER_READ: i64 = 50;
 /// The pause before a transaction that did not succeed is repeated.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The closing phase: the first worker of each node reads all keys in the order of their numbers, a
 /// batch in each transaction, until a batch shows nothing.
@@ -281,9 +281,9 @@ impl Generator for ReadAll {
             return Step::Done;
         }
         if std::mem::take(&mut self.pause) {
-            return Step::Wait(AGAIN);
+            return Step::Wait(RETRY_DELAY);
         }
-        let keys = self.next..self.next + BATCH;
+        let keys = self.next..self.next + KEYS_PER_READ;
         Step::Invoke(Call::new("txn", keys.map(self.read).collect::<Vec<_>>()))
     }
 
@@ -294,7 +294,7 @@ impl Generator for ReadAll {
         };
         let shows = |mop: &Value| mop.list().and_then(|mop| greatest(mop.get(2)?)).is_some();
         self.done = !result.list().is_some_and(|mops| mops.iter().any(shows));
-        self.next += BATCH;
+        self.next += KEYS_PER_READ;
     }
 }
 
@@ -311,13 +311,14 @@ mod tests {
         Params::complete(PARAMS, &given.collect()).unwrap()
     }
 
-    fn load(worker: u32, params: &Params) -> Load {
-        Load::new(params, WorkerInfo { worker, workers: 4, nodes: 1 }, read, append).unwrap()
+    fn load(worker: u32, params: &Params) -> TxnGenerator {
+        TxnGenerator::new(params, WorkerInfo { worker, workers: 4, nodes: 1 }, read, append)
+            .unwrap()
     }
 
     /// Runs transactions one after the other: those of a worker that is paused at first, too.
-    fn lists(params: &Params) -> (BTreeMap<i64, Vec<i64>>, Vec<Load>) {
-        let mut loads: Vec<Load> = (0..4).map(|worker| load(worker, params)).collect();
+    fn lists(params: &Params) -> (BTreeMap<i64, Vec<i64>>, Vec<TxnGenerator>) {
+        let mut loads: Vec<TxnGenerator> = (0..4).map(|worker| load(worker, params)).collect();
         let (mut lists, mut rng) = (BTreeMap::<i64, Vec<i64>>::new(), Rng::new(1));
         for turn in 0..4_000 {
             let load = &mut loads[turn % if turn < 2_000 { 3 } else { 4 }];
@@ -369,20 +370,23 @@ mod tests {
             Outcome::Ok(vec![Value::List(vec!["r".into(), 1.into(), value.into()])].into())
         };
         load.clock.observe(&read(i64::MAX));
-        assert_eq!(load.clock.count, JUMP);
+        assert_eq!(load.clock.count, MAX_JUMP);
         load.clock.observe(&read(i64::MIN));
-        assert_eq!(load.clock.count, JUMP);
+        assert_eq!(load.clock.count, MAX_JUMP);
     }
 
     #[test]
     fn plans_without_newer_parameters_run_and_invalid_ones_are_refused() {
         let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
         let stored = Params::stored([("keys".to_owned(), 5.into())].into());
-        assert!(Load::new(&stored, info, read, append).is_ok());
+        assert!(TxnGenerator::new(&stored, info, read, append).is_ok());
         for (name, value) in
             [("keys", 0.into()), ("key-dist", "zipf".into()), ("min-length", Value::Int(5))]
         {
-            assert!(Load::new(&params(&[(name, value)]), info, read, append).is_err(), "{name}");
+            assert!(
+                TxnGenerator::new(&params(&[(name, value)]), info, read, append).is_err(),
+                "{name}"
+            );
         }
     }
 
@@ -397,17 +401,17 @@ mod tests {
             let mut mops = call.arg.list().unwrap().to_vec();
             let first = mops[0].list().unwrap()[1].int().unwrap();
             first_keys.push(first);
-            if first < 2 * BATCH {
+            if first < 2 * KEYS_PER_READ {
                 mops[7] = append(first + 7, 3);
             }
             if answered {
                 closing.observe(&call, &Outcome::Ok(mops.into()));
             } else {
                 closing.observe(&call, &Outcome::Fail("refused".into()));
-                assert_eq!(closing.next(&mut rng), Step::Wait(AGAIN));
+                assert_eq!(closing.next(&mut rng), Step::Wait(RETRY_DELAY));
             }
         }
-        assert_eq!(first_keys, [0, 0, BATCH, 2 * BATCH]);
+        assert_eq!(first_keys, [0, 0, KEYS_PER_READ, 2 * KEYS_PER_READ]);
         assert_eq!(closing.next(&mut rng), Step::Done);
         let other = WorkerInfo { worker: 1, ..info };
         assert_eq!(ReadAll::new(other, read).next(&mut rng), Step::Done);

@@ -3,7 +3,7 @@
 use danso_checkers::models;
 use danso_vocab::{Call, OpSpec, Workload};
 
-use crate::closing::AskHome;
+use crate::closing::FinalRead;
 use crate::generators::draw;
 
 /// The workload.
@@ -13,6 +13,6 @@ pub const WORKLOAD: Workload = Workload {
     ops: &[OpSpec { f: "generate", about: "an id that was never returned before", reads: false }],
     params: &[],
     generator: |_, _| Ok(Box::new(draw(|_| Call::new("generate", ())))),
-    closing: |_, info| Ok(Box::new(AskHome::once(info, Call::new("generate", ())))),
+    closing: |_, info| Ok(Box::new(FinalRead::once(info, Call::new("generate", ())))),
     checkers: |_| vec![models::unique_ids()],
 };

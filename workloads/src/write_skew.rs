@@ -9,7 +9,9 @@ use danso_vocab::{
     Workload,
 };
 
-use crate::txns::{self, ANOMALIES, CONSISTENCY, Clock, LISTS, Pool, ReadAll, WRITES_PER_KEY};
+use crate::txns::{
+    self, ANOMALIES, CONSISTENCY, KeyPool, LISTS, LogicalClock, ReadAll, WRITES_PER_KEY,
+};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -23,7 +25,7 @@ pub const WORKLOAD: Workload = Workload {
     params: PARAMS,
     generator: |params, info| {
         txns::checker(LISTS, params)?;
-        Ok(Box::new(Load::new(params, info)?))
+        Ok(Box::new(WriteSkewGenerator::new(params, info)?))
     },
     closing: |_, info| Ok(Box::new(ReadAll::new(info, txns::read))),
     checkers: |params| txns::checker(LISTS, params).into_iter().collect(),
@@ -37,20 +39,23 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 /// The transactions of a worker.
-struct Load {
-    pairs: Pool,
-    clock: Clock,
+struct WriteSkewGenerator {
+    pairs: KeyPool,
+    clock: LogicalClock,
 }
 
-impl Load {
-    fn new(params: &Params, info: WorkerInfo) -> Result<Load, ParamError> {
+impl WriteSkewGenerator {
+    fn new(params: &Params, info: WorkerInfo) -> Result<WriteSkewGenerator, ParamError> {
         let pairs = params.int("pairs", 1..=1_000)? as usize;
         let writes = params.int(WRITES_PER_KEY.name, 1..=100_000)? as u64;
-        Ok(Load { pairs: Pool::new(vec![1; pairs], 2 * writes, info), clock: Clock::new(info) })
+        Ok(WriteSkewGenerator {
+            pairs: KeyPool::new(vec![1; pairs], 2 * writes, info),
+            clock: LogicalClock::new(info),
+        })
     }
 }
 
-impl Generator for Load {
+impl Generator for WriteSkewGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let pair = self.pairs.key(&self.clock, rng);
         let mut keys = [2 * pair, 2 * pair + 1];
@@ -77,7 +82,7 @@ mod tests {
     fn transactions_read_a_pair_and_append_to_one_of_it() {
         let params = Params::complete(PARAMS, &Default::default()).unwrap();
         let info = WorkerInfo { worker: 0, workers: 3, nodes: 1 };
-        let mut load = Load::new(&params, info).unwrap();
+        let mut load = WriteSkewGenerator::new(&params, info).unwrap();
         let mut rng = Rng::new(1);
         let mut lengths = [0; 4];
         for _ in 0..500 {
