@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 static HELD: AtomicUsize = AtomicUsize::new(0);
 static PEAK: AtomicUsize = AtomicUsize::new(0);
 
-struct Scales;
+struct CountingAllocator;
 
 #[global_allocator]
-static SCALES: Scales = Scales;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 fn more(bytes: usize) {
     let held = HELD.fetch_add(bytes, Ordering::Relaxed) + bytes;
@@ -18,7 +18,7 @@ fn more(bytes: usize) {
 
 // SAFETY: every call is passed on unchanged to the system's allocator; counting does not access the
 // allocated memory.
-unsafe impl GlobalAlloc for Scales {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         more(layout.size());
         // SAFETY: the caller upholds the contract of `alloc`.

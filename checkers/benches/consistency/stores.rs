@@ -14,7 +14,7 @@ pub(crate) enum Store {
     Lagging,
     /// By merging the whole state of another one; the greatest timestamp wins.
     Merging,
-    /// The same, where only one client writes to each register.
+    /// Replicas that merge, where only one client writes to each register.
     Owned,
 }
 

@@ -9,7 +9,7 @@ use crate::limits::CheckError;
 /// Maximum length of the text of one operation, state or event, in characters.
 const MAX_CHARS: usize = 400;
 
-/// The text of `what`, truncated if it is too long: a value may be a megabyte.
+/// The text of `value`, truncated if it is too long: a value may be a megabyte.
 pub fn brief(value: impl Display) -> String {
     let mut text = Truncated { text: String::new(), remaining: MAX_CHARS };
     // An error only means that the limit was reached.
@@ -21,12 +21,7 @@ pub fn brief(value: impl Display) -> String {
 
 /// The error for an operation whose argument or result has another form than this.
 pub fn malformed(op: Op<'_>, expected: &str) -> CheckError {
-    CheckError::Input(strange(op, expected))
-}
-
-/// The text of [`malformed`].
-pub fn strange(op: Op<'_>, expected: &str) -> String {
-    format!("cannot read `{}`: expected {expected}", brief(op))
+    CheckError::Input(format!("cannot read `{}`: expected {expected}", brief(op)))
 }
 
 /// `a, b and c`, with this word before the last one.

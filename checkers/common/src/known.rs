@@ -13,7 +13,7 @@ use danso_vocab::{Anomaly, Finding, History, IsolationLevels, Name, Op, OpId, St
 use crate::brief::{brief, joined};
 
 /// Maximum number of operations named in a message.
-const NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
 /// How an operation fits a checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,21 +84,21 @@ impl Known<'_> {
         (finding, levels)
     }
 
-    /// The same for checkers that decide no levels.
+    /// Like [`Known::check_levels`], for checkers that decide no levels.
     pub fn check(
         &self,
         history: &History,
         fit: impl Fn(Op<'_>) -> Fit,
         judge: impl FnOnce() -> Finding,
     ) -> Finding {
-        self.certain_part(judge(), history, &Others::new(history, &fit))
+        self.certain_part(judge(), history, &UnknownOps::new(history, &fit))
     }
 
     fn certain_part(
         &self,
         mut finding: Finding,
         history: &History,
-        others: &Others<'_>,
+        others: &UnknownOps<'_>,
     ) -> Finding {
         if others.odd.is_empty() && others.unknown.is_empty() {
             finding.reason += &others.ignored();
@@ -145,7 +145,7 @@ impl Known<'_> {
 }
 
 /// The operations of a history that a checker does not know and that may have happened.
-struct Others<'h> {
+struct UnknownOps<'h> {
     /// The number of operations with each name, and the first of them.
     unknown: BTreeMap<&'h str, (u64, Op<'h>)>,
     ignored: BTreeMap<&'h str, u64>,
@@ -156,9 +156,9 @@ struct Others<'h> {
     first: u32,
 }
 
-impl<'h> Others<'h> {
-    fn new(history: &'h History, fit: &dyn Fn(Op<'_>) -> Fit) -> Others<'h> {
-        let mut others = Others {
+impl<'h> UnknownOps<'h> {
+    fn new(history: &'h History, fit: &dyn Fn(Op<'_>) -> Fit) -> UnknownOps<'h> {
+        let mut others = UnknownOps {
             unknown: BTreeMap::new(),
             ignored: BTreeMap::new(),
             odd: BTreeMap::new(),
@@ -197,9 +197,9 @@ impl<'h> Others<'h> {
                 1 => format!("`{}` ({})", brief(f), op.id()),
                 _ => format!("`{}` ({} and {} more)", brief(f), op.id(), count - 1),
             };
-            let mut all: Vec<String> = self.unknown.iter().take(NAMED).map(one).collect();
-            if self.unknown.len() > NAMED {
-                all.push(format!("and {} more", self.unknown.len() - NAMED));
+            let mut all: Vec<String> = self.unknown.iter().take(MAX_NAMED).map(one).collect();
+            if self.unknown.len() > MAX_NAMED {
+                all.push(format!("and {} more", self.unknown.len() - MAX_NAMED));
             }
             // An operation without an argument is more likely to be a read than an update.
             let reads = first.arg().is_nil() && names.len() > 1;
@@ -213,7 +213,7 @@ impl<'h> Others<'h> {
                 brief(f),
             ));
         }
-        for (why, (count, op)) in self.odd.iter().take(NAMED) {
+        for (why, (count, op)) in self.odd.iter().take(MAX_NAMED) {
             let more = if *count > 1 { format!(" and {} more", count - 1) } else { String::new() };
             parts.push(format!("cannot read `{}`{more}: {why}", brief(op)));
         }

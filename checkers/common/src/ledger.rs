@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{Anomaly, Finding, History, Limits, Name, Op, Value};
 
-use crate::limits::{check_memory, poll_stop};
+use crate::limits::check_memory;
 
 /// Anomalies of each name that are shown; the finding has the total number.
-const SHOWN: u64 = 10;
+const MAX_SHOWN_PER_NAME: u64 = 10;
+
+/// Reasons for `unknown` that are shown.
+const MAX_REASONS: usize = 3;
 
 /// An anomaly of these operations on the object with this key.
 pub fn anomaly<'h>(
@@ -24,24 +27,16 @@ pub fn too_large(history: &History, bytes: u64, limits: &Limits) -> Option<Strin
     check_memory(history, bytes, limits).err().map(String::from)
 }
 
-/// For every step of a loop; reads the stop flag only once in a while.
-///
-/// # Errors
-/// If the time limit was reached.
-#[inline]
-pub fn in_time(step: usize, limits: &Limits) -> Result<(), String> {
-    Ok(poll_stop(step, limits)?)
-}
-
-/// Collects anomalies, doubts and statistics for a [`Finding`]. Stores only a few anomalies of each
-/// name, however many there are.
+/// Collects anomalies, reasons for `unknown` and statistics for a [`Finding`]. Stores only a few
+/// anomalies of each name, however many there are.
 #[derive(Debug, Default)]
 pub struct FindingBuilder {
     anomalies: Vec<Anomaly>,
     /// The number of anomalies of each name.
     found: BTreeMap<&'static str, u64>,
-    doubts: Vec<String>,
-    doubted: u64,
+    /// The first reasons why something is undecided, and the number of all.
+    reasons: Vec<String>,
+    undecided: u64,
     stats: BTreeMap<Name, u64>,
 }
 
@@ -50,42 +45,42 @@ impl FindingBuilder {
     pub fn anomaly(&mut self, name: &'static str, make: impl FnOnce() -> Anomaly) {
         let found = self.found.entry(name).or_default();
         *found += 1;
-        if *found <= SHOWN {
+        if *found <= MAX_SHOWN_PER_NAME {
             self.anomalies.push(Anomaly { name: name.into(), ..make() });
         }
     }
 
     /// Adds a reason why something could not be decided.
-    pub fn doubt(&mut self, reason: impl FnOnce() -> String) {
-        self.doubted += 1;
-        if self.doubts.len() < 3 {
-            self.doubts.push(reason());
+    pub fn undecided(&mut self, reason: impl FnOnce() -> String) {
+        self.undecided += 1;
+        if self.reasons.len() < MAX_REASONS {
+            self.reasons.push(reason());
         }
     }
 
     /// Whether something prevents the verdict `valid`.
-    pub fn has_doubts(&self) -> bool {
-        self.doubted > 0
+    pub fn is_undecided(&self) -> bool {
+        self.undecided > 0
     }
 
     /// Adds to a statistic.
-    pub fn count(&mut self, figure: &'static str, more: u64) {
-        *self.stats.entry(figure.into()).or_default() += more;
+    pub fn count(&mut self, stat: &'static str, more: u64) {
+        *self.stats.entry(stat.into()).or_default() += more;
     }
 
     /// The current value of a statistic.
-    pub fn figure(&self, figure: &str) -> u64 {
-        self.stats.get(figure).copied().unwrap_or(0)
+    pub fn stat(&self, stat: &str) -> u64 {
+        self.stats.get(stat).copied().unwrap_or(0)
     }
 
-    /// The finding: invalid if there is an anomaly, else unknown if there is a doubt, else valid
+    /// The finding: invalid if there is an anomaly, else unknown if something is undecided, else valid
     /// with the reason that `decided` returns.
-    pub fn finding(
+    pub fn finish(
         self,
         checker: &'static str,
         decided: impl FnOnce(&FindingBuilder) -> String,
     ) -> Finding {
-        let is_valid = self.found.is_empty() && !self.has_doubts();
+        let is_valid = self.found.is_empty() && !self.is_undecided();
         let reason = if is_valid { decided(&self) } else { String::new() };
         self.conclude(checker, reason)
     }
@@ -100,10 +95,10 @@ impl FindingBuilder {
                 finding.reason += &format!(" (in all: {})", each.join(", "));
             }
             finding
-        } else if self.has_doubts() {
-            let mut reason = self.doubts.join("; ");
-            if self.doubted > self.doubts.len() as u64 {
-                reason += &format!("; and {} more", self.doubted - self.doubts.len() as u64);
+        } else if self.is_undecided() {
+            let mut reason = self.reasons.join("; ");
+            if self.undecided > self.reasons.len() as u64 {
+                reason += &format!("; and {} more", self.undecided - self.reasons.len() as u64);
             }
             Finding::unknown(checker, reason)
         } else {
@@ -124,31 +119,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_anomaly_outweighs_doubts_and_few_are_shown() {
-        let mut ledger = FindingBuilder::default();
-        ledger.count("reads", 2);
-        ledger.doubt(|| "too short".to_owned());
+    fn an_anomaly_outweighs_what_is_undecided_and_few_are_shown() {
+        let mut builder = FindingBuilder::default();
+        builder.count("reads", 2);
+        builder.undecided(|| "too short".to_owned());
         for _ in 0..25 {
-            ledger.anomaly("loss", || anomaly(None, [], "a loss".to_owned()));
+            builder.anomaly("loss", || anomaly(None, [], "a loss".to_owned()));
         }
-        ledger.anomaly("gain", || anomaly(None, [], "a gain".to_owned()));
-        let finding = ledger.finding("books", |_| String::new());
+        builder.anomaly("gain", || anomaly(None, [], "a gain".to_owned()));
+        let finding = builder.finish("books", |_| String::new());
         assert_eq!((finding.verdict, finding.anomalies.len()), (Verdict::Invalid, 11));
         assert_eq!(finding.reason, "a loss (in all: 1 gain, 25 loss)");
         assert_eq!((finding.stats["loss"], finding.stats["reads"]), (25, 2));
     }
 
     #[test]
-    fn a_doubt_is_unknown() {
-        let mut ledger = FindingBuilder::default();
+    fn anything_undecided_is_unknown() {
+        let mut builder = FindingBuilder::default();
         for n in 0..5 {
-            ledger.doubt(|| format!("doubt {n}"));
+            builder.undecided(|| format!("reason {n}"));
         }
-        let finding = ledger.finding("books", |_| String::new());
+        let finding = builder.finish("books", |_| String::new());
         assert_eq!(finding.verdict, Verdict::Unknown);
-        assert_eq!(finding.reason, "doubt 0; doubt 1; doubt 2; and 2 more");
+        assert_eq!(finding.reason, "reason 0; reason 1; reason 2; and 2 more");
         let finding =
-            FindingBuilder::default().finding("books", |l| format!("{} left", l.figure("cash")));
+            FindingBuilder::default().finish("books", |l| format!("{} left", l.stat("cash")));
         assert_eq!((finding.verdict, &*finding.reason), (Verdict::Valid, "0 left"));
     }
 }

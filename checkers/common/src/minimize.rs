@@ -1,8 +1,16 @@
 //! The minimizer of counterexamples.
+//!
+//! **Algorithm.** Delta debugging (*ddmin*: Zeller and Hildebrandt, *Simplifying and Isolating
+//! Failure-Inducing Input*, 2002), which only removes chunks and never keeps a chunk alone.
+//!
+//! **Invariant.** The operations that are kept prove the violation. Unless the time is up, the result
+//! is 1-minimal: no single operation can be removed.
+//!
+//! **Cost.** O(n²) checks for n operations in the worst case, and about k · log n if k remain.
 
 use danso_vocab::Stop;
 
-/// Which operations of a counterexample can be removed, by their places.
+/// Which operations of a counterexample can be removed, by their positions.
 pub trait Removal {
     /// Whether it can ever be allowed to remove an operation.
     fn may_go(&self, _: usize) -> bool {
@@ -17,8 +25,8 @@ pub trait Removal {
 impl Removal for () {}
 
 /// Removes operations from a counterexample as long as the rules allow it and the rest still
-/// `proves` the same: many at once, then fewer, then each one alone (the *ddmin* algorithm of
-/// Zeller and Hildebrandt, 2002), until no single one can be removed.
+/// `proves` the same: many at once, then fewer, then each one alone, until no single one can be
+/// removed.
 pub fn minimize(
     rules: &impl Removal,
     mut kept: Vec<bool>,

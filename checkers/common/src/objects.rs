@@ -29,13 +29,13 @@ impl<'h> Object<'h> {
     }
 
     /// ` of k3`, or nothing if there is only one object.
-    pub fn of(&self) -> String {
-        self.key().map_or_else(String::new, |key| format!(" of {key}"))
+    pub fn of_key(&self) -> String {
+        of_key(self.key().as_ref())
     }
 
     /// `p4's read of k3 (#812)`.
-    pub fn who(&self, op: Op<'_>) -> String {
-        format!("{}'s {}{} ({})", op.process(), op.f(), self.of(), op.id())
+    pub fn describe(&self, op: Op<'_>) -> String {
+        format!("{}'s {}{} ({})", op.process(), op.f(), self.of_key(), op.id())
     }
 
     /// An anomaly of these operations on it.
@@ -90,26 +90,36 @@ pub fn judge_each<'h>(
     history: &'h History,
     names: &[&str],
     nothing: &str,
-    judge: &mut dyn FnMut(&Object<'h>, &mut FindingBuilder) -> Result<(), String>,
+    judge: &mut dyn FnMut(&Object<'h>, &mut FindingBuilder) -> Result<(), CheckError>,
 ) -> FindingBuilder {
-    let mut ledger = FindingBuilder::default();
-    let judged = objects(history, &|f| names.contains(&f)).and_then(|all| match all.is_empty() {
-        true => Err(nothing.to_owned()),
-        false => all.iter().try_for_each(|object| judge(object, &mut ledger)),
+    let mut builder = FindingBuilder::default();
+    let all = objects(history, &|f| names.contains(&f)).map_err(CheckError::Input);
+    let judged = all.and_then(|all| match all.is_empty() {
+        true => Err(CheckError::Input(nothing.to_owned())),
+        false => all.iter().try_for_each(|object| judge(object, &mut builder)),
     });
-    if let Err(reason) = judged {
-        ledger.doubt(|| reason);
+    if let Err(error) = judged {
+        builder.undecided(|| error.into());
     }
-    ledger
+    builder
+}
+
+/// ` of k3`, or ` of key 3` for a number, which could be taken for a value; empty without a key.
+pub fn of_key(key: Option<&Value>) -> String {
+    match key {
+        None => String::new(),
+        Some(Value::Int(key)) => format!(" of key {key}"),
+        Some(key) => format!(" of {key}"),
+    }
 }
 
 /// `p4's read (#812)`.
-pub fn who(op: Op<'_>) -> String {
+pub fn describe(op: Op<'_>) -> String {
     format!("{}'s {} ({})", op.process(), op.f(), op.id())
 }
 
 /// The number of final reads that did not succeed, as the end of a sentence.
-pub fn unanswered(count: u64) -> String {
+pub fn unanswered_note(count: u64) -> String {
     match count {
         0 => String::new(),
         _ => format!("; not checked: the replicas of {count} final reads that did not succeed"),
@@ -117,11 +127,11 @@ pub fn unanswered(count: u64) -> String {
 }
 
 /// ` at 1.204 s`, with `word` instead of `at`; empty if the history has no times.
-pub fn when(history: &History, word: &str, time: Time) -> String {
+pub fn time_phrase(history: &History, word: &str, time: Time) -> String {
     if history.end() == Time::ZERO { String::new() } else { format!(" {word} {time}") }
 }
 
-/// The same value as text if it is a number, or as a number if it is text. Clients that return
+/// A number as text, or a text as a number. Clients that return
 /// numbers as text are common, and that is not a fault of the system under test.
 pub fn twin(value: &Value) -> Option<Value> {
     match value {
@@ -146,13 +156,13 @@ pub fn misread(op: Op<'_>, value: &Value, twin: &Value) -> String {
 }
 
 /// Formats a list of values: integers as ranges, and no more than fit on a line.
-pub fn listed(values: &mut [&Value]) -> String {
-    const SHOWN: usize = 12;
+pub fn format_values(values: &mut [&Value]) -> String {
+    const MAX_SHOWN: usize = 12;
     values.sort();
     let mut words = Vec::new();
     let mut rest = &values[..];
     while let [first, ..] = rest {
-        if words.len() == SHOWN {
+        if words.len() == MAX_SHOWN {
             return format!("{} and {} more", words.join(" "), rest.len());
         }
         let follows = |(i, v): &(usize, &&Value)| match (first.int(), v.int()) {
@@ -177,7 +187,7 @@ mod tests {
     #[test]
     fn values_are_listed_as_ranges() {
         let values: Vec<Value> = [5, 1, 2, 3, 9, 8].map(Value::Int).into();
-        let show = |values: &[Value]| listed(&mut values.iter().collect::<Vec<_>>());
+        let show = |values: &[Value]| format_values(&mut values.iter().collect::<Vec<_>>());
         assert_eq!(show(&values), "1..3 5 8 9");
         assert_eq!(
             show(&["b".into(), Value::Int(i64::MAX), "a".into()]),

@@ -22,11 +22,12 @@
 mod accounts;
 mod loss;
 mod order;
-mod reading;
+mod parse;
 mod surplus;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::known::Known;
 use danso_checkers_common::ledger::{FindingBuilder, anomaly};
 use danso_checkers_common::spec::{Spec, whole};
@@ -192,7 +193,7 @@ impl Checker for Delivery {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        KNOWN.check(history, reading::fit, || self.judge(history, limits))
+        KNOWN.check(history, parse::fit, || self.judge(history, limits))
     }
 }
 
@@ -212,23 +213,23 @@ impl Delivery {
     fn judge(&self, history: &History, limits: &Limits) -> Finding {
         let accounts = match Accounts::new(history, self.removal, limits) {
             Ok(accounts) => accounts,
-            Err(reason) => return Finding::unknown(self.name(), reason),
+            Err(error) => return Finding::unknown(self.name(), error),
         };
-        let mut ledger = FindingBuilder::default();
-        ledger.count("attempted", accounts.sends.items().len() as u64);
-        ledger.count("acknowledged", accounts.acknowledged);
-        let decided = surplus::check(self, &accounts, limits, &mut ledger)
-            .and_then(|()| order::check(self.order, &accounts, limits, &mut ledger))
-            .and_then(|()| loss::check(self, &accounts, limits, &mut ledger));
-        if let Err(reason) = decided {
-            ledger.doubt(|| reason);
+        let mut builder = FindingBuilder::default();
+        builder.count("attempted", accounts.sends.items().len() as u64);
+        builder.count("acknowledged", accounts.acknowledged);
+        let decided = surplus::check(self, &accounts, limits, &mut builder)
+            .and_then(|()| order::check(self.order, &accounts, limits, &mut builder))
+            .and_then(|()| loss::check(self, &accounts, limits, &mut builder));
+        if let Err(error) = decided {
+            builder.undecided(|| error.into());
         }
         if accounts.acknowledged == 0 {
-            ledger.doubt(|| "no message was ever acknowledged".to_owned());
+            builder.undecided(|| "no message was ever acknowledged".to_owned());
         } else if accounts.takes.items().is_empty() {
-            ledger.doubt(|| "no message was ever delivered".to_owned());
+            builder.undecided(|| "no message was ever delivered".to_owned());
         }
-        ledger.finding(self.name(), |_| self.reason(&accounts))
+        builder.finish(self.name(), |_| self.reason(&accounts))
     }
 
     /// The reason for a valid verdict.
@@ -254,13 +255,13 @@ impl Delivery {
 }
 
 /// Adds an anomaly: an explanation, and the rows of the operations that contradict each other.
-fn enter(
+fn report(
     name: &'static str,
     accounts: &Accounts<'_>,
-    ledger: &mut FindingBuilder,
-    make: impl FnOnce() -> (String, Vec<u32>),
+    builder: &mut FindingBuilder,
+    make: impl FnOnce() -> (String, Vec<Row>),
 ) {
-    ledger.anomaly(name, || {
+    builder.anomaly(name, || {
         let (because, rows) = make();
         let key = rows.first().and_then(|row| accounts.op(*row).key());
         let mut ops = Vec::new();

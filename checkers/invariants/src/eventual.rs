@@ -33,8 +33,10 @@
 
 mod counter;
 mod elements;
+mod final_reads;
+mod format;
 mod key;
-mod quiet;
+mod quiescence;
 mod register;
 mod replicas;
 mod report;
@@ -44,20 +46,20 @@ mod staleness;
 #[cfg(test)]
 mod tests;
 mod uncertain;
-mod words;
 
 use std::time::Duration;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::known::Known;
-use danso_checkers_common::ledger::too_large;
+use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
-use key::{Begin, Key};
-use quiet::Quiet;
+use format::StateFormatter;
+use key::{Context, KeyHistory};
+use quiescence::Quiescence;
 use replicas::Replicas;
-use report::Report;
-use uncertain::Uncertain;
-use words::Words;
+use report::Findings;
+use uncertain::UncertainUpdates;
 
 /// The type of the replicated object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -185,64 +187,73 @@ impl Checker for Eventual {
 
     /// O(n log n); see the [module](self) for memory.
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        if let Some(why) = too_large(history, OP_BYTES, limits) {
+        if let Err(why) = check_memory(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
-        let known = Known { names: self.object.names(), certain: CERTAIN, before: BEFORE };
+        let known = Known {
+            names: self.object.names(),
+            certain: CERTAIN_ANOMALIES,
+            before: PREFIX_ANOMALIES,
+        };
         known.check(history, |op| key::fit(self.object, op), || self.judge(history, limits))
     }
 }
 
 /// Anomalies that hold regardless of the effects of unknown operations.
-const CERTAIN: &[&str] = &["duplicate-element"];
+const CERTAIN_ANOMALIES: &[&str] = &["duplicate-element"];
 
 /// Anomalies that hold if all unknown operations began later.
-const BEFORE: &[&str] = &["invented-value", "aborted-read", "same-updates-different-state"];
+const PREFIX_ANOMALIES: &[&str] =
+    &["invented-value", "aborted-read", "same-updates-different-state"];
 
 impl Eventual {
+    /// The initial value of a counter.
+    fn initial_count(&self) -> i64 {
+        self.initial.int().unwrap_or(0)
+    }
+
     fn judge(&self, history: &History, limits: &Limits) -> Finding {
-        let words = history.fs().map(|f| key::word(self.object, f)).collect();
+        let kinds = history.fs().map(|f| key::op_kind(self.object, f)).collect();
         let replicas = Replicas::new(history, self.replicas);
-        let begin = Begin { words, replicas, closing: Quiet::closing(history), limits };
-        let mut report = Report::default();
+        let context = Context { kinds, replicas, closing: Quiescence::closing(history), limits };
+        let mut report = Findings::default();
         let rows = key::by_key(history);
         limits.progress.objects(rows.chunk_by(|a, b| a.0 == b.0).count() as u64);
         for rows in rows.chunk_by(|a, b| a.0 == b.0) {
-            if let Err(why) = self.one(history, rows, &begin, &mut report) {
+            if let Err(why) = self.judge_key(history, rows, &context, &mut report) {
                 return Finding::unknown(self.name(), why);
             }
             limits.progress.decided();
         }
         let unanswered = |op: &Op<'_>| op.is_final() && op.f() == "read" && !op.is_ok();
         report.unanswered = history.ops().filter(unanswered).count() as u64;
-        report.finding(self.name(), &begin.replicas)
+        report.finding(self.name(), &context.replicas)
     }
 
     /// Judges one key; the error names an operation of another form, or says that the time limit
     /// was reached.
-    fn one(
+    fn judge_key(
         &self,
         history: &History,
-        rows: &[(u32, u32)],
-        begin: &Begin<'_>,
-
-        report: &mut Report,
-    ) -> Result<(), String> {
+        rows: &[(u32, Row)],
+        context: &Context<'_>,
+        report: &mut Findings,
+    ) -> Result<(), CheckError> {
         let mut elements = elements::Elements::default();
-        let key = Key::new(self, history, rows, begin, &mut elements)?;
-        quiet::same_updates(&key, report);
-        let mut finals = quiet::finals(&key, self.grace, report);
-        let uncertain = Uncertain::new(self.object, &key, &mut elements);
-        let words = Words { object: self.object, elements: &elements };
-        quiet::agreement(&key, &finals, &words, &uncertain, report);
-        finals.extend(quiet::premature(&key, self.grace));
+        let key = KeyHistory::new(self, history, rows, context, &mut elements)?;
+        final_reads::same_updates(&key, report);
+        let mut finals = final_reads::select(&key, self.grace, report);
+        let uncertain = UncertainUpdates::new(self.object, &key, &mut elements);
+        let formatter = StateFormatter { object: self.object, elements: &elements };
+        final_reads::agreement(&key, &finals, &formatter, &uncertain, report);
+        finals.extend(final_reads::premature(&key, self.grace));
         match self.object {
             Object::Register | Object::LastWriteRegister => {
                 let rule = (self.object == Object::LastWriteRegister, &self.initial);
                 register::judge(&key, &finals, rule, &mut elements, report)?;
             }
             Object::GCounter | Object::PnCounter => {
-                let initial = counter::initial(&self.initial);
+                let initial = self.initial_count();
                 counter::judge(&key, &finals, initial, report);
             }
             Object::GSet | Object::OrSet => {

@@ -16,8 +16,9 @@ mod tests;
 use std::borrow::Cow;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
-use danso_checkers_common::objects::{Object, judge_each};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, judge_each, of_key};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -55,18 +56,18 @@ impl Checker for HashChain {
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         KNOWN.check(history, fit, || {
-            let ledger = judge_each(
+            let builder = judge_each(
                 history,
                 KNOWN.names,
                 "there is no spend and no read",
-                &mut |object, ledger| Chains::new(object).judge(limits, ledger),
+                &mut |object, builder| Chains::new(object).judge(limits, builder),
             );
-            ledger.finding(self.name(), |ledger| {
+            builder.finish(self.name(), |builder| {
                 format!(
                     "{} reads agree on {} blocks, which have all {} acknowledged spends",
-                    ledger.figure("reads"),
-                    ledger.figure("blocks"),
-                    ledger.figure("spends")
+                    builder.stat("reads"),
+                    builder.stat("blocks"),
+                    builder.stat("spends")
                 )
             })
         })
@@ -144,28 +145,28 @@ impl<'h> Chains<'h> {
 
     fn report(
         &self,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
         name: &'static str,
         ops: &[Op<'_>],
         because: String,
     ) {
-        ledger.anomaly(name, || anomaly(self.key.clone(), ops.iter().copied(), because));
+        builder.anomaly(name, || anomaly(self.key.clone(), ops.iter().copied(), because));
     }
 
-    fn judge(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
-        let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
-        ledger.count("reads", self.reads.len() as u64);
-        ledger.count("spends", self.spent.len() as u64);
+    fn judge(&self, limits: &Limits, builder: &mut FindingBuilder) -> Result<(), CheckError> {
+        let of = of_key(self.key.as_ref());
+        builder.count("reads", self.reads.len() as u64);
+        builder.count("spends", self.spent.len() as u64);
         if self.reads.is_empty() {
-            ledger.doubt(|| format!("no read shows the chain{of}"));
+            builder.undecided(|| format!("no read shows the chain{of}"));
         }
         if self.spent.is_empty() {
-            ledger.doubt(|| format!("no spend{of} is known to have happened"));
+            builder.undecided(|| format!("no spend{of} is known to have happened"));
         }
         // The first read that shows a block at each height.
         let mut first: Vec<(Op<'h>, Block<'h>)> = Vec::new();
         for (read, chain) in &self.reads {
-            in_time(0, limits)?;
+            poll_stop(0, limits)?;
             let same = |((_, one), other): &(&(Op<'h>, Block<'h>), &Block<'h>)| one == *other;
             let agreed = first.iter().zip(chain).take_while(same).count();
             if let Some(((before, one), other)) = first.get(agreed).zip(chain.get(agreed)) {
@@ -181,25 +182,25 @@ impl<'h> Chains<'h> {
                     before.process(),
                     before.id()
                 );
-                self.report(ledger, name, &[*read, *before], because);
+                self.report(builder, name, &[*read, *before], because);
             }
             first.extend(chain.iter().skip(first.len()).map(|block| (*read, *block)));
         }
-        ledger.count("blocks", first.len() as u64);
-        self.reads.iter().for_each(|(read, chain)| self.alone(ledger, *read, chain));
-        self.acknowledged(ledger, &first);
+        builder.count("blocks", first.len() as u64);
+        self.reads.iter().for_each(|(read, chain)| self.check_chain(builder, *read, chain));
+        self.check_acknowledged(builder, &first);
         Ok(())
     }
 
     /// Judges a chain on its own.
-    fn alone(&self, ledger: &mut FindingBuilder, read: Op<'h>, chain: &[Block<'h>]) {
+    fn check_chain(&self, builder: &mut FindingBuilder, read: Op<'h>, chain: &[Block<'h>]) {
         let who = || format!("{}'s read ({})", read.process(), read.id());
         let broken = chain.windows(2).position(|pair| pair[1].parent != pair[0].hash);
         if let Some(at) = broken {
             let (at, next) = (at + 1, at + 2);
             let because =
                 format!("in {}, block {next} does not have the hash of block {at}", who());
-            self.report(ledger, "broken-chain", &[read], because);
+            self.report(builder, "broken-chain", &[read], because);
         }
         let spends = || (1..).zip(chain).flat_map(|(at, b)| b.spends.iter().map(move |s| (at, s)));
         let mut coins = FxHashMap::<&Value, u64>::default();
@@ -210,7 +211,7 @@ impl<'h> Chains<'h> {
         if let Some((coin, one, other)) = twice {
             let because =
                 format!("{} shows coin {coin} spent in block {one} and in block {other}", who());
-            self.report(ledger, "double-spend", &[read], because);
+            self.report(builder, "double-spend", &[read], because);
         }
         let known =
             |spend: &Value| self.requested.get(spend).is_some_and(|since| *since < read.res_rank());
@@ -221,13 +222,13 @@ impl<'h> Chains<'h> {
                 Some(_) => "was requested only later",
             };
             let because = format!("{} shows {spend} in block {at}, which {why}", who());
-            self.report(ledger, "unexpected-spend", &[read], because);
+            self.report(builder, "unexpected-spend", &[read], because);
         }
     }
 
     /// Judges what clients know: each acknowledged spend must be in its block, in every chain that
     /// has this block.
-    fn acknowledged(&self, ledger: &mut FindingBuilder, first: &[(Op<'h>, Block<'h>)]) {
+    fn check_acknowledged(&self, builder: &mut FindingBuilder, first: &[(Op<'h>, Block<'h>)]) {
         let mut owners = FxHashMap::<&Value, (Op<'h>, &Value)>::default();
         let mut at = FxHashMap::<usize, Vec<(Op<'h>, &Value)>>::default();
         for (op, spend, height) in &self.spent {
@@ -239,12 +240,12 @@ impl<'h> Chains<'h> {
                     before.id(),
                     op.id()
                 );
-                self.report(ledger, "double-spend", &[*op, before], because);
+                self.report(builder, "double-spend", &[*op, before], because);
             }
             let place = usize::try_from(*height).ok().and_then(|height| height.checked_sub(1));
             match place.filter(|place| *place < first.len()) {
                 Some(place) => at.entry(place).or_default().push((*op, *spend)),
-                None => ledger.doubt(|| {
+                None => builder.undecided(|| {
                     format!("no read shows block {height}, in which {} spent coin {coin}", op.id())
                 }),
             }
@@ -261,7 +262,7 @@ impl<'h> Chains<'h> {
                     read.id(),
                     chain.len()
                 );
-                self.report(ledger, "lost-spend", &[*op, *read], because);
+                self.report(builder, "lost-spend", &[*op, *read], because);
             }
         }
         for (read, chain) in &self.reads {
@@ -283,7 +284,7 @@ impl<'h> Chains<'h> {
                             read.process(),
                             read.id()
                         );
-                        self.report(ledger, "lost-spend", &[*op, *read], because);
+                        self.report(builder, "lost-spend", &[*op, *read], because);
                     }
                     is_there
                 });

@@ -43,7 +43,8 @@ mod tests;
 use std::time::Duration;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly, too_large};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::event::note;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, Value};
@@ -115,14 +116,14 @@ impl Checker for Kafka {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let end = self.end(history);
         if jepsen::is_used_by(history) {
-            let judge = |ledger: &mut FindingBuilder| jepsen::judge(history, end, limits, ledger);
+            let judge = |builder: &mut FindingBuilder| jepsen::judge(history, end, limits, builder);
             return jepsen::KNOWN
                 .check(history, jepsen::fit, || self.judge(history, limits, judge));
         }
-        let judge = |ledger: &mut FindingBuilder| {
-            let mut logs = Logs::new(history, limits, ledger)?;
-            polls::judge(history, &mut logs, end, limits, ledger)?;
-            commits::judge(history, &logs, ledger)
+        let judge = |builder: &mut FindingBuilder| {
+            let mut logs = Logs::new(history, limits, builder)?;
+            polls::judge(history, &mut logs, end, limits, builder)?;
+            commits::judge(history, &logs, builder)
         };
         KNOWN.check(history, fit, || self.judge(history, limits, judge))
     }
@@ -156,35 +157,35 @@ impl Kafka {
         self,
         history: &History,
         limits: &Limits,
-        judge: impl FnOnce(&mut FindingBuilder) -> Result<(), String>,
+        judge: impl FnOnce(&mut FindingBuilder) -> Result<(), CheckError>,
     ) -> Finding {
-        if let Some(why) = too_large(history, OP_BYTES, limits) {
+        if let Err(why) = check_memory(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
-        let mut ledger = FindingBuilder::default();
-        if let Err(why) = judge(&mut ledger) {
+        let mut builder = FindingBuilder::default();
+        if let Err(why) = judge(&mut builder) {
             return Finding::unknown(self.name(), why);
         }
-        if ledger.figure("acknowledged") == 0 {
-            ledger.doubt(|| "no send succeeded, so no message could be lost".to_owned());
+        if builder.stat("acknowledged") == 0 {
+            builder.undecided(|| "no send succeeded, so no message could be lost".to_owned());
         }
-        ledger.finding(self.name(), |ledger| {
-            let [sent, polls] = ["acknowledged", "polls"].map(|name| ledger.figure(name));
-            let unchecked = jepsen::unchecked(ledger);
+        builder.finish(self.name(), |builder| {
+            let [sent, polls] = ["acknowledged", "polls"].map(|name| builder.stat(name));
+            let unchecked = jepsen::unchecked(builder);
             format!("{sent} acknowledged messages kept their offsets in {polls} polls{unchecked}")
         })
     }
 }
 
 /// Reports an anomaly of this name.
-fn blame<'h>(
-    ledger: &mut FindingBuilder,
+fn report<'h>(
+    builder: &mut FindingBuilder,
     name: &'static str,
     key: &str,
     ops: impl IntoIterator<Item = Op<'h>> + Clone,
     because: impl FnOnce() -> String,
 ) {
-    ledger.anomaly(name, || {
+    builder.anomaly(name, || {
         let explain = ops.clone().into_iter().map(|op| brief(&op)).collect();
         Anomaly { explain, ..anomaly(Some(key.into()), ops, because()) }
     });
@@ -192,9 +193,9 @@ fn blame<'h>(
 
 /// An operation as text, truncated because polls are long.
 fn brief(op: &Op<'_>) -> String {
-    const SHOWN: usize = 200;
+    const MAX_CHARS: usize = 200;
     let mut text = op.to_string();
-    if let Some((end, _)) = text.char_indices().nth(SHOWN) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_CHARS) {
         text.truncate(end);
         text += " …";
     }
@@ -210,12 +211,12 @@ fn offsets(value: &Value) -> Option<impl Iterator<Item = (&str, i64)>> {
 }
 
 /// The error for an operation whose argument or result has an unexpected form.
-fn strange(op: Op<'_>) -> String {
+fn malformed(op: Op<'_>) -> CheckError {
     let expected = match op.f() {
         "send" => "a message with a key, answered with its offset",
         "poll" => "{key: offset …}, answered with {key: [[offset message] …]}",
         "commit-offsets" => "{key: offset …}",
         _ => "[key …], answered with {key: offset …}",
     };
-    format!("cannot read `{}`: expected {expected}", brief(&op))
+    CheckError::Input(format!("cannot read `{}`: expected {expected}", brief(&op)))
 }

@@ -43,23 +43,24 @@ pub const LEADER: Spec<dyn Checker> = Spec {
     },
 };
 
-/// Finds the greatest number that an operation had shown before another one began.
-struct Greatest<'h> {
+/// Finds the greatest number that an operation had shown before another one began: a sweep over
+/// the completions, O(n log n) in all.
+struct RunningMax<'h> {
     /// The operations that have not ended yet, the last to end first.
     open: Vec<(Op<'h>, i64)>,
     ended: Option<(Op<'h>, i64)>,
 }
 
-impl<'h> Greatest<'h> {
-    fn new(mut open: Vec<(Op<'h>, i64)>) -> Greatest<'h> {
+impl<'h> RunningMax<'h> {
+    fn new(mut open: Vec<(Op<'h>, i64)>) -> RunningMax<'h> {
         open.sort_by_key(|(op, _)| std::cmp::Reverse(op.res_rank()));
-        Greatest { open, ended: None }
+        RunningMax { open, ended: None }
     }
 
-    /// Must be asked in the order of invocations.
+    /// Must be called in the order of invocations.
     fn before(&mut self, op: Op<'_>) -> Option<(Op<'h>, i64)> {
         while let Some(next) = self.open.pop_if(|(other, _)| other.res_rank() < op.inv_rank()) {
-            self.ended = self.ended.filter(|(_, most)| *most >= next.1).or(Some(next));
+            self.ended = self.ended.filter(|(_, max)| *max >= next.1).or(Some(next));
         }
         self.ended
     }

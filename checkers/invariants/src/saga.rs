@@ -13,29 +13,31 @@
 //!
 //! | operation | argument | result |
 //! | --- | --- | --- |
-//! | `order` (as the [`Definition`] calls it) | `{saga: "s17", …}`, with the fields that the ledgers name | `{outcome: "committed"}` or `"aborted"` |
+//! | `order` (as the [`Definition`] calls it) | `{saga: "s17", …}`, with the fields that the [`AmountFields`] name | `{outcome: "committed"}` or `"aborted"` |
 //! | `journal` | a service, or `{service: …, from: 120}` for a page | a list of entries, in the journal's order |
 //! | `state` | a service | a map of what the service holds; `journal`: how many entries it includes |
 //!
 //! An entry of a service is `{saga, step, kind}` with kind `apply`, `compensate`,
 //! `null-compensation`, or without effect `refuse`, `blocked`, `repeated`; and, where known, `key`
 //! (the idempotency key), `after` (how many of the decider's records had been written when it was
-//! requested), `at` (a timestamp) and the fields that the ledgers name. An entry of the decider is `{saga, kind}` with
-//! kind `begin`, `decide` (with `outcome`: `commit` or `abort`), `done` (with `step` and `action`:
-//! `apply` or `compensate`), `end` (with `outcome`: `committed` or `aborted`).
+//! requested), `at` (a timestamp) and the fields of the amounts. An entry of the decider is `{saga,
+//! kind}` with kind `begin`, `decide` (with `outcome`: `commit` or `abort`), `done` (with `step`
+//! and `action`: `apply` or `compensate`), `end` (with `outcome`: `committed` or `aborted`).
 //!
 //! **What is decided.** Missing effects are reported only for sagas whose end was known before the
 //! journal was read to its end; a wrong order only if it is proven, by one journal, by the chain
-//! of messages (`windows.rs`) or by timestamps (`timestamps.rs`); conservation within the bounds that sagas in progress leave. So a
-//! valid system is not accused because of events that no client read. A `fail`ed order is taken as
-//! the promise that no effect of it remains. A valid verdict names the orders that are unknown and the
-//! fields that are missing.
+//! of messages (`windows.rs`) or by timestamps (`timestamps.rs`); conservation within the bounds
+//! that sagas in progress leave. So a valid system is not accused because of events that no client
+//! read. A `fail`ed order is taken as the promise that no effect of it remains. A valid verdict
+//! names the orders that are unknown and the fields that are missing.
 //!
 //! **Cost.** O(n log n) for n operations and entries, the logarithm for pages only; below 100 bytes
 //! an entry in addition to the history.
 
 mod amounts;
+mod bit_graph;
 mod case;
+mod conservation;
 mod definition;
 mod entry;
 mod evidence;
@@ -43,7 +45,7 @@ mod figure;
 mod isolation;
 mod judge;
 mod keys;
-mod ledger;
+
 mod pages;
 mod picture;
 mod precedence;
@@ -55,26 +57,28 @@ mod windows;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::known::{Fit, Known};
 use danso_checkers_common::ledger::anomaly;
 use danso_checkers_common::rows::Rows;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
+use index_vec::{Idx, IndexVec};
 
-#[allow(deprecated, reason = "programs written for the first release name it")]
-pub use definition::Step;
-pub use definition::{Definition, Ledger, SagaStep, StepKind};
-use evidence::Evidence;
+pub use definition::{AmountFields, Definition, SagaStep, StepKind};
+use evidence::{Evidence, SagaIdx};
 use judge::Judge;
-pub use picture::{Happening, Picture};
+pub use picture::{JournalEvent, Picture};
 pub use precedence::{Edge, Event};
-use tally::Tally;
+use tally::AnomalyTally;
 use timestamps::Timestamps;
 use unchecked::Unchecked;
 use windows::Windows;
+#[allow(deprecated, reason = "programs written for the first release name them")]
+pub use {definition::Ledger, definition::Step, picture::Happening};
 
 /// Sagas judged between two checks of the stop flag.
-const BATCH: usize = 4_096;
+const POLL_INTERVAL: usize = 4_096;
 
 /// The checker `saga-orders`.
 pub const SAGA_ORDERS: Spec<dyn Checker> = Spec {
@@ -111,10 +115,10 @@ impl Checker for Sagas {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        if let Some(flaw) = self.definition.flaw() {
+        if let Some(defect) = self.definition.defect() {
             return Finding::unknown(
                 self.name(),
-                format!("the definition of the saga is invalid: {flaw}"),
+                format!("the definition of the saga is invalid: {defect}"),
             );
         }
         let names = [&*self.definition.begin, "journal", "state"];
@@ -123,7 +127,7 @@ impl Checker for Sagas {
         let fit = |op: Op<'_>| if names.contains(&op.f()) { Fit::Known } else { Fit::other(op) };
         known.check(history, fit, || match Evidence::read(history, &self.definition) {
             Ok(evidence) => self.decide(history, &evidence, limits),
-            Err(reason) => Finding::unknown(self.name(), reason),
+            Err(error) => Finding::unknown(self.name(), error),
         })
     }
 }
@@ -131,11 +135,10 @@ impl Checker for Sagas {
 impl Sagas {
     fn decide(&self, history: &History, evidence: &Evidence<'_>, limits: &Limits) -> Finding {
         let (name, sagas) = (self.name(), evidence.sagas.len());
-        let by_saga = |saga: &[u32]| Rows::new(sagas, saga.iter().copied().zip(0..));
-        let effects = by_saga(&evidence.effects.saga);
-        let records = by_saga(&evidence.decisions.saga);
+        let (effects, records) =
+            (by_saga(sagas, &evidence.effects.saga), by_saga(sagas, &evidence.decisions.saga));
         let windows = Windows::new(evidence, &effects, &records);
-        let mut tally = Tally::default();
+        let mut tally = AnomalyTally::default();
         for rewritten in &evidence.rewritten {
             tally.add("journal-rewritten", || journal_rewritten(history, rewritten));
         }
@@ -144,25 +147,25 @@ impl Sagas {
         let mut judge =
             Judge::new(history, definition, evidence, &effects, &records, &windows, &timestamps);
         for saga in 0..sagas {
-            if saga % BATCH == 0 && limits.stop.is_tripped() {
+            if saga % POLL_INTERVAL == 0 && limits.stop.is_tripped() {
                 let reason = format!("stopped after {saga} of {sagas} sagas");
                 return Finding::unknown(name, reason);
             }
-            judge.judge(saga, &mut tally);
+            judge.judge(SagaIdx::new(saga), &mut tally);
         }
-        let figures = judge.figures;
+        let stats = judge.stats;
         keys::reused_keys(history, evidence, &mut tally);
         let dirty = isolation::dirty_reads(history, &self.definition, evidence, &mut tally);
         let mut unchecked = Unchecked::default();
-        unchecked.orders(&figures, &timestamps);
-        ledger::conservation(history, definition, evidence, &records, &mut tally, &mut unchecked);
+        unchecked.orders(&stats, &timestamps);
+        conservation::check(history, definition, evidence, &records, &mut tally, &mut unchecked);
 
         let mut missing = evidence.missing.clone();
         if !evidence.decisions.asked {
             // Without that journal the decisions are unknown; the answers to clients must suffice.
             missing.retain(|m| !m.ends_with(&*self.definition.decider));
         }
-        let settled = figures.committed + figures.aborted - figures.unsettled.min(sagas as u64);
+        let settled = stats.committed + stats.aborted - stats.unsettled.min(sagas as u64);
         let counts: Vec<(&str, u64)> = tally.counts().collect();
         let found: u64 = counts.iter().map(|(_, n)| n).sum();
         let shown = tally.shown();
@@ -173,30 +176,30 @@ impl Sagas {
             finding
         } else if !missing.is_empty() {
             Finding::unknown(name, missing.join("; "))
-        } else if figures.committed + figures.aborted == 0 || settled == 0 {
+        } else if stats.committed + stats.aborted == 0 || settled == 0 {
             Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")
         } else {
             let none =
-                if figures.compensations == 0 { ", so compensation was not tested" } else { "" };
+                if stats.compensations == 0 { ", so compensation was not tested" } else { "" };
             Finding::valid(
                 name,
                 format!(
                     "{} sagas committed and {} were compensated, with {} compensations{none}{unchecked}",
-                    figures.committed, figures.aborted, figures.compensations
+                    stats.committed, stats.aborted, stats.compensations
                 ),
             )
         };
         for (name, value) in [
             ("sagas", sagas as u64),
-            ("committed", figures.committed),
-            ("aborted", figures.aborted),
-            ("open", figures.open),
-            ("unsettled", figures.unsettled),
+            ("committed", stats.committed),
+            ("aborted", stats.aborted),
+            ("open", stats.open),
+            ("unsettled", stats.unsettled),
             ("entries", (evidence.effects.saga.len() + evidence.decisions.saga.len()) as u64),
-            ("compensations", figures.compensations),
-            ("null-compensations", figures.null_compensations),
-            ("unordered-steps", figures.unordered_steps),
-            ("unordered-compensations", figures.unordered_compensations),
+            ("compensations", stats.compensations),
+            ("null-compensations", stats.null_compensations),
+            ("unordered-steps", stats.unordered_steps),
+            ("unordered-compensations", stats.unordered_compensations),
             ("dirty-reads", dirty),
             ("states", evidence.states.len() as u64),
         ] {
@@ -209,9 +212,14 @@ impl Sagas {
     }
 }
 
-fn journal_rewritten(history: &History, found: &(String, usize, u32, u32)) -> Anomaly {
+/// The entries of each saga, given the saga of each entry.
+fn by_saga<I: Idx + Default>(sagas: usize, saga: &IndexVec<I, SagaIdx>) -> Rows<I, SagaIdx> {
+    Rows::new(sagas, saga.iter().copied().zip(indices(saga.len())))
+}
+
+fn journal_rewritten(history: &History, found: &(String, usize, Row, Row)) -> Anomaly {
     let (service, at, one, other) = found;
-    let ops = [one, other].map(|row| history.row(*row as usize));
+    let ops = [one, other].map(|row| row.op(history));
     let [one, other] = ops.map(|op| op.id());
     let because = format!(
         "the journal of {service} must only grow, but {one} and {other} disagree about position {at}"

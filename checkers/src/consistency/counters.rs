@@ -1,8 +1,8 @@
 //! Growing counters: whether reads show at least what they must include.
 //!
-//! A counter does not show which additions a read includes, only their sum. So a read is older than another
-//! one if it shows less. These are necessary conditions of our own, checked in O(n log n); for sequential
-//! consistency they are not sufficient, and a search follows.
+//! A counter does not show which additions a read includes, only their sum. So a read is older than
+//! another one if it shows less. These are necessary conditions of our own, checked in O(n log n);
+//! for sequential consistency they are not sufficient, and a search follows.
 
 use danso_checkers_common::brief::malformed;
 use danso_checkers_common::limits::CheckError;
@@ -149,8 +149,8 @@ impl<'h> Counter<'h> {
         Some(self.anomaly(name, ops, because))
     }
 
-    /// A read that shows less than what was added before it and before reads of no more than it shows. In
-    /// one order of all operations, these come first.
+    /// A read that shows less than what was added before it and before reads of no more than it
+    /// shows. In one order of all operations, these come first.
     fn missed_earlier_addition(&self, name: &'static str, initial: i128) -> Option<Anomaly> {
         let mut own = self.own_additions();
         own.sort_by_key(|(read, shown, _)| (*shown, read.row()));

@@ -13,8 +13,8 @@ fn reworded(history: &History, rewrite: impl Fn(Op<'_>) -> Wording) -> Option<Hi
     history.ops().any(differs).then(|| history.reworded(rewrite))
 }
 
-/// For models that expect the plain results of a single replica: the results of updates do not count, and
-/// a counter that was never incremented may return nothing.
+/// For models that expect the plain results of a single replica: the results of updates do not
+/// count, and a counter that was never incremented may return nothing.
 pub(super) fn for_model(history: &History, object: ObjectKind, initial: &Value) -> Option<History> {
     let is_counter = matches!(object, ObjectKind::Counter | ObjectKind::GrowingCounter);
     reworded(history, |op| {

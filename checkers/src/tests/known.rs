@@ -159,7 +159,7 @@ fn known(check: &str) -> (History, Vec<Done>) {
     }
 }
 
-/// The same history with one more operation, either at its end or at its beginning with all others
+/// A copy of a history with one more operation, either at its end or at its beginning with all others
 /// later.
 fn with(base: &History, first: bool, (call, ret): Done, status: &str) -> History {
     let outcome = match status {

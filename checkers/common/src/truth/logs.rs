@@ -45,21 +45,21 @@ fn skips(s: &Said<'_>) -> bool {
 /// Explanations of anomalies of logs with offsets.
 pub const LOGS: &[Claim] = &[
     Claim {
-        words: "offset {o} of {k} holds {m} ({a}) and {n} ({b})",
+        words: "offset {o} of log {k} holds message {m} ({a}) and message {n} ({b})",
         holds: |s| {
             let at = |op: &str, m: &str| shows(&s.op(op), s.text("k"), s.int("o"), s.text(m));
             at("a", "m") && at("b", "n") && s.text("m") != s.text("n")
         },
     },
     Claim {
-        words: "{m} is at offset {o} of {k} ({a}) and at offset {p} ({b})",
+        words: "message {m} is at offset {o} of log {k} ({a}) and at offset {p} ({b})",
         holds: |s| {
             let at = |op: &str, o: &str| shows(&s.op(op), s.text("k"), s.int(o), s.text("m"));
             at("a", "o") && at("b", "p") && s.int("o") != s.int("p")
         },
     },
     Claim {
-        words: "{p} sent {m} to {k} and got offset {o}, but its message before that had got {q}",
+        words: "{p} sent message {m} to log {k} and got offset {o}, but its message before that had got offset {q}",
         holds: |s| {
             let (now, before) = (s.shown(0), s.shown(1));
             let offset = |op: Op<'_>| entries(&op, s.text("k"))[0].0;
@@ -70,25 +70,25 @@ pub const LOGS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{poll} shows {m} at offset {o} of {k}, but the send of it ({send}) failed",
+        words: "{poll} shows message {m} at offset {o} of log {k}, but the send of it ({send}) failed",
         holds: |s| is_shown(s) && sends(s).next().is_some() && !sends(s).any(|send| lives(&send)),
     },
     Claim {
-        words: "{poll} shows {m} at offset {o} of {k}, but ended before the send of it ({send}) began",
+        words: "{poll} shows message {m} at offset {o} of log {k}, but ended before the send of it ({send}) began",
         holds: |s| is_shown(s) && sends(s).filter(lives).all(|send| precedes(&s.op("poll"), &send)),
     },
     Claim {
-        words: "{poll} shows {m} at offset {o} of {k}, but no operation sends it there",
+        words: "{poll} shows message {m} at offset {o} of log {k}, but no operation sends it there",
         holds: |s| is_shown(s) && sends(s).next().is_none(),
     },
     Claim {
-        words: "{poll} polls {k} from offset {f} on, but begins with {o}",
+        words: "{poll} polls log {k} from offset {f} on, but begins with offset {o}",
         holds: |s| {
             entries(&s.op("poll"), s.text("k"))[0].0 == s.int("o") && s.int("o") < s.int("f")
         },
     },
     Claim {
-        words: "{poll} shows offset {o} of {k} after {q}",
+        words: "{poll} shows offset {o} of log {k} after offset {q}",
         holds: |s| {
             let all = entries(&s.op("poll"), s.text("k"));
             let pair = |two: &[(i64, String)]| (two[1].0, two[0].0) == (s.int("o"), s.int("q"));
@@ -96,18 +96,18 @@ pub const LOGS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{poll} polls {k} from offset {f} to {l} and skips the message at {o} ({by}); no poll shows it",
+        words: "{poll} polls log {k} from offset {f} to {l} and skips the message at offset {o} ({by}); no poll shows it",
         holds: |s| {
             let has = |op: Op<'_>| entries(&op, s.text("k")).iter().any(|(o, _)| *o == s.int("o"));
             skips(s) && !polls(s).any(has)
         },
     },
     Claim {
-        words: "{poll} polls {k} from offset {f} to {l} and skips the message at {o} ({by})",
+        words: "{poll} polls log {k} from offset {f} to {l} and skips the message at offset {o} ({by})",
         holds: skips,
     },
     Claim {
-        words: "{m} was acknowledged at offset {o} of {k} ({send}), but no poll shows it, and the final one from offset {f} on shows nothing ({poll})",
+        words: "message {m} was acknowledged at offset {o} of log {k} ({send}), but no poll shows it, and the final one from offset {f} on shows nothing ({poll})",
         holds: |s| {
             let has = |op: Op<'_>| entries(&op, s.text("k")).iter().any(|(_, m)| m == s.text("m"));
             shows(&s.op("send"), s.text("k"), s.int("o"), s.text("m"))
@@ -117,7 +117,7 @@ pub const LOGS: &[Claim] = &[
         },
     },
     Claim {
-        words: "offset {l} of {k} is listed as committed ({list}), but {most}: a client that starts there misses the message at {o} ({by})",
+        words: "offset {l} of log {k} is listed as committed ({list}), but {most}: a client that starts there misses the message at offset {o} ({by})",
         holds: |s| {
             let list = s.op("list");
             let offset = |op: &Op<'_>| op.arg().get(s.text("k")).and_then(Value::int);

@@ -70,7 +70,7 @@ fn in_order(s: &Said<'_>) -> bool {
 /// Explanations of anomalies of queues.
 pub const QUEUES: &[Claim] = &[
     Claim {
-        words: "{value} was returned by {seen}, but no operation had sent it",
+        words: "message {value} was returned by {seen}, but no operation had sent it",
         holds: |s| {
             let seen = s.op("seen");
             let had = |op: &Op<'_>| !is_refused(op) && !precedes(&seen, op);
@@ -78,7 +78,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} was returned by {seen}, but {sent}, which was to send it, failed",
+        words: "message {value} was returned by {seen}, but {sent}, which was to send it, failed",
         holds: |s| {
             let seen = s.op("seen");
             let early = sends(s).into_iter().filter(|op| op.inv_rank() < seen.res_rank());
@@ -88,7 +88,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} was returned by {seen}, which ended before the first operation that may have sent it began ({sent})",
+        words: "message {value} was returned by {seen}, which ended before the first operation that may have sent it began ({sent})",
         holds: |s| {
             let seen = s.op("seen");
             let mut sent = sends(s).into_iter().filter(|op| !is_refused(op));
@@ -98,11 +98,11 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} was delivered by {again} although {ack} had acknowledged it",
+        words: "message {value} was delivered by {again} although {ack} had acknowledged it",
         holds: |s| came(&s.op("again"), s.text("value")) && precedes(&s.op("ack"), &s.op("again")),
     },
     Claim {
-        words: "{value} was sent {n} and came {m}, by {list}",
+        words: "message {value} was sent {n} and came {m}, by {list}",
         holds: |s| {
             let by = s.ids("list");
             times(s.text("n")) == sends(s).iter().filter(|op| !is_refused(op)).count()
@@ -111,15 +111,15 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} was acknowledged by {first} and never came: the drain {drain} ended without it{more}",
+        words: "message {value} was acknowledged by {first} and never came: the drain {drain} ended without it{more}",
         holds: |s| is_due(s) && !ever_came(s),
     },
     Claim {
-        words: "{value} was acknowledged {n}, first by {first}, and never came: the drain {drain} ended without it{more}",
+        words: "message {value} was acknowledged {n}, first by {first}, and never came: the drain {drain} ended without it{more}",
         holds: |s| is_due(s) && !ever_came(s) && times(s.text("n")) == due(s).len(),
     },
     Claim {
-        words: "{value} was acknowledged {n}, first by {first}, but {m} of these messages never came: the drain {drain} ended without it{more}",
+        words: "message {value} was acknowledged {n}, first by {first}, but {m} of these messages never came: the drain {drain} ended without it{more}",
         holds: |s| {
             is_due(s)
                 && ever_came(s)
@@ -128,7 +128,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value}, sent by {first}, was delivered by {last}, was never acknowledged and did not come again: the drain {drain} ended without it{more}",
+        words: "message {value}, sent by {first}, was delivered by {last}, was never acknowledged and did not come again: the drain {drain} ended without it{more}",
         holds: |s| {
             let last = s.op("last");
             let again =
@@ -140,7 +140,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{value} was sent by {first} and is still in the queue, but is not delivered: the drain {drain} ended without it",
+        words: "message {value} was sent by {first} and is still in the queue, but is not delivered: the drain {drain} ended without it",
         holds: |s| {
             let drain = s.op("drain");
             let left = drain
@@ -150,7 +150,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{op} lists {b} before {a}, although {a2} had been sent by {sa} before {b2} was by {sb}",
+        words: "{op} lists message {b} before message {a}, although {a2} had been sent by {sa} before {b2} was by {sb}",
         holds: |s| {
             let list = got(&s.op("op"));
             let at = |name: &str| list.iter().position(|value| value == s.text(name));
@@ -158,7 +158,7 @@ pub const QUEUES: &[Claim] = &[
         },
     },
     Claim {
-        words: "{b} was delivered by {ob} before {a} was by {oa}, although {a2} had been sent by {sa} before {b2} was by {sb}",
+        words: "message {b} was delivered by {ob} before message {a} was by {oa}, although {a2} had been sent by {sa} before {b2} was by {sb}",
         holds: |s| {
             let (a, b) = (s.op("oa"), s.op("ob"));
             came(&a, s.text("a")) && came(&b, s.text("b")) && precedes(&b, &a) && in_order(s)

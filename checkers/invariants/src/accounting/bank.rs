@@ -16,9 +16,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
-use danso_checkers_common::objects::{Object, judge_each, when};
+use danso_checkers_common::objects::{Object, judge_each, time_phrase};
 use danso_vocab::event::note;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -46,7 +47,7 @@ impl Bank {
         Bank { total, accounts: Some(map.keys().cloned().collect()), overdrawn: false }
     }
 
-    /// The same bank, in which accounts may be overdrawn.
+    /// Allows accounts to be overdrawn.
     #[must_use]
     pub fn overdrawn(self) -> Bank {
         Bank { overdrawn: true, ..self }
@@ -115,13 +116,13 @@ impl Checker for Bank {
 
 impl Bank {
     fn account(&self, history: &History, limits: &Limits) -> Finding {
-        let judge = &mut |object: &Object<'_>, ledger: &mut FindingBuilder| {
-            self.judge(object, limits, ledger)
+        let judge = &mut |object: &Object<'_>, builder: &mut FindingBuilder| {
+            self.judge(object, limits, builder)
         };
-        let ledger =
+        let builder =
             judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
-        ledger.finding(self.name(), |ledger| {
-            let (snapshots, transfers) = (ledger.figure("snapshots"), ledger.figure("transfers"));
+        builder.finish(self.name(), |builder| {
+            let (snapshots, transfers) = (builder.stat("snapshots"), builder.stat("transfers"));
             match self.total.is_some() {
                 true => format!(
                     "{snapshots} snapshots have the total of the initial balances after {transfers} transfers"
@@ -163,32 +164,33 @@ impl Bank {
         &self,
         object: &Object<'_>,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<(), String> {
-        let of = object.of();
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
+        let of = object.of_key();
         let transfers = object.ops().filter(|op| op.f() == "transfer");
         // A transfer that returns `false` was refused because the balance was too low.
         let moved = |ret: Cow<'_, Value>| ret.bool() != Some(false);
         let done = transfers.filter(|op| op.ret().is_some_and(moved)).count();
-        ledger.count("transfers", done as u64);
+        builder.count("transfers", done as u64);
         if done == 0 {
-            ledger.doubt(|| {
+            builder.undecided(|| {
                 format!("no transfer{of} is known to have happened, so no total could change")
             });
         }
-        let Some(right) = self.right(object) else {
-            ledger
-                .doubt(|| format!("no read{of} shows the accounts, so it is unknown what is left"));
+        let Some(expected) = self.expected(object) else {
+            builder.undecided(|| {
+                format!("no read{of} shows the accounts, so it is unknown what is left")
+            });
             return Ok(());
         };
         for (i, read) in object.ops().filter(|op| op.f() == "read" && op.is_ok()).enumerate() {
-            in_time(i, limits)?;
+            poll_stop(i, limits)?;
             match snapshot(read) {
                 Some(balances) => {
-                    ledger.count("snapshots", 1);
-                    right.judge(self, object, read, &balances, ledger);
+                    builder.count("snapshots", 1);
+                    expected.judge(self, object, read, &balances, builder);
                 }
-                None if !known::is_blank(&read.arg()) => ledger.count("partial-reads", 1),
+                None if !known::is_blank(&read.arg()) => builder.count("partial-reads", 1),
                 None => {}
             }
         }
@@ -196,9 +198,9 @@ impl Bank {
     }
 
     /// The expected contents of this object's snapshots; `None` if there are none.
-    fn right(&self, object: &Object<'_>) -> Option<Right> {
+    fn expected(&self, object: &Object<'_>) -> Option<Expected> {
         let mut totals = FxHashMap::<i128, (u32, u32)>::default();
-        let mut sightings = BTreeMap::<String, u32>::new();
+        let mut occurrences = BTreeMap::<String, u32>::new();
         let mut snapshots = 0_u32;
         let mut named = BTreeSet::new();
         for op in object.ops() {
@@ -212,34 +214,34 @@ impl Bank {
             totals.entry(total(&balances)).or_insert((0, snapshots)).0 += 1;
             snapshots += 1;
             for (account, _) in &balances {
-                match sightings.get_mut(&**account) {
+                match occurrences.get_mut(&**account) {
                     Some(count) => *count += 1,
-                    None => drop(sightings.insert(account.clone().into_owned(), 1)),
+                    None => drop(occurrences.insert(account.clone().into_owned(), 1)),
                 }
             }
         }
         // Of totals that occur equally often, the one that was seen first.
-        let usual = totals
+        let most_common = totals
             .into_iter()
             .max_by_key(|(_, (count, first))| (*count, std::cmp::Reverse(*first)))
             .map(|(total, (count, _))| (total, count))?;
-        let most = sightings.iter().filter(|(_, count)| **count > snapshots / 2);
+        let majority = occurrences.iter().filter(|(_, count)| **count > snapshots / 2);
         let accounts = match &self.accounts {
             Some(accounts) => accounts.clone(),
-            None => most.map(|(account, _)| account.clone()).collect(),
+            None => majority.map(|(account, _)| account.clone()).collect(),
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };
-        let (total, shown) = match opened(object.history).or(self.total) {
+        let (total, shown) = match opening_total(object.history).or(self.total) {
             Some(total) => (total, None),
-            None => (usual.0, Some((usual.1, snapshots))),
+            None => (most_common.0, Some((most_common.1, snapshots))),
         };
-        Some(Right { total, shown, accounts, known })
+        Some(Expected { total, shown, accounts, known })
     }
 }
 
 /// The total of the accounts before the load, if the bank existed before the run.
-fn opened(history: &History) -> Option<i128> {
+fn opening_total(history: &History) -> Option<i128> {
     let (_, _, opening) = history.notes().find(|(_, _, note)| note.f == note::OPENING)?;
     opening.value.get(note::TOTAL)?.int().map(i128::from)
 }
@@ -250,7 +252,7 @@ fn name(value: &Value) -> String {
 }
 
 /// The expected contents of every snapshot.
-struct Right {
+struct Expected {
     total: i128,
     /// How many snapshots show that total, and how many there are, if it was taken from them.
     shown: Option<(u32, u32)>,
@@ -259,18 +261,18 @@ struct Right {
     known: BTreeSet<String>,
 }
 
-impl Right {
+impl Expected {
     fn judge(
         &self,
         bank: &Bank,
         object: &Object<'_>,
         read: Op<'_>,
         balances: &Balances<'_>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
-        let who = || object.who(read);
+        let who = || object.describe(read);
         let mut report = |name, because: &dyn Fn() -> String| {
-            ledger.anomaly(name, || object.anomaly([read], because()));
+            builder.anomaly(name, || object.anomaly([read], because()));
         };
         let sum = total(balances);
         if sum != self.total {
@@ -281,7 +283,7 @@ impl Right {
                         format!("{count} of {all} snapshots show {}", self.total)
                     }
                 };
-                let at = when(object.history, "at", read.inv_time());
+                let at = time_phrase(object.history, "at", read.inv_time());
                 format!("{}{at} shows balances that add up to {sum}, but {expected}", who())
             });
         }
@@ -291,15 +293,15 @@ impl Right {
                 format!("{} shows {balance} on account {account}, which is overdrawn", who())
             });
         }
-        let (mut present, mut strange) = (0, None);
+        let (mut present, mut unexpected) = (0, None);
         for (account, balance) in balances {
             if self.accounts.contains(&**account) {
                 present += usize::from(balance.is_some());
             } else if !self.known.contains(&**account) {
-                strange = strange.or(Some(account));
+                unexpected = unexpected.or(Some(account));
             }
         }
-        if let Some(account) = strange {
+        if let Some(account) = unexpected {
             report("unexpected-account", &|| {
                 let why = match self.shown {
                     None => "which is not one of the initial accounts",

@@ -1,7 +1,8 @@
 //! [`Echo`]: every result equals its argument.
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{Checker, Finding, History, Limits, Op};
 
 /// `echo value -> value`. Anomaly: `wrong-echo`, a result that differs from its argument.
@@ -25,32 +26,32 @@ impl Checker for Echo {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let known = Known { names: &["echo"], certain: self.anomalies(), before: &[] };
         let fit = |op: Op<'_>| if op.f() == "echo" { Fit::Known } else { Fit::other(op) };
-        let unknown = |reason| Finding::unknown(self.name(), reason);
+        let unknown = |error: CheckError| Finding::unknown(self.name(), error);
         known.check(history, fit, || self.judge(history, limits).unwrap_or_else(unknown))
     }
 }
 
 impl Echo {
-    fn judge(self, history: &History, limits: &Limits) -> Result<Finding, String> {
-        let mut ledger = FindingBuilder::default();
+    fn judge(self, history: &History, limits: &Limits) -> Result<Finding, CheckError> {
+        let mut builder = FindingBuilder::default();
         for (nth, op) in history.ops().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             if op.f() != "echo" || !op.is_ok() {
                 continue;
             }
-            ledger.count("answers", 1);
+            builder.count("answers", 1);
             if op.ret().is_some_and(|ret| *ret == *op.arg()) {
                 continue;
             }
-            ledger.anomaly("wrong-echo", || {
+            builder.anomaly("wrong-echo", || {
                 let (arg, ret) = (op.arg(), op.ret().unwrap_or_default());
                 let because = format!("{arg} was sent, but {ret} came back ({})", op.id());
                 anomaly(None, [op], because)
             });
         }
-        match ledger.figure("answers") {
-            0 => Err("no request was answered".to_owned()),
-            n => Ok(ledger.finding(self.name(), |_| format!("{n} answers repeat their requests"))),
+        match builder.stat("answers") {
+            0 => Err(CheckError::Input("no request was answered".to_owned())),
+            n => Ok(builder.finish(self.name(), |_| format!("{n} answers repeat their requests"))),
         }
     }
 }

@@ -1,15 +1,23 @@
 //! [`Elements`]: the elements of a set, with the time of their adds and the reads that show them.
 
-use danso_checkers_common::numbering::{NONE, Numbering, entry, stored};
+use danso_checkers_common::index::{OptionIdx, Row, indices};
+use danso_checkers_common::index_types;
+use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::{Object, twin};
 use danso_vocab::{History, Op, Status, Value};
+use index_vec::IndexVec;
+
+index_types! {
+/// An element of a set, by first appearance.
+pub(super) struct ElementIdx;
+}
 
 /// One element: 20 bytes.
 #[derive(Clone, Copy)]
 pub(super) struct Element {
     /// The row of the add to show: the first to be acknowledged, else the first that may have
     /// happened, else the first; none if there is none.
-    row: u32,
+    row: OptionIdx<Row>,
     /// The rank from which on it may be in the set: the first invocation of an add that may have
     /// happened. [`History::NEVER`] if there is none.
     pub(super) begun: u32,
@@ -24,7 +32,7 @@ pub(super) struct Element {
 
 impl Element {
     const BLANK: Element = Element {
-        row: NONE,
+        row: OptionIdx::NONE,
         begun: History::NEVER,
         acknowledged: History::NEVER,
         seen: History::NEVER,
@@ -48,20 +56,20 @@ impl Element {
 }
 
 /// Why a read should not show an element.
-pub(super) enum Strange {
+pub(super) enum BadElement {
     /// No operation of the history adds it.
     Unexpected,
     /// It was added only later: the row of the add.
-    Early(u32),
+    Early(Row),
     /// Every add of it failed: the row of one of them.
-    Aborted(u32),
+    Aborted(Row),
 }
 
 /// The elements of one object, by number.
 pub(super) struct Elements<'h> {
     history: &'h History,
     numbers: Numbering<'h>,
-    all: Vec<Element>,
+    all: IndexVec<ElementIdx, Element>,
     /// The last end of an acknowledged add.
     pub(super) last: Option<u32>,
     /// Number of acknowledged elements.
@@ -76,7 +84,7 @@ impl<'h> Elements<'h> {
         let mut elements = Elements {
             history: object.history,
             numbers: Numbering::new(object.rows.len()),
-            all: Vec::new(),
+            all: IndexVec::new(),
             last: None,
             acknowledged: 0,
             attempted: 0,
@@ -86,13 +94,13 @@ impl<'h> Elements<'h> {
     }
 
     fn add(&mut self, op: Op<'h>) {
-        let number = self.numbers.id(self.history, op.arg_id());
+        let number = self.added(op);
         let element = self.at(number);
         let fresh = element.begun == History::NEVER;
         let happened = op.status() != Status::Fail;
         let first = op.is_ok() && op.res_rank() < element.acknowledged;
-        if element.row == NONE || happened && fresh || first {
-            element.row = op.row() as u32;
+        if element.row.is_none() || happened && fresh || first {
+            element.row = Row::from(op).into();
         }
         if happened {
             element.begun = element.begun.min(op.inv_rank());
@@ -107,33 +115,33 @@ impl<'h> Elements<'h> {
         }
     }
 
-    fn at(&mut self, number: u32) -> &mut Element {
-        entry(&mut self.all, number, Element::BLANK)
+    fn at(&mut self, number: ElementIdx) -> &mut Element {
+        entry(&mut self.all.raw, number.raw(), Element::BLANK)
     }
 
     /// The number of the element that an operation adds.
-    pub(super) fn added(&mut self, add: Op<'h>) -> u32 {
-        self.numbers.id(self.history, add.arg_id())
+    pub(super) fn added(&mut self, add: Op<'h>) -> ElementIdx {
+        self.numbers.id(self.history, add.arg_id()).into()
     }
 
     /// The number of a value that a read shows.
-    pub(super) fn number(&mut self, value: &'h Value) -> u32 {
-        self.numbers.value(value)
+    pub(super) fn number(&mut self, value: &'h Value) -> ElementIdx {
+        self.numbers.value(value).into()
     }
 
     /// Every element, by number.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, Element)> {
-        (0..).zip(self.all.iter().copied())
+    pub(super) fn iter(&self) -> impl Iterator<Item = (ElementIdx, Element)> {
+        indices(self.all.len()).zip(self.all.iter().copied())
     }
 
     /// The element with this number.
-    pub(super) fn get(&self, number: u32) -> Element {
-        self.all[number as usize]
+    pub(super) fn get(&self, number: ElementIdx) -> Element {
+        self.all[number]
     }
 
     /// The add to show for an element that was added.
     pub(super) fn shown(&self, element: Element) -> Option<Op<'h>> {
-        (element.row != NONE).then(|| self.history.row(element.row as usize))
+        Some(element.row.get()?.op(self.history))
     }
 
     /// The value that was added instead of a value that no operation adds: the same number as text,
@@ -141,13 +149,17 @@ impl<'h> Elements<'h> {
     pub(super) fn twin(&mut self, value: &Value) -> Option<Value> {
         let twin = twin(value)?;
         let number = self.numbers.id(self.history, self.history.value_id(&twin)?);
-        (self.at(number).row != NONE).then_some(twin)
+        self.at(number.into()).row.is_some().then_some(twin)
     }
 
     /// The number of a value that `read` shows, and the reason if it should not be there; reported
     /// once per element.
-    pub(super) fn see(&mut self, read: Op<'_>, value: &'h Value) -> (u32, Option<Strange>) {
-        let number = self.numbers.value(value);
+    pub(super) fn see(
+        &mut self,
+        read: Op<'_>,
+        value: &'h Value,
+    ) -> (ElementIdx, Option<BadElement>) {
+        let number = self.number(value);
         let element = self.at(number);
         element.seen = element.seen.min(read.res_rank());
         // A read that ends while an add of the element is open may show it.
@@ -155,12 +167,12 @@ impl<'h> Elements<'h> {
             return (number, None);
         }
         element.reported = true;
-        let strange = match (element.row, element.begun) {
-            (NONE, _) => Strange::Unexpected,
-            (row, History::NEVER) => Strange::Aborted(row),
-            (row, _) => Strange::Early(row),
+        let bad = match (element.row.get(), element.begun) {
+            (None, _) => BadElement::Unexpected,
+            (Some(row), History::NEVER) => BadElement::Aborted(row),
+            (Some(row), _) => BadElement::Early(row),
         };
-        (number, Some(strange))
+        (number, Some(bad))
     }
 }
 
@@ -169,18 +181,19 @@ pub(super) fn shown<'h>(read: Op<'h>) -> Option<&'h [Value]> {
     stored(read.ret()?)?.list()
 }
 
-/// A set of numbers: one bit each.
+/// A set of elements: one bit each.
 #[derive(Default)]
-pub(super) struct Bits(Vec<u64>);
+pub(super) struct ElementSet(Vec<u64>);
 
-impl Bits {
-    /// Adds a number; returns whether it is new.
-    pub(super) fn insert(&mut self, number: u32) -> bool {
+impl ElementSet {
+    /// Adds an element; returns whether it is new.
+    pub(super) fn insert(&mut self, number: ElementIdx) -> bool {
+        let number = number.raw();
         let (word, bit) = (entry(&mut self.0, number / 64, 0), 1 << (number % 64));
         std::mem::replace(word, *word | bit) & bit == 0
     }
 
-    pub(super) fn has(&self, number: u32) -> bool {
-        self.0.get(number as usize / 64).is_some_and(|word| word >> (number % 64) & 1 == 1)
+    pub(super) fn has(&self, number: ElementIdx) -> bool {
+        self.0.get(number.index() / 64).is_some_and(|word| word >> (number.raw() % 64) & 1 == 1)
     }
 }

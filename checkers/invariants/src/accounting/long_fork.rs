@@ -16,10 +16,12 @@ mod tests;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly, in_time};
+use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
-use danso_checkers_common::objects::who;
+use danso_checkers_common::objects::describe;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -72,13 +74,13 @@ fn is_txn(value: &Value) -> bool {
 impl LongFork {
     fn judge(self, history: &History, limits: &Limits) -> Finding {
         let name = self.name();
-        let mut ledger = FindingBuilder::default();
-        match Forks::collect(history, limits, &mut ledger) {
-            Ok(forks) => forks.judge(&mut ledger),
-            Err(reason) => ledger.doubt(|| reason),
+        let mut builder = FindingBuilder::default();
+        match ReadGroups::collect(history, limits, &mut builder) {
+            Ok(groups) => groups.judge(&mut builder),
+            Err(error) => builder.undecided(|| error.into()),
         }
-        ledger.finding(name, |ledger| {
-            let [reads, groups, writes] = ["reads", "groups", "writes"].map(|it| ledger.figure(it));
+        builder.finish(name, |builder| {
+            let [reads, groups, writes] = ["reads", "groups", "writes"].map(|it| builder.stat(it));
             format!(
                 "{reads} reads of {groups} groups of keys see {writes} writes in one order each"
             )
@@ -86,23 +88,23 @@ impl LongFork {
     }
 }
 
-/// One step of a transaction: `[r k v]` or `[w k v]`.
-struct Step<'h> {
+/// A micro-operation of a transaction: `[r k v]` or `[w k v]`.
+struct MicroOp<'h> {
     writes: bool,
     key: &'h Value,
     value: &'h Value,
 }
 
-/// The steps of a transaction; `None` if the value is not a transaction.
-fn steps(txn: Cow<'_, Value>) -> Option<Vec<Step<'_>>> {
+/// The micro-operations of a transaction; `None` if the value is not a transaction.
+fn steps(txn: Cow<'_, Value>) -> Option<Vec<MicroOp<'_>>> {
     stored(txn)?.list()?.iter().map(step).collect()
 }
 
-fn step(step: &Value) -> Option<Step<'_>> {
+fn step(step: &Value) -> Option<MicroOp<'_>> {
     let [f, key, value] = step.list()? else { return None };
     match f.str()? {
-        "r" | "read" => Some(Step { writes: false, key, value }),
-        "w" | "write" => Some(Step { writes: true, key, value }),
+        "r" | "read" => Some(MicroOp { writes: false, key, value }),
+        "w" | "write" => Some(MicroOp { writes: true, key, value }),
         _ => None,
     }
 }
@@ -111,7 +113,7 @@ fn step(step: &Value) -> Option<Step<'_>> {
 type Written<'h> = Option<(Op<'h>, &'h Value)>;
 
 /// The writes that one read saw: a bit for each key of its group, and its row.
-type Sight = (u64, u32);
+type Snapshot = (u64, Row);
 
 /// One group of keys that are read together.
 #[derive(Default)]
@@ -119,18 +121,18 @@ struct Group<'h> {
     keys: Vec<&'h Value>,
     /// The write of each key, if there is one.
     writes: Vec<Option<Op<'h>>>,
-    sights: Vec<Sight>,
+    snapshots: Vec<Snapshot>,
 }
 
 /// The reads of a history, by groups.
-struct Forks<'h> {
+struct ReadGroups<'h> {
     history: &'h History,
     /// Writes that failed, by key and value.
     failed: FxHashMap<(u32, &'h Value), Op<'h>>,
     groups: Vec<Group<'h>>,
 }
 
-impl<'h> Forks<'h> {
+impl<'h> ReadGroups<'h> {
     /// Collects the writes and reads.
     ///
     /// # Errors
@@ -138,13 +140,13 @@ impl<'h> Forks<'h> {
     fn collect(
         history: &'h History,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<Forks<'h>, String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<ReadGroups<'h>, CheckError> {
         let mut numbers = Numbering::new(history.len());
         let mut keys = Vec::<Written<'h>>::new();
         let (mut reads, mut failed) = (Vec::new(), FxHashMap::default());
         for op in history.ops() {
-            in_time(op.row(), limits)?;
+            poll_stop(op.row(), limits)?;
             let Some(steps) = steps(op.arg()) else { continue };
             if steps.iter().all(|step| !step.writes) {
                 if op.is_ok() {
@@ -156,7 +158,9 @@ impl<'h> Forks<'h> {
                 if op.status() == Status::Fail {
                     continue;
                 }
-                return Err(format!("{op} does more than one write: expected [[w k v]]"));
+                return Err(CheckError::Input(format!(
+                    "{op} does more than one write: expected [[w k v]]"
+                )));
             };
             let number = numbers.value(step.key);
             if op.status() == Status::Fail {
@@ -164,39 +168,40 @@ impl<'h> Forks<'h> {
             } else if let Some((first, _)) =
                 entry(&mut keys, number, None).replace((op, step.value))
             {
-                return Err(format!(
+                return Err(CheckError::Input(format!(
                     "{first} and {op} write the same key, so it is unknown which of them a read saw"
-                ));
+                )));
             } else {
-                ledger.count("writes", 1);
+                builder.count("writes", 1);
             }
         }
-        let mut forks = Forks { history, failed, groups: Vec::new() };
-        let mut places = FxHashMap::<Vec<u32>, u32>::default();
+        let mut groups = ReadGroups { history, failed, groups: Vec::new() };
+        let mut places = FxHashMap::<Vec<u32>, usize>::default();
         for read in reads {
             let steps = read.ret().and_then(steps).filter(|s| s.iter().all(|step| !step.writes));
-            let steps = steps.ok_or_else(|| format!("{read} does not show what it read"))?;
-            forks.read(read, &steps, &mut numbers, &mut keys, &mut places, ledger)?;
+            let steps = steps
+                .ok_or_else(|| CheckError::Input(format!("{read} does not show what it read")))?;
+            groups.read(read, &steps, &mut numbers, &mut keys, &mut places, builder)?;
         }
-        apart(places.keys(), keys.len())?;
-        Ok(forks)
+        check_disjoint(places.keys(), keys.len())?;
+        Ok(groups)
     }
 
     /// Adds an acknowledged read.
     fn read(
         &mut self,
         read: Op<'h>,
-        steps: &[Step<'h>],
+        steps: &[MicroOp<'h>],
         numbers: &mut Numbering<'h>,
         keys: &mut Vec<Written<'h>>,
-        places: &mut FxHashMap<Vec<u32>, u32>,
-        ledger: &mut FindingBuilder,
-    ) -> Result<(), String> {
-        let mut seen: Vec<(u32, &Step<'h>)> =
+        places: &mut FxHashMap<Vec<u32>, usize>,
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
+        let mut seen: Vec<(u32, &MicroOp<'h>)> =
             steps.iter().map(|step| (numbers.value(step.key), step)).collect();
         seen.sort_by_key(|(key, _)| *key);
         if seen.len() > 64 || seen.windows(2).any(|two| two[0].0 == two[1].0) {
-            return Err(format!("{read} reads a key twice, or more than 64"));
+            return Err(CheckError::Input(format!("{read} reads a key twice, or more than 64")));
         }
         let group: Vec<u32> = seen.iter().map(|(key, _)| *key).collect();
         let mut bits = 0;
@@ -208,38 +213,38 @@ impl<'h> Forks<'h> {
             if written.is_some_and(|(op, _)| op.inv_rank() < read.res_rank()) {
                 bits |= 1 << place;
             } else {
-                self.strange(read, step, *key, written, ledger);
+                self.report_unwritten(read, step, *key, written, builder);
                 return Ok(());
             }
         }
         let place = match places.get(&group) {
             Some(place) => *place,
             None => {
-                let place = self.groups.len() as u32;
-                let mut written = |(key, _): &(u32, &Step<'h>)| *entry(keys, *key, None);
+                let place = self.groups.len();
+                let mut written = |(key, _): &(u32, &MicroOp<'h>)| *entry(keys, *key, None);
                 let writes = seen.iter().map(|key| written(key).map(|(op, _)| op)).collect();
                 let keys = seen.iter().map(|(_, step)| step.key).collect();
-                self.groups.push(Group { keys, writes, sights: Vec::new() });
+                self.groups.push(Group { keys, writes, snapshots: Vec::new() });
                 places.insert(group, place);
                 place
             }
         };
-        self.groups[place as usize].sights.push((bits, read.row() as u32));
-        ledger.count("reads", 1);
-        ledger.count("seen", bits.count_ones().into());
+        self.groups[place].snapshots.push((bits, read.into()));
+        builder.count("reads", 1);
+        builder.count("seen", bits.count_ones().into());
         Ok(())
     }
 
     /// Reports a value that was never written, or was written only after the read.
-    fn strange(
+    fn report_unwritten(
         &self,
         read: Op<'h>,
-        step: &Step<'h>,
+        step: &MicroOp<'h>,
         key: u32,
         written: Written<'h>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
-        let who = format!("{} sees {} in {}", who(read), step.value, step.key);
+        let who = format!("{} sees {} in {}", describe(read), step.value, step.key);
         let (name, write, why) = match (self.failed.get(&(key, step.value)), written) {
             (Some(write), None) => {
                 let why = format!("but the write of it ({}) failed", write.id());
@@ -251,27 +256,27 @@ impl<'h> Forks<'h> {
             }
             (None, None) => ("unexpected-value", None, "which no operation writes".to_owned()),
         };
-        ledger.anomaly(name, || {
+        builder.anomaly(name, || {
             let ops = [read].into_iter().chain(write);
             anomaly(Some(step.key.clone()), ops, format!("{who}, {why}"))
         });
     }
 
     /// Compares the reads of each group.
-    fn judge(self, ledger: &mut FindingBuilder) {
-        if ledger.figure("reads") == 0 {
-            ledger.doubt(|| "no read succeeded".to_owned());
-        } else if ledger.figure("seen") == 0 {
-            ledger.doubt(|| "no read saw any write".to_owned());
+    fn judge(self, builder: &mut FindingBuilder) {
+        if builder.stat("reads") == 0 {
+            builder.undecided(|| "no read succeeded".to_owned());
+        } else if builder.stat("seen") == 0 {
+            builder.undecided(|| "no read saw any write".to_owned());
         } else if self.groups.iter().all(|group| group.keys.len() < 2) {
-            ledger.doubt(|| "no read is of two keys or more".to_owned());
+            builder.undecided(|| "no read is of two keys or more".to_owned());
         }
-        ledger.count("groups", self.groups.len() as u64);
+        builder.count("groups", self.groups.len() as u64);
         for group in self.groups {
-            let mut sights = group.sights;
-            sights.sort_unstable_by_key(|(bits, row)| (bits.count_ones(), *bits, *row));
-            sights.dedup_by_key(|(bits, _)| *bits);
-            for two in sights.windows(2) {
+            let mut snapshots = group.snapshots;
+            snapshots.sort_unstable_by_key(|(bits, row)| (bits.count_ones(), *bits, *row));
+            snapshots.dedup_by_key(|(bits, _)| *bits);
+            for two in snapshots.windows(2) {
                 let [(less, a), (more, b)] = [two[0], two[1]];
                 if less & !more == 0 {
                     continue;
@@ -280,13 +285,13 @@ impl<'h> Forks<'h> {
                 let (at_x, at_y) = (place(less & !more), place(more & !less));
                 let (x, y) = (group.keys[at_x], group.keys[at_y]);
                 let write = |at: usize| Some(Write { key: group.keys[at], op: group.writes[at]? });
-                let (a, b) = (self.history.row(a as usize), self.history.row(b as usize));
-                ledger.anomaly("long-fork", || {
+                let (a, b) = (a.op(self.history), b.op(self.history));
+                builder.anomaly("long-fork", || {
                     let because = format!(
                         "{} sees the write of {x} but not that of {y}, \
                          {} that of {y} but not that of {x}",
-                        who(a),
-                        who(b)
+                        describe(a),
+                        describe(b)
                     );
                     let writes = write(at_x).zip(write(at_y));
                     let figure = writes.map(|(x, y)| figure::cycle(a, b, &x, &y));
@@ -299,10 +304,10 @@ impl<'h> Forks<'h> {
 
 /// Rejects groups that share two keys: reads of different groups could also see opposite orders,
 /// but are not compared.
-fn apart<'g>(
+fn check_disjoint<'g>(
     groups: impl Iterator<Item = &'g Vec<u32>> + Clone,
     keys: usize,
-) -> Result<(), String> {
+) -> Result<(), CheckError> {
     let mut taken = vec![false; keys];
     let shared = groups.clone().flatten().any(|key| {
         // A key that no operation writes or sees has no entry.
@@ -312,7 +317,7 @@ fn apart<'g>(
     for group in groups.filter(|_| shared) {
         for (i, a) in group.iter().enumerate() {
             if group[i + 1..].iter().any(|b| !pairs.insert((*a, *b))) {
-                return Err("there are reads of different groups that share two keys, which this checker does not compare".to_owned());
+                return Err(CheckError::Input("there are reads of different groups that share two keys, which this checker does not compare".to_owned()));
             }
         }
     }

@@ -24,12 +24,13 @@ mod finals;
 pub(super) mod tests;
 
 use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
-use danso_checkers_common::objects::{Object, judge_each, listed, misread, unanswered};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, format_values, judge_each, misread, unanswered_note};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
-use super::elements::{Bits, Elements, Strange, shown};
-pub(super) use finals::Finals;
+use super::elements::{BadElement, ElementIdx, ElementSet, Elements, shown};
+pub(super) use finals::FinalReads;
 
 /// `add value` (`insert`, `broadcast`) and `read -> [value …]`, as Jepsen's `set`, with several
 /// final reads. Anomalies: `lost-element`, `unexpected-element`, `aborted-read`, `divergence`.
@@ -37,7 +38,7 @@ pub(super) use finals::Finals;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Set;
 
-const ALPHABET: &[&str] = &["add", "insert", "broadcast", "read"];
+const OP_NAMES: &[&str] = &["add", "insert", "broadcast", "read"];
 
 const KNOWN: Known = Known {
     names: &["add", "read"],
@@ -77,43 +78,44 @@ impl Checker for Set {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        check(self.name(), &[], history, limits, &mut |object, elements, finals, _, ledger| {
-            finals.unread(object, elements, ledger);
+        check(self.name(), &[], history, limits, &mut |object, elements, finals, _, builder| {
+            finals.unread(object, elements, builder);
             Ok(())
         })
     }
 }
 
 /// Judges an object further, given the elements that were reported as lost.
-type More<'m, 'h> = &'m mut dyn FnMut(
+type ExtraCheck<'m, 'h> = &'m mut dyn FnMut(
     &Object<'h>,
     &mut Elements<'h>,
-    &Finals<'h>,
-    &Bits,
+    &FinalReads<'h>,
+    &ElementSet,
     &mut FindingBuilder,
-) -> Result<(), String>;
+) -> Result<(), CheckError>;
 
-/// Judges every object by its final reads, and then calls `more`. Ignores the operations `others`.
+/// Judges every object by its final reads, and then calls `extra_check`. Ignores the operations
+/// `others`.
 pub(super) fn check<'h>(
     name: &'static str,
     others: &[&str],
     history: &'h History,
     limits: &Limits,
-    more: More<'_, 'h>,
+    extra_check: ExtraCheck<'_, 'h>,
 ) -> Finding {
     let fit = |op: Op<'_>| if others.contains(&op.f()) { Fit::Irrelevant } else { fit(op) };
     let mut keys = 0;
-    let ledger =
-        judge_each(history, ALPHABET, "there is no add and no read", &mut |object, ledger| {
+    let builder =
+        judge_each(history, OP_NAMES, "there is no add and no read", &mut |object, builder| {
             keys += 1;
-            let (mut elements, finals) = look(object, limits, ledger)?;
-            let lost = finals.judge(object, &elements, limits, ledger)?;
-            more(object, &mut elements, &finals, &lost, ledger)
+            let (mut elements, finals) = scan_reads(object, limits, builder)?;
+            let lost = finals.judge(object, &elements, limits, builder)?;
+            extra_check(object, &mut elements, &finals, &lost, builder)
         });
-    let finding = ledger.finding(name, |ledger| {
+    let finding = builder.finish(name, |builder| {
         let on = if keys > 1 { format!(" of {keys} sets") } else { String::new() };
-        let [reads, elements] = ["final-reads", "acknowledged"].map(|name| ledger.figure(name));
-        let rest = unanswered(ledger.figure("unanswered-final-reads"));
+        let [reads, elements] = ["final-reads", "acknowledged"].map(|name| builder.stat(name));
+        let rest = unanswered_note(builder.stat("unanswered-final-reads"));
         format!("each of {reads} final reads{on} has all {elements} acknowledged elements{rest}")
     });
     KNOWN.check(history, fit, || finding)
@@ -123,31 +125,31 @@ pub(super) fn check<'h>(
 ///
 /// # Errors
 /// If the object cannot be judged, with the reason.
-fn look<'h>(
+fn scan_reads<'h>(
     object: &Object<'h>,
     limits: &Limits,
-    ledger: &mut FindingBuilder,
-) -> Result<(Elements<'h>, Finals<'h>), String> {
+    builder: &mut FindingBuilder,
+) -> Result<(Elements<'h>, FinalReads<'h>), CheckError> {
     let mut elements = Elements::new(object);
     let reads = || object.ops().filter(|op| op.f() == "read");
-    let mut finals = Finals::choose(reads(), elements.last);
-    let mut looked = 0;
+    let mut finals = FinalReads::select(reads(), elements.last);
+    let mut scanned = 0;
     for (read, list) in reads().filter_map(|read| Some((read, shown(read)?))) {
-        ledger.count("reads", 1);
+        builder.count("reads", 1);
         for value in list {
-            looked += 1;
-            in_time(looked, limits)?;
-            let (number, strange) = elements.see(read, value);
+            scanned += 1;
+            poll_stop(scanned, limits)?;
+            let (number, bad) = elements.see(read, value);
             finals.show(read, number);
-            let Some(strange) = strange else { continue };
-            if let (Strange::Unexpected, Some(twin)) = (&strange, elements.twin(value)) {
-                return Err(misread(read, value, &twin));
+            let Some(bad) = bad else { continue };
+            if let (BadElement::Unexpected, Some(twin)) = (&bad, elements.twin(value)) {
+                return Err(CheckError::Input(misread(read, value, &twin)));
             }
-            report(object, read, value, strange, ledger);
+            report(object, read, value, bad, builder);
         }
     }
-    ledger.count("attempted", elements.attempted as u64);
-    ledger.count("acknowledged", elements.acknowledged as u64);
+    builder.count("attempted", elements.attempted as u64);
+    builder.count("acknowledged", elements.acknowledged as u64);
     Ok((elements, finals))
 }
 
@@ -156,38 +158,38 @@ fn report(
     object: &Object<'_>,
     read: Op<'_>,
     value: &Value,
-    strange: Strange,
-    ledger: &mut FindingBuilder,
+    bad: BadElement,
+    builder: &mut FindingBuilder,
 ) {
-    let (history, shows) = (object.history, format!("{} shows {value}", object.who(read)));
-    let (name, add, because) = match strange {
-        Strange::Unexpected => {
+    let (history, shows) = (object.history, format!("{} shows {value}", object.describe(read)));
+    let (name, add, because) = match bad {
+        BadElement::Unexpected => {
             ("unexpected-element", None, format!("{shows}, which no operation adds"))
         }
-        Strange::Early(row) => {
-            let add = history.row(row as usize);
+        BadElement::Early(row) => {
+            let add = row.op(history);
             let because = format!(
                 "{shows}, but every add of it that did not fail began later, as {} did",
                 add.id()
             );
             ("unexpected-element", Some(add), because)
         }
-        Strange::Aborted(row) => {
-            let add = history.row(row as usize);
+        BadElement::Aborted(row) => {
+            let add = row.op(history);
             let why = add.reason().map_or_else(String::new, |reason| format!(": {reason}"));
             let because = format!("{shows}, but every add of it failed ({}{why})", add.id());
             ("aborted-read", Some(add), because)
         }
     };
-    ledger.anomaly(name, || object.anomaly([read].into_iter().chain(add), because));
+    builder.anomaly(name, || object.anomaly([read].into_iter().chain(add), because));
 }
 
 /// Elements as text, truncated if there are many.
-pub(super) fn words(elements: &Elements<'_>, numbers: &[u32]) -> String {
+pub(super) fn format_elements(elements: &Elements<'_>, numbers: &[ElementIdx]) -> String {
     let values: Vec<Value> = numbers
         .iter()
         .filter_map(|number| elements.shown(elements.get(*number)))
         .map(|add| add.arg().into_owned())
         .collect();
-    listed(&mut values.iter().collect::<Vec<_>>())
+    format_values(&mut values.iter().collect::<Vec<_>>())
 }

@@ -1,4 +1,4 @@
-//! [`SetFull`]: the fate of each element of a set, judged by every read of it.
+//! [`SetFull`]: the outcome of each element of a set, judged by every read of it.
 //!
 //! **Known.** An element is known to be present from its first acknowledgement, or from the end of
 //! the first read that shows it. Each element is then
@@ -19,13 +19,16 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
-use danso_checkers_common::numbering::NONE;
-use danso_checkers_common::objects::{Object, when, who};
+use danso_checkers_common::index::{OptionIdx, Row};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time};
 
-use super::elements::{Bits, Element, Elements, shown};
+use index_vec::{IndexVec, index_vec};
+
+use super::elements::{Element, ElementIdx, ElementSet, Elements, shown};
 use super::set;
 
 /// `add value` and `read -> [value …]`, as Jepsen's `set-full`. Anomalies: those of
@@ -80,23 +83,23 @@ impl Checker for SetFull {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let mut took = Vec::new();
+        let mut latencies = Vec::new();
         let mut finding = set::check(
             self.name(),
             self.others,
             history,
             limits,
-            &mut |object, elements, _, lost, ledger| {
-                let mut book = Book { history, object, ledger };
-                let lives = book.lives(elements, limits)?;
-                book.judge(self.linearizable, elements, &lives, lost, &mut took);
+            &mut |object, elements, _, lost, builder| {
+                let mut audit = SetAudit { history, object, builder };
+                let timelines = audit.timelines(elements, limits)?;
+                audit.judge(self.linearizable, elements, &timelines, lost, &mut latencies);
                 Ok(())
             },
         );
-        took.sort_unstable();
-        let most = took.len().saturating_sub(1);
-        for (name, place) in [("p50", most / 2), ("p99", most * 99 / 100), ("max", most)] {
-            if let Some(ns) = took.get(place) {
+        latencies.sort_unstable();
+        let last = latencies.len().saturating_sub(1);
+        for (name, place) in [("p50", last / 2), ("p99", last * 99 / 100), ("max", last)] {
+            if let Some(ns) = latencies.get(place) {
                 finding = finding.stat(format!("stable-latency-us-{name}"), ns / 1_000);
             }
         }
@@ -106,26 +109,32 @@ impl Checker for SetFull {
 
 /// The reads of one element: 24 bytes.
 #[derive(Clone, Copy)]
-struct Life {
+struct Timeline {
     /// When it first became known, in ns.
     since: u64,
     /// The row of the read that shows it and began last, or none.
-    present: u32,
+    present: OptionIdx<Row>,
     /// The row of the read that does not show it and began last, or none.
-    absent: u32,
+    absent: OptionIdx<Row>,
     /// The latest end of a read that shows it.
     end: u32,
     /// The number, from 1, of the read processed last that shows it.
     stamp: u32,
 }
 
-impl Life {
-    const BLANK: Life = Life { since: u64::MAX, present: NONE, absent: NONE, end: 0, stamp: 0 };
+impl Timeline {
+    const BLANK: Timeline = Timeline {
+        since: u64::MAX,
+        present: OptionIdx::NONE,
+        absent: OptionIdx::NONE,
+        end: 0,
+        stamp: 0,
+    };
 }
 
 /// The final state of an element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum ElementOutcome {
     Stable { stale: bool },
     Lost,
     NeverRead,
@@ -133,82 +142,86 @@ enum Fate {
 }
 
 /// The evidence for one object.
-struct Book<'b, 'h> {
+struct SetAudit<'b, 'h> {
     history: &'h History,
     object: &'b Object<'h>,
-    ledger: &'b mut FindingBuilder,
+    builder: &'b mut FindingBuilder,
 }
 
-impl<'h> Book<'_, 'h> {
+impl<'h> SetAudit<'_, 'h> {
     /// Follows every element from the last read back to the first. Each read is searched only for
     /// the elements that all later reads show; an element that it lacks is last absent from this
     /// read, and needs no further search. There are never more such elements than the previously
     /// processed read showed, so the cost is linear in the number of elements read.
-    fn lives(&mut self, elements: &mut Elements<'h>, limits: &Limits) -> Result<Vec<Life>, String> {
+    fn timelines(
+        &mut self,
+        elements: &mut Elements<'h>,
+        limits: &Limits,
+    ) -> Result<IndexVec<ElementIdx, Timeline>, CheckError> {
         let reads = self.object.ops().filter(|op| op.f() == "read");
         let mut reads: Vec<_> = reads.filter_map(|op| Some((op, shown(op)?))).collect();
         reads.sort_by_key(|(read, _)| read.inv_rank());
-        let mut lives = vec![Life::BLANK; elements.iter().count()];
+        let mut timelines = index_vec![Timeline::BLANK; elements.iter().count()];
         for op in self.object.ops().filter(|op| op.f() != "read" && op.is_ok()) {
-            let life = &mut lives[elements.added(op) as usize];
-            life.since = life.since.min(op.res_time().unwrap_or_default().0);
+            let timeline = &mut timelines[elements.added(op)];
+            timeline.since = timeline.since.min(op.res_time().unwrap_or_default().0);
         }
-        let mut steady: Vec<u32> =
+        let mut steady: Vec<ElementIdx> =
             elements.iter().filter(|(_, e)| e.known() != History::NEVER).map(|(n, _)| n).collect();
-        let mut twice = Bits::default();
-        let mut looked = 0;
+        let mut twice = ElementSet::default();
+        let mut scanned = 0;
         for ((read, list), stamp) in reads.iter().rev().zip(1..) {
             let ended = read.res_time().unwrap_or_default().0;
             for value in *list {
-                looked += 1;
-                in_time(looked, limits)?;
+                scanned += 1;
+                poll_stop(scanned, limits)?;
                 let number = elements.number(value);
-                let life = &mut lives[number as usize];
-                if std::mem::replace(&mut life.stamp, stamp) == stamp && twice.insert(number) {
+                let timeline = &mut timelines[number];
+                if std::mem::replace(&mut timeline.stamp, stamp) == stamp && twice.insert(number) {
                     let because =
-                        || format!("{} shows {value} more than once", self.object.who(*read));
-                    self.ledger
+                        || format!("{} shows {value} more than once", self.object.describe(*read));
+                    self.builder
                         .anomaly("duplicate-element", || self.object.anomaly([*read], because()));
                 }
-                if life.present == NONE {
-                    life.present = read.row() as u32;
+                if timeline.present.is_none() {
+                    timeline.present = Row::from(*read).into();
                 }
-                life.end = life.end.max(read.res_rank());
-                life.since = life.since.min(ended);
+                timeline.end = timeline.end.max(read.res_rank());
+                timeline.since = timeline.since.min(ended);
             }
             steady.retain(|number| {
-                let life = &mut lives[*number as usize];
-                let shown = life.stamp == stamp;
+                let timeline = &mut timelines[*number];
+                let shown = timeline.stamp == stamp;
                 if !shown {
-                    life.absent = read.row() as u32;
+                    timeline.absent = Row::from(*read).into();
                 }
                 shown
             });
         }
-        Ok(lives)
+        Ok(timelines)
     }
 
     /// The operation in this row, if there is one.
-    fn op(&self, row: u32) -> Option<Op<'h>> {
-        (row != NONE).then(|| self.history.row(row as usize))
+    fn op(&self, row: OptionIdx<Row>) -> Option<Op<'h>> {
+        Some(row.get()?.op(self.history))
     }
 
     /// The final state of an element, given this evidence.
-    fn fate(&self, known: u32, life: &Life) -> Fate {
-        let missed = self.op(life.absent).filter(|absent| known < absent.inv_rank());
-        match (self.op(life.present), self.op(life.absent)) {
-            (None, _) if missed.is_some() => Fate::Lost,
-            (None, _) => Fate::NeverRead,
-            (Some(_), None) => Fate::Stable { stale: false },
+    fn outcome(&self, known: u32, timeline: &Timeline) -> ElementOutcome {
+        let missed = self.op(timeline.absent).filter(|absent| known < absent.inv_rank());
+        match (self.op(timeline.present), self.op(timeline.absent)) {
+            (None, _) if missed.is_some() => ElementOutcome::Lost,
+            (None, _) => ElementOutcome::NeverRead,
+            (Some(_), None) => ElementOutcome::Stable { stale: false },
             (Some(present), Some(absent)) if absent.inv_rank() < present.inv_rank() => {
-                Fate::Stable { stale: missed.is_some() }
+                ElementOutcome::Stable { stale: missed.is_some() }
             }
-            (Some(_), Some(absent)) if missed.is_some() && life.end < absent.inv_rank() => {
-                Fate::Lost
+            (Some(_), Some(absent)) if missed.is_some() && timeline.end < absent.inv_rank() => {
+                ElementOutcome::Lost
             }
-            (Some(_), Some(_)) if missed.is_some() => Fate::Unsettled,
+            (Some(_), Some(_)) if missed.is_some() => ElementOutcome::Unsettled,
             // The read that lacks it began before the element was known.
-            (Some(_), Some(_)) => Fate::Stable { stale: false },
+            (Some(_), Some(_)) => ElementOutcome::Stable { stale: false },
         }
     }
 
@@ -217,36 +230,36 @@ impl<'h> Book<'_, 'h> {
         &mut self,
         linearizable: bool,
         elements: &Elements<'h>,
-        lives: &[Life],
-        reported: &Bits,
-        took: &mut Vec<u64>,
+        timelines: &IndexVec<ElementIdx, Timeline>,
+        reported: &ElementSet,
+        latencies: &mut Vec<u64>,
     ) {
         // Elements that no later read shows, by the read that lacks them.
-        let mut lost = BTreeMap::<u32, Vec<u32>>::new();
+        let mut lost = BTreeMap::<Row, Vec<ElementIdx>>::new();
         let (mut stable, mut never) = (0, 0);
         // The elements that a read lacked, with the time for which they had been known.
         let mut late = Vec::new();
         for (number, element) in elements.iter().filter(|(_, e)| e.begun != History::NEVER) {
-            let life = &lives[number as usize];
-            match self.fate(element.known(), life) {
-                Fate::NeverRead => never += 1,
-                Fate::Unsettled => {
-                    self.ledger.count("unsettled", 1);
-                    self.unsettled(elements, element, life);
+            let timeline = &timelines[number];
+            match self.outcome(element.known(), timeline) {
+                ElementOutcome::NeverRead => never += 1,
+                ElementOutcome::Unsettled => {
+                    self.builder.count("unsettled", 1);
+                    self.unsettled(elements, element, timeline);
                 }
-                Fate::Lost => {
-                    self.ledger.count("vanished", 1);
-                    if !reported.has(number) {
-                        lost.entry(life.absent).or_default().push(number);
+                ElementOutcome::Lost => {
+                    self.builder.count("vanished", 1);
+                    if let Some(absent) = timeline.absent.get().filter(|_| !reported.has(number)) {
+                        lost.entry(absent).or_default().push(number);
                     }
                 }
-                Fate::Stable { stale } => {
+                ElementOutcome::Stable { stale } => {
                     stable += 1;
-                    let until = self.op(life.absent).filter(|_| stale).map(Op::inv_time);
-                    let age = until.map_or(0, |until| until.0.saturating_sub(life.since));
-                    took.push(age);
+                    let until = self.op(timeline.absent).filter(|_| stale).map(Op::inv_time);
+                    let age = until.map_or(0, |until| until.0.saturating_sub(timeline.since));
+                    latencies.push(age);
                     if stale {
-                        self.ledger.count("stale", 1);
+                        self.builder.count("stale", 1);
                         late.extend(linearizable.then_some((age, number)));
                     }
                 }
@@ -254,22 +267,22 @@ impl<'h> Book<'_, 'h> {
         }
         late.sort_by_key(|(age, _)| std::cmp::Reverse(*age));
         for (_, number) in late {
-            self.stale(elements, elements.get(number), &lives[number as usize]);
+            self.stale(elements, elements.get(number), &timelines[number]);
         }
-        self.ledger.count("stable", stable);
-        self.ledger.count("never-read", never);
+        self.builder.count("stable", stable);
+        self.builder.count("never-read", never);
         for (absent, numbers) in lost {
-            self.lost(elements, self.history.row(absent as usize), &numbers, lives);
+            self.lost(elements, absent.op(self.history), &numbers, timelines);
         }
         if stable == 0 {
-            let of = self.object.of();
-            self.ledger.doubt(|| format!("no element{of} is known to have stayed"));
+            let of = self.object.of_key();
+            self.builder.undecided(|| format!("no element{of} is known to have stayed"));
         }
     }
 }
 
 /// The explanations.
-impl<'h> Book<'_, 'h> {
+impl<'h> SetAudit<'_, 'h> {
     /// How an element became known: the operation, and a description.
     fn origin(&self, elements: &Elements<'h>, element: Element) -> (Option<Op<'h>>, String) {
         match elements.shown(element) {
@@ -284,49 +297,56 @@ impl<'h> Book<'_, 'h> {
         }
     }
 
-    fn lost(&mut self, elements: &Elements<'h>, absent: Op<'h>, numbers: &[u32], lives: &[Life]) {
-        self.ledger.count("lost", numbers.len() as u64);
+    fn lost(
+        &mut self,
+        elements: &Elements<'h>,
+        absent: Op<'h>,
+        numbers: &[ElementIdx],
+        timelines: &IndexVec<ElementIdx, Timeline>,
+    ) {
+        self.builder.count("lost", numbers.len() as u64);
         let Some(&first) = numbers.first() else { return };
         let (add, known) = self.origin(elements, elements.get(first));
-        let life = &lives[first as usize];
-        let last = self.op(life.present);
+        let timeline = &timelines[first];
+        let last = self.op(timeline.present);
         let others = match numbers.len() {
             1 => String::new(),
-            n => format!("; nor {} more: {}", n - 1, set::words(elements, &numbers[1..])),
+            n => format!("; nor {} more: {}", n - 1, set::format_elements(elements, &numbers[1..])),
         };
-        self.ledger.anomaly("lost-element", || {
+        self.builder.anomaly("lost-element", || {
             let because = format!(
                 "{known}{}, but {}{} does not show it, and no later one does{others}",
-                when(self.history, "at", Time(life.since)),
-                self.object.who(absent),
-                when(self.history, "begun at", absent.inv_time()),
+                time_phrase(self.history, "at", Time(timeline.since)),
+                self.object.describe(absent),
+                time_phrase(self.history, "begun at", absent.inv_time()),
             );
-            let shown = last.map(|read| format!("the last to show it was {}", who(read)));
+            let shown = last.map(|read| format!("the last to show it was {}", describe(read)));
             let ops = [Some(absent), add, last].into_iter().flatten();
             let anomaly = self.object.anomaly(ops, because);
             Anomaly { explain: Vec::from_iter(shown), ..anomaly }
         });
     }
 
-    fn stale(&mut self, elements: &Elements<'h>, element: Element, life: &Life) {
-        let Some(absent) = self.op(life.absent) else { return };
+    fn stale(&mut self, elements: &Elements<'h>, element: Element, timeline: &Timeline) {
+        let Some(absent) = self.op(timeline.absent) else { return };
         let (add, known) = self.origin(elements, element);
-        self.ledger.anomaly("stale-read", || {
+        self.builder.anomaly("stale-read", || {
             let because = format!(
                 "{known} {} before {} began, which does not show it",
-                human(absent.inv_time() - Time(life.since)),
-                self.object.who(absent),
+                human(absent.inv_time() - Time(timeline.since)),
+                self.object.describe(absent),
             );
             self.object.anomaly([absent].into_iter().chain(add), because)
         });
     }
 
-    fn unsettled(&mut self, elements: &Elements<'h>, element: Element, life: &Life) {
-        let (Some(present), Some(absent)) = (self.op(life.present), self.op(life.absent)) else {
+    fn unsettled(&mut self, elements: &Elements<'h>, element: Element, timeline: &Timeline) {
+        let (Some(present), Some(absent)) = (self.op(timeline.present), self.op(timeline.absent))
+        else {
             return;
         };
         let value = elements.shown(element).map(|add| add.arg().to_string()).unwrap_or_default();
-        self.ledger.doubt(|| {
+        self.builder.undecided(|| {
             format!(
                 "the last reads overlap and differ: {} shows {value}, {} does not, although it was known before that read began",
                 present.id(),

@@ -1,17 +1,21 @@
 //! Messages that were acknowledged and never delivered.
 
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::index::Row;
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::of_key;
 use danso_vocab::{Limits, Op, Status};
+use index_vec::IndexVec;
 
-use super::accounts::{Accounts, How, Partition, paired};
-use super::reading::fate;
-use super::{Delivery, Removal, at, enter, times};
+use super::accounts::{Accounts, MessageIdx, ObservedAs, Partition, PartitionIdx, paired};
+use super::parse::outcome;
+use super::{Delivery, Removal, at, report, times};
 
 /// The messages missing from one partition.
 #[derive(Default)]
 struct Missing {
     /// Messages that a drain should have returned, and how many of each.
-    lost: Vec<(usize, usize)>,
+    lost: Vec<(MessageIdx, usize)>,
     /// Number of messages that were acknowledged too late for any drain.
     late: usize,
 }
@@ -24,38 +28,38 @@ struct Missing {
 /// more missing messages than crashed dequeues, each of which may have taken one; a crashed drain
 /// may have taken all.
 pub(super) fn check(
-    promise: &Delivery,
+    delivery: &Delivery,
     accounts: &Accounts<'_>,
     limits: &Limits,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
-    if promise.may_lose() {
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
+    if delivery.may_lose() {
         return Ok(());
     }
-    let mut missing = Vec::new();
+    let mut missing = IndexVec::<PartitionIdx, _>::new();
     missing.resize_with(accounts.partitions.len(), Missing::default);
-    for message in 0..accounts.messages() {
-        in_time(message, limits)?;
-        let home = accounts.home[message] as usize;
-        look(message, &accounts.partitions[home], accounts, &mut missing[home], ledger);
+    for message in accounts.messages() {
+        poll_stop(message.index(), limits)?;
+        let home = accounts.home[message];
+        classify(message, &accounts.partitions[home], accounts, &mut missing[home], builder);
     }
     for (partition, missing) in accounts.partitions.iter().zip(missing) {
-        judge(partition, &missing, accounts, ledger);
+        judge(partition, &missing, accounts, builder);
     }
     Ok(())
 }
 
 /// Checks whether this message is missing.
-fn look(
-    message: usize,
+fn classify(
+    message: MessageIdx,
     partition: &Partition,
     accounts: &Accounts<'_>,
     missing: &mut Missing,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
     let (sends, takes) = accounts.account(message);
     let sends = sends.iter().map(|send| accounts.op(*send));
-    let sent = sends.filter(|op| fate(*op) == Status::Ok);
+    let sent = sends.filter(|op| outcome(*op) == Status::Ok);
     let settled = || {
         let settling = takes.iter().filter(|take| accounts.settles(take));
         settling.map(|take| accounts.op(take.row).res_rank())
@@ -68,23 +72,24 @@ fn look(
     if all == 0 {
         return;
     }
-    let Some(cover) = partition.cover else {
+    let Some(drained_by) = partition.drained_by else {
         missing.late += all;
         return;
     };
-    let due = count(accounts.op(cover).inv_rank());
+    let due = count(accounts.op(drained_by).inv_rank());
     missing.late += all - due;
     // Messages that an earlier drain left may have been settled since.
-    let stuck = || takes.iter().filter(|take| take.how == How::Left && take.row == cover);
+    let stuck =
+        || takes.iter().filter(|take| take.how == ObservedAs::Left && take.row == drained_by);
     match stuck().next_back() {
         Some(take) if due > 0 && stuck().count() >= due => {
-            enter("stuck-message", accounts, ledger, || {
+            report("stuck-message", accounts, builder, || {
                 let mut rows = vec![take.row];
                 let sent = sent.clone().next();
-                rows.extend(sent.map(|op| op.row() as u32));
+                rows.extend(sent.map(Row::from));
                 rows.extend(takes.iter().filter(|t| t.is_delivery()).map(|t| t.row));
                 let because = format!(
-                    "{} was sent by {} and is still in the queue, but is not delivered: the drain {} ended without it",
+                    "message {} was sent by {} and is still in the queue, but is not delivered: the drain {} ended without it",
                     accounts.value(message),
                     sent.map(at).unwrap_or_default(),
                     at(accounts.op(take.row)),
@@ -102,16 +107,13 @@ fn judge(
     partition: &Partition,
     missing: &Missing,
     accounts: &Accounts<'_>,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
-    let name = |row: u32| match accounts.op(row).key() {
-        Some(key) => format!(" of {key}"),
-        None => String::new(),
-    };
+    let name = |row: Row| of_key(accounts.op(row).key().as_deref());
     if missing.late > 0 {
-        let (late, cover) = (missing.late, partition.cover);
-        ledger.count("undecided", late as u64);
-        ledger.doubt(|| match (cover, accounts.removal) {
+        let (late, drained_by) = (missing.late, partition.drained_by);
+        builder.count("undecided", late as u64);
+        builder.undecided(|| match (drained_by, accounts.removal) {
             (Some(row), _) => format!(
                 "{late} messages{} were acknowledged after the last drain began, and never came",
                 name(row)
@@ -125,15 +127,15 @@ fn judge(
         });
     }
     let lost: usize = missing.lost.iter().map(|(_, count)| count).sum();
-    let Some(cover) = partition.cover.filter(|_| lost > 0) else { return };
-    let during = |row: &&u32| accounts.op(**row).inv_rank() < accounts.op(cover).res_rank();
-    if let Some(greedy) = partition.greedy.filter(|row| during(&row)) {
-        ledger.count("possibly-lost", lost as u64);
-        ledger.doubt(|| {
+    let Some(drained_by) = partition.drained_by.filter(|_| lost > 0) else { return };
+    let during = |row: &&Row| accounts.op(**row).inv_rank() < accounts.op(drained_by).res_rank();
+    if let Some(unknown_removal) = partition.unknown_removal.filter(|row| during(&row)) {
+        builder.count("possibly-lost", lost as u64);
+        builder.undecided(|| {
             format!(
                 "{lost} acknowledged messages{} never came, but {} may have taken them",
-                name(cover),
-                at(accounts.op(greedy)),
+                name(drained_by),
+                at(accounts.op(unknown_removal)),
             )
         });
         return;
@@ -144,53 +146,56 @@ fn judge(
         Removal::OnAck => 0,
     };
     if lost <= crashed {
-        ledger.count("possibly-lost", lost as u64);
-        ledger.doubt(|| format!(
+        builder.count("possibly-lost", lost as u64);
+        builder.undecided(|| format!(
             "{lost} acknowledged messages{} never came, but {crashed} dequeues of unknown outcome may have taken them",
-            name(cover),
+            name(drained_by),
         ));
         return;
     }
     for (message, count) in &missing.lost {
-        enter("lost-message", accounts, ledger, || {
-            lost_message(*message, *count, cover, (lost, crashed), accounts)
+        report("lost-message", accounts, builder, || {
+            lost_message(*message, *count, drained_by, (lost, crashed), accounts)
         });
     }
 }
 
 fn lost_message(
-    message: usize,
+    message: MessageIdx,
     count: usize,
-    cover: u32,
+    drained_by: Row,
     (lost, crashed): (usize, usize),
     accounts: &Accounts<'_>,
-) -> (String, Vec<u32>) {
+) -> (String, Vec<Row>) {
     let (sends, takes) = accounts.account(message);
-    let drained = accounts.op(cover).inv_rank();
+    let drained = accounts.op(drained_by).inv_rank();
     let sent = sends.iter().map(|send| accounts.op(*send));
     let sent: Vec<Op<'_>> =
-        sent.filter(|op| fate(*op) == Status::Ok && op.res_rank() < drained).collect();
-    let mut rows: Vec<u32> = sent.first().map(|op| op.row() as u32).into_iter().collect();
-    rows.push(cover);
-    let got: Vec<u32> = takes.iter().filter(|t| t.is_delivery()).map(|t| t.row).collect();
+        sent.filter(|op| outcome(*op) == Status::Ok && op.res_rank() < drained).collect();
+    let mut rows: Vec<Row> = sent.first().copied().map(Row::from).into_iter().collect();
+    rows.push(drained_by);
+    let got: Vec<Row> = takes.iter().filter(|t| t.is_delivery()).map(|t| t.row).collect();
     let settled = takes.iter().any(|take| accounts.settles(take));
     let value = accounts.value(message);
     let first = sent.first().copied().map(at).unwrap_or_default();
     let mut because = match got.last() {
         Some(last) if !settled => format!(
-            "{value}, sent by {first}, was delivered by {}, was never acknowledged and did not come again",
+            "message {value}, sent by {first}, was delivered by {}, was never acknowledged and did not come again",
             at(accounts.op(*last)),
         ),
         _ if settled => format!(
-            "{value} was acknowledged {}, first by {first}, but {count} of these messages never came",
+            "message {value} was acknowledged {}, first by {first}, but {count} of these messages never came",
             times(sent.len()),
         ),
         _ if count > 1 => {
-            format!("{value} was acknowledged {}, first by {first}, and never came", times(count))
+            format!(
+                "message {value} was acknowledged {}, first by {first}, and never came",
+                times(count)
+            )
         }
-        _ => format!("{value} was acknowledged by {first} and never came"),
+        _ => format!("message {value} was acknowledged by {first} and never came"),
     };
-    because += &format!(": the drain {} ended without it", at(accounts.op(cover)));
+    because += &format!(": the drain {} ended without it", at(accounts.op(drained_by)));
     if crashed > 0 {
         because += &format!(
             "; {lost} messages are missing, and only {crashed} dequeues of unknown outcome may have taken one each"

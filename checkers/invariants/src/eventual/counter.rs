@@ -1,31 +1,35 @@
 //! Counters: a replica ends with the sum of the additions that happened.
+//!
+//! Any subset of the additions of unknown outcome may have happened, so this is the subset sum problem.
+//! It is solved by dynamic programming on a bit set, in O(u · r / 64) for u such additions whose sums
+//! have a range of r.
 
 use danso_linearizable::models::counter;
-use danso_vocab::{Op, OpId, Value};
+use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
 
-use super::key::{Key, Read, lives};
-use super::quiet::Finals;
-use super::report::{Report, of_key, who};
-
-/// The initial value of a counter.
-pub(super) fn initial(value: &Value) -> i64 {
-    value.int().unwrap_or(0)
-}
+use super::final_reads::FinalReads;
+use super::key::{KeyHistory, Read, may_have_happened};
+use super::report::{Findings, describe_read, of_key};
 
 /// Maximum work, in steps of 64 numbers, for enumerating the sums of uncertain additions; beyond
 /// that every number between the minimum and the maximum counts as a sum.
-const WORK: u128 = 1 << 20;
+const MAX_WORK: u128 = 1 << 20;
 
 /// Judges a key of a counter.
-pub(super) fn judge(key: &Key<'_>, finals: &Finals<'_, '_>, initial: i64, report: &mut Report) {
+pub(super) fn judge(
+    key: &KeyHistory<'_>,
+    finals: &FinalReads<'_, '_>,
+    initial: i64,
+    report: &mut Findings,
+) {
     let mut reported = FxHashSet::default();
-    early(key, initial, &mut reported, report);
+    check_upper_bounds(key, initial, &mut reported, report);
     let sums = Sums::new(key, initial);
-    for (who, read) in finals {
+    for (replica, read) in finals {
         let is_later = |op: &Op<'_>| op.is_ok() && op.res_rank() > read.op.inv_rank();
         if read.op.is_final() && key.updates.iter().any(is_later) {
-            premature(key, initial, read, report);
+            check_premature(key, initial, read, report);
             continue;
         }
         if sums.has(read.state) || !reported.insert(read.state) {
@@ -33,15 +37,19 @@ pub(super) fn judge(key: &Key<'_>, finals: &Finals<'_, '_>, initial: i64, report
         }
         let short = i128::from(read.state) < sums.low && sums.least_delta >= 0;
         let name = if short { "lost-increment" } else { "wrong-sum" };
-        report.anomaly(name, key, || explain(key, &sums, &who.to_string(), read));
+        report.anomaly(name, key, || explain(key, &sums, &replica.to_string(), read));
     }
 }
 
 /// Judges a read that is marked as final, although some additions were acknowledged after it began.
-fn premature(key: &Key<'_>, initial: i64, read: &Read<'_>, report: &mut Report) {
+fn check_premature(key: &KeyHistory<'_>, initial: i64, read: &Read<'_>, report: &mut Findings) {
     let (mut low, mut high) = (i128::from(initial), i128::from(initial));
     let mut only_grows = true;
-    for op in key.updates.iter().filter(|op| lives(**op) && op.inv_rank() < read.op.res_rank()) {
+    for op in key
+        .updates
+        .iter()
+        .filter(|op| may_have_happened(**op) && op.inv_rank() < read.op.res_rank())
+    {
         let delta = i128::from(counter::added(op.f(), &op.arg()).unwrap_or(0));
         let is_due = op.is_ok() && op.res_rank() < read.op.inv_rank();
         low += if is_due { delta } else { delta.min(0) };
@@ -56,15 +64,20 @@ fn premature(key: &Key<'_>, initial: i64, read: &Read<'_>, report: &mut Report) 
         let because = format!(
             "{} is final and returned {sum}, but the additions before it and during it make a sum \
              from {low} to {high}",
-            who(read.op, key)
+            describe_read(read.op, key)
         );
         (vec![read.op.id()], because, Vec::new())
     });
 }
 
 /// Checks reads during the load: no replica can have counted an addition that had not begun.
-fn early(key: &Key<'_>, initial: i64, reported: &mut FxHashSet<i64>, report: &mut Report) {
-    let live: Vec<_> = key.updates.iter().filter(|op| lives(**op)).collect();
+fn check_upper_bounds(
+    key: &KeyHistory<'_>,
+    initial: i64,
+    reported: &mut FxHashSet<i64>,
+    report: &mut Findings,
+) {
+    let live: Vec<_> = key.updates.iter().filter(|op| may_have_happened(**op)).collect();
     let mut bounds = vec![(i128::from(initial), i128::from(initial))];
     for op in &live {
         let delta = i128::from(counter::added(op.f(), &op.arg()).unwrap_or(0));
@@ -78,9 +91,9 @@ fn early(key: &Key<'_>, initial: i64, reported: &mut FxHashSet<i64>, report: &mu
             continue;
         }
         report.anomaly("wrong-sum", key, || {
-            let (who, sum) = (who(read.op, key), read.state);
+            let (reader, sum) = (describe_read(read.op, key), read.state);
             let because = format!(
-                "{who} returned {sum}, but the additions that had begun by then make a sum from \
+                "{reader} returned {sum}, but the additions that had begun by then make a sum from \
                  {low} to {high}"
             );
             (vec![read.op.id()], because, Vec::new())
@@ -104,11 +117,11 @@ struct Sums {
 }
 
 impl Sums {
-    fn new(key: &Key<'_>, initial: i64) -> Sums {
+    fn new(key: &KeyHistory<'_>, initial: i64) -> Sums {
         let mut acknowledged = i128::from(initial);
         let mut open = Vec::new();
         let mut least_delta = 0;
-        for op in key.updates.iter().filter(|op| lives(**op)) {
+        for op in key.updates.iter().filter(|op| may_have_happened(**op)) {
             let delta = i128::from(counter::added(op.f(), &op.arg()).unwrap_or(0));
             least_delta = delta.min(least_delta);
             match op.is_ok() {
@@ -120,7 +133,7 @@ impl Sums {
         let high = acknowledged + open.iter().map(|d| (*d).max(0)).sum::<i128>();
         let words = (high - low) / 64 + 1;
         let mut exact = Vec::new();
-        if words * (open.len() as i128) < WORK as i128 {
+        if words * (open.len() as i128) < MAX_WORK as i128 {
             // The sum of a subset, counted from `low`, is a sum of absolute values.
             exact.resize(words as usize, 0);
             exact[0] = 1;
@@ -145,18 +158,18 @@ impl Sums {
 fn add_shifted(bits: &mut [u64], by: usize) {
     let (words, rest) = (by / 64, by % 64);
     for at in (words..bits.len()).rev() {
-        let mut word = bits[at - words] << rest;
+        let mut op_kind = bits[at - words] << rest;
         if rest > 0 && at > words {
-            word |= bits[at - words - 1] >> (64 - rest);
+            op_kind |= bits[at - words - 1] >> (64 - rest);
         }
-        bits[at] |= word;
+        bits[at] |= op_kind;
     }
 }
 
 fn explain(
-    key: &Key<'_>,
+    key: &KeyHistory<'_>,
     sums: &Sums,
-    who: &str,
+    replica: &str,
     read: &Read<'_>,
 ) -> (Vec<OpId>, String, Vec<String>) {
     let state = i128::from(read.state);
@@ -176,7 +189,7 @@ fn explain(
         ", but not into this".to_owned()
     };
     let because =
-        format!("{who} ended with {state}{} ({}), but {could}{off}", of_key(key), read.op.id());
+        format!("{replica} ended with {state}{} ({}), but {could}{off}", of_key(key), read.op.id());
     // Shows additions whose amount equals the difference, since they are likely causes.
     let amount = (sums.low - state).max(state - sums.high);
     let suspects = key.updates.iter().filter(|op| {

@@ -1,39 +1,42 @@
-//! [`Key`]: the operations of one key, grouped by kind.
+//! [`KeyHistory`]: the operations of one key, grouped by kind.
 
-use danso_checkers_common::brief::{brief, strange};
+use danso_checkers_common::brief::{brief, malformed};
+use danso_checkers_common::index::Row;
+use danso_checkers_common::index_types;
 use danso_checkers_common::known::Fit;
-use danso_checkers_common::ledger::in_time;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
 use danso_vocab::{History, Limits, Op, OpId, Status, Value};
+use index_vec::IndexVec;
 
 use super::elements::Elements;
-use super::quiet::Quiet;
+use super::quiescence::Quiescence;
 use super::replicas::Replicas;
 use super::{Eventual, Object};
 
 /// The kind of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Word {
+pub(super) enum OpKind {
     Update,
     Read,
     /// The object has no such operation.
     Other,
 }
 
-pub(super) fn word(object: Object, f: &str) -> Word {
+pub(super) fn op_kind(object: Object, f: &str) -> OpKind {
     let updates = match object {
-        _ if f == "read" => return Word::Read,
+        _ if f == "read" => return OpKind::Read,
         Object::Register | Object::LastWriteRegister => matches!(f, "write" | "cas" | "delete"),
         Object::GCounter | Object::PnCounter => counter::added(f, &Value::Int(1)).is_some(),
         Object::GSet => f == "broadcast" || LinSet::word(f) == Some(SetWord::Add),
         Object::OrSet => matches!(LinSet::word(f), Some(SetWord::Add | SetWord::Remove)),
     };
-    if updates { Word::Update } else { Word::Other }
+    if updates { OpKind::Update } else { OpKind::Other }
 }
 
 /// How an operation fits `object`. An operation of another form ends the check with its own reason.
 pub(super) fn fit(object: Object, op: Op<'_>) -> Fit {
-    if word(object, op.f()) != Word::Other {
+    if op_kind(object, op.f()) != OpKind::Other {
         return Fit::Known;
     }
     match (object, LinSet::word(op.f())) {
@@ -46,12 +49,12 @@ pub(super) fn fit(object: Object, op: Op<'_>) -> Fit {
 }
 
 /// The data shared by all keys.
-pub(super) struct Begin<'a> {
+pub(super) struct Context<'a> {
     /// The kind of each operation, by the id of its name.
-    pub(super) words: Vec<Word>,
+    pub(super) kinds: Vec<OpKind>,
     pub(super) replicas: Replicas,
     /// No key is quiet before this.
-    pub(super) closing: Quiet,
+    pub(super) closing: Quiescence,
     pub(super) limits: &'a Limits,
 }
 
@@ -64,66 +67,71 @@ pub(super) struct Read<'h> {
     pub(super) seen: Option<u32>,
 }
 
+index_types! {
+/// One of the updates of a key, by invocation.
+pub(super) struct UpdateIdx;
+}
+
 /// One key: its updates of every outcome and its successful reads, both by invocation.
-pub(super) struct Key<'h> {
+pub(super) struct KeyHistory<'h> {
     pub(super) history: &'h History,
     pub(super) replicas: &'h Replicas,
     pub(super) value: Option<Value>,
-    pub(super) updates: Vec<Op<'h>>,
+    pub(super) updates: IndexVec<UpdateIdx, Op<'h>>,
     pub(super) reads: Vec<Read<'h>>,
-    pub(super) quiet: Quiet,
+    pub(super) quiet: Quiescence,
     /// Reads that list an element twice.
     pub(super) doubled: Vec<OpId>,
 }
 
 /// The operations as pairs of key and row, sorted. Operations without a key have the greatest key.
-pub(super) fn by_key(history: &History) -> Vec<(u32, u32)> {
+pub(super) fn by_key(history: &History) -> Vec<(u32, Row)> {
     let key = |op: Op<'_>| op.key_id().unwrap_or(u32::MAX);
-    let mut rows: Vec<(u32, u32)> = history.ops().map(|op| (key(op), op.row() as u32)).collect();
+    let mut rows: Vec<(u32, Row)> = history.ops().map(|op| (key(op), op.into())).collect();
     rows.sort_unstable();
     rows
 }
 
-impl<'h> Key<'h> {
+impl<'h> KeyHistory<'h> {
     /// Collects the operations in these rows; the error names an operation of another form.
     pub(super) fn new(
         eventual: &Eventual,
         history: &'h History,
-        rows: &[(u32, u32)],
-        begin: &'h Begin<'_>,
+        rows: &[(u32, Row)],
+        context: &'h Context<'_>,
         elements: &mut Elements,
-    ) -> Result<Key<'h>, String> {
-        let mut key = Key {
+    ) -> Result<KeyHistory<'h>, CheckError> {
+        let mut key = KeyHistory {
             history,
-            replicas: &begin.replicas,
+            replicas: &context.replicas,
             value: None,
-            updates: Vec::new(),
+            updates: IndexVec::new(),
             reads: Vec::new(),
-            quiet: begin.closing,
+            quiet: context.closing,
             doubled: Vec::new(),
         };
         for (nth, (_, row)) in rows.iter().enumerate() {
-            in_time(nth, begin.limits)?;
-            let op = history.row(*row as usize);
+            poll_stop(nth, context.limits)?;
+            let op = row.op(history);
             key.value = key.value.or_else(|| op.key().map(std::borrow::Cow::into_owned));
-            match begin.words[usize::from(op.f_id())] {
-                Word::Update => {
-                    if updates(eventual.object, op)? {
+            match context.kinds[usize::from(op.f_id())] {
+                OpKind::Update => {
+                    if changes_object(eventual.object, op)? {
                         key.updates.push(op);
                     }
                 }
-                Word::Read => {
+                OpKind::Read => {
                     if let Some(id) = op.ret_id() {
                         let (state, seen) = key.state(eventual, op, id, elements)?;
                         key.reads.push(Read { op, state, seen });
                     }
                 }
-                Word::Other => {}
+                OpKind::Other => {}
             }
         }
         key.updates.sort_by_key(|op| op.inv_rank());
         key.reads.sort_by_key(|read| read.op.inv_rank());
-        key.quiet = key.quiet.after(&key.updates);
+        key.quiet = key.quiet.after(&key.updates.raw);
         Ok(key)
     }
 
@@ -134,14 +142,14 @@ impl<'h> Key<'h> {
         op: Op<'h>,
         id: u32,
         elements: &mut Elements,
-    ) -> Result<(i64, Option<u32>), String> {
+    ) -> Result<(i64, Option<u32>), CheckError> {
         if let Some(known) = elements.answers.get(&id) {
             return Ok(*known);
         }
         let answer = self.history.value(id);
         let (value, seen) = match &*answer {
             Value::Map(map) if map.len() == 2 && map.contains_key("seen") => {
-                let value = map.get("value").ok_or_else(|| strange(op, "{value, seen}"))?;
+                let value = map.get("value").ok_or_else(|| malformed(op, "{value, seen}"))?;
                 (value, map.get("seen"))
             }
             plain => (register::plain(plain), None),
@@ -155,13 +163,13 @@ impl<'h> Key<'h> {
                 (value_id(self.history, value, elements), seen)
             }
             Object::GCounter | Object::PnCounter => match value {
-                Value::Nil => (super::counter::initial(&eventual.initial), seen),
-                value => (value.int().ok_or_else(|| strange(op, "a number"))?, seen),
+                Value::Nil => (eventual.initial_count(), seen),
+                value => (value.int().ok_or_else(|| malformed(op, "a number"))?, seen),
             },
             Object::GSet | Object::OrSet => {
                 let list = match value {
                     Value::Nil => &[],
-                    value => value.list().ok_or_else(|| strange(op, "a list"))?,
+                    value => value.list().ok_or_else(|| malformed(op, "a list"))?,
                 };
                 let (set, doubled) = elements.set(list);
                 self.doubled.extend(doubled.then(|| op.id()));
@@ -173,10 +181,10 @@ impl<'h> Key<'h> {
 }
 
 /// Whether this operation, if it happened, changed the object; the error says what was expected.
-fn updates(object: Object, op: Op<'_>) -> Result<bool, String> {
+fn changes_object(object: Object, op: Op<'_>) -> Result<bool, CheckError> {
     let wrong = |why: &str| match op.status() {
         Status::Fail => Ok(false),
-        _ => Err(format!("cannot read `{}`: {why}", brief(op))),
+        _ => Err(CheckError::Input(format!("cannot read `{}`: {why}", brief(op)))),
     };
     match object {
         Object::Register | Object::LastWriteRegister if op.f() == "cas" => {
@@ -211,11 +219,11 @@ pub(super) fn written(history: &History, op: Op<'_>, elements: &mut Elements) ->
 pub(super) fn value_id(history: &History, value: &Value, elements: &mut Elements) -> i64 {
     match history.value_id(value) {
         Some(id) => i64::from(id),
-        None => (1 << 32) + i64::from(elements.id(value)),
+        None => (1 << 32) + i64::from(elements.id(value).raw()),
     }
 }
 
 /// Whether an update may have happened.
-pub(super) fn lives(op: Op<'_>) -> bool {
+pub(super) fn may_have_happened(op: Op<'_>) -> bool {
     op.status() != Status::Fail
 }

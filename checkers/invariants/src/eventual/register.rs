@@ -1,25 +1,26 @@
 //! Registers: a replica ends with a value that was written, and with the last one if the last write
 //! wins.
 
+use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{Op, Value};
 use rustc_hash::FxHashSet;
 
 use super::elements::Elements;
-use super::key::{Key, lives, value_id, written};
-use super::quiet::Finals;
-use super::report::{Report, gap, of_key, said, who};
+use super::final_reads::FinalReads;
+use super::key::{KeyHistory, UpdateIdx, may_have_happened, value_id, written};
+use super::report::{Findings, describe_read, describe_update, of_key, time_between};
 use super::staleness;
 
 /// All writes of one value.
 struct Writes {
     value: i64,
     /// At least one of them may have happened.
-    lives: bool,
+    may_have_happened: bool,
     /// The first of those that may have happened; the first of all if there is none.
-    first: u32,
+    first: UpdateIdx,
     /// Of those that may have happened, the one that ended last.
-    last: u32,
+    last: UpdateIdx,
     count: u32,
 }
 
@@ -28,13 +29,12 @@ struct Writes {
 /// # Errors
 /// If a value is read in another form than it was written.
 pub(super) fn judge(
-    key: &Key<'_>,
-    finals: &Finals<'_, '_>,
+    key: &KeyHistory<'_>,
+    finals: &FinalReads<'_, '_>,
     (last_wins, initial): (bool, &Value),
     elements: &mut Elements,
-
-    report: &mut Report,
-) -> Result<(), String> {
+    report: &mut Findings,
+) -> Result<(), CheckError> {
     let initial = value_id(key.history, initial, elements);
     let writes = writes(key, elements);
     let of = |value: i64| {
@@ -47,16 +47,19 @@ pub(super) fn judge(
                 if let Some((value, twin)) = read_twin(read.op)
                     && of(value_id(key.history, &twin, elements)).is_some()
                 {
-                    return Err(misread(read.op, &value, &twin));
+                    return Err(CheckError::Input(misread(read.op, &value, &twin)));
                 }
                 ("invented-value", "no operation writes it".to_owned())
             }
             Some(writes) => {
-                let first = key.updates[writes.first as usize];
-                if !writes.lives {
-                    ("aborted-read", format!("every write of it failed ({})", said(first)))
+                let first = key.updates[writes.first];
+                if !writes.may_have_happened {
+                    (
+                        "aborted-read",
+                        format!("every write of it failed ({})", describe_update(first)),
+                    )
                 } else if first.inv_rank() > read.op.res_rank() {
-                    let (write, later) = (said(first), gap(read.op, first));
+                    let (write, later) = (describe_update(first), time_between(read.op, first));
                     let why = format!(
                         "{write}, the first write of it that did not fail, began {later} later"
                     );
@@ -69,16 +72,24 @@ pub(super) fn judge(
         if reported.insert(read.state) {
             report.anomaly(name, key, || {
                 let mut ops = vec![read.op.id()];
-                ops.extend(of(read.state).map(|w| key.updates[w.first as usize].id()));
-                let (who, value) = (who(read.op, key), read.op.ret().unwrap_or_default());
-                (ops, format!("{who} returned {value}, but {why}"), Vec::new())
+                ops.extend(of(read.state).map(|w| key.updates[w.first].id()));
+                let (reader, value) =
+                    (describe_read(read.op, key), read.op.ret().unwrap_or_default());
+                (ops, format!("{reader} returned {value}, but {why}"), Vec::new())
             });
         }
     }
-    lost(key, finals, last_wins, |value| of(value).filter(|w| w.lives), initial, report);
+    check_lost_writes(
+        key,
+        finals,
+        last_wins,
+        |value| of(value).filter(|w| w.may_have_happened),
+        initial,
+        report,
+    );
     let unique = |value: i64| match of(value) {
         None if value == initial => Some(None),
-        Some(w) if w.lives && w.count == 1 => Some(Some(key.updates[w.first as usize])),
+        Some(w) if w.may_have_happened && w.count == 1 => Some(Some(key.updates[w.first])),
         _ => None,
     };
     staleness::measure(key, unique, report);
@@ -93,36 +104,35 @@ fn read_twin(read: Op<'_>) -> Option<(Value, Value)> {
 }
 
 /// Reports replicas that lack an acknowledged write which no other write overwrote.
-fn lost<'w>(
-    key: &Key<'_>,
-    finals: &Finals<'_, '_>,
+fn check_lost_writes<'w>(
+    key: &KeyHistory<'_>,
+    finals: &FinalReads<'_, '_>,
     last_wins: bool,
     of: impl Fn(i64) -> Option<&'w Writes>,
     initial: i64,
-
-    report: &mut Report,
+    report: &mut Findings,
 ) {
     let mut reported = FxHashSet::default();
     for (name, read) in finals {
         // Only writes that had not ended by then can overwrite the acknowledged write that began last.
         let is_due = |op: &&Op<'_>| op.is_ok() && op.res_rank() < read.op.inv_rank();
         let Some(newest) = key.updates.iter().rev().find(is_due).copied() else { continue };
-        let held = of(read.state).map(|w| key.updates[w.last as usize]);
+        let held = of(read.state).map(|w| key.updates[w.last]);
         let because = match held {
             None if read.state == initial => format!(
                 "{name} ended without any value{} ({}), but {} was acknowledged",
                 of_key(key),
                 read.op.id(),
-                said(newest)
+                describe_update(newest)
             ),
             Some(held) if last_wins && held.res_rank() < newest.inv_rank() => format!(
                 "{name} ended with the value{} of {} ({}), but {} began {} after that had ended \
                  and was acknowledged",
                 of_key(key),
-                said(held),
+                describe_update(held),
                 read.op.id(),
-                said(newest),
-                gap(held, newest)
+                describe_update(newest),
+                time_between(held, newest)
             ),
             _ => continue,
         };
@@ -137,24 +147,28 @@ fn lost<'w>(
 }
 
 /// The writes of a key, by value.
-fn writes(key: &Key<'_>, elements: &mut Elements) -> Vec<Writes> {
-    let mut rows: Vec<(i64, u32)> = Vec::with_capacity(key.updates.len());
-    for (row, op) in (0..).zip(&key.updates) {
-        rows.push((written(key.history, *op, elements), row));
+fn writes(key: &KeyHistory<'_>, elements: &mut Elements) -> Vec<Writes> {
+    let mut updates: Vec<(i64, UpdateIdx)> = Vec::with_capacity(key.updates.len());
+    for (update, op) in key.updates.iter_enumerated() {
+        updates.push((written(key.history, *op, elements), update));
     }
-    rows.sort_unstable();
-    let group = |rows: &[(i64, u32)]| {
-        let live =
-            || rows.iter().map(|(_, row)| *row).filter(|row| lives(key.updates[*row as usize]));
+    updates.sort_unstable();
+    let group = |updates: &[(i64, UpdateIdx)]| {
+        let live = || {
+            updates
+                .iter()
+                .map(|(_, update)| *update)
+                .filter(|update| may_have_happened(key.updates[*update]))
+        };
         Writes {
-            value: rows[0].0,
-            lives: live().next().is_some(),
-            first: live().next().unwrap_or(rows[0].1),
+            value: updates[0].0,
+            may_have_happened: live().next().is_some(),
+            first: live().next().unwrap_or(updates[0].1),
             last: live()
-                .max_by_key(|row| key.updates[*row as usize].res_rank())
-                .unwrap_or(rows[0].1),
-            count: rows.len() as u32,
+                .max_by_key(|update| key.updates[*update].res_rank())
+                .unwrap_or(updates[0].1),
+            count: updates.len() as u32,
         }
     };
-    rows.chunk_by(|a, b| a.0 == b.0).map(group).collect()
+    updates.chunk_by(|a, b| a.0 == b.0).map(group).collect()
 }

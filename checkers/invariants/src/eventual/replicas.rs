@@ -55,7 +55,7 @@ impl Replicas {
     }
 
     /// The replica that answered this operation, if known.
-    pub(super) fn who(&self, op: Op<'_>) -> Option<Replica> {
+    pub(super) fn replica_of(&self, op: Op<'_>) -> Option<Replica> {
         match (op.node(), self) {
             (Some(node), _) => Some(Replica::Node(node)),
             (None, _) if op.is_final() => Some(Replica::Client(op.process())),

@@ -1,19 +1,19 @@
-//! [`Report`]: the anomalies and statistics of all keys.
+//! [`Findings`]: the anomalies and statistics of all keys.
 
 use std::time::Duration;
 
 use danso_checkers_common::ledger::{FindingBuilder, anomaly};
-use danso_checkers_common::objects::unanswered;
+use danso_checkers_common::objects::{self, unanswered_note};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
 
-use super::key::Key;
+use super::key::KeyHistory;
 use super::replicas::Replicas;
 
 /// Findings of all keys.
 #[derive(Default)]
-pub(super) struct Report {
-    ledger: FindingBuilder,
+pub(super) struct Findings {
+    builder: FindingBuilder,
     /// Keys of which all replicas had a final read.
     pub(super) keys: u64,
     /// Acknowledged updates.
@@ -33,23 +33,23 @@ pub(super) struct Report {
     pub(super) ages: Vec<u64>,
 }
 
-impl Report {
+impl Findings {
     /// Adds an anomaly; `make` is called only if it will be shown.
     pub(super) fn anomaly(
         &mut self,
         name: &'static str,
-        key: &Key<'_>,
+        key: &KeyHistory<'_>,
         make: impl FnOnce() -> (Vec<OpId>, String, Vec<String>),
     ) {
-        self.ledger.anomaly(name, || {
+        self.builder.anomaly(name, || {
             let (ops, because, explain) = make();
             Anomaly { ops, explain, ..anomaly(key.value.clone(), [], because) }
         });
     }
 
     /// Adds a reason that prevents a valid verdict.
-    pub(super) fn gap(&mut self, make: impl FnOnce() -> String) {
-        self.ledger.doubt(make);
+    pub(super) fn undecided(&mut self, make: impl FnOnce() -> String) {
+        self.builder.undecided(make);
     }
 
     /// The finding for all keys.
@@ -60,19 +60,19 @@ impl Report {
             (_, 0) => "no key has a final read of every replica",
             _ => "",
         };
-        if !untested.is_empty() && !self.ledger.has_doubts() {
-            self.ledger.doubt(|| untested.to_owned());
+        if !untested.is_empty() && !self.builder.is_undecided() {
+            self.builder.undecided(|| untested.to_owned());
         }
-        let finding = self.ledger.finding(checker, |_| {
-            let who = match replicas {
+        let finding = self.builder.finish(checker, |_| {
+            let subject = match replicas {
                 Replicas::Nodes(nodes) => format!("all {} replicas", nodes.len()),
                 Replicas::Unnamed { .. } if self.marked > 0 => "all final reads".to_owned(),
                 Replicas::Unnamed { .. } => "the clients that read last".to_owned(),
             };
-            let unanswered = unanswered(self.unanswered);
+            let unanswered = unanswered_note(self.unanswered);
             if self.undecided > 0 {
                 return format!(
-                    "{who} show all acknowledged updates of {} keys; not checked: whether {} of \
+                    "{subject} show all acknowledged updates of {} keys; not checked: whether {} of \
                      these converge, since their final reads differ by updates of unknown \
                      outcome{unanswered}",
                     self.keys, self.undecided
@@ -80,7 +80,7 @@ impl Report {
             }
             let slowest = human(Duration::from_nanos(slowest[2]));
             format!(
-                "{who} agreed in the end on each of {} keys, the last of them {slowest} after it was \
+                "{subject} agreed in the end on each of {} keys, the last of them {slowest} after it was \
                  quiet{unanswered}",
                 self.keys
             )
@@ -94,14 +94,16 @@ impl Report {
                 .stat("stale-reads", stale)
                 .stat("reads-of-known-version", versions.len() as u64);
         }
-        let figures = [
+        let percentile_stats = [
             ("convergence-us", slowest, 1_000, self.convergence.len()),
             ("versions-behind", percentiles(versions), 1, versions.len()),
             ("staleness-us", percentiles(&mut self.ages), 1_000, versions.len()),
         ];
-        for (name, figures, unit, _) in figures.into_iter().filter(|(_, _, _, of)| *of > 0) {
-            for (part, figure) in ["p50", "p99", "max"].into_iter().zip(figures) {
-                finding = finding.stat(format!("{name}-{part}"), figure / unit);
+        for (name, percentile_stats, unit, _) in
+            percentile_stats.into_iter().filter(|(_, _, _, of)| *of > 0)
+        {
+            for (part, value) in ["p50", "p99", "max"].into_iter().zip(percentile_stats) {
+                finding = finding.stat(format!("{name}-{part}"), value / unit);
             }
         }
         finding
@@ -119,7 +121,7 @@ fn percentiles(values: &mut [u64]) -> [u64; 3] {
 }
 
 /// An operation as text: `p4's write of 7 (#812)`.
-pub(super) fn said(op: Op<'_>) -> String {
+pub(super) fn describe_update(op: Op<'_>) -> String {
     let (process, f, arg, id) = (op.process(), op.f(), op.arg(), op.id());
     match &*arg {
         Value::Nil => format!("{process}'s {f} ({id})"),
@@ -128,17 +130,17 @@ pub(super) fn said(op: Op<'_>) -> String {
 }
 
 /// `p4's read of k3 (#812)`.
-pub(super) fn who(read: Op<'_>, key: &Key<'_>) -> String {
+pub(super) fn describe_read(read: Op<'_>, key: &KeyHistory<'_>) -> String {
     format!("{}'s read{} ({})", read.process(), of_key(key), read.id())
 }
 
 /// ` of k3`, or nothing if there are no keys.
-pub(super) fn of_key(key: &Key<'_>) -> String {
-    key.value.as_ref().map(|key| format!(" of {key}")).unwrap_or_default()
+pub(super) fn of_key(key: &KeyHistory<'_>) -> String {
+    objects::of_key(key.value.as_ref())
 }
 
 /// `1.204 s`: the time from the end of the first operation to the beginning of the second.
-pub(super) fn gap(first: Op<'_>, second: Op<'_>) -> String {
+pub(super) fn time_between(first: Op<'_>, second: Op<'_>) -> String {
     human(first.res_time().map(|end| second.inv_time() - end).unwrap_or_default())
 }
 

@@ -2,27 +2,29 @@
 
 use std::borrow::Cow;
 
+use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::{misread, twin};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::{Op, OpId, Status, Value};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::elements::Elements;
-use super::key::{Key, lives};
-use super::quiet::Finals;
-use super::report::{Report, of_key, said, who};
+use super::elements::{ElementIdx, Elements};
+use super::final_reads::FinalReads;
+use super::key::{KeyHistory, UpdateIdx, may_have_happened};
+use super::report::{Findings, describe_read, describe_update, of_key};
 
 /// The evidence for one element, given its updates.
 #[derive(Clone, Copy)]
-struct Fate {
+struct ElementState {
     /// The first invocation among the additions that may have happened; a failed addition if there
     /// is none.
-    first: Option<u32>,
-    lives: bool,
+    first: Option<UpdateIdx>,
+    may_have_happened: bool,
     /// An acknowledged addition that no removal can have taken away.
-    kept: Option<u32>,
+    kept: Option<UpdateIdx>,
     /// All its additions were certainly removed.
-    gone: bool,
+    removed: bool,
 }
 
 /// Judges a key of a set.
@@ -30,32 +32,31 @@ struct Fate {
 /// # Errors
 /// If an element is read in another form than it was added.
 pub(super) fn judge(
-    key: &Key<'_>,
-    finals: &Finals<'_, '_>,
+    key: &KeyHistory<'_>,
+    finals: &FinalReads<'_, '_>,
     elements: &mut Elements,
-
-    report: &mut Report,
-) -> Result<(), String> {
+    report: &mut Findings,
+) -> Result<(), CheckError> {
     for id in &key.doubled {
         report.anomaly("duplicate-element", key, || {
             (vec![*id], format!("the read {id}{} lists an element twice", of_key(key)), Vec::new())
         });
     }
     let updates = Updates::new(key, elements);
-    let fates: Vec<Fate> = updates.fates(key, elements.len());
-    unexplained(key, &fates, elements, report)?;
+    let states = updates.states(key, elements.len());
+    unexplained(key, &states, elements, report)?;
     let mut reported = FxHashSet::default();
-    for (who, read) in finals {
+    for (replica, read) in finals {
         if !reported.insert(read.state) {
             continue;
         }
         let members = elements.members(read.state);
-        let name = || format!("{who} ended");
-        for (element, fate) in fates.iter().enumerate() {
-            let is_in = members.binary_search(&(element as u32)).is_ok();
+        let name = || format!("{replica} ended");
+        for (element, state) in states.iter_enumerated() {
+            let is_in = members.binary_search(&element).is_ok();
             let is_due = |op: Op<'_>| !op.is_ok() || op.res_rank() < read.op.inv_rank();
-            if let Some(kept) = fate.kept.filter(|at| !is_in && is_due(key.updates[*at as usize])) {
-                let add = key.updates[kept as usize];
+            if let Some(kept) = state.kept.filter(|at| !is_in && is_due(key.updates[*at])) {
+                let add = key.updates[kept];
                 report.anomaly("lost-element", key, || {
                     let because = format!(
                         "{} without {}{} ({}), but {} was acknowledged and no removal can have \
@@ -64,16 +65,15 @@ pub(super) fn judge(
                         add.arg(),
                         of_key(key),
                         read.op.id(),
-                        said(add)
+                        describe_update(add)
                     );
                     (vec![read.op.id(), add.id()], because, Vec::new())
                 });
             }
-            if fate.gone && is_in && updates.history_of(key, element as u32).into_iter().all(is_due)
-            {
+            if state.removed && is_in && updates.history_of(key, element).into_iter().all(is_due) {
                 report.anomaly("resurrected-element", key, || {
-                    let value = elements.value(element as u32);
-                    let history = updates.history_of(key, element as u32);
+                    let value = elements.value(element);
+                    let history = updates.history_of(key, element);
                     let took = |op: &&Op<'_>| {
                         removes(**op) && op.ret().is_some_and(|r| r.list() != Some(&[]))
                     };
@@ -84,7 +84,13 @@ pub(super) fn judge(
                         of_key(key),
                         read.op.id(),
                         history.iter().filter(|op| !removes(**op)).count(),
-                        history.iter().rev().find(took).copied().map(said).unwrap_or_default(),
+                        history
+                            .iter()
+                            .rev()
+                            .find(took)
+                            .copied()
+                            .map(describe_update)
+                            .unwrap_or_default(),
                     );
                     // If there are many updates, the last ones are enough to show what happened.
                     let last = history.iter().rev().take(12).rev().map(|op| op.id());
@@ -98,11 +104,11 @@ pub(super) fn judge(
 
 /// Reports reads that show elements whose every add began later or failed.
 fn unexplained(
-    key: &Key<'_>,
-    fates: &[Fate],
+    key: &KeyHistory<'_>,
+    states: &IndexVec<ElementIdx, ElementState>,
     elements: &Elements,
-    report: &mut Report,
-) -> Result<(), String> {
+    report: &mut Findings,
+) -> Result<(), CheckError> {
     // Of the reads with this state, the one that ended first has the fewest possible explanations.
     let mut earliest: Vec<Option<Op<'_>>> = vec![None; elements.sets()];
     for read in &key.reads {
@@ -112,39 +118,46 @@ fn unexplained(
             *slot = Some(read.op);
         }
     }
-    let mut reported = vec![false; fates.len()];
+    let mut reported: IndexVec<ElementIdx, _> = index_vec![false; states.len()];
     for (set, read) in earliest.into_iter().enumerate() {
         let Some(read) = read else { continue };
         for element in elements.members(set as i64) {
-            let fate = fates[*element as usize];
-            let add = fate.first.map(|add| key.updates[add as usize]);
+            let state = states[*element];
+            let add = state.first.map(|add| key.updates[add]);
             let late = add.is_some_and(|add| add.inv_rank() > read.res_rank());
-            if (fate.lives && !late) || std::mem::replace(&mut reported[*element as usize], true) {
+            if (state.may_have_happened && !late)
+                || std::mem::replace(&mut reported[*element], true)
+            {
                 continue;
             }
             if add.is_none() {
                 let value = elements.value(*element);
                 let added = |twin: &Value| {
-                    let fate = elements.find(twin).and_then(|twin| fates.get(twin as usize));
-                    fate.is_some_and(|fate| fate.first.is_some())
+                    let state = elements.find(twin).and_then(|twin| states.get(twin));
+                    state.is_some_and(|state| state.first.is_some())
                 };
                 if let Some(twin) = twin(&value).filter(added) {
-                    return Err(misread(read, &value, &twin));
+                    return Err(CheckError::Input(misread(read, &value, &twin)));
                 }
             }
-            let aborted = add.is_some() && !fate.lives;
+            let aborted = add.is_some() && !state.may_have_happened;
             let name = if aborted { "aborted-read" } else { "invented-value" };
             report.anomaly(name, key, || {
                 let why = match add {
                     None => "no operation adds it".to_owned(),
-                    Some(add) if aborted => format!("every add of it failed ({})", said(add)),
+                    Some(add) if aborted => {
+                        format!("every add of it failed ({})", describe_update(add))
+                    }
                     Some(add) => {
-                        format!("{}, the first add of it that did not fail, began later", said(add))
+                        format!(
+                            "{}, the first add of it that did not fail, began later",
+                            describe_update(add)
+                        )
                     }
                 };
                 let ops: Vec<OpId> = [read].into_iter().chain(add).map(Op::id).collect();
-                let (who, value) = (who(read, key), elements.value(*element));
-                (ops, format!("{who} shows {value}, but {why}"), Vec::new())
+                let (reader, value) = (describe_read(read, key), elements.value(*element));
+                (ops, format!("{reader} shows {value}, but {why}"), Vec::new())
             });
         }
     }
@@ -154,16 +167,16 @@ fn unexplained(
 /// The updates of a set, by element.
 struct Updates<'h> {
     /// Pairs of an element and an index into the key's updates.
-    by_element: Vec<(u32, u32)>,
+    by_element: Vec<(ElementIdx, UpdateIdx)>,
     /// Tags that acknowledged removals took away.
     taken: FxHashSet<&'h Value>,
 }
 
 impl<'h> Updates<'h> {
-    fn new(key: &Key<'h>, elements: &mut Elements) -> Updates<'h> {
-        let mut by_element: Vec<(u32, u32)> = Vec::with_capacity(key.updates.len());
+    fn new(key: &KeyHistory<'h>, elements: &mut Elements) -> Updates<'h> {
+        let mut by_element: Vec<(ElementIdx, UpdateIdx)> = Vec::with_capacity(key.updates.len());
         let mut taken = FxHashSet::default();
-        for (place, op) in (0..).zip(&key.updates) {
+        for (place, op) in key.updates.iter_enumerated() {
             by_element.push((elements.id(&op.arg()), place));
             let ret = op.ret_id().filter(|_| removes(*op)).map(|id| key.history.value(id));
             // A list is always stored in the history, and so can be borrowed.
@@ -175,26 +188,27 @@ impl<'h> Updates<'h> {
         Updates { by_element, taken }
     }
 
-    fn fates(&self, key: &Key<'_>, elements: usize) -> Vec<Fate> {
-        let mut fates = vec![Fate { first: None, lives: false, kept: None, gone: false }; elements];
+    fn states(&self, key: &KeyHistory<'_>, elements: usize) -> IndexVec<ElementIdx, ElementState> {
+        let mut states = index_vec![ElementState { first: None, may_have_happened: false, kept: None, removed: false }; elements];
         for updates in self.by_element.chunk_by(|a, b| a.0 == b.0) {
-            fates[updates[0].0 as usize] = self.fate(key, updates);
+            states[updates[0].0] = self.state(key, updates);
         }
-        fates
+        states
     }
 
     /// The evidence for an element with these updates; see [`super::Object::OrSet`].
-    fn fate(&self, key: &Key<'_>, updates: &[(u32, u32)]) -> Fate {
-        let ops = || updates.iter().map(|(_, place)| (*place, key.updates[*place as usize]));
-        let removals =
-            Removals::new(ops().map(|(_, op)| op).filter(|op| removes(*op) && lives(*op)));
+    fn state(&self, key: &KeyHistory<'_>, updates: &[(ElementIdx, UpdateIdx)]) -> ElementState {
+        let ops = || updates.iter().map(|(_, place)| (*place, key.updates[*place]));
+        let removals = Removals::new(
+            ops().map(|(_, op)| op).filter(|op| removes(*op) && may_have_happened(*op)),
+        );
         let adds = || ops().filter(|(_, op)| !removes(*op));
-        let live = || adds().filter(|(_, op)| lives(*op));
+        let live = || adds().filter(|(_, op)| may_have_happened(*op));
         let kept = |add: Op<'_>| match tag(add) {
             Some(tag) => !self.taken.contains(&tag) && removals.untagged_end < Some(add.inv_rank()),
             None => removals.end < Some(add.inv_rank()),
         };
-        let gone = |add: Op<'_>| {
+        let removed = |add: Op<'_>| {
             let before = |ranks: &FxHashMap<u16, u32>| {
                 let rank = add.node().and_then(|node| ranks.get(&node.0));
                 rank.is_some_and(|rank| add.res_rank() < *rank)
@@ -204,20 +218,20 @@ impl<'h> Updates<'h> {
                 None => before(&removals.at),
             }
         };
-        Fate {
+        ElementState {
             first: live().next().or_else(|| adds().next()).map(|(place, _)| place),
-            lives: live().next().is_some(),
+            may_have_happened: live().next().is_some(),
             kept: live().find(|(_, add)| add.is_ok() && kept(*add)).map(|(place, _)| place),
-            gone: live().next().is_some() && live().all(|(_, add)| add.is_ok() && gone(add)),
+            removed: live().next().is_some() && live().all(|(_, add)| add.is_ok() && removed(add)),
         }
     }
 
     /// The additions and removals of an element that may have happened, by invocation.
-    fn history_of(&self, key: &Key<'h>, element: u32) -> Vec<Op<'h>> {
+    fn history_of(&self, key: &KeyHistory<'h>, element: ElementIdx) -> Vec<Op<'h>> {
         let from = self.by_element.partition_point(|(e, _)| *e < element);
         let to = self.by_element.partition_point(|(e, _)| *e <= element);
-        let ops = self.by_element[from..to].iter().map(|(_, place)| key.updates[*place as usize]);
-        ops.filter(|op| lives(*op)).collect()
+        let ops = self.by_element[from..to].iter().map(|(_, place)| key.updates[*place]);
+        ops.filter(|op| may_have_happened(*op)).collect()
     }
 }
 

@@ -40,7 +40,7 @@ pub const EVENTUAL_REGISTER: Spec<dyn Checker> = Spec {
 /// The checker `last-write-register`.
 pub const LAST_WRITE_REGISTER: Spec<dyn Checker> = Spec {
     name: "last-write-register",
-    about: "the same where they must agree on the last acknowledged write in real time",
+    about: "as eventual-register, where replicas must agree on the last acknowledged write in real time",
     params: &[INITIAL, REPLICAS, GRACE],
     make: |params| checker(Object::LastWriteRegister, params.get("initial").clone(), params),
 };

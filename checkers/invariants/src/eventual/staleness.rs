@@ -2,8 +2,8 @@
 
 use danso_vocab::Op;
 
-use super::key::Key;
-use super::report::Report;
+use super::key::KeyHistory;
+use super::report::Findings;
 
 /// Measures each read whose write is known: `write_of` returns the write of a value, and
 /// `Some(None)` for the initial value.
@@ -12,9 +12,9 @@ use super::report::Report;
 /// ended before the read began; it has been stale since the first of them ended. Both are lower
 /// bounds from real time alone. O(n log n).
 pub(super) fn measure<'h>(
-    key: &Key<'h>,
+    key: &KeyHistory<'h>,
     write_of: impl Fn(i64) -> Option<Option<Op<'h>>>,
-    report: &mut Report,
+    report: &mut Findings,
 ) {
     // By invocation; and by end, as indices into the former.
     let writes: Vec<Op<'h>> = key.updates.iter().filter(|op| op.is_ok()).copied().collect();
@@ -25,17 +25,17 @@ pub(super) fn measure<'h>(
     for place in (1..first_end.len()).rev() {
         first_end[place - 1] = first_end[place - 1].min(first_end[place]);
     }
-    let mut over = Counts::new(writes.len());
+    let mut completed = FenwickTree::new(writes.len());
     let mut ended = ended.into_iter().peekable();
     for read in &key.reads {
         let began = read.op.inv_rank();
         while let Some(place) = ended.next_if(|p| writes[*p as usize].res_rank() < began) {
-            over.add(place);
+            completed.add(place);
         }
         let Some(write) = write_of(read.state) else { continue };
         // The writes that began after this write had ended: a suffix.
         let from = write.map_or(0, |w| writes.partition_point(|op| op.inv_rank() < w.res_rank()));
-        let behind = over.from(from as u32);
+        let behind = completed.count_from(from as u32);
         let since = first_end.get(from).copied().filter(|_| behind > 0);
         report.versions.push(behind);
         report.ages.push(since.map_or(0, |since| read.op.inv_time().0.saturating_sub(since)));
@@ -46,15 +46,16 @@ fn end(op: Op<'_>) -> u64 {
     op.res_time().map_or(u64::MAX, |time| time.0)
 }
 
-/// Counts the marked indices from a given index on (Fenwick 1994).
-struct Counts {
+/// Counts the marked indices from a given index on: a binary indexed tree (Fenwick 1994), O(log n)
+/// for each update and query.
+struct FenwickTree {
     tree: Vec<u32>,
     marked: u32,
 }
 
-impl Counts {
-    fn new(places: usize) -> Counts {
-        Counts { tree: vec![0; places + 1], marked: 0 }
+impl FenwickTree {
+    fn new(places: usize) -> FenwickTree {
+        FenwickTree { tree: vec![0; places + 1], marked: 0 }
     }
 
     fn add(&mut self, place: u32) {
@@ -66,7 +67,7 @@ impl Counts {
         }
     }
 
-    fn from(&self, place: u32) -> u32 {
+    fn count_from(&self, place: u32) -> u32 {
         let (mut at, mut before) = (place as usize, 0);
         while at > 0 {
             before += self.tree[at];

@@ -1,28 +1,32 @@
-//! [`Uncertain`]: the differences between reads that updates of unknown outcome can cause.
+//! [`UncertainUpdates`]: the differences between reads that updates of unknown outcome can cause.
 
 use danso_vocab::Status;
 use rustc_hash::FxHashSet;
 
 use super::Object;
 use super::elements::Elements;
-use super::key::{Key, Read, written};
+use super::key::{KeyHistory, Read, written};
 
 /// The updates of a key whose outcome is unknown.
-pub(super) struct Uncertain {
+pub(super) struct UncertainUpdates {
     object: Object,
     /// The values that they write, or the elements that they add or remove.
     targets: FxHashSet<i64>,
 }
 
-impl Uncertain {
-    pub(super) fn new(object: Object, key: &Key<'_>, elements: &mut Elements) -> Uncertain {
+impl UncertainUpdates {
+    pub(super) fn new(
+        object: Object,
+        key: &KeyHistory<'_>,
+        elements: &mut Elements,
+    ) -> UncertainUpdates {
         let updates = key.updates.iter().filter(|op| op.status() == Status::Info);
         let targets = updates.map(|op| match object {
             Object::Register | Object::LastWriteRegister => written(key.history, *op, elements),
             Object::GCounter | Object::PnCounter => 0,
-            Object::GSet | Object::OrSet => elements.id(&op.arg()).into(),
+            Object::GSet | Object::OrSet => elements.id(&op.arg()).raw().into(),
         });
-        Uncertain { object, targets: targets.collect() }
+        UncertainUpdates { object, targets: targets.collect() }
     }
 
     /// Whether two reads may differ because only one of them shows some of these updates.
@@ -36,7 +40,7 @@ impl Uncertain {
             Object::GSet | Object::OrSet => {
                 let certain = |read: &Read<'_>| {
                     let members = elements.members(read.state).iter();
-                    members.filter(|member| !self.targets.contains(&i64::from(**member)))
+                    members.filter(|member| !self.targets.contains(&i64::from(member.raw())))
                 };
                 certain(one).eq(certain(other))
             }

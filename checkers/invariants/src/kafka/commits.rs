@@ -1,11 +1,12 @@
 //! Committed offsets.
 
 use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::CheckError;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;
 
 use super::logs::Logs;
-use super::{blame, offsets, strange};
+use super::{malformed, offsets, report};
 
 /// A client that starts at a listed offset must not miss a message: there must be none between the
 /// greatest offset that any client had tried to commit by then and the listed one. So a server may
@@ -17,8 +18,8 @@ use super::{blame, offsets, strange};
 pub(super) fn judge(
     history: &History,
     logs: &Logs<'_>,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
     // The attempted commits of each key: their rank, and the greatest offset up to then.
     let mut tried = FxHashMap::<String, Vec<(u32, i64)>>::default();
     let commits = history.ops().filter(|op| op.f() == "commit-offsets");
@@ -26,31 +27,31 @@ pub(super) fn judge(
     commits.sort_by_key(|op| op.inv_rank());
     for op in commits {
         let arg = op.arg();
-        for (key, offset) in offsets(&arg).ok_or_else(|| strange(op))? {
+        for (key, offset) in offsets(&arg).ok_or_else(|| malformed(op))? {
             let all = tried.entry(key.to_owned()).or_default();
-            let most = all.last().map_or(offset, |(_, most)| offset.max(*most));
-            all.push((op.inv_rank(), most));
+            let greatest = all.last().map_or(offset, |(_, greatest)| offset.max(*greatest));
+            all.push((op.inv_rank(), greatest));
         }
     }
     for op in history.ops().filter(|op| op.f() == "list-committed-offsets" && op.is_ok()) {
-        let answer = op.ret().ok_or_else(|| strange(op))?;
-        for (key, listed) in offsets(&answer).ok_or_else(|| strange(op))? {
+        let answer = op.ret().ok_or_else(|| malformed(op))?;
+        for (key, listed) in offsets(&answer).ok_or_else(|| malformed(op))? {
             let before = tried.get(key).map_or(&[][..], Vec::as_slice);
             let count = before.partition_point(|(rank, _)| *rank < op.res_rank());
-            let most = count.checked_sub(1).map(|last| before[last].1);
-            let next = most.map_or(0, |most| most.saturating_add(1)).max(0);
+            let greatest = count.checked_sub(1).map(|last| before[last].1);
+            let next = greatest.map_or(0, |greatest| greatest.saturating_add(1)).max(0);
             let log = logs.all.get(key).filter(|_| next < listed);
             let Some((missed, entry)) = log.and_then(|log| log.known.range(next..listed).next())
             else {
                 continue;
             };
-            blame(ledger, "invented-commit", key, [op, entry.by], || {
-                let most = match most {
-                    Some(most) => format!("no client had committed more than {most}"),
+            report(builder, "invented-commit", key, [op, entry.by], || {
+                let greatest = match greatest {
+                    Some(greatest) => format!("no client had committed more than {greatest}"),
                     None => "no client had committed any".to_owned(),
                 };
                 format!(
-                    "offset {listed} of {key} is listed as committed ({}), but {most}: a client that starts there misses the message at {missed} ({})",
+                    "offset {listed} of log {key} is listed as committed ({}), but {greatest}: a client that starts there misses the message at offset {missed} ({})",
                     op.id(),
                     entry.by.id()
                 )

@@ -28,6 +28,7 @@ mod visibility;
 
 use danso_checkers_common::known::{Fit, Known};
 use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::CheckError;
 use danso_vocab::{History, Limits, Op, Time};
 
 use consumers::Consumers;
@@ -73,26 +74,27 @@ pub(super) fn judge(
     history: &History,
     end: Time,
     limits: &Limits,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
     let transactions = Transactions::parse(history, limits)?;
-    let messages = Messages::collect(&transactions, limits, ledger)?;
-    visibility::judge(&transactions, &messages, limits, ledger)?;
-    let consumers = Consumers::follow(history, &transactions, &messages, end, limits, ledger)?;
-    loss::judge(&transactions, &messages, &consumers, ledger);
-    consumers.report(&transactions.keys, ledger);
-    if ledger.figure("polls") == 0 {
-        ledger.doubt(|| "no poll succeeded, so it is unknown what the logs contain".to_owned());
+    let messages = Messages::collect(&transactions, limits, builder)?;
+    visibility::judge(&transactions, &messages, limits, builder)?;
+    let consumers = Consumers::follow(history, &transactions, &messages, end, limits, builder)?;
+    loss::judge(&transactions, &messages, &consumers, builder);
+    consumers.report(&transactions.keys, builder);
+    if builder.stat("polls") == 0 {
+        builder
+            .undecided(|| "no poll succeeded, so it is unknown what the logs contain".to_owned());
     }
     Ok(())
 }
 
 /// What a valid verdict does not cover, as the end of a sentence.
-pub(super) fn unchecked(ledger: &FindingBuilder) -> String {
+pub(super) fn unchecked(builder: &FindingBuilder) -> String {
     let mut parts = Vec::new();
-    match ledger.figure("unpolled") {
+    match builder.stat("unpolled") {
         0 => {}
-        n if ledger.figure("polled") == 0 => parts.push(format!(
+        n if builder.stat("polled") == 0 => parts.push(format!(
             "whether any of the {n} messages can be read, since no poll returned one"
         )),
         n => parts.push(format!(
@@ -104,12 +106,12 @@ pub(super) fn unchecked(ledger: &FindingBuilder) -> String {
         ("moved-by-rebalance", "under `subscribe`, where a rebalance may explain them"),
     ];
     for (figure, when) in moves {
-        match ledger.figure(figure) {
+        match builder.stat(figure) {
             0 => {}
             n => parts.push(format!("{n} polls that skip or repeat messages {when}")),
         }
     }
-    match ledger.figure("unknown-polls") {
+    match builder.stat("unknown-polls") {
         0 => {}
         n => parts.push(format!("{n} polls of unknown outcome")),
     }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::FxHashMap;
 
-use super::{blame, offsets, strange};
+use super::{malformed, offsets, report};
 
 /// All logs, by key.
 pub(super) struct Logs<'h> {
@@ -23,7 +24,7 @@ pub(super) struct Log<'h> {
     /// The known offsets.
     pub(super) known: BTreeMap<i64, Entry<'h>>,
     /// The first known offset of each message.
-    places: FxHashMap<Value, Place<'h>>,
+    places: FxHashMap<Value, Location<'h>>,
 }
 
 /// The message at an offset.
@@ -38,7 +39,7 @@ pub(super) struct Entry<'h> {
 }
 
 /// The offset of a message.
-struct Place<'h> {
+struct Location<'h> {
     offset: i64,
     by: Op<'h>,
     /// Whether a poll has shown it, at this offset or another one.
@@ -59,7 +60,7 @@ fn messages(list: &Value) -> Option<Messages<'_>> {
 }
 
 /// The name of an operation's key.
-fn named(op: Op<'_>) -> Option<String> {
+fn key_name(op: Op<'_>) -> Option<String> {
     op.key().map(|key| key.str().map_or_else(|| key.to_string(), str::to_owned))
 }
 
@@ -71,31 +72,31 @@ impl<'h> Logs<'h> {
     pub(super) fn new(
         history: &'h History,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<Logs<'h>, String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<Logs<'h>, CheckError> {
         let mut logs = Logs { all: BTreeMap::new(), sent: 0 };
         // Sends first: a poll may show a message before its send has ended.
         for (nth, op) in history.ops().enumerate().filter(|(_, op)| op.f() == "send") {
-            in_time(nth, limits)?;
-            logs.send(op, ledger)?;
+            poll_stop(nth, limits)?;
+            logs.send(op, builder)?;
         }
         for op in history.ops().filter(|op| op.f() == "poll" && op.is_ok()) {
-            let answer = op.ret().ok_or_else(|| strange(op))?;
-            for (key, messages) in shown(&answer).ok_or_else(|| strange(op))? {
+            let answer = op.ret().ok_or_else(|| malformed(op))?;
+            for (key, messages) in shown(&answer).ok_or_else(|| malformed(op))? {
                 let log = logs.all.entry(key.to_owned()).or_default();
                 for (offset, message) in messages {
-                    log.record(key, offset, message, op, ledger);
+                    log.record(key, offset, message, op, builder);
                 }
             }
         }
         Ok(logs)
     }
 
-    fn send(&mut self, op: Op<'h>, ledger: &mut FindingBuilder) -> Result<(), String> {
-        let key = match named(op) {
+    fn send(&mut self, op: Op<'h>, builder: &mut FindingBuilder) -> Result<(), CheckError> {
+        let key = match key_name(op) {
             Some(key) => key,
             None if op.status() == Status::Fail => return Ok(()),
-            None => return Err(strange(op)),
+            None => return Err(malformed(op)),
         };
         let message = op.arg().into_owned();
         let log = self.all.entry(key.clone()).or_default();
@@ -111,34 +112,34 @@ impl<'h> Logs<'h> {
         };
         match log.sends.get(&message) {
             Some(other) if weight(other) > 0 && weight(&op) > 0 => {
-                return Err(format!(
-                    "{message} was sent to {key} twice ({} and {}), so the two cannot be distinguished",
+                return Err(CheckError::Input(format!(
+                    "message {message} was sent to log {key} twice ({} and {}), so the two cannot be distinguished",
                     other.id(),
                     op.id()
-                ));
+                )));
             }
             Some(other) if weight(other) >= weight(&op) => {}
             _ => drop(log.sends.insert(message.clone(), op)),
         }
         if op.is_ok() {
-            let offset = op.ret().and_then(|ret| ret.int()).ok_or_else(|| strange(op))?;
-            ledger.count("acknowledged", 1);
-            log.record(&key, offset, &message, op, ledger);
+            let offset = op.ret().and_then(|ret| ret.int()).ok_or_else(|| malformed(op))?;
+            builder.count("acknowledged", 1);
+            log.record(&key, offset, &message, op, builder);
         }
         Ok(())
     }
 
     /// Reports processes whose later message got a smaller offset.
-    pub(super) fn orders(history: &History, ledger: &mut FindingBuilder) {
+    pub(super) fn check_send_order(history: &History, builder: &mut FindingBuilder) {
         let mut last = FxHashMap::<(Process, String), Op<'_>>::default();
         for op in history.ops().filter(|op| op.f() == "send" && op.is_ok()) {
-            let Some(key) = named(op) else { continue };
+            let Some(key) = key_name(op) else { continue };
             let offset = |op: Op<'_>| op.ret().and_then(|ret| ret.int()).unwrap_or(0);
             let before = last.insert((op.process(), key.clone()), op);
             if let Some(before) = before.filter(|before| offset(*before) >= offset(op)) {
-                blame(ledger, "nonmonotonic-send", &key, [op, before], || {
+                report(builder, "nonmonotonic-send", &key, [op, before], || {
                     format!(
-                        "{} sent {} to {key} and got offset {}, but its message before that had got {}",
+                        "{} sent message {} to log {key} and got offset {}, but its message before that had got offset {}",
                         op.process(),
                         op.arg(),
                         offset(op),
@@ -158,7 +159,7 @@ impl<'h> Log<'h> {
         offset: i64,
         message: &Value,
         op: Op<'h>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
         let polled = op.f() == "poll";
         match self.known.get_mut(&offset) {
@@ -170,9 +171,9 @@ impl<'h> Log<'h> {
                 entry.shown |= polled;
                 if entry.message != *message {
                     let by = entry.by;
-                    blame(ledger, "inconsistent-offsets", key, [op, by], || {
+                    report(builder, "inconsistent-offsets", key, [op, by], || {
                         format!(
-                            "offset {offset} of {key} holds {message} ({}) and {} ({})",
+                            "offset {offset} of log {key} holds message {message} ({}) and message {} ({})",
                             op.id(),
                             entry.message,
                             by.id()
@@ -182,16 +183,16 @@ impl<'h> Log<'h> {
             }
         }
         let Some(place) = self.places.get_mut(message) else {
-            let place = Place { offset, by: op, shown: polled };
+            let place = Location { offset, by: op, shown: polled };
             self.places.insert(message.clone(), place);
             return;
         };
         place.shown |= polled;
         if place.offset != offset {
             let (other, by) = (place.offset, place.by);
-            blame(ledger, "duplicate", key, [op, by], || {
+            report(builder, "duplicate", key, [op, by], || {
                 format!(
-                    "{message} is at offset {offset} of {key} ({}) and at offset {other} ({})",
+                    "message {message} is at offset {offset} of log {key} ({}) and at offset {other} ({})",
                     op.id(),
                     by.id()
                 )
@@ -206,8 +207,8 @@ impl<'h> Log<'h> {
 }
 
 /// The offsets from which a poll was to begin.
-pub(super) fn asked(op: Op<'_>) -> Result<BTreeMap<String, i64>, String> {
+pub(super) fn asked(op: Op<'_>) -> Result<BTreeMap<String, i64>, CheckError> {
     let arg = op.arg();
-    let asked = offsets(&arg).ok_or_else(|| strange(op))?;
+    let asked = offsets(&arg).ok_or_else(|| malformed(op))?;
     Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).collect())
 }

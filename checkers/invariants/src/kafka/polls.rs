@@ -1,12 +1,13 @@
 //! The messages that polls show, and those they skip.
 
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
 use super::logs::{Log, Logs, asked, shown};
-use super::{blame, strange};
+use super::{malformed, report};
 
 /// Judges all polls. Those that begin at `end` or later, when all sends are over, are final.
 ///
@@ -17,30 +18,30 @@ pub(super) fn judge(
     logs: &mut Logs<'_>,
     end: Time,
     limits: &Limits,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
-    Logs::orders(history, ledger);
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
+    Logs::check_send_order(history, builder);
     // For each key, the empty final poll with the smallest offset.
-    let mut nothing = FxHashMap::<String, (i64, Op<'_>)>::default();
+    let mut empty_poll = FxHashMap::<String, (i64, Op<'_>)>::default();
     let polls = history.ops().filter(|op| op.f() == "poll" && op.is_ok());
     for (nth, op) in polls.enumerate() {
-        in_time(nth, limits)?;
-        ledger.count("polls", 1);
-        let answer = op.ret().ok_or_else(|| strange(op))?;
+        poll_stop(nth, limits)?;
+        builder.count("polls", 1);
+        let answer = op.ret().ok_or_else(|| malformed(op))?;
         let mut asked = asked(op)?;
-        for (key, messages) in shown(&answer).ok_or_else(|| strange(op))? {
+        for (key, messages) in shown(&answer).ok_or_else(|| malformed(op))? {
             let Some(log) = logs.all.get_mut(key) else { continue };
-            explained(key, log, &messages, op, ledger)?;
+            check_sent(key, log, &messages, op, builder)?;
             let from = asked.get(key).copied();
-            in_order(key, from, &messages, op, ledger);
-            whole(key, log, from, &messages, op, ledger);
+            check_order(key, from, &messages, op, builder);
+            check_skips(key, log, from, &messages, op, builder);
             if !messages.is_empty() {
                 asked.remove(key);
             }
         }
         if op.inv_time() >= end && op.inv_rank() > logs.sent {
             for (key, from) in asked {
-                let least = nothing.entry(key).or_insert((from, op));
+                let least = empty_poll.entry(key).or_insert((from, op));
                 if from < least.0 {
                     *least = (from, op);
                 }
@@ -48,7 +49,7 @@ pub(super) fn judge(
         }
     }
     for (key, log) in &logs.all {
-        unseen(key, log, nothing.get(key).copied(), ledger);
+        unpolled(key, log, empty_poll.get(key).copied(), builder);
     }
     Ok(())
 }
@@ -57,13 +58,13 @@ pub(super) fn judge(
 ///
 /// # Errors
 /// If a message is recorded in another form than it was sent.
-fn explained(
+fn check_sent(
     key: &str,
     log: &Log<'_>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
     for (offset, message) in messages {
         let send = log.sends.get(*message).copied();
         let (name, why) = match send {
@@ -75,63 +76,76 @@ fn explained(
                 ("invented-value", format!("ended before the send of it ({}) began", send.id()))
             }
             None => match twin(message).filter(|twin| log.sends.contains_key(twin)) {
-                Some(twin) => return Err(misread(op, message, &twin)),
+                Some(twin) => return Err(CheckError::Input(misread(op, message, &twin))),
                 None => ("invented-value", "no operation sends it there".to_owned()),
             },
         };
-        blame(ledger, name, key, [op].into_iter().chain(send), || {
-            format!("{} shows {message} at offset {offset} of {key}, but {why}", op.id())
+        report(builder, name, key, [op].into_iter().chain(send), || {
+            format!(
+                "{} shows message {message} at offset {offset} of log {key}, but {why}",
+                op.id()
+            )
         });
     }
     Ok(())
 }
 
 /// Reports offsets that do not increase, or that are smaller than the requested one.
-fn in_order(
+fn check_order(
     key: &str,
     from: Option<i64>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
     if let (Some(from), Some((first, _))) = (from, messages.first())
         && *first < from
     {
-        blame(ledger, "nonmonotonic-poll", key, [op], || {
-            format!("{} polls {key} from offset {from} on, but begins with {first}", op.id())
+        report(builder, "nonmonotonic-poll", key, [op], || {
+            format!(
+                "{} polls log {key} from offset {from} on, but begins with offset {first}",
+                op.id()
+            )
         });
     }
     if let Some(pair) = messages.windows(2).find(|pair| pair[1].0 <= pair[0].0) {
-        blame(ledger, "nonmonotonic-poll", key, [op], || {
-            format!("{} shows offset {} of {key} after {}", op.id(), pair[1].0, pair[0].0)
+        report(builder, "nonmonotonic-poll", key, [op], || {
+            format!(
+                "{} shows offset {} of log {key} after offset {}",
+                op.id(),
+                pair[1].0,
+                pair[0].0
+            )
         });
     }
 }
 
 /// Reports known offsets that the poll skips, up to the last one that it shows.
-fn whole(
+fn check_skips(
     key: &str,
     log: &mut Log<'_>,
     from: Option<i64>,
     messages: &[(i64, &Value)],
     op: Op<'_>,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
-    let mut there: Vec<i64> = messages.iter().map(|(offset, _)| *offset).collect();
-    there.sort_unstable();
-    let (Some(first), Some(last)) = (there.first().copied(), there.last().copied()) else { return };
+    let mut offsets: Vec<i64> = messages.iter().map(|(offset, _)| *offset).collect();
+    offsets.sort_unstable();
+    let (Some(first), Some(last)) = (offsets.first().copied(), offsets.last().copied()) else {
+        return;
+    };
     let from = from.unwrap_or(first).min(last);
     for (offset, entry) in log.known.range_mut(from..=last) {
         // A lost message is reported only once.
-        if entry.lost || there.binary_search(offset).is_ok() {
+        if entry.lost || offsets.binary_search(offset).is_ok() {
             continue;
         }
         entry.lost = !entry.shown;
         let name = if entry.shown { "poll-skip" } else { "lost-write" };
-        blame(ledger, name, key, [op, entry.by], || {
+        report(builder, name, key, [op, entry.by], || {
             let never = if entry.shown { "" } else { "; no poll shows it" };
             format!(
-                "{} polls {key} from offset {from} to {last} and skips the message at {offset} ({}){never}",
+                "{} polls log {key} from offset {from} to {last} and skips the message at offset {offset} ({}){never}",
                 op.id(),
                 entry.by.id()
             )
@@ -140,22 +154,27 @@ fn whole(
 }
 
 /// Reports acknowledged messages that no poll showed.
-fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut FindingBuilder) {
-    let mut unseen: Vec<(i64, Op<'_>)> = log
+fn unpolled(
+    key: &str,
+    log: &Log<'_>,
+    empty_poll: Option<(i64, Op<'_>)>,
+    builder: &mut FindingBuilder,
+) {
+    let mut unpolled: Vec<(i64, Op<'_>)> = log
         .sends
         .iter()
         .filter(|(message, send)| send.is_ok() && !log.is_shown(message))
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
         .filter(|(offset, _)| log.known.get(offset).is_none_or(|entry| !entry.lost))
         .collect();
-    unseen.sort_by_key(|(offset, send)| (*offset, send.row()));
+    unpolled.sort_by_key(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
-    for (offset, send) in unseen {
-        match nothing {
+    for (offset, send) in unpolled {
+        match empty_poll {
             Some((from, poll)) if from <= offset => {
-                blame(ledger, "lost-write", key, [poll, send], || {
+                report(builder, "lost-write", key, [poll, send], || {
                     format!(
-                        "{} was acknowledged at offset {offset} of {key} ({}), but no poll shows it, and the final one from offset {from} on shows nothing ({})",
+                        "message {} was acknowledged at offset {offset} of log {key} ({}), but no poll shows it, and the final one from offset {from} on shows nothing ({})",
                         send.arg(),
                         send.id(),
                         poll.id()
@@ -166,8 +185,8 @@ fn unseen(key: &str, log: &Log<'_>, nothing: Option<(i64, Op<'_>)>, ledger: &mut
         }
     }
     if open > 0 {
-        ledger.doubt(|| {
-            format!("{open} acknowledged messages of {key} are in no poll, and no final poll covers them")
+        builder.undecided(|| {
+            format!("{open} acknowledged messages of log {key} are in no poll, and no final poll covers them")
         });
     }
 }

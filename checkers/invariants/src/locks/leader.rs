@@ -7,13 +7,14 @@
 //! also holds for consecutive observations of different clients.
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
-use danso_checkers_common::objects::{Object, judge_each, who};
+use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Process, Value};
 use rustc_hash::FxHashMap;
 
-use super::Greatest;
+use super::RunningMax;
 
 #[cfg(test)]
 mod tests;
@@ -56,11 +57,11 @@ impl Checker for Leader {
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let nothing = "there is no operation of an election";
-        let ledger = judge_each(history, KNOWN.names, nothing, &mut |object, ledger| {
-            self.judge(object, limits, ledger)
+        let builder = judge_each(history, KNOWN.names, nothing, &mut |object, builder| {
+            self.judge(object, limits, builder)
         });
-        let finding = ledger.finding(self.name(), |ledger| {
-            let [seen, terms] = ["observations", "terms"].map(|name| ledger.figure(name));
+        let finding = builder.finish(self.name(), |builder| {
+            let [seen, terms] = ["observations", "terms"].map(|name| builder.stat(name));
             format!("{seen} observations of {terms} terms name one leader each")
         });
         KNOWN.check(history, fit, || finding)
@@ -103,8 +104,8 @@ impl<'h> Observation<'h> {
     }
 
     /// `p3's leader (#17) names n2 in term 4`.
-    fn says(&self) -> String {
-        format!("{} names {} in term {}", who(self.op), self.leader, self.term)
+    fn claim(&self) -> String {
+        format!("{} names {} in term {}", describe(self.op), self.leader, self.term)
     }
 }
 
@@ -114,26 +115,26 @@ impl Leader {
         self,
         object: &Object<'_>,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<(), String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
         let seen: Vec<Observation<'_>> = object.ops().filter_map(Observation::parse).collect();
-        let of = object.of();
-        ledger.count("observations", seen.len() as u64);
+        let of = object.of_key();
+        builder.count("observations", seen.len() as u64);
         if seen.is_empty() {
-            ledger.doubt(|| format!("no operation names a leader{of}"));
+            builder.undecided(|| format!("no operation names a leader{of}"));
         }
         let contradicts = |now: Observation<'_>, before: Observation<'_>, why: &str| {
-            let because = format!("{}, but {}{of}{why}", now.says(), before.says());
+            let because = format!("{}, but {}{of}{why}", now.claim(), before.claim());
             object.anomaly([now.op, before.op], because)
         };
         let mut leaders = FxHashMap::<i64, Observation<'_>>::default();
         let mut latest = FxHashMap::<Process, Observation<'_>>::default();
-        let mut greatest = Greatest::new(seen.iter().map(|seen| (seen.op, seen.term)).collect());
+        let mut greatest = RunningMax::new(seen.iter().map(|seen| (seen.op, seen.term)).collect());
         for (i, now) in seen.iter().copied().enumerate() {
-            in_time(i, limits)?;
+            poll_stop(i, limits)?;
             let first = *leaders.entry(now.term).or_insert(now);
             if first.leader != now.leader {
-                ledger.anomaly("two-leaders", || contradicts(now, first, ""));
+                builder.anomaly("two-leaders", || contradicts(now, first, ""));
             }
             let greatest = greatest.before(now.op).filter(|(_, term)| *term > now.term);
             let greatest = greatest.and_then(|(op, _)| Observation::parse(op));
@@ -142,13 +143,13 @@ impl Leader {
             let mut promised = own.into_iter().chain(greatest.filter(|_| self.linearizable));
             if let Some(before) = promised.find(|before| before.term > now.term) {
                 let why = " before that";
-                ledger.anomaly("term-regression", || contradicts(now, before, why));
+                builder.anomaly("term-regression", || contradicts(now, before, why));
             }
             if own.is_none_or(|own| own.term <= now.term) {
                 latest.insert(now.op.process(), now);
             }
         }
-        ledger.count("terms", leaders.len() as u64);
+        builder.count("terms", leaders.len() as u64);
         Ok(())
     }
 }

@@ -18,21 +18,22 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
-use danso_checkers_common::objects::{Object, judge_each, who};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
-use super::Greatest;
+use super::RunningMax;
 
 #[cfg(test)]
 mod tests;
 
 /// Tolerated clock drift: one part in this many.
-const RATE: u64 = 1_000;
+const DRIFT_DIVISOR: u64 = 1_000;
 
 /// Maximum number of concurrent holders that are stored: more than one is a violation already.
-const HOLDERS: usize = 16;
+const MAX_HOLDERS: usize = 16;
 
 /// `acquire -> {token}` (fails, or returns `false`, if held; may name its `owner`), `release
 /// token`, and on the guarded resource `write {token, value}` and `read -> {token, value}`, where
@@ -67,20 +68,20 @@ impl Checker for LeaseLock {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let mut locks = 0;
         let nothing = "there is no operation of a lock";
-        let ledger = judge_each(history, KNOWN.names, nothing, &mut |object, ledger| {
+        let builder = judge_each(history, KNOWN.names, nothing, &mut |object, builder| {
             locks += 1;
-            Book { object, lease: self.lease }.judge(limits, ledger)
+            LockHolds { object, lease: self.lease }.judge(limits, builder)
         });
-        let finding = ledger.finding(self.name(), |ledger| {
+        let finding = builder.finish(self.name(), |builder| {
             let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
-            let [acquired, accepted] = ["acquired", "accepted"].map(|name| ledger.figure(name));
+            let [acquired, accepted] = ["acquired", "accepted"].map(|name| builder.stat(name));
             let mut reason = format!("{acquired} acquisitions{on} never had two holders");
             if accepted > 0 {
                 reason += &format!(
                     ", and the {accepted} accepted writes never had a smaller token than one before"
                 );
             }
-            match ledger.figure("without-token") {
+            match builder.stat("without-token") {
                 0 => {}
                 n if n == acquired => reason += "; fencing tokens were not checked, since no acquire returned one",
                 n => reason += &format!("; fencing tokens were not checked for {n} acquisitions that returned none"),
@@ -132,11 +133,11 @@ struct Hold<'h> {
     /// The rank of its first release, or never.
     released: u32,
     /// The earliest time at which its lease may have expired.
-    over: Time,
+    expiry: Time,
 }
 
 /// One lock and the resource it guards.
-struct Book<'b, 'h> {
+struct LockHolds<'b, 'h> {
     object: &'b Object<'h>,
     lease: u64,
 }
@@ -151,46 +152,46 @@ fn fenced(value: &Value) -> Option<i64> {
     value.get("token")?.int()
 }
 
-impl<'h> Book<'_, 'h> {
+impl<'h> LockHolds<'_, 'h> {
     /// Judges one lock.
-    fn judge(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
+    fn judge(&self, limits: &Limits, builder: &mut FindingBuilder) -> Result<(), CheckError> {
         let mut holds = self.holds(limits)?;
-        ledger.count("acquired", holds.len() as u64);
+        builder.count("acquired", holds.len() as u64);
         let without = holds.iter().filter(|hold| hold.token.is_none()).count();
         if without > 0 {
-            ledger.count("without-token", without as u64);
+            builder.count("without-token", without as u64);
         }
         if holds.is_empty() {
-            let of = self.object.of();
-            ledger.doubt(|| format!("no acquire{of} ever succeeded"));
+            let of = self.object.of_key();
+            builder.undecided(|| format!("no acquire{of} ever succeeded"));
         }
-        self.tokens(&holds, ledger);
+        self.tokens(&holds, builder);
         holds.sort_by_key(|hold| hold.acquire.res_rank());
-        self.overlaps(&holds, ledger);
-        self.resource(limits, ledger)
+        self.overlaps(&holds, builder);
+        self.resource(limits, builder)
     }
 
     /// The acquisitions, sorted by invocation, each with its release.
-    fn holds(&self, limits: &Limits) -> Result<Vec<Hold<'h>>, String> {
+    fn holds(&self, limits: &Limits) -> Result<Vec<Hold<'h>>, CheckError> {
         let mut holds: Vec<Hold<'h>> = Vec::new();
         let mut by_token = FxHashMap::<i64, usize>::default();
         let mut by_process = FxHashMap::<Process, usize>::default();
         let mut by_owner = FxHashMap::<Value, usize>::default();
         for (i, op) in self.object.ops().enumerate() {
-            in_time(i, limits)?;
+            poll_stop(i, limits)?;
             match (op.f(), granted(op)) {
                 ("acquire", Some(ret)) => {
                     let (token, begun) = (token(&ret), op.inv_time());
-                    let sure = self.lease - self.lease / RATE;
-                    let over =
-                        if self.lease == 0 { u64::MAX } else { begun.0.saturating_add(sure) };
+                    let certain = self.lease - self.lease / DRIFT_DIVISOR;
+                    let expiry =
+                        if self.lease == 0 { u64::MAX } else { begun.0.saturating_add(certain) };
                     by_process.insert(op.process(), holds.len());
                     by_owner.extend(op.arg().get("owner").map(|it| (it.clone(), holds.len())));
                     if let Some(token) = token {
                         by_token.insert(token, holds.len());
                     }
                     let hold =
-                        Hold { acquire: op, token, released: History::NEVER, over: Time(over) };
+                        Hold { acquire: op, token, released: History::NEVER, expiry: Time(expiry) };
                     holds.push(hold);
                 }
                 // Whatever the outcome, the client no longer relied on the lock.
@@ -213,20 +214,20 @@ impl<'h> Book<'_, 'h> {
     }
 
     /// Checks the tokens of acquisitions, which must be sorted by invocation.
-    fn tokens(&self, holds: &[Hold<'h>], ledger: &mut FindingBuilder) {
+    fn tokens(&self, holds: &[Hold<'h>], builder: &mut FindingBuilder) {
         let mut given = FxHashMap::<i64, Op<'h>>::default();
         let tokens = holds.iter().filter_map(|hold| Some((hold.acquire, hold.token?)));
-        let mut greatest = Greatest::new(tokens.clone().collect());
+        let mut greatest = RunningMax::new(tokens.clone().collect());
         for (acquire, token) in tokens {
-            let greater = greatest.before(acquire).filter(|(_, most)| *most >= token);
+            let greater = greatest.before(acquire).filter(|(_, max)| *max >= token);
             let twice = given.insert(token, acquire).map(|first| (first, token));
-            let Some((other, most)) = twice.or(greater) else { continue };
-            ledger.anomaly("token-regression", || {
-                let (now, before) = (who(acquire), who(other));
+            let Some((other, max)) = twice.or(greater) else { continue };
+            builder.anomaly("token-regression", || {
+                let (now, before) = (describe(acquire), describe(other));
                 let because = match twice {
                     Some(_) => format!("token {token} was given twice, to {before} and to {now}"),
                     None => format!(
-                        "{now} got token {token}, but {before} had got {most} before that began"
+                        "{now} got token {token}, but {before} had got {max} before that began"
                     ),
                 };
                 self.anomaly(&[acquire, other], because)
@@ -235,45 +236,45 @@ impl<'h> Book<'_, 'h> {
     }
 
     fn anomaly(&self, ops: &[Op<'h>], because: String) -> Anomaly {
-        let explain = ops.iter().map(|op| self.line(*op)).collect();
+        let explain = ops.iter().map(|op| self.interval(*op)).collect();
         Anomaly { explain, ..self.object.anomaly(ops.iter().copied(), because) }
     }
 
     /// The interval of an operation as text.
-    fn line(&self, op: Op<'h>) -> String {
+    fn interval(&self, op: Op<'h>) -> String {
         let end = op.res_time().map_or_else(|| "?".to_owned(), |end| end.to_string());
         format!("{} was from {} to {end}", op.id(), op.inv_time())
     }
 
     /// Reports two clients that hold the lock at the same time; the acquisitions must be sorted by
     /// completion.
-    fn overlaps(&self, holds: &[Hold<'h>], ledger: &mut FindingBuilder) {
+    fn overlaps(&self, holds: &[Hold<'h>], builder: &mut FindingBuilder) {
         let mut holders: Vec<Hold<'h>> = Vec::new();
         for hold in holds {
             let (since, rank) =
                 (hold.acquire.res_time().unwrap_or_default(), hold.acquire.res_rank());
-            holders.retain(|other| rank < other.released && since < other.over);
-            if since >= hold.over {
+            holders.retain(|other| rank < other.released && since < other.expiry);
+            if since >= hold.expiry {
                 continue;
             }
-            let other = holders.iter().find(|other| !one_client(other.acquire, hold.acquire));
+            let other = holders.iter().find(|other| !is_same_client(other.acquire, hold.acquire));
             if let Some(other) = other {
-                ledger.anomaly("two-holders", || {
+                builder.anomaly("two-holders", || {
                     let lease = match self.lease {
                         0 => String::new(),
-                        _ => format!(", whose lease lasts until {} at least", other.over),
+                        _ => format!(", whose lease lasts until {} at least", other.expiry),
                     };
-                    let lock = self.object.of();
+                    let lock = self.object.of_key();
                     let because = format!(
                         "{} acquired the lock{lock} at {since} while {} held it since {}{lease}",
-                        who(hold.acquire),
-                        who(other.acquire),
+                        describe(hold.acquire),
+                        describe(other.acquire),
                         other.acquire.res_time().unwrap_or_default(),
                     );
                     self.anomaly(&[hold.acquire, other.acquire], because)
                 });
             }
-            if holders.len() == HOLDERS {
+            if holders.len() == MAX_HOLDERS {
                 holders.remove(0);
             }
             holders.push(*hold);
@@ -281,23 +282,23 @@ impl<'h> Book<'_, 'h> {
     }
 
     /// Judges the writes that the guarded resource accepted, and its reads.
-    fn resource(&self, limits: &Limits, ledger: &mut FindingBuilder) -> Result<(), String> {
+    fn resource(&self, limits: &Limits, builder: &mut FindingBuilder) -> Result<(), CheckError> {
         // Accepted writes and reads that show a token.
         let mut ended: Vec<(Op<'h>, i64)> = Vec::new();
         // For each written value, the latest end of a write of it that may have happened.
         let mut written = BTreeMap::<u32, u32>::new();
         for (i, op) in self.object.ops().enumerate() {
-            in_time(i, limits)?;
+            poll_stop(i, limits)?;
             let seen = match (op.f(), granted(op)) {
                 ("write", None) if op.is_ok() || op.status() == Status::Fail => {
-                    ledger.count("refused", 1);
+                    builder.count("refused", 1);
                     None
                 }
                 ("write", ret) => {
                     let end = written.entry(op.arg_id()).or_default();
                     *end = (*end).max(op.res_rank());
                     let token = ret.and_then(|_| fenced(&op.arg()));
-                    ledger.count("accepted", u64::from(token.is_some()));
+                    builder.count("accepted", u64::from(token.is_some()));
                     token
                 }
                 ("read", Some(ret)) => fenced(&ret),
@@ -305,10 +306,10 @@ impl<'h> Book<'_, 'h> {
             };
             ended.extend(seen.map(|token| (op, token)));
         }
-        let mut greatest = Greatest::new(ended.clone());
+        let mut greatest = RunningMax::new(ended.clone());
         ended.sort_by_key(|(op, _)| op.inv_rank());
         for (op, token) in ended {
-            let Some((before, most)) = greatest.before(op).filter(|(_, most)| *most > token) else {
+            let Some((before, max)) = greatest.before(op).filter(|(_, max)| *max > token) else {
                 continue;
             };
             let shown = if before.f() == "read" { "read" } else { "accepted" };
@@ -325,9 +326,9 @@ impl<'h> Book<'_, 'h> {
                 ),
                 None => ("stale-holder-accepted", "no write of what it shows succeeded"),
             };
-            ledger.anomaly(name, || {
-                let (who, id) = (who(op), before.id());
-                let but = format!("but token {most} had been {shown} ({id}) before it began");
+            builder.anomaly(name, || {
+                let (who, id) = (describe(op), before.id());
+                let but = format!("but token {max} had been {shown} ({id}) before it began");
                 let because = match op.f() {
                     "write" => format!("{who} with token {token} was accepted, {but}"),
                     _ => format!("{who} shows token {token}, {but}: {why}"),
@@ -341,7 +342,7 @@ impl<'h> Book<'_, 'h> {
 
 /// Whether two acquisitions are of one client: of one `owner`, if both name one, else of one
 /// process. A client continues as another process after an operation that ended as `info`.
-fn one_client(a: Op<'_>, b: Op<'_>) -> bool {
+fn is_same_client(a: Op<'_>, b: Op<'_>) -> bool {
     match (a.arg().get("owner"), b.arg().get("owner")) {
         (Some(a), Some(b)) => a == b,
         _ => a.process() == b.process(),

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use danso_vocab::Value;
 
-use super::definition::Ledger;
+use super::definition::AmountFields;
 
 /// A state, and the fields that account for one step.
 #[derive(Clone, Copy)]
 pub(super) struct Amounts<'v> {
     pub(super) state: &'v Value,
-    pub(super) ledger: &'v Ledger,
+    pub(super) ledger: &'v AmountFields,
 }
 
 /// The amount that a state reports as held.
@@ -24,9 +24,9 @@ pub(super) struct Held<'v> {
 
 impl Held<'_> {
     /// Whether the missing fields can bring the amount into this range. None of them is negative.
-    pub(super) fn may_be(&self, least: i128, most: i128) -> bool {
+    pub(super) fn may_be(&self, min: i128, max: i128) -> bool {
         let has = |subtracted: bool| self.missing.iter().any(|(_, it)| *it == subtracted);
-        (self.known >= least || has(false)) && (self.known <= most || has(true))
+        (self.known >= min || has(false)) && (self.known <= max || has(true))
     }
 }
 
@@ -55,7 +55,7 @@ impl<'v> Amounts<'v> {
 
     /// The objects that occur in the state; the empty name if the step has none.
     pub(super) fn objects(self) -> BTreeSet<&'v str> {
-        let Ledger { held, free, object, .. } = self.ledger;
+        let AmountFields { held, free, object, .. } = self.ledger;
         let fields = held.iter().map(|(field, _)| field).chain(free.iter().flatten());
         let maps = fields.filter_map(|field| self.state.get(field)?.map());
         let names = maps.flat_map(|map| map.keys().map(String::as_str));

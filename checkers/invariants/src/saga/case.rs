@@ -2,88 +2,90 @@
 //! positions.
 
 use super::definition::Definition;
-use super::evidence::{Act, Decisions, Effects, NONE, What};
+use super::evidence::{Decisions, EffectIdx, EffectKind, Effects, Record, RecordIdx, SagaIdx};
+use danso_checkers_common::index::OptionIdx;
 
-/// Positions by step; [`NONE`] if there is none.
-type ByStep = [u32; Definition::MAX_STEPS];
+/// At most one effect for each step.
+type ByStep = [OptionIdx<EffectIdx>; Definition::MAX_STEPS];
 
 /// A saga's evidence, small enough for the stack.
-pub(super) struct Case {
-    pub(super) saga: usize,
-    /// The first T, C and null C of each step, as positions among all effects.
+pub(super) struct SagaState {
+    pub(super) saga: SagaIdx,
+    /// The first T, C and null C of each step.
     pub(super) first: [ByStep; 3],
     /// Steps with a T, a C, a null C.
     pub(super) has: [u32; 3],
-    /// Steps with two Ts before any C; with two Cs.
-    pub(super) twice: [u32; 2],
+
     /// Steps with a T after a C or null C of their own.
     pub(super) late: u32,
-    /// The second T, and the second C, of each step in `twice`.
+    /// The second T, and the second C, of each step; a T counts only before any C.
     pub(super) again: [ByStep; 2],
     /// The first T of each step in `late` that came after a C or null C.
     pub(super) too_late: ByStep,
-    pub(super) begin: u32,
-    pub(super) commit: u32,
-    pub(super) abort: u32,
-    pub(super) end_committed: u32,
-    pub(super) end_aborted: u32,
+    /// The first record of each kind.
+    pub(super) begin: OptionIdx<RecordIdx>,
+    pub(super) commit: OptionIdx<RecordIdx>,
+    pub(super) abort: OptionIdx<RecordIdx>,
+    pub(super) end_committed: OptionIdx<RecordIdx>,
+    pub(super) end_aborted: OptionIdx<RecordIdx>,
 }
 
-impl Case {
+impl SagaState {
     /// Collects the saga's effects and records, each in journal order. O(n).
     pub(super) fn new(
-        saga: usize,
+        saga: SagaIdx,
         effects: &Effects<'_>,
-        members: &[u32],
+        members: &[EffectIdx],
         decisions: &Decisions,
-        records: &[u32],
-    ) -> Case {
-        let nowhere = [NONE; Definition::MAX_STEPS];
-        let mut case = Case {
+        records: &[RecordIdx],
+    ) -> SagaState {
+        let nowhere = [OptionIdx::NONE; Definition::MAX_STEPS];
+        let mut case = SagaState {
             saga,
             first: [nowhere; 3],
             has: [0; 3],
-            twice: [0; 2],
+
             late: 0,
             again: [nowhere; 2],
             too_late: nowhere,
-            begin: NONE,
-            commit: NONE,
-            abort: NONE,
-            end_committed: NONE,
-            end_aborted: NONE,
+            begin: OptionIdx::NONE,
+            commit: OptionIdx::NONE,
+            abort: OptionIdx::NONE,
+            end_committed: OptionIdx::NONE,
+            end_aborted: OptionIdx::NONE,
         };
         for at in members {
-            case.effect(*at, effects.step[*at as usize], effects.act[*at as usize]);
+            case.effect(*at, effects.step[*at], effects.act[*at]);
         }
         for at in records {
-            let place = match decisions.what[*at as usize] {
-                What::Begin => &mut case.begin,
-                What::Commit => &mut case.commit,
-                What::Abort => &mut case.abort,
-                What::Committed => &mut case.end_committed,
-                What::Aborted => &mut case.end_aborted,
-                What::Done(..) | What::Idle => continue,
+            let place = match decisions.record[*at] {
+                Record::Begin => &mut case.begin,
+                Record::Commit => &mut case.commit,
+                Record::Abort => &mut case.abort,
+                Record::Committed => &mut case.end_committed,
+                Record::Aborted => &mut case.end_aborted,
+                Record::Done(..) | Record::Idle => continue,
             };
-            *place = (*at).min(*place);
+            *place = (*place).min((*at).into());
         }
         case
     }
 
-    fn effect(&mut self, at: u32, step: u8, act: Act) {
+    fn effect(&mut self, at: EffectIdx, step: u8, act: EffectKind) {
+        let at = OptionIdx::from(at);
         let (bit, i, kind) = (1_u32 << step, usize::from(step), act as usize);
-        if act == Act::Idle {
+        if act == EffectKind::Idle {
             return;
         }
-        let compensated = self.has[Act::Compensate as usize] | self.has[Act::Null as usize];
+        let compensated =
+            self.has[EffectKind::Compensate as usize] | self.has[EffectKind::Null as usize];
         let seen = self.has[kind] & bit != 0;
         match act {
-            Act::Apply if compensated & bit != 0 => {
+            EffectKind::Apply if compensated & bit != 0 => {
                 self.late |= bit;
                 self.too_late[i] = at.min(self.too_late[i]);
             }
-            Act::Apply | Act::Compensate if seen => {
-                self.twice[kind] |= bit;
+            EffectKind::Apply | EffectKind::Compensate if seen => {
                 self.again[kind][i] = at.min(self.again[kind][i]);
             }
             _ => {}
@@ -94,34 +96,40 @@ impl Case {
         }
     }
 
+    /// The steps that have an effect of this kind, each with the first one.
+    pub(super) fn firsts(&self, act: EffectKind) -> impl Iterator<Item = (usize, EffectIdx)> {
+        let first = &self.first[act as usize];
+        steps(self.has[act as usize]).filter_map(|step| Some((step, first[step].get()?)))
+    }
+
     /// Steps that were applied.
     pub(super) fn applied(&self) -> u32 {
-        self.has[Act::Apply as usize]
+        self.has[EffectKind::Apply as usize]
     }
 
     /// Steps that were compensated by a compensation that was not a no-op.
     pub(super) fn compensated(&self) -> u32 {
-        self.has[Act::Compensate as usize]
+        self.has[EffectKind::Compensate as usize]
     }
 
     /// Whether the decider recorded a decision to commit, or an end as committed.
     pub(super) fn commits(&self) -> bool {
-        self.commit != NONE || self.end_committed != NONE
+        self.commit.is_some() || self.end_committed.is_some()
     }
 
     /// Whether the decider recorded a decision to abort, or an end as aborted.
     pub(super) fn aborts(&self) -> bool {
-        self.abort != NONE || self.end_aborted != NONE
+        self.abort.is_some() || self.end_aborted.is_some()
     }
 
     /// The record that ends the saga.
-    pub(super) fn ended(&self) -> Option<u32> {
-        Some(self.end_committed.min(self.end_aborted)).filter(|at| *at != NONE)
+    pub(super) fn ended(&self) -> Option<RecordIdx> {
+        self.end_committed.min(self.end_aborted).get()
     }
 
     /// Whether the decider has any record of the saga other than those of single steps.
     pub(super) fn decided_anything(&self) -> bool {
-        self.begin != NONE || self.commits() || self.aborts()
+        self.begin.is_some() || self.commits() || self.aborts()
     }
 }
 

@@ -30,13 +30,13 @@ pub struct SagaStep {
     /// Whether it can be compensated.
     pub kind: StepKind,
     /// What it moves, if its service reports amounts.
-    pub ledger: Option<Ledger>,
+    pub ledger: Option<AmountFields>,
 }
 
 /// How a service's final state accounts for the effects of a step. Names are fields of the state;
 /// each is a map from object to integer, or a plain integer if there are no objects.
 #[derive(Clone, Debug)]
-pub struct Ledger {
+pub struct AmountFields {
     /// The field of order and effect with the object: `item`.
     pub object: Option<Name>,
     /// The field of order and effect with the amount: `quantity`. Without it, the amount is 1.
@@ -70,8 +70,8 @@ impl Definition {
     /// The sagas of an order service: reserve stock, charge the customer, arrange shipping, one
     /// after another, all of them compensatable.
     pub fn orders(recovery: Duration) -> Definition {
-        type Word = &'static str;
-        let step = |[name, undo, service]: [Word; 3], after: &[usize], ledger| SagaStep {
+        type Text = &'static str;
+        let step = |[name, undo, service]: [Text; 3], after: &[usize], ledger| SagaStep {
             name: name.into(),
             undo: undo.into(),
             service: service.into(),
@@ -79,19 +79,19 @@ impl Definition {
             kind: StepKind::Compensatable,
             ledger: Some(ledger),
         };
-        let stock = Ledger {
+        let stock = AmountFields {
             object: Some("item".into()),
             measure: Some("quantity".into()),
             free: Some(["initial".into(), "stock".into()]),
             held: vec![("reserved".into(), false), ("sold".into(), false)],
         };
-        let money = Ledger {
+        let money = AmountFields {
             object: Some("customer".into()),
             measure: Some("amount".into()),
             free: Some(["initial".into(), "accounts".into()]),
             held: vec![("charged".into(), false), ("refunded".into(), true)],
         };
-        let parcels = Ledger {
+        let parcels = AmountFields {
             object: None,
             measure: None,
             free: None,
@@ -111,7 +111,7 @@ impl Definition {
     }
 
     /// Why the definition is invalid; `None` if it is valid.
-    pub(super) fn flaw(&self) -> Option<String> {
+    pub(super) fn defect(&self) -> Option<String> {
         if self.steps.is_empty() || self.steps.len() > Self::MAX_STEPS {
             return Some(format!("a saga has 1 to {} steps", Self::MAX_STEPS));
         }
@@ -157,3 +157,7 @@ impl Definition {
 /// The former name of [`SagaStep`].
 #[deprecated(note = "renamed to `SagaStep`")]
 pub type Step = SagaStep;
+
+/// The former name of [`AmountFields`].
+#[deprecated(note = "renamed to `AmountFields`")]
+pub type Ledger = AmountFields;

@@ -6,7 +6,7 @@ use danso_vocab::Value;
 
 /// The kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum EntryKind {
     Apply,
     Compensate,
     Null,
@@ -23,7 +23,7 @@ pub(super) enum Kind {
 /// A parsed entry.
 pub(super) struct Entry<'h> {
     pub(super) saga: &'h str,
-    pub(super) kind: Kind,
+    pub(super) kind: EntryKind,
     pub(super) step: Option<&'h str>,
     pub(super) key: Option<&'h str>,
     pub(super) after: u32,
@@ -57,17 +57,17 @@ impl<'h> Entry<'h> {
         }
         let saga = saga.ok_or_else(|| format!("{value} names no saga"))?;
         let kind = match (kind.unwrap_or("none"), outcome, action) {
-            ("apply", ..) => Kind::Apply,
-            ("compensate", ..) => Kind::Compensate,
-            ("null-compensation", ..) => Kind::Null,
-            ("refuse" | "blocked" | "repeated", ..) => Kind::Idle,
-            ("begin", ..) => Kind::Begin,
-            ("decide", Some("commit"), _) => Kind::Decide(true),
-            ("decide", Some("abort"), _) => Kind::Decide(false),
-            ("done", _, Some("apply")) => Kind::Done(false),
-            ("done", _, Some("compensate")) => Kind::Done(true),
-            ("end", Some("committed"), _) => Kind::End(true),
-            ("end", Some("aborted"), _) => Kind::End(false),
+            ("apply", ..) => EntryKind::Apply,
+            ("compensate", ..) => EntryKind::Compensate,
+            ("null-compensation", ..) => EntryKind::Null,
+            ("refuse" | "blocked" | "repeated", ..) => EntryKind::Idle,
+            ("begin", ..) => EntryKind::Begin,
+            ("decide", Some("commit"), _) => EntryKind::Decide(true),
+            ("decide", Some("abort"), _) => EntryKind::Decide(false),
+            ("done", _, Some("apply")) => EntryKind::Done(false),
+            ("done", _, Some("compensate")) => EntryKind::Done(true),
+            ("end", Some("committed"), _) => EntryKind::End(true),
+            ("end", Some("aborted"), _) => EntryKind::End(false),
             (kind, ..) => {
                 return Err(format!(
                     "{value}: its kind {kind} is none of apply, compensate, null-compensation, \

@@ -2,16 +2,31 @@
 //!
 //! An effect takes 50 bytes and an entry in the table of idempotency keys, a decider's record 14.
 
-use danso_checkers_common::brief::strange;
+use danso_checkers_common::brief::malformed;
+use danso_checkers_common::index::{OptionIdx, Row};
+use danso_checkers_common::index_types;
+use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::numbering::stored;
 use danso_vocab::{History, Op, Status, Value};
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
 use super::definition::Definition;
-use super::entry::{Entry, Kind};
+use super::entry::{Entry, EntryKind};
 use super::pages::{Page, Pages};
 
-/// No position, row or saga.
-pub(super) const NONE: u32 = u32::MAX;
+index_types! {
+/// A saga, by first appearance.
+pub(super) struct SagaIdx;
+/// An entry in the journal of a service. Those of one journal have consecutive indices.
+pub(super) struct EffectIdx;
+/// A position in the journal of the decider.
+pub(super) struct RecordIdx;
+/// The journal of a service, in the order of [`Definition::services`].
+pub(super) struct JournalIdx;
+/// Something of which a service has an amount, such as an item or a customer's account.
+pub(super) struct ObjectIdx;
+}
 
 /// An amount that is missing, or not an integer.
 pub(super) const NO_AMOUNT: i64 = i64::MIN;
@@ -19,7 +34,7 @@ pub(super) const NO_AMOUNT: i64 = i64::MIN;
 /// The effect of a journal entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
-pub(super) enum Act {
+pub(super) enum EffectKind {
     /// T: the step was applied.
     Apply,
     /// C: the step was compensated.
@@ -33,44 +48,69 @@ pub(super) enum Act {
 /// Effects of all services, one service after another, in journal order.
 #[derive(Default)]
 pub(super) struct Effects<'h> {
-    pub(super) saga: Vec<u32>,
-    pub(super) step: Vec<u8>,
-    pub(super) act: Vec<Act>,
+    pub(super) saga: IndexVec<EffectIdx, SagaIdx>,
+    pub(super) step: IndexVec<EffectIdx, u8>,
+    pub(super) act: IndexVec<EffectIdx, EffectKind>,
     /// How many of the decider's records had been written when this effect was requested.
-    pub(super) after: Vec<u32>,
-    pub(super) at: Vec<Option<&'h Value>>,
-    /// [`NONE`] if the entry does not name it.
-    pub(super) object: Vec<u32>,
+    pub(super) after: IndexVec<EffectIdx, u32>,
+    pub(super) at: IndexVec<EffectIdx, Option<&'h Value>>,
+    /// None if the entry does not name it.
+    pub(super) object: IndexVec<EffectIdx, OptionIdx<ObjectIdx>>,
     /// [`NO_AMOUNT`] if the entry has none.
-    pub(super) measure: Vec<i64>,
-    pub(super) key: Vec<Option<&'h str>>,
+    pub(super) measure: IndexVec<EffectIdx, i64>,
+    pub(super) key: IndexVec<EffectIdx, Option<&'h str>>,
     /// The read that first showed it.
-    pub(super) row: Vec<u32>,
+    pub(super) row: IndexVec<EffectIdx, Row>,
 }
 
 /// One service's part of the effects.
 pub(super) struct Journal {
     pub(super) service: String,
     /// Positions in [`Effects`].
-    pub(super) range: std::ops::Range<usize>,
+    pub(super) range: std::ops::Range<EffectIdx>,
     /// The read that reached its end.
-    pub(super) end: Option<u32>,
+    pub(super) end: Option<Row>,
+}
+
+impl Journal {
+    /// Its effects, in its order.
+    pub(super) fn effects(&self) -> impl DoubleEndedIterator<Item = EffectIdx> + use<> {
+        self.effects_in(0..self.len())
+    }
+
+    /// The effects at these positions.
+    pub(super) fn effects_in(
+        &self,
+        positions: std::ops::Range<usize>,
+    ) -> impl DoubleEndedIterator<Item = EffectIdx> + use<> {
+        let start = self.range.start;
+        positions.map(move |position| start + position)
+    }
+
+    /// The position of an effect in this journal.
+    pub(super) fn position(&self, effect: EffectIdx) -> u32 {
+        (effect - self.range.start).raw()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        (self.range.end - self.range.start).index()
+    }
 }
 
 /// The decider's records, in journal order.
 #[derive(Default)]
 pub(super) struct Decisions {
-    pub(super) saga: Vec<u32>,
-    pub(super) what: Vec<What>,
-    pub(super) row: Vec<u32>,
-    pub(super) end: Option<u32>,
+    pub(super) saga: IndexVec<RecordIdx, SagaIdx>,
+    pub(super) record: IndexVec<RecordIdx, Record>,
+    pub(super) row: IndexVec<RecordIdx, Row>,
+    pub(super) end: Option<Row>,
     /// Whether a client read the decider's journal.
     pub(super) asked: bool,
 }
 
 /// A record of the decider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum What {
+pub(super) enum Record {
     Begin,
     Commit,
     Abort,
@@ -86,8 +126,8 @@ pub(super) enum What {
 /// The clients' view of a saga.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Order {
-    /// The row of its first order; [`NONE`] if no client ordered it.
-    pub(super) row: u32,
+    /// The row of its first order; none if no client ordered it.
+    pub(super) row: OptionIdx<Row>,
     pub(super) committed: bool,
     /// It was aborted, or its only order failed, so that nothing happened.
     pub(super) aborted: bool,
@@ -100,25 +140,25 @@ pub(super) struct Order {
 pub(super) struct State<'h> {
     pub(super) service: &'h str,
     pub(super) value: &'h Value,
-    pub(super) row: u32,
+    pub(super) row: Row,
 }
 
 /// All evidence in a history.
 #[derive(Default)]
 pub(super) struct Evidence<'h> {
-    pub(super) sagas: Vec<&'h str>,
-    pub(super) orders: Vec<Order>,
-    pub(super) objects: Vec<&'h str>,
+    pub(super) sagas: IndexVec<SagaIdx, &'h str>,
+    pub(super) orders: IndexVec<SagaIdx, Order>,
+    pub(super) objects: IndexVec<ObjectIdx, &'h str>,
     pub(super) effects: Effects<'h>,
-    pub(super) journals: Vec<Journal>,
+    pub(super) journals: IndexVec<JournalIdx, Journal>,
     pub(super) decisions: Decisions,
     pub(super) states: Vec<State<'h>>,
     /// Descriptions of missing evidence.
     pub(super) missing: Vec<String>,
     /// Journals whose reads contradict each other: service, position and the two reads.
-    pub(super) rewritten: Vec<(String, usize, u32, u32)>,
-    saga_ids: FxHashMap<&'h str, u32>,
-    object_ids: FxHashMap<&'h str, u32>,
+    pub(super) rewritten: Vec<(String, usize, Row, Row)>,
+    saga_ids: FxHashMap<&'h str, SagaIdx>,
+    object_ids: FxHashMap<&'h str, ObjectIdx>,
 }
 
 impl<'h> Evidence<'h> {
@@ -129,7 +169,7 @@ impl<'h> Evidence<'h> {
     pub(super) fn read(
         history: &'h History,
         definition: &'h Definition,
-    ) -> Result<Evidence<'h>, String> {
+    ) -> Result<Evidence<'h>, CheckError> {
         let mut all = Evidence::default();
         let mut pages: FxHashMap<&'h str, Vec<Page<'h>>> = FxHashMap::default();
         let mut asked: Vec<&'h str> = Vec::new();
@@ -137,19 +177,19 @@ impl<'h> Evidence<'h> {
             if op.f() == definition.begin {
                 all.order(history, op)?;
             } else if (op.f() == "journal" || op.f() == "state") && op.status() != Status::Fail {
-                let (service, from, whole) = asks(history, op)?;
+                let (service, from, whole) = parse_request(op)?;
                 asked.extend((op.f() == "journal" && !asked.contains(&service)).then_some(service));
                 let Some(ret) = op.ret_id() else { continue };
-                let value = lent(history, ret);
-                let row = op.row() as u32;
+                let value = stored(history.value(ret));
+                let row = Row::from(op);
                 if op.f() == "state" {
                     let Some(value) = value.filter(|v| v.is_nil() || v.map().is_some()) else {
-                        return Err(strange(op, "a map"));
+                        return Err(malformed(op, "a map"));
                     };
                     all.states.push(State { service, value, row });
                 } else {
                     let Some(entries) = value.and_then(Value::list) else {
-                        return Err(strange(op, "a list of maps"));
+                        return Err(malformed(op, "a list of maps"));
                     };
                     pages.entry(service).or_default().push(Page { row, from, entries, whole });
                 }
@@ -159,12 +199,12 @@ impl<'h> Evidence<'h> {
             order.aborted = true;
         }
         let known = |s: &&str| definition.services().contains(s) || *s == definition.decider;
-        if let Some(stranger) = asked.iter().find(|s| !known(s)) {
-            return Err(format!(
-                "there is a journal of `{stranger}`, but the services are {} and the decider {}",
+        if let Some(unknown) = asked.iter().find(|s| !known(s)) {
+            return Err(CheckError::Input(format!(
+                "there is a journal of `{unknown}`, but the services are {} and the decider {}",
                 definition.services().join(", "),
                 definition.decider
-            ));
+            )));
         }
         for service in definition.services() {
             let pages = Pages::join(history, pages.remove(service).unwrap_or_default());
@@ -181,31 +221,33 @@ impl<'h> Evidence<'h> {
     #[cfg(test)]
     pub(super) fn bytes(&self) -> usize {
         let e = &self.effects;
-        let columns = (e.saga.capacity() + e.after.capacity() + e.object.capacity()) * 4
-            + e.row.capacity() * 4
-            + e.step.capacity()
-            + e.act.capacity()
-            + (e.measure.capacity() + e.at.capacity()) * 8
-            + e.key.capacity() * 16;
+        let columns = (e.saga.raw.capacity() + e.after.raw.capacity() + e.object.raw.capacity())
+            * 4
+            + e.row.raw.capacity() * 4
+            + e.step.raw.capacity()
+            + e.act.raw.capacity()
+            + (e.measure.raw.capacity() + e.at.raw.capacity()) * 8
+            + e.key.raw.capacity() * 16;
         let d = &self.decisions;
-        let records = d.saga.capacity() * 4 + d.what.capacity() * 3 + d.row.capacity() * 4;
+        let records =
+            d.saga.raw.capacity() * 4 + d.record.raw.capacity() * 3 + d.row.raw.capacity() * 4;
         // Groups and windows: three positions per effect and one per record, an offset per saga.
         let derived = e.saga.len() * 12 + d.saga.len() * 4 + self.sagas.len() * 8;
-        let sagas = self.sagas.capacity() * 16
-            + self.orders.capacity() * size_of::<Order>()
+        let sagas = self.sagas.raw.capacity() * 16
+            + self.orders.raw.capacity() * size_of::<Order>()
             + self.saga_ids.capacity() * 25;
         // The temporary table of idempotency keys: a reference and a position per effect.
         columns + records + derived + sagas + e.saga.len() * 25 * 8 / 7
     }
 
     /// The id of this saga.
-    fn saga(&mut self, name: &'h str) -> u32 {
-        let id = self.sagas.len() as u32;
+    fn saga(&mut self, name: &'h str) -> SagaIdx {
+        let id = self.sagas.next_idx();
         let id = *self.saga_ids.entry(name).or_insert(id);
-        if id as usize == self.sagas.len() {
+        if id == self.sagas.len() {
             self.sagas.push(name);
             self.orders.push(Order {
-                row: NONE,
+                row: OptionIdx::NONE,
                 committed: false,
                 aborted: false,
                 attempts: 0,
@@ -216,39 +258,39 @@ impl<'h> Evidence<'h> {
     }
 
     /// The id of this object, if any effect is on it.
-    pub(super) fn find_object(&self, name: &str) -> Option<u32> {
+    pub(super) fn find_object(&self, name: &str) -> Option<ObjectIdx> {
         self.object_ids.get(name).copied()
     }
 
     /// The id of this object; the empty name stands for a service that has none.
-    fn object(&mut self, name: &'h str) -> u32 {
-        let id = self.objects.len() as u32;
+    fn object(&mut self, name: &'h str) -> ObjectIdx {
+        let id = self.objects.next_idx();
         let id = *self.object_ids.entry(name).or_insert(id);
-        if id as usize == self.objects.len() {
+        if id == self.objects.len() {
             self.objects.push(name);
         }
         id
     }
 
-    fn order(&mut self, history: &'h History, op: Op<'h>) -> Result<(), String> {
-        let saga = lent(history, op.arg_id()).and_then(|arg| arg.get("saga")?.str());
+    fn order(&mut self, history: &'h History, op: Op<'h>) -> Result<(), CheckError> {
+        let saga = stored(op.arg()).and_then(|arg| arg.get("saga")?.str());
         let saga = match saga {
             Some(saga) => saga,
             None if op.status() == Status::Fail => return Ok(()),
-            None => return Err(strange(op, "{saga: …}")),
+            None => return Err(malformed(op, "{saga: …}")),
         };
-        let saga = self.saga(saga) as usize;
-        let outcome = op.ret_id().and_then(|ret| lent(history, ret)?.get("outcome")?.str());
+        let saga = self.saga(saga);
+        let outcome = op.ret_id().and_then(|ret| stored(history.value(ret))?.get("outcome")?.str());
         let order = &mut self.orders[saga];
-        if order.row == NONE {
-            order.row = op.row() as u32;
+        if order.row.is_none() {
+            order.row = Row::from(op).into();
         }
         order.attempts += 1;
         match (op.status(), outcome) {
             (Status::Ok, Some("committed")) => order.committed = true,
             (Status::Ok, Some("aborted")) => order.aborted = true,
             (Status::Ok, _) => {
-                return Err(strange(op, "the outcome committed or aborted"));
+                return Err(malformed(op, "the outcome committed or aborted"));
             }
             (Status::Fail, _) => order.failed = true,
             (Status::Info, _) => {}
@@ -261,17 +303,19 @@ impl<'h> Evidence<'h> {
         definition: &Definition,
         service: &str,
         pages: Pages<'h>,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         self.note_defects(service, &pages);
-        let start = self.effects.saga.len();
+        let start = self.effects.saga.next_idx();
         for (at, (entry, row)) in pages.entries.iter().enumerate() {
-            let place = |why: String| format!("journal of {service}, position {at}: {why}");
+            let place = |why: String| {
+                CheckError::Input(format!("journal of {service}, position {at}: {why}"))
+            };
             let entry = Entry::parse(entry).map_err(place)?;
             let act = match entry.kind {
-                Kind::Apply => Act::Apply,
-                Kind::Compensate => Act::Compensate,
-                Kind::Null => Act::Null,
-                Kind::Idle => Act::Idle,
+                EntryKind::Apply => EffectKind::Apply,
+                EntryKind::Compensate => EffectKind::Compensate,
+                EntryKind::Null => EffectKind::Null,
+                EntryKind::Idle => EffectKind::Idle,
                 kind => return Err(place(format!("only the decider writes {kind:?}"))),
             };
             let step = definition.steps.iter().position(|s| Some(&*s.name) == entry.step);
@@ -285,7 +329,7 @@ impl<'h> Evidence<'h> {
             let measure = ledger.and_then(|l| l.measure.as_deref());
             let measure = measure.map_or(Some(1), |field| entry.fields.get(field)?.int());
             let saga = self.saga(entry.saga);
-            let object = object.map_or(NONE, |name| self.object(name));
+            let object = object.map(|name| self.object(name)).into();
             let effects = &mut self.effects;
             effects.saga.push(saga);
             effects.step.push(step as u8);
@@ -297,39 +341,43 @@ impl<'h> Evidence<'h> {
             effects.key.push(entry.key);
             effects.row.push(*row);
         }
-        let range = start..self.effects.saga.len();
+        let range = start..self.effects.saga.next_idx();
         self.journals.push(Journal { service: service.to_owned(), range, end: pages.end });
         Ok(())
     }
 
-    fn decider(&mut self, definition: &Definition, pages: Pages<'h>) -> Result<(), String> {
+    fn decider(&mut self, definition: &Definition, pages: Pages<'h>) -> Result<(), CheckError> {
         if !self.decisions.asked {
             return Ok(());
         }
         self.note_defects(&definition.decider, &pages);
         self.decisions.end = pages.end;
         for (at, (entry, row)) in pages.entries.iter().enumerate() {
-            let place =
-                |why: String| format!("journal of {}, position {at}: {why}", definition.decider);
+            let place = |why: String| {
+                CheckError::Input(format!(
+                    "journal of {}, position {at}: {why}",
+                    definition.decider
+                ))
+            };
             let entry = Entry::parse(entry).map_err(place)?;
             let what = match entry.kind {
-                Kind::Begin => What::Begin,
-                Kind::Decide(true) => What::Commit,
-                Kind::Decide(false) => What::Abort,
-                Kind::End(true) => What::Committed,
-                Kind::End(false) => What::Aborted,
-                Kind::Done(compensated) => {
+                EntryKind::Begin => Record::Begin,
+                EntryKind::Decide(true) => Record::Commit,
+                EntryKind::Decide(false) => Record::Abort,
+                EntryKind::End(true) => Record::Committed,
+                EntryKind::End(false) => Record::Aborted,
+                EntryKind::Done(compensated) => {
                     let step = definition.steps.iter().position(|s| Some(&*s.name) == entry.step);
                     let step =
                         step.ok_or_else(|| place("its step is none of the saga's".into()))?;
-                    What::Done(step as u8, compensated)
+                    Record::Done(step as u8, compensated)
                 }
-                Kind::Idle => What::Idle,
+                EntryKind::Idle => Record::Idle,
                 kind => return Err(place(format!("a decider writes no {kind:?}"))),
             };
             let saga = self.saga(entry.saga);
             self.decisions.saga.push(saga);
-            self.decisions.what.push(what);
+            self.decisions.record.push(what);
             self.decisions.row.push(*row);
         }
         Ok(())
@@ -349,18 +397,10 @@ impl<'h> Evidence<'h> {
     }
 }
 
-/// A reference to a stored value; `None` for a small integer, which is not stored.
-pub(super) fn lent(history: &History, id: u32) -> Option<&Value> {
-    match history.value(id) {
-        std::borrow::Cow::Borrowed(value) => Some(value),
-        std::borrow::Cow::Owned(_) => None,
-    }
-}
-
 /// The service whose journal or state `op` reads, the first position, and whether it reads all of
 /// it.
-fn asks<'h>(history: &'h History, op: Op<'h>) -> Result<(&'h str, usize, bool), String> {
-    let arg = lent(history, op.arg_id());
+fn parse_request<'h>(op: Op<'h>) -> Result<(&'h str, usize, bool), CheckError> {
+    let arg = stored(op.arg());
     if let Some(service) = arg.and_then(Value::str) {
         return Ok((service, 0, true));
     }
@@ -368,6 +408,6 @@ fn asks<'h>(history: &'h History, op: Op<'h>) -> Result<(&'h str, usize, bool), 
     let from = arg.and_then(|arg| arg.get("from")?.int());
     match (service, from.and_then(|from| usize::try_from(from).ok())) {
         (Some(service), Some(from)) => Ok((service, from, false)),
-        _ => Err(strange(op, "a service, or {service, from}")),
+        _ => Err(malformed(op, "a service, or {service, from}")),
     }
 }

@@ -1,11 +1,11 @@
 //! Renders a [`Picture`] as a figure, with the violation highlighted.
 
 use danso_vocab::Figure;
-use danso_vocab::figure::{Edge as Drawn, Graph, Vertex};
+use danso_vocab::figure::{Edge as FigureEdge, Graph, Vertex};
 use petgraph::graph::{EdgeIndex, NodeIndex};
 use petgraph::visit::{EdgeRef, IntoEdgeReferences};
 
-use super::picture::{Happening, Picture};
+use super::picture::{JournalEvent, Picture};
 use super::precedence::Event;
 
 /// The violation to highlight in a picture.
@@ -15,11 +15,11 @@ pub(super) enum Highlight {
     /// The shortest cycle.
     Cycle,
     /// The first event must come before the second, but came after it.
-    Against(Event, Event),
+    Reversed(Event, Event),
     /// The first event came before the second, which the rules forbid.
-    Came(Event, Event),
+    Forbidden(Event, Event),
     /// A repetition of an event, which must not occur after the second.
-    Again(Happening, Event),
+    Again(JournalEvent, Event),
     /// A required event did not happen.
     Missing(Missing),
 }
@@ -40,35 +40,35 @@ pub(super) struct Missing {
 
 impl Picture {
     /// The graph to draw; `None` if it is empty.
-    pub(super) fn figure(&self, guilt: &Highlight) -> Option<Figure> {
-        let guilty = match guilt {
+    pub(super) fn figure(&self, highlight: &Highlight) -> Option<Figure> {
+        let highlighted = match highlight {
             Highlight::None | Highlight::Missing(_) => Vec::new(),
             Highlight::Cycle => self.cycle_edges(),
-            Highlight::Against(first, second) => {
+            Highlight::Reversed(first, second) => {
                 let demanded = self.edge(*first, *second, false);
-                self.way(*second, *first).into_iter().chain(demanded).collect()
+                self.observed_path(*second, *first).into_iter().chain(demanded).collect()
             }
-            Highlight::Came(first, second) => self.way(*first, *second),
+            Highlight::Forbidden(first, second) => self.observed_path(*first, *second),
             // The edge that leads to the repetition, which was added last.
             Highlight::Again(..) => self.graph.edge_indices().next_back().into_iter().collect(),
         };
-        let vertices = self.graph.node_weights().map(|happening| Vertex {
-            words: happening.words.clone(),
-            place: Some(happening.journal.clone()),
-            op: Some(happening.read),
+        let vertices = self.graph.node_weights().map(|event| Vertex {
+            words: event.words.clone(),
+            place: Some(event.journal.clone()),
+            op: Some(event.read),
         });
-        let edges = self.graph.edge_references().map(|edge| Drawn {
+        let edges = self.graph.edge_references().map(|edge| FigureEdge {
             from: edge.source().index() as u32,
             to: edge.target().index() as u32,
             kind: if edge.weight().is_observed() { "observed" } else { "required" }.into(),
             words: edge.weight().to_string(),
-            guilty: guilty.contains(&edge.id()),
+            guilty: highlighted.contains(&edge.id()),
         });
         let mut graph = Graph { vertices: vertices.collect(), edges: edges.collect() };
         if graph.vertices.is_empty() {
             return None;
         }
-        if let Highlight::Missing(missing) = guilt {
+        if let Highlight::Missing(missing) = highlight {
             self.add(missing, &mut graph);
         }
         Some(Figure::Graph(graph))
@@ -86,7 +86,7 @@ impl Picture {
             (None, Some(before)) => Some((at, before.index() as u32)),
             (None, None) => None,
         };
-        graph.edges.extend(arrow.map(|(from, to)| Drawn {
+        graph.edges.extend(arrow.map(|(from, to)| FigureEdge {
             from,
             to,
             kind: "required".into(),
@@ -106,7 +106,7 @@ impl Picture {
     }
 
     /// The path of observed edges from one event to another; empty if there is none.
-    fn way(&self, from: Event, to: Event) -> Vec<EdgeIndex> {
+    fn observed_path(&self, from: Event, to: Event) -> Vec<EdgeIndex> {
         let (Some(start), Some(end)) = (self.node(from), self.node(to)) else { return Vec::new() };
         // Required edges do not prove an order, so the path uses observed edges only.
         let observed =

@@ -5,11 +5,12 @@
 
 use danso_checkers_common::ledger::anomaly;
 use danso_vocab::{History, Value};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 
 use super::definition::Definition;
-use super::evidence::{Act, Evidence, NONE};
-use super::tally::Tally;
+use super::evidence::{EffectIdx, EffectKind, Evidence, ObjectIdx, SagaIdx};
+use super::tally::AnomalyTally;
 
 /// Counts dirty reads in all journals: one scan of each. O(n·c) for n effects, c of them in effect
 /// on one object at the same time and compensated later.
@@ -17,38 +18,42 @@ pub(super) fn dirty_reads(
     history: &History,
     definition: &Definition,
     evidence: &Evidence<'_>,
-    tally: &mut Tally,
+    tally: &mut AnomalyTally,
 ) -> u64 {
     let effects = &evidence.effects;
     let mut count = 0;
     for journal in &evidence.journals {
-        let compensated = |at: &usize| effects.act[*at] == Act::Compensate;
-        let what = |at: usize| (effects.saga[at], effects.step[at]);
-        let undone: FxHashSet<(u32, u8)> =
-            journal.range.clone().filter(compensated).map(what).collect();
+        let compensated = |at: &EffectIdx| effects.act[*at] == EffectKind::Compensate;
+        let identity = |at: EffectIdx| (effects.saga[at], effects.step[at]);
+        let compensated_later: FxHashSet<(SagaIdx, u8)> =
+            journal.effects().filter(compensated).map(identity).collect();
         // By object: effects in force that are compensated later.
-        let mut open: Vec<Vec<u32>> = vec![Vec::new(); evidence.objects.len()];
-        for at in journal.range.clone() {
+        let mut open: IndexVec<ObjectIdx, Vec<EffectIdx>> =
+            index_vec![Vec::new(); evidence.objects.len()];
+        for at in journal.effects() {
             let step = &definition.steps[usize::from(effects.step[at])];
             if step.ledger.as_ref().is_none_or(|l| l.object.is_none()) {
                 continue;
             }
             // The entry may not name its object.
-            let Some(open) = open.get_mut(effects.object[at] as usize) else { continue };
+            let Some(object) = effects.object[at].get() else { continue };
+            let open = &mut open[object];
             match effects.act[at] {
-                Act::Compensate => open.retain(|other| what(*other as usize) != what(at)),
-                Act::Null => {}
-                Act::Apply | Act::Idle => {
+                EffectKind::Compensate => open.retain(|other| identity(*other) != identity(at)),
+                EffectKind::Null => {}
+                EffectKind::Apply | EffectKind::Idle => {
                     let saga = effects.saga[at];
-                    let dirty = open.iter().find(|o| effects.saga[**o as usize] != saga);
+                    let dirty = open.iter().find(|o| effects.saga[**o] != saga);
                     if let Some(dirty) = dirty {
                         count += 1;
                         if definition.isolated {
-                            tell(history, evidence, &step.name, at, *dirty as usize, tally);
+                            report(history, evidence, &step.name, object, [at, *dirty], tally);
                         }
                     }
-                    if effects.act[at] == Act::Apply && undone.contains(&what(at)) {
-                        open.push(at as u32);
+                    if effects.act[at] == EffectKind::Apply
+                        && compensated_later.contains(&identity(at))
+                    {
+                        open.push(at);
                     }
                 }
             }
@@ -57,21 +62,22 @@ pub(super) fn dirty_reads(
     count
 }
 
-fn tell(
+fn report(
     history: &History,
     evidence: &Evidence<'_>,
     step: &str,
-    reader: usize,
-    writer: usize,
-    tally: &mut Tally,
+    object: ObjectIdx,
+    [reader, writer]: [EffectIdx; 2],
+    tally: &mut AnomalyTally,
 ) {
     let effects = &evidence.effects;
-    let saga = |at: usize| evidence.sagas[effects.saga[at] as usize];
-    let object = evidence.objects[effects.object[reader] as usize];
+    let saga = |at: EffectIdx| evidence.sagas[effects.saga[at]];
+    let object = evidence.objects[object];
     tally.add("dirty-read", || {
-        let orders = [reader, writer].map(|at| evidence.orders[effects.saga[at] as usize].row);
+        let orders = [reader, writer].map(|at| evidence.orders[effects.saga[at]].row);
         let reads = [reader, writer].map(|at| effects.row[at]);
-        let mut rows: Vec<u32> = orders.into_iter().filter(|r| *r != NONE).chain(reads).collect();
+        let mut rows: Vec<_> =
+            orders.into_iter().filter_map(|row| row.get()).chain(reads).collect();
         rows.dedup();
         let because = format!(
             "{step} of saga {} used {object} while saga {} had changed it, and that change was \
@@ -79,7 +85,7 @@ fn tell(
             saga(reader),
             saga(writer)
         );
-        let ops = rows.into_iter().map(|row| history.row(row as usize));
+        let ops = rows.into_iter().map(|row| row.op(history));
         anomaly(Some(Value::from(object)), ops, because)
     });
 }

@@ -1,23 +1,23 @@
 //! The verdict on each saga, from its masks and windows.
 
+mod explain;
 mod order;
-mod tell;
 
 use danso_checkers_common::rows::Rows;
 use danso_vocab::{History, Op};
 
-use super::case::{Case, steps};
+use super::case::{SagaState, steps};
 use super::definition::{Definition, StepKind};
-use super::evidence::{Act, Evidence, NONE};
+use super::evidence::{EffectIdx, EffectKind, Evidence, JournalIdx, RecordIdx, SagaIdx};
 use super::figure::{Highlight, Missing};
 use super::precedence::Event;
-use super::tally::Tally;
+use super::tally::AnomalyTally;
 use super::timestamps::Timestamps;
 use super::windows::Windows;
 
 /// Statistics collected while judging.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Figures {
+pub(super) struct Statistics {
     pub(super) committed: u64,
     pub(super) aborted: u64,
     /// Sagas of which neither a commit nor an abort is known.
@@ -36,17 +36,17 @@ pub(super) struct Judge<'a, 'h> {
     pub(super) history: &'h History,
     pub(super) definition: &'h Definition,
     pub(super) evidence: &'a Evidence<'h>,
-    pub(super) effects: &'a Rows,
-    pub(super) records: &'a Rows,
+    pub(super) effects: &'a Rows<EffectIdx, SagaIdx>,
+    pub(super) records: &'a Rows<RecordIdx, SagaIdx>,
     pub(super) windows: &'a Windows,
     timestamps: &'a Timestamps,
     needs: Vec<u32>,
     /// The journal of each step.
-    journal: Vec<u32>,
+    journal: Vec<JournalIdx>,
     pivots: u32,
     retriable: u32,
     all: u32,
-    pub(super) figures: Figures,
+    pub(super) stats: Statistics,
 }
 
 impl<'a, 'h> Judge<'a, 'h> {
@@ -54,13 +54,13 @@ impl<'a, 'h> Judge<'a, 'h> {
         history: &'h History,
         definition: &'h Definition,
         evidence: &'a Evidence<'h>,
-        effects: &'a Rows,
-        records: &'a Rows,
+        effects: &'a Rows<EffectIdx, SagaIdx>,
+        records: &'a Rows<RecordIdx, SagaIdx>,
         windows: &'a Windows,
         timestamps: &'a Timestamps,
     ) -> Judge<'a, 'h> {
         let journal = |step: &super::definition::SagaStep| {
-            evidence.journals.iter().position(|j| j.service == step.service).unwrap_or(0) as u32
+            evidence.journals.position(|j| j.service == step.service).unwrap_or_default()
         };
         Judge {
             history,
@@ -75,36 +75,37 @@ impl<'a, 'h> Judge<'a, 'h> {
             pivots: definition.of_kind(StepKind::Pivot),
             retriable: definition.of_kind(StepKind::Retriable),
             all: (1 << definition.steps.len()) - 1,
-            figures: Figures::default(),
+            stats: Statistics::default(),
         }
     }
 
-    /// Judges saga number `saga`. O(e²) for its e effects of different kinds, usually a dozen.
-    pub(super) fn judge(&mut self, saga: usize, tally: &mut Tally) {
-        let case = Case::new(
+    /// Judges one saga. O(e²) for its e effects of different kinds, usually a dozen.
+    pub(super) fn judge(&mut self, saga: SagaIdx, tally: &mut AnomalyTally) {
+        let case = SagaState::new(
             saga,
             &self.evidence.effects,
-            self.effects.of(saga as u32),
+            self.effects.of(saga),
             &self.evidence.decisions,
-            self.records.of(saga as u32),
+            self.records.of(saga),
         );
         let order = self.evidence.orders[saga];
         let past_pivot = case.applied() & self.pivots != 0;
         let committed = case.commits() || order.committed;
         let aborted = case.aborts() || order.aborted;
-        self.figures.compensations += u64::from(case.compensated().count_ones());
-        self.figures.null_compensations += u64::from(case.has[Act::Null as usize].count_ones());
-        self.figures.committed += u64::from(committed);
-        self.figures.aborted += u64::from(aborted && !committed);
-        self.figures.open += u64::from(!committed && !aborted);
+        self.stats.compensations += u64::from(case.compensated().count_ones());
+        self.stats.null_compensations +=
+            u64::from(case.has[EffectKind::Null as usize].count_ones());
+        self.stats.committed += u64::from(committed);
+        self.stats.aborted += u64::from(aborted && !committed);
+        self.stats.open += u64::from(!committed && !aborted);
 
         self.repeated(&case, tally);
         if committed && aborted {
-            self.split(&case, tally);
+            self.split_decision(&case, tally);
         }
         if (committed || past_pivot) && case.compensated() != 0 {
             for i in steps(case.compensated()) {
-                let t = format!(
+                let because = format!(
                     "{} was compensated in saga {}, which {}",
                     self.name(i),
                     self.saga(&case),
@@ -114,181 +115,182 @@ impl<'a, 'h> Judge<'a, 'h> {
                         "had passed its pivot".to_owned()
                     }
                 );
-                self.tell(tally, "compensated-after-commit", &case, t);
+                self.report(tally, "compensated-after-commit", &case, because);
             }
         }
         for i in steps(case.compensated() & !case.applied()) {
-            let t = format!(
+            let because = format!(
                 "{} was compensated in saga {}, but it had never been applied",
                 self.name(i),
                 self.saga(&case)
             );
-            self.tell(tally, "orphan-compensation", &case, t);
+            self.report(tally, "orphan-compensation", &case, because);
         }
         if past_pivot && case.aborts() {
-            let t = format!(
+            let because = format!(
                 "saga {} was aborted after its pivot, {}",
                 self.saga(&case),
                 self.progress(&case)
             );
-            self.tell(tally, "split-decision", &case, t);
+            self.report(tally, "split-decision", &case, because);
         }
         if committed {
             self.missing_steps(&case, tally);
         } else if aborted {
             self.missing_compensations(&case, tally);
-            self.unfounded(&case, tally);
+            self.missing_predecessors(&case, tally);
         }
         self.incomplete(&case, tally);
         let [steps, compensations] = self.order(&case, tally);
-        self.figures.unordered_steps += u64::from(steps);
-        self.figures.unordered_compensations += u64::from(compensations);
+        self.stats.unordered_steps += u64::from(steps);
+        self.stats.unordered_compensations += u64::from(compensations);
     }
 
     /// Reports effects applied twice, or applied after they were compensated.
-    fn repeated(&self, case: &Case, tally: &mut Tally) {
-        let keys = |i: usize, act: Act| {
+    fn repeated(&self, case: &SagaState, tally: &mut AnomalyTally) {
+        let keys = |one: EffectIdx, two: EffectIdx| {
             let effects = &self.evidence.effects;
-            let (one, two) = (case.first[act as usize][i], case.again[act as usize][i]);
-            match (effects.key[one as usize], effects.key[two as usize]) {
+            match (effects.key[one], effects.key[two]) {
                 (Some(a), Some(b)) if a == b => format!("both with the idempotency key {a}"),
                 (Some(a), Some(b)) => format!("with the idempotency keys {a} and {b}"),
                 _ => "without idempotency keys".to_owned(),
             }
         };
         type Make = fn(u8) -> Event;
-        let kinds: [(Act, &str, Make); 2] = [
-            (Act::Apply, "applied", Event::Apply),
-            (Act::Compensate, "compensated", Event::Compensate),
+        let kinds: [(EffectKind, &str, Make); 2] = [
+            (EffectKind::Apply, "applied", Event::Apply),
+            (EffectKind::Compensate, "compensated", Event::Compensate),
         ];
         for (act, word, event) in kinds {
-            for i in steps(case.twice[act as usize]) {
-                let again = case.again[act as usize][i];
-                let t = format!(
+            for (i, first) in case.firsts(act) {
+                let Some(again) = case.again[act as usize][i].get() else { continue };
+                let because = format!(
                     "{} was {word} twice in saga {}: positions {} and {} of the journal of {}, {}",
                     self.name(i),
                     self.saga(case),
-                    self.position(i, case.first[act as usize][i]),
+                    self.position(i, first),
                     self.position(i, again),
                     self.definition.steps[i].service,
-                    keys(i, act)
+                    keys(first, again)
                 );
                 let event = event(i as u8);
-                let guilt = Highlight::Again(self.again(event, i, again), event);
-                self.blame(tally, "double-effect", case, t, &guilt);
+                let highlight = Highlight::Again(self.again(event, i, again), event);
+                self.report_highlighted(tally, "double-effect", case, because, &highlight);
             }
         }
         for i in steps(case.late) {
-            let t = format!(
+            let Some(late) = case.too_late[i].get() else { continue };
+            let because = format!(
                 "{} was applied in saga {} after it had been compensated there: position {} of \
                  the journal of {}",
                 self.name(i),
                 self.saga(case),
-                self.position(i, case.too_late[i]),
+                self.position(i, late),
                 self.definition.steps[i].service
             );
             let (done, compensated) = (Event::Apply(i as u8), self.compensation(case, i));
-            let guilt = match case.too_late[i] {
-                at if at == case.first[Act::Apply as usize][i] => {
-                    Highlight::Came(compensated, done)
-                }
-                at => Highlight::Again(self.again(done, i, at), compensated),
+            let highlight = match case.first[EffectKind::Apply as usize][i] == late {
+                true => Highlight::Forbidden(compensated, done),
+                false => Highlight::Again(self.again(done, i, late), compensated),
             };
-            self.blame(tally, "orphan-step", case, t, &guilt);
+            self.report_highlighted(tally, "orphan-step", case, because, &highlight);
         }
     }
 
-    fn split(&self, case: &Case, tally: &mut Tally) {
+    fn split_decision(&self, case: &SagaState, tally: &mut AnomalyTally) {
         let order = self.evidence.orders[case.saga];
-        let mut says = Vec::new();
+        let mut claims = Vec::new();
         if order.committed {
-            says.push("a client was answered that it committed".to_owned());
+            claims.push("a client received the outcome committed".to_owned());
         }
         if order.aborted {
-            says.push("a client was answered that it aborted".to_owned());
+            claims.push("a client received the outcome aborted".to_owned());
         }
-        let at = |at: u32, what: &str| format!("{} {what} (record {at})", self.definition.decider);
+        let at = |at: RecordIdx, what: &str| {
+            format!("{} {what} (record {})", self.definition.decider, at.raw())
+        };
         let records = [
             (case.commit, "decided to commit"),
             (case.abort, "decided to abort"),
             (case.end_committed, "ended it as committed"),
             (case.end_aborted, "ended it as aborted"),
         ];
-        says.extend(records.iter().filter(|(r, _)| *r != NONE).map(|(r, what)| at(*r, what)));
-        let t = format!("saga {} was decided both ways: {}", self.saga(case), says.join(", "));
-        self.tell(tally, "split-decision", case, t);
+        claims.extend(records.iter().filter_map(|(record, what)| Some(at(record.get()?, what))));
+        let because =
+            format!("saga {} was decided both ways: {}", self.saga(case), claims.join(", "));
+        self.report(tally, "split-decision", case, because);
     }
 
-    /// S10: the saga committed, but a step has no effect.
-    fn missing_steps(&mut self, case: &Case, tally: &mut Tally) {
+    /// Reports steps without an effect in a saga that committed.
+    fn missing_steps(&mut self, case: &SagaState, tally: &mut AnomalyTally) {
         let missing = self.all & !case.applied();
         let (settled, late) = self.split_settled(case, missing);
-        self.figures.unsettled += u64::from(late != 0);
+        self.stats.unsettled += u64::from(late != 0);
         for i in steps(settled) {
-            let t = format!(
+            let because = format!(
                 "saga {} {}, but {} has no effect of {}",
                 self.saga(case),
                 self.committed_by(case),
                 self.definition.steps[i].service,
                 self.name(i)
             );
-            let guilt = Highlight::Missing(Missing {
+            let highlight = Highlight::Missing(Missing {
                 words: self.name(i).to_owned(),
                 place: self.definition.steps[i].service.to_string(),
                 after: Vec::new(),
                 before: vec![Event::Commit],
                 why: "a committed saga has all its steps",
             });
-            self.blame(tally, "lost-step", case, t, &guilt);
+            self.report_highlighted(tally, "lost-step", case, because, &highlight);
         }
     }
 
-    /// S1: the saga aborted, but a step was not compensated.
-    fn missing_compensations(&mut self, case: &Case, tally: &mut Tally) {
+    /// Reports steps that were not compensated in a saga that aborted.
+    fn missing_compensations(&mut self, case: &SagaState, tally: &mut AnomalyTally) {
         let missing = case.applied() & !case.compensated() & !case.late;
         let (settled, late) = self.split_settled(case, missing);
-        self.figures.unsettled += u64::from(late != 0);
+        self.stats.unsettled += u64::from(late != 0);
         for i in steps(settled) {
-            let null = case.first[Act::Null as usize][i];
-            let why = match null {
-                NONE => "was never compensated",
+            let null = case.first[EffectKind::Null as usize][i];
+            let why = match null.get() {
+                None => "was never compensated",
                 _ => "was not compensated: its compensation had no effect",
             };
-            let t = format!(
+            let because = format!(
                 "saga {} {}, but its {} {why}",
                 self.saga(case),
                 self.aborted_by(case),
                 self.name(i)
             );
-            let guilt = Highlight::Missing(Missing {
+            let highlight = Highlight::Missing(Missing {
                 words: self.words(Event::Compensate(i as u8)),
                 place: self.definition.steps[i].service.to_string(),
                 after: vec![Event::Abort, Event::Apply(i as u8)],
                 before: Vec::new(),
                 why: "an aborted saga is compensated",
             });
-            self.blame(tally, "missing-compensation", case, t, &guilt);
+            self.report_highlighted(tally, "missing-compensation", case, because, &highlight);
         }
     }
 
     /// Reports steps that were applied without another step that they need.
-    fn unfounded(&self, case: &Case, tally: &mut Tally) {
+    fn missing_predecessors(&self, case: &SagaState, tally: &mut AnomalyTally) {
         for j in steps(case.applied()) {
             for i in steps(self.needs[j] & !case.applied()).filter(|i| self.settled(case, *i)) {
-                let t = format!(
+                let because = format!(
                     "{} was applied in saga {} without {}, which it needs",
                     self.name(j),
                     self.saga(case),
                     self.name(i)
                 );
-                self.tell(tally, "wrong-step-order", case, t);
+                self.report(tally, "wrong-step-order", case, because);
             }
         }
     }
 
-    /// S8: reports sagas that are neither complete nor compensated although there was enough time;
+    /// Reports sagas that are neither complete nor compensated although there was enough time;
     /// and sagas that no client ordered.
-    fn incomplete(&mut self, case: &Case, tally: &mut Tally) {
+    fn incomplete(&mut self, case: &SagaState, tally: &mut AnomalyTally) {
         let decisions = &self.evidence.decisions;
         let order = self.evidence.orders[case.saga];
         let (applied, open) = (case.applied(), case.applied() & !case.compensated());
@@ -300,11 +302,11 @@ impl<'a, 'h> Judge<'a, 'h> {
                     return;
                 }
                 // The time limit starts when a read first showed the saga.
-                let records = self.records.of(case.saga as u32);
-                let seen = records.iter().map(|r| self.row(decisions.row[*r as usize]));
+                let records = self.records.of(case.saga);
+                let seen = records.iter().map(|r| self.row(decisions.row[*r]));
                 let seen = seen.filter_map(Op::res_time).min();
                 if seen.is_some_and(|seen| seen + self.definition.recovery <= end.inv_time()) {
-                    let t = format!(
+                    let because = format!(
                         "saga {} was begun and never ended: {} after it was seen open, {} has no \
                          record of its end ({})",
                         self.saga(case),
@@ -312,9 +314,9 @@ impl<'a, 'h> Judge<'a, 'h> {
                         self.definition.decider,
                         self.progress(case)
                     );
-                    self.tell(tally, "incomplete-saga", case, t);
+                    self.report(tally, "incomplete-saga", case, because);
                 } else {
-                    self.figures.unsettled += 1;
+                    self.stats.unsettled += 1;
                 }
                 return;
             }
@@ -322,77 +324,77 @@ impl<'a, 'h> Judge<'a, 'h> {
             // beginning.
             let read = self
                 .effects
-                .of(case.saga as u32)
+                .of(case.saga)
                 .iter()
-                .map(|at| self.row(self.evidence.effects.row[*at as usize]).res_rank());
+                .map(|at| self.row(self.evidence.effects.row[*at]).res_rank());
             let read_before = read.min().is_some_and(|rank| rank < end.inv_rank());
             if applied == 0 || !read_before {
                 return;
             }
             let partial = open != 0 && open != self.all;
-            let (name, why) = match order.row {
-                NONE => ("orphan-step", "has effects without an order"),
+            let (name, why) = match order.row.get() {
+                None => ("orphan-step", "has effects without an order"),
                 _ if order.aborted => return, // already reported if any effect remains
                 _ if partial => ("incomplete-saga", "is neither completed nor compensated"),
                 _ => ("orphan-step", "has effects"),
             };
-            let t = format!(
+            let because = format!(
                 "saga {} {why}, and {} has no record of it ({})",
                 self.saga(case),
                 self.definition.decider,
                 self.progress(case)
             );
-            self.tell(tally, name, case, t);
-        } else if order.row == NONE && open != 0 {
-            let t =
+            self.report(tally, name, case, because);
+        } else if order.row.is_none() && open != 0 {
+            let because =
                 format!("no client ordered saga {}, but {}", self.saga(case), self.progress(case));
-            self.tell(tally, "orphan-step", case, t);
+            self.report(tally, "orphan-step", case, because);
         } else if !order.committed && !order.aborted && open != 0 && open != self.all {
             self.abandoned(case, tally);
         }
     }
 
     /// Without a decider's journal, only the elapsed time shows that a saga was abandoned.
-    fn abandoned(&mut self, case: &Case, tally: &mut Tally) {
-        let read = self.effects.of(case.saga as u32).iter();
-        let read = read.map(|at| self.row(self.evidence.effects.row[*at as usize]));
+    fn abandoned(&mut self, case: &SagaState, tally: &mut AnomalyTally) {
+        let read = self.effects.of(case.saga).iter();
+        let read = read.map(|at| self.row(self.evidence.effects.row[*at]));
         let seen = read.filter_map(Op::res_time).min();
         let ends = self.evidence.journals.iter().map(|j| j.end.map(|end| self.row(end).inv_time()));
         let asked = ends.min().flatten();
         if seen.zip(asked).is_some_and(|(s, a)| s + self.definition.recovery <= a) {
-            let t = format!(
+            let because = format!(
                 "saga {} is neither completed nor compensated {} after that was first seen ({})",
                 self.saga(case),
                 danso_vocab::time::human(self.definition.recovery),
                 self.progress(case)
             );
-            self.tell(tally, "incomplete-saga", case, t);
+            self.report(tally, "incomplete-saga", case, because);
         } else {
-            self.figures.unsettled += 1;
+            self.stats.unsettled += 1;
         }
     }
 
     /// Splits these steps into those whose journal was read after the saga's end, and the others.
-    fn split_settled(&self, case: &Case, missing: u32) -> (u32, u32) {
+    fn split_settled(&self, case: &SagaState, missing: u32) -> (u32, u32) {
         let settled =
             steps(missing).filter(|i| self.settled(case, *i)).fold(0, |mask, i| mask | 1 << i);
         (settled, missing & !settled)
     }
 
     /// Whether the journal of step `i` was read, to its end, after the saga had ended.
-    fn settled(&self, case: &Case, i: usize) -> bool {
-        let journal = &self.evidence.journals[self.journal[i] as usize];
+    fn settled(&self, case: &SagaState, i: usize) -> bool {
+        let journal = &self.evidence.journals[self.journal[i]];
         let Some(read) = journal.end.map(|end| self.row(end)) else { return false };
         let order = self.evidence.orders[case.saga];
         let decisions = &self.evidence.decisions;
-        let ended = case.ended().map(|at| self.row(decisions.row[at as usize]));
+        let ended = case.ended().map(|at| self.row(decisions.row[at]));
         if ended.is_some_and(|op| op.res_rank() < read.inv_rank()) {
             return true;
         }
         if case.decided_anything() && ended.is_none() {
             return false; // at most incomplete, which is reported separately
         }
-        let answer = (order.row != NONE).then(|| self.row(order.row));
+        let answer = order.row.get().map(|row| self.row(row));
         if order.committed && answer.is_some_and(|op| op.res_rank() < read.inv_rank()) {
             return true;
         }

@@ -6,12 +6,12 @@ use danso_vocab::{History, OpId};
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 use petgraph::visit::EdgeRef;
 
-use super::evidence::{Evidence, NONE};
+use super::evidence::{EffectIdx, Evidence, RecordIdx, SagaIdx};
 use super::precedence::{Edge, Event, Precedence};
 
 /// An event, its position in a journal, and the read that showed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Happening {
+pub struct JournalEvent {
     /// The event.
     pub event: Event,
     /// Its description: `charge`, `undo charge`, `decide abort`.
@@ -30,7 +30,7 @@ pub struct Picture {
     /// The saga.
     pub saga: String,
     /// The graph; of the observed edges only those that do not follow from others.
-    pub graph: DiGraph<Happening, Edge>,
+    pub graph: DiGraph<JournalEvent, Edge>,
 }
 
 impl Picture {
@@ -38,7 +38,7 @@ impl Picture {
     pub(super) fn new(
         history: &History,
         evidence: &Evidence<'_>,
-        saga: usize,
+        saga: SagaIdx,
         precedence: &Precedence<'_>,
         label: &dyn Fn(Event) -> String,
         decider: &str,
@@ -46,21 +46,23 @@ impl Picture {
         let mut graph = DiGraph::new();
         let mut ids: Vec<NodeIndex> = Vec::new();
         for node in &precedence.nodes {
-            let journal = evidence.journals.get(node.journal as usize);
-            let (name, start, row) = match journal.filter(|_| node.journal != NONE) {
-                Some(journal) => (
-                    journal.service.clone(),
-                    journal.range.start as u32,
-                    evidence.effects.row[node.at as usize],
+            let (name, position, row) = match node.journal.get() {
+                Some(journal) => {
+                    let (journal, at) = (&evidence.journals[journal], EffectIdx::from_raw(node.at));
+                    (journal.service.clone(), journal.position(at), evidence.effects.row[at])
+                }
+                None => (
+                    decider.to_owned(),
+                    node.at,
+                    evidence.decisions.row[RecordIdx::from_raw(node.at)],
                 ),
-                None => (decider.to_owned(), 0, evidence.decisions.row[node.at as usize]),
             };
-            ids.push(graph.add_node(Happening {
+            ids.push(graph.add_node(JournalEvent {
                 event: node.event,
                 words: label(node.event),
                 journal: name,
-                position: node.at - start,
-                read: history.row(row as usize).id(),
+                position,
+                read: row.op(history).id(),
             }));
         }
         let all = &precedence.nodes;
@@ -79,18 +81,18 @@ impl Picture {
                 }
             }
         }
-        Picture { saga: saga_name(evidence, saga), graph }
+        Picture { saga: evidence.sagas[saga].to_owned(), graph }
     }
 
     /// Adds a repetition of an event, after another event of the same journal.
-    pub(super) fn again(&mut self, again: &Happening, after: Event) {
+    pub(super) fn again(&mut self, again: &JournalEvent, after: Event) {
         let Some(after) = self.node(after) else { return };
         let again = self.graph.add_node(again.clone());
         self.graph.add_edge(after, again, Edge::Journal);
     }
 
     /// The edges of a cycle of required and observed order; empty if there is none.
-    pub fn cycle(&self) -> Vec<(&Happening, &Happening, Edge)> {
+    pub fn cycle(&self) -> Vec<(&JournalEvent, &JournalEvent, Edge)> {
         let words = |edge| {
             let (a, b) = self.graph.edge_endpoints(edge)?;
             Some((&self.graph[a], &self.graph[b], self.graph[edge]))
@@ -98,7 +100,7 @@ impl Picture {
         self.cycle_edges().into_iter().filter_map(words).collect()
     }
 
-    /// The same as edge indices of the graph.
+    /// The edges of a shortest cycle, as indices of the graph.
     pub(super) fn cycle_edges(&self) -> Vec<EdgeIndex> {
         let mut shortest: Option<Vec<NodeIndex>> = None;
         for edge in self.graph.edge_references() {
@@ -136,12 +138,12 @@ impl Picture {
     }
 }
 
-fn saga_name(evidence: &Evidence<'_>, saga: usize) -> String {
-    evidence.sagas[saga].to_owned()
-}
-
 impl fmt::Display for Edge {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(self.words())
     }
 }
+
+/// The former name of [`JournalEvent`].
+#[deprecated(note = "renamed to `JournalEvent`")]
+pub type Happening = JournalEvent;

@@ -4,10 +4,15 @@
 //! Required, if both events exist, for a step i that j needs: T_i before T_j; T_i before C_i; T_j
 //! before C_i; C_j before C_i; the beginning before every T; every T before the decision to commit;
 //! the decision to abort before every C. Proven: the windows of `windows.rs`, positions in one
-//! journal, and the timestamps of `timestamps.rs`. A legal total order exists exactly if the two together have no cycle.
+//! journal, and the timestamps of `timestamps.rs`. A legal total order exists exactly if the two
+//! together have no cycle.
 
-use super::case::{Case, steps};
-use super::evidence::{Act, NONE};
+use danso_checkers_common::index::OptionIdx;
+use petgraph::algo::is_cyclic_directed;
+
+use super::bit_graph::BitGraph;
+use super::case::SagaState;
+use super::evidence::{EffectKind, JournalIdx, RecordIdx};
 use super::timestamps::Timestamps;
 use super::windows::Windows;
 
@@ -72,19 +77,24 @@ impl Edge {
 #[derive(Clone, Copy)]
 pub(super) struct Node {
     pub(super) event: Event,
-    /// Its position among all effects, or among the decider's records.
+    /// The raw index of its effect, or of its record if the decider wrote it.
     pub(super) at: u32,
-    /// The number of the service; [`NONE`] for the decider.
-    pub(super) journal: u32,
+    /// None for the decider.
+    pub(super) journal: OptionIdx<JournalIdx>,
+    /// Its window; see `windows.rs`.
     low: u32,
-    high: u32,
+    high: OptionIdx<RecordIdx>,
     time: Option<i128>,
 }
 
 impl Node {
     /// Whether only timestamps can show that this event came before the other one.
     pub(super) fn needs_timestamps(&self, later: &Node) -> bool {
-        self.journal != later.journal && self.high >= later.low
+        self.journal != later.journal && !self.window_precedes(later)
+    }
+
+    fn window_precedes(&self, later: &Node) -> bool {
+        self.high.get().is_some_and(|high| high.raw() < later.low)
     }
 }
 
@@ -99,32 +109,46 @@ impl<'a> Precedence<'a> {
     /// Collects the events of `case`; `needs` has the predecessors of each step, `journal` the
     /// service of each, `retriable` the steps that may be applied after the decision to commit.
     pub(super) fn new(
-        case: &Case,
+        case: &SagaState,
         (windows, timestamps): (&Windows, &Timestamps),
         needs: &'a [u32],
-        journal: &[u32],
+        journal: &[JournalIdx],
         retriable: u32,
     ) -> Precedence<'a> {
         let mut nodes = Vec::with_capacity(12);
         type Make = fn(u8) -> Event;
-        let kinds: [(Act, Make); 3] = [
-            (Act::Apply, Event::Apply),
-            (Act::Compensate, Event::Compensate),
-            (Act::Null, Event::Null),
+        let kinds: [(EffectKind, Make); 3] = [
+            (EffectKind::Apply, Event::Apply),
+            (EffectKind::Compensate, Event::Compensate),
+            (EffectKind::Null, Event::Null),
         ];
         for (act, event) in kinds {
-            for i in steps(case.has[act as usize]) {
-                let at = case.first[act as usize][i];
-                let (low, high) = (windows.low[at as usize], windows.high[at as usize]);
+            for (i, at) in case.firsts(act) {
+                let (low, high) = (windows.low[at], windows.high[at]);
                 let (event, time) = (event(i as u8), timestamps.get(at));
-                nodes.push(Node { event, at, journal: journal[i], low, high, time });
+                nodes.push(Node {
+                    event,
+                    at: at.raw(),
+                    journal: journal[i].into(),
+                    low,
+                    high,
+                    time,
+                });
             }
         }
         for (event, at) in
             [(Event::Begin, case.begin), (Event::Commit, case.commit), (Event::Abort, case.abort)]
         {
-            if at != NONE {
-                nodes.push(Node { event, at, journal: NONE, low: at + 1, high: at, time: None });
+            if let Some(record) = at.get() {
+                let (at, high) = (record.raw(), at);
+                nodes.push(Node {
+                    event,
+                    at,
+                    journal: OptionIdx::NONE,
+                    low: at + 1,
+                    high,
+                    time: None,
+                });
             }
         }
         Precedence { nodes, needs, retriable }
@@ -136,7 +160,7 @@ impl<'a> Precedence<'a> {
             return (a.at < b.at).then_some(Edge::Journal);
         }
         let is_earlier = a.time.zip(b.time).is_some_and(|(a, b)| a < b);
-        (a.high < b.low || is_earlier).then_some(Edge::HappensBefore)
+        (a.window_precedes(b) || is_earlier).then_some(Edge::HappensBefore)
     }
 
     /// Whether one of these rules applies to two events whose order is unknown.
@@ -180,21 +204,10 @@ impl<'a> Precedence<'a> {
         let edge = |a: &Node, b: &Node| {
             self.observed(a, b).is_some() || self.required(a.event, b.event).is_some()
         };
-        let before = |b: &Node| {
+        let successors = |a: &Node| {
             let others = self.nodes.iter().enumerate();
-            others.filter(|(_, a)| edge(a, b)).fold(0_u64, |mask, (i, _)| mask | 1 << i)
+            others.filter(|(_, b)| edge(a, b)).fold(0_u64, |mask, (i, _)| mask | 1 << i)
         };
-        let before: Vec<u64> = self.nodes.iter().map(before).collect();
-        let mut left = (1_u64 << self.nodes.len()) - 1;
-        while left != 0 {
-            let free = (0..self.nodes.len())
-                .filter(|i| left & (1 << i) != 0 && before[*i] & left == 0)
-                .fold(0_u64, |mask, i| mask | 1 << i);
-            if free == 0 {
-                return true;
-            }
-            left &= !free;
-        }
-        false
+        is_cyclic_directed(&BitGraph(self.nodes.iter().map(successors).collect()))
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use danso_vocab::Anomaly;
 
 /// Anomalies of each name that are shown in full.
-const EACH: usize = 3;
+const MAX_SHOWN_PER_NAME: usize = 3;
 /// Anomalies of all names that are shown in full.
-const SHOWN: usize = 12;
+const MAX_SHOWN: usize = 12;
 
 /// The names, the most significant first.
 pub(super) const NAMES: &[&str] = &[
@@ -30,19 +30,19 @@ pub(super) const NAMES: &[&str] = &[
 
 /// The anomalies found.
 #[derive(Default)]
-pub(super) struct Tally {
+pub(super) struct AnomalyTally {
     found: BTreeMap<usize, (u64, Vec<Anomaly>)>,
 }
 
-impl Tally {
-    /// Counts an anomaly, and gives it this name; `tell` is called only if it is among the first of
+impl AnomalyTally {
+    /// Counts an anomaly, and gives it this name; `make` is called only if it is among the first of
     /// that name.
-    pub(super) fn add(&mut self, name: &'static str, tell: impl FnOnce() -> Anomaly) {
+    pub(super) fn add(&mut self, name: &'static str, make: impl FnOnce() -> Anomaly) {
         let rank = NAMES.iter().position(|n| *n == name).unwrap_or(NAMES.len());
         let (count, reported) = self.found.entry(rank).or_default();
         *count += 1;
-        if reported.len() < EACH {
-            reported.push(Anomaly { name: name.into(), ..tell() });
+        if reported.len() < MAX_SHOWN_PER_NAME {
+            reported.push(Anomaly { name: name.into(), ..make() });
         }
     }
 
@@ -57,10 +57,10 @@ impl Tally {
     pub(super) fn shown(self) -> Vec<Anomaly> {
         let mut lists: Vec<_> = self.found.into_values().map(|(_, l)| l.into_iter()).collect();
         let mut shown = Vec::new();
-        for _ in 0..EACH {
+        for _ in 0..MAX_SHOWN_PER_NAME {
             shown.extend(lists.iter_mut().filter_map(Iterator::next));
         }
-        shown.truncate(SHOWN);
+        shown.truncate(MAX_SHOWN);
         shown
     }
 }

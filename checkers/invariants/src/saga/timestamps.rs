@@ -5,27 +5,28 @@
 //! one unit and one origin. Timestamps are used only if nothing suggests that clocks disagree.
 
 use danso_vocab::{History, Timestamp, Value};
+use index_vec::IndexVec;
 
-use super::evidence::{Evidence, NONE};
+use super::evidence::{EffectIdx, Evidence};
 use super::windows::Windows;
 
 const BILLION: i128 = 1_000_000_000;
 
 /// A timestamp in ns since 1970, or in billionths of an unknown unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Reading {
+struct ClockReading {
     time: i128,
     is_absolute: bool,
 }
 
-impl Reading {
-    fn parse(value: &Value) -> Option<Reading> {
+impl ClockReading {
+    fn parse(value: &Value) -> Option<ClockReading> {
         let (whole, billionths) = match value {
             Value::Int(number) => (i128::from(*number), 0),
             Value::Str(text) => match Timestamp::read(text) {
                 Some((date, "")) => {
                     let time = i128::try_from(date.since_1970().as_nanos()).ok()?;
-                    return Some(Reading { time, is_absolute: true });
+                    return Some(ClockReading { time, is_absolute: true });
                 }
                 _ => decimal(text)?,
             },
@@ -35,8 +36,8 @@ impl Reading {
         // The years from 2001 to 2286.
         let is_date = |per_second: &i128| (1..10).contains(&(whole / per_second / BILLION));
         Some(match [1, 1_000, 1_000_000, BILLION].into_iter().find(is_date) {
-            Some(per_second) => Reading { time: time / per_second, is_absolute: true },
-            None => Reading { time, is_absolute: false },
+            Some(per_second) => ClockReading { time: time / per_second, is_absolute: true },
+            None => ClockReading { time, is_absolute: false },
         })
     }
 }
@@ -52,7 +53,7 @@ fn decimal(text: &str) -> Option<(i128, i128)> {
 #[derive(Default)]
 pub(super) struct Timestamps {
     /// Empty if they cannot be used.
-    ticks: Vec<Option<i128>>,
+    ticks: IndexVec<EffectIdx, Option<i128>>,
     /// Why there are some that cannot be used.
     pub(super) unusable: Option<String>,
 }
@@ -65,13 +66,13 @@ impl Timestamps {
         }
         match ticks(history, evidence, windows) {
             Ok(ticks) => Timestamps { ticks, unusable: None },
-            Err(why) => Timestamps { ticks: Vec::new(), unusable: Some(why) },
+            Err(why) => Timestamps { ticks: IndexVec::new(), unusable: Some(why) },
         }
     }
 
     /// The time of an effect, if it is known.
-    pub(super) fn get(&self, effect: u32) -> Option<i128> {
-        *self.ticks.get(effect as usize)?
+    pub(super) fn get(&self, effect: EffectIdx) -> Option<i128> {
+        *self.ticks.get(effect)?
     }
 }
 
@@ -85,15 +86,15 @@ fn ticks(
     history: &History,
     evidence: &Evidence<'_>,
     windows: &Windows,
-) -> Result<Vec<Option<i128>>, String> {
+) -> Result<IndexVec<EffectIdx, Option<i128>>, String> {
     if has_clock_faults(history) {
         return Err("the history has clock faults".to_owned());
     }
     let parse = |at: &Value| {
-        Reading::parse(at).ok_or_else(|| format!("{at} is neither a number nor a date"))
+        ClockReading::parse(at).ok_or_else(|| format!("{at} is neither a number nor a date"))
     };
     let readings = evidence.effects.at.iter().map(|at| at.map(parse).transpose());
-    let readings: Vec<Option<Reading>> = readings.collect::<Result<_, _>>()?;
+    let readings: IndexVec<EffectIdx, Option<ClockReading>> = readings.collect::<Result<_, _>>()?;
     let has = |kind: bool| readings.iter().flatten().any(|reading| reading.is_absolute == kind);
     if has(true) && has(false) {
         return Err("only some of them count from 1970".to_owned());
@@ -109,11 +110,13 @@ fn ticks(
         resolution =
             resolution.max([BILLION, 1_000_000, 1_000].into_iter().find(divides).unwrap_or(1));
     }
-    let ticks: Vec<_> = readings.iter().map(|it| it.map(|it| it.time / resolution)).collect();
+    let ticks: IndexVec<_, _> =
+        readings.iter().map(|it| it.map(|it| it.time / resolution)).collect();
     // By number of the decider's records: the latest effect that these confirm.
     let mut confirmed = vec![None; evidence.decisions.saga.len() + 1];
-    for (tick, high) in ticks.iter().zip(&windows.high).filter(|(_, high)| **high != NONE) {
-        confirmed[*high as usize + 1] = confirmed[*high as usize + 1].max(*tick);
+    for (tick, high) in ticks.iter().zip(&windows.high) {
+        let Some(high) = high.get() else { continue };
+        confirmed[high.index() + 1] = confirmed[high.index() + 1].max(*tick);
     }
     for count in 1..confirmed.len() {
         confirmed[count] = confirmed[count].max(confirmed[count - 1]);
@@ -131,7 +134,7 @@ mod tests {
 
     #[test]
     fn units_and_dates_can_be_mixed() {
-        let want = Some(Reading { time: 1_700_000_000_250_000_000, is_absolute: true });
+        let want = Some(ClockReading { time: 1_700_000_000_250_000_000, is_absolute: true });
         for value in [
             Value::from("1700000000.25"),
             1_700_000_000_250.into(),
@@ -139,12 +142,12 @@ mod tests {
             1_700_000_000_250_000_000.into(),
             "2023-11-14T23:13:20.25+01:00".into(),
         ] {
-            assert_eq!(Reading::parse(&value), want, "{value}");
+            assert_eq!(ClockReading::parse(&value), want, "{value}");
         }
-        let relative = Reading { time: 12_500_000_000, is_absolute: false };
-        assert_eq!(Reading::parse(&"12.5".into()), Some(relative));
+        let relative = ClockReading { time: 12_500_000_000, is_absolute: false };
+        assert_eq!(ClockReading::parse(&"12.5".into()), Some(relative));
         for value in [Value::from("soon"), "1.x".into(), "".into(), true.into()] {
-            assert_eq!(Reading::parse(&value), None, "{value}");
+            assert_eq!(ClockReading::parse(&value), None, "{value}");
         }
     }
 }

@@ -9,43 +9,49 @@
 //! make that exact: any chain of events that leaves a journal passes through the decider's records
 //! and returns from a later one, so no further passes are needed.
 
+use danso_checkers_common::index::{OptionIdx, indices};
 use danso_checkers_common::rows::Rows;
+use index_vec::{IndexVec, index_vec};
 
-use super::evidence::{Act, Effects, Evidence, NONE, What};
+use super::evidence::{EffectIdx, EffectKind, Effects, Evidence, Record, RecordIdx, SagaIdx};
 
 /// The windows of all effects.
 pub(super) struct Windows {
-    pub(super) low: Vec<u32>,
-    pub(super) high: Vec<u32>,
+    pub(super) low: IndexVec<EffectIdx, u32>,
+    pub(super) high: IndexVec<EffectIdx, OptionIdx<RecordIdx>>,
 }
 
 impl Windows {
     /// O(n) for n effects and records.
-    pub(super) fn new(evidence: &Evidence<'_>, effects: &Rows, records: &Rows) -> Windows {
+    pub(super) fn new(
+        evidence: &Evidence<'_>,
+        effects: &Rows<EffectIdx, SagaIdx>,
+        records: &Rows<RecordIdx, SagaIdx>,
+    ) -> Windows {
         let mut low = evidence.effects.after.clone();
-        let mut high = vec![NONE; low.len()];
-        for saga in 0..evidence.sagas.len() as u32 {
+        let mut high: IndexVec<EffectIdx, OptionIdx<RecordIdx>> =
+            index_vec![OptionIdx::NONE; low.len()];
+        for saga in indices(evidence.sagas.len()) {
             let effects = effects.of(saga);
             for record in records.of(saga) {
-                let What::Done(step, compensated) = evidence.decisions.what[*record as usize]
-                else {
+                let Record::Done(step, compensated) = evidence.decisions.record[*record] else {
                     continue;
                 };
                 if let Some(at) = confirmed(&evidence.effects, effects, step, compensated) {
-                    high[at] = high[at].min(*record);
+                    high[at] = high[at].min((*record).into());
                 }
             }
         }
         for journal in &evidence.journals {
-            let mut most = 0;
-            for at in journal.range.clone() {
-                most = low[at].max(most);
-                low[at] = most;
+            let mut max = 0;
+            for at in journal.effects() {
+                max = low[at].max(max);
+                low[at] = max;
             }
-            let mut least = NONE;
-            for at in journal.range.clone().rev() {
-                least = high[at].min(least);
-                high[at] = least;
+            let mut min = OptionIdx::NONE;
+            for at in journal.effects().rev() {
+                min = high[at].min(min);
+                high[at] = min;
             }
         }
         Windows { low, high }
@@ -54,12 +60,17 @@ impl Windows {
 
 /// The effect that must have happened before the decider's `done` record: the first of its kind. If
 /// there are several repetitions, it is unknown which one the record confirms.
-fn confirmed(all: &Effects<'_>, effects: &[u32], step: u8, compensated: bool) -> Option<usize> {
-    let fits = |act: Act| match act {
-        Act::Apply => !compensated,
-        Act::Compensate | Act::Null => compensated,
-        Act::Idle => false,
+fn confirmed(
+    all: &Effects<'_>,
+    effects: &[EffectIdx],
+    step: u8,
+    compensated: bool,
+) -> Option<EffectIdx> {
+    let fits = |act: EffectKind| match act {
+        EffectKind::Apply => !compensated,
+        EffectKind::Compensate | EffectKind::Null => compensated,
+        EffectKind::Idle => false,
     };
-    let at = effects.iter().map(|at| *at as usize);
+    let at = effects.iter().copied();
     at.filter(|at| all.step[*at] == step).find(|at| fits(all.act[*at]))
 }

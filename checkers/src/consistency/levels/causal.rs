@@ -1,6 +1,6 @@
 //! Causal consistency, as in causal memory (Ahamad et al. 1995). One order of all writes explains what
-//! a process reads. In it, a write comes after everything that can have influenced it. Other processes may
-//! see another order.
+//! a process reads. In it, a write comes after everything that can have influenced it. Other
+//! processes may see another order.
 
 use super::Level;
 use crate::consistency::arrival_order::{Propagation, explains_reads};

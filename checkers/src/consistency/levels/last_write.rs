@@ -1,5 +1,5 @@
-//! Eventual consistency where the last write wins: once writes have stopped, all replicas return the value
-//! that was written last in real time.
+//! Eventual consistency where the last write wins: once writes have stopped, all replicas return
+//! the value that was written last in real time.
 
 use super::Level;
 use crate::consistency::object::TRACEABLE;

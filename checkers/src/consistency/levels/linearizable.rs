@@ -1,4 +1,5 @@
-//! Linearizability: each operation takes effect at one instant between its invocation and its completion.
+//! Linearizability: each operation takes effect at one instant between its invocation and its
+//! completion.
 
 use danso_linearizable::linearizable::ANOMALIES;
 use danso_vocab::Verdict;

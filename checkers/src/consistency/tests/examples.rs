@@ -72,7 +72,7 @@ fn without(history: &History, rows: &[u32], out: u32) -> Vec<u32> {
     rest
 }
 
-/// The same history with few values.
+/// A copy of a history with few distinct values.
 fn repeated(history: &History) -> History {
     let few = |value: &mut Value| {
         if let Value::Int(number) = value {

@@ -1,5 +1,5 @@
-//! The definitions of the levels for logs, growing sets and growing counters, literally; and random small
-//! histories of these.
+//! The definitions of the levels for logs, growing sets and growing counters, literally; and random
+//! small histories of these.
 
 mod exhaustive;
 pub(super) mod histories;
@@ -39,7 +39,8 @@ struct Small {
     is_log: bool,
 }
 
-/// Operations that took effect, in which order a log has its entries, and which of them each read shows.
+/// Operations that took effect, in which order a log has its entries, and which of them each read
+/// shows.
 struct World<'s> {
     small: &'s Small,
     happened: Vec<usize>,

@@ -201,7 +201,7 @@ pub(super) fn small(rng: &mut Rng) -> History {
     history(events(rng, &shape))
 }
 
-/// The same without two events at one time.
+/// A random history without two events at one time.
 pub(super) fn timed(rng: &mut Rng) -> History {
     let shape = Shape::new(rng);
     let mut events = if rng.chance(1, 2) { replicated(rng, 4, 7) } else { events(rng, &shape) };

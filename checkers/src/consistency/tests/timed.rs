@@ -159,7 +159,7 @@ pub(super) fn compare<M: Model>(name: &str, model: &M, history: &History) -> [bo
     [true, false]
 }
 
-/// The same history with some milliseconds between all events.
+/// A copy of a history with some milliseconds between all events.
 fn spread(rng: &mut Rng, random: &History) -> History {
     let mut time = 0;
     let events = events_of(random).into_iter().map(|(_, event)| {

@@ -1,41 +1,42 @@
-//! [`Finals`]: the final reads of a set, and the elements they lack.
+//! [`FinalReads`]: the final reads of a set, and the elements they lack.
 
 use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
-use danso_checkers_common::objects::{Object, when};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
-use super::super::elements::{Bits, Element, Elements, shown};
-use super::words;
+use super::super::elements::{Element, ElementIdx, ElementSet, Elements, shown};
+use super::format_elements;
 
 /// Maximum number of adds shown with a loss.
-const ADDS: usize = 3;
+const MAX_SHOWN_ADDS: usize = 3;
 
 /// Maximum number of final reads that are named.
-const NAMED: usize = 5;
+const MAX_NAMED_READS: usize = 5;
 
 /// A final read.
-struct Final<'h> {
+struct FinalRead<'h> {
     read: Op<'h>,
-    shows: Bits,
+    shows: ElementSet,
     /// The number of different elements that it shows.
     size: usize,
 }
 
 /// The final reads of one object, by invocation.
-pub(in crate::accounting) struct Finals<'h> {
-    all: Vec<Final<'h>>,
+pub(in crate::accounting) struct FinalReads<'h> {
+    all: Vec<FinalRead<'h>>,
     /// The final reads of each node, or of the set as a whole, as indices into `all`. A group has
     /// several reads only if they overlap.
     groups: Vec<Vec<usize>>,
     /// The elements that at least one of them shows.
-    any: Bits,
+    any: ElementSet,
     /// Whether they began after the last acknowledged add had ended.
     quiet: bool,
     /// Nodes without a successful read after the last acknowledged add, and the last attempt.
-    silent: BTreeMap<NodeId, OpId>,
+    unread_nodes: BTreeMap<NodeId, OpId>,
     /// The number of reads that are marked as final and returned no list; one of them that succeeded.
     unanswered: u64,
     empty: Option<Op<'h>>,
@@ -43,22 +44,22 @@ pub(in crate::accounting) struct Finals<'h> {
 
 /// Whether the final reads of one node, or of the set as a whole, show an element.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Sight {
+enum Presence {
     /// Every read that should show it does.
-    Fine,
+    Present,
     /// No read shows it.
-    Lacks,
+    Missing,
     /// The reads overlap, and only some show it.
-    Differs,
+    Disputed,
 }
 
-impl<'h> Finals<'h> {
+impl<'h> FinalReads<'h> {
     /// Selects the final reads of an object from all its reads, whatever their outcome. `last` is
     /// the latest end of an acknowledged add.
-    pub(super) fn choose(
+    pub(super) fn select(
         reads: impl Iterator<Item = Op<'h>> + Clone,
         last: Option<u32>,
-    ) -> Finals<'h> {
+    ) -> FinalReads<'h> {
         let is_quiet = |read: &Op<'_>| last.is_none_or(|last| last < read.inv_rank());
         let answered = reads.clone().filter(|read| shown(*read).is_some());
         let quiet = answered.clone().any(|read| is_quiet(&read));
@@ -99,26 +100,30 @@ impl<'h> Finals<'h> {
         let marked = || reads.clone().filter(|read| read.is_final() && shown(*read).is_none());
         let (empty, unanswered) = (marked().find(|read| read.is_ok()), marked().count() as u64);
         let failed = reads.clone().filter(|read| is_quiet(read) && shown(*read).is_none());
-        let mut silent = BTreeMap::new();
-        silent.extend(failed.filter_map(|read| Some((read.node()?, read.id()))));
+        let mut unread_nodes = BTreeMap::new();
+        unread_nodes.extend(failed.filter_map(|read| Some((read.node()?, read.id()))));
         for (node, _) in groups.keys() {
-            node.and_then(|node| silent.remove(&node));
+            node.and_then(|node| unread_nodes.remove(&node));
         }
-        let all = finals.into_iter().map(|read| Final { read, shows: Bits::default(), size: 0 });
+        let all = finals.into_iter().map(|read| FinalRead {
+            read,
+            shows: ElementSet::default(),
+            size: 0,
+        });
         let groups = groups.into_values().collect();
-        Finals {
+        FinalReads {
             all: all.collect(),
             groups,
-            any: Bits::default(),
+            any: ElementSet::default(),
             quiet,
-            silent,
+            unread_nodes,
             empty,
             unanswered,
         }
     }
 
     /// Records that a read, which may be a final one, shows an element.
-    pub(super) fn show(&mut self, read: Op<'_>, number: u32) {
+    pub(super) fn show(&mut self, read: Op<'_>, number: ElementIdx) {
         let place = self.all.binary_search_by_key(&read.row(), |last| last.read.row());
         if let Ok(place) = place {
             let last = &mut self.all[place];
@@ -133,45 +138,48 @@ impl<'h> Finals<'h> {
         object: &Object<'_>,
         elements: &Elements<'_>,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<Bits, String> {
-        let mut reported = Bits::default();
-        let of = object.of();
-        ledger.count("final-reads", self.all.len() as u64);
+        builder: &mut FindingBuilder,
+    ) -> Result<ElementSet, CheckError> {
+        let mut reported = ElementSet::default();
+        let of = object.of_key();
+        builder.count("final-reads", self.all.len() as u64);
         let recovered =
             elements.iter().filter(|(number, e)| e.is_unknown() && self.any.has(*number));
-        ledger.count("recovered", recovered.count() as u64);
+        builder.count("recovered", recovered.count() as u64);
         if self.all.is_empty() {
-            ledger.doubt(|| {
+            builder.undecided(|| {
                 format!("no read{of} answered with a list, so it is unknown what is left")
             });
         } else if elements.acknowledged == 0 {
-            ledger.doubt(|| format!("no add{of} was acknowledged, so nothing could be lost"));
+            builder.undecided(|| format!("no add{of} was acknowledged, so nothing could be lost"));
         }
         if self.unanswered > 0 {
-            ledger.count("unanswered-final-reads", self.unanswered);
+            builder.count("unanswered-final-reads", self.unanswered);
         }
         if let Some(read) = self.empty {
-            ledger.doubt(|| format!("the final read{of} ({}) returned nil, not a list", read.id()));
+            builder.undecided(|| {
+                format!("the final read{of} ({}) returned nil, not a list", read.id())
+            });
         }
-        for (node, read) in &self.silent {
-            ledger.doubt(|| {
+        for (node, read) in &self.unread_nodes {
+            builder.undecided(|| {
                 format!("no final read of {node}{of} succeeded ({read} is the last that was tried)")
             });
         }
         // Grouped by the reads that lack them: acknowledged elements, and elements that other reads
         // show.
-        let mut lost = BTreeMap::<Vec<usize>, Vec<u32>>::new();
-        let mut apart = BTreeMap::<Vec<usize>, Vec<u32>>::new();
+        let mut lost = BTreeMap::<Vec<usize>, Vec<ElementIdx>>::new();
+        let mut divergent = BTreeMap::<Vec<usize>, Vec<ElementIdx>>::new();
         let mut differs = None;
         for (number, element) in elements.iter() {
-            in_time(number as usize, limits)?;
+            poll_stop(number.index(), limits)?;
             let lacking = |since: u32| {
-                let sights = self.groups.iter().map(move |group| self.sight(group, since, number));
-                sights.enumerate().filter(|(_, sight)| *sight != Sight::Fine)
+                let presences =
+                    self.groups.iter().map(move |group| self.presence(group, since, number));
+                presences.enumerate().filter(|(_, presence)| *presence != Presence::Present)
             };
             let lack = |since: u32| -> Vec<usize> {
-                let lack = lacking(since).filter(|(_, sight)| *sight == Sight::Lacks);
+                let lack = lacking(since).filter(|(_, presence)| *presence == Presence::Missing);
                 let due = |place: &usize| since < self.all[*place].read.inv_rank();
                 lack.flat_map(|(group, _)| &self.groups[group]).copied().filter(due).collect()
             };
@@ -181,8 +189,10 @@ impl<'h> Finals<'h> {
                     reported.insert(number);
                     lost.entry(reads).or_default().push(number);
                 }
-                let mut unsure = lacking(element.acknowledged);
-                if let Some((group, _)) = unsure.find(|(_, sight)| *sight == Sight::Differs) {
+                let mut ambiguity = lacking(element.acknowledged);
+                if let Some((group, _)) =
+                    ambiguity.find(|(_, presence)| *presence == Presence::Disputed)
+                {
                     differs.get_or_insert((group, number, element));
                 }
             }
@@ -190,97 +200,99 @@ impl<'h> Finals<'h> {
             if self.any.has(number) && elements.shown(element).is_some() {
                 let reads = lack(element.known());
                 if !reads.is_empty() {
-                    apart.entry(reads).or_default().push(number);
+                    divergent.entry(reads).or_default().push(number);
                 }
             }
         }
         for (places, numbers) in &lost {
-            self.loss(object, elements, places, numbers, ledger);
+            self.report_loss(object, elements, places, numbers, builder);
         }
-        for (places, numbers) in &apart {
-            self.divergence(object, elements, places, numbers, ledger);
+        for (places, numbers) in &divergent {
+            self.report_divergence(object, elements, places, numbers, builder);
         }
         if let Some((group, number, element)) = differs {
-            ledger.doubt(|| self.unsure(&of, elements, &self.groups[group], number, element));
+            builder
+                .undecided(|| self.ambiguity(&of, elements, &self.groups[group], number, element));
         }
         Ok(reported)
     }
 
     /// Whether these reads show an element that was present from the rank `since` on.
-    fn sight(&self, group: &[usize], since: u32, number: u32) -> Sight {
+    fn presence(&self, group: &[usize], since: u32, number: ElementIdx) -> Presence {
         let reads = || group.iter().map(|place| &self.all[*place]);
         let lacks = reads().any(|last| since < last.read.inv_rank() && !last.shows.has(number));
         match (lacks, reads().any(|last| last.shows.has(number))) {
-            (false, _) => Sight::Fine,
-            (true, false) => Sight::Lacks,
-            (true, true) => Sight::Differs,
+            (false, _) => Presence::Present,
+            (true, false) => Presence::Missing,
+            (true, true) => Presence::Disputed,
         }
     }
 
-    /// Adds a doubt if elements were acknowledged after the last read had begun.
+    /// Leaves the set undecided if elements were acknowledged after the last read had begun.
     pub(super) fn unread(
         &self,
         object: &Object<'_>,
         elements: &Elements<'_>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
         let Some(last) = self.all.last().filter(|_| !self.quiet) else { return };
         let later = |rank: u32| rank != History::NEVER && rank > last.read.inv_rank();
-        let unread: Vec<u32> = elements
+        let unread: Vec<ElementIdx> = elements
             .iter()
             .filter(|(number, e)| later(e.acknowledged) && !self.any.has(*number))
             .map(|(number, _)| number)
             .collect();
         if !unread.is_empty() {
-            ledger.doubt(|| {
-                let (of, id, count) = (object.of(), last.read.id(), unread.len());
+            builder.undecided(|| {
+                let (of, id, count) = (object.of_key(), last.read.id(), unread.len());
                 format!(
                     "the last read{of} ({id}) began before {count} elements were acknowledged, \
                      and no read shows them: {}",
-                    words(elements, &unread)
+                    format_elements(elements, &unread)
                 )
             });
         }
     }
 
     /// Reports acknowledged elements that exactly these final reads lack.
-    fn loss(
+    fn report_loss(
         &self,
         object: &Object<'_>,
         elements: &Elements<'_>,
         places: &[usize],
-        lost: &[u32],
-        ledger: &mut FindingBuilder,
+        lost: &[ElementIdx],
+        builder: &mut FindingBuilder,
     ) {
         let adds = || lost.iter().filter_map(|n| elements.shown(elements.get(*n)));
         let Some(first) = adds().next() else { return };
-        ledger.count("lost", lost.len() as u64);
-        ledger.anomaly("lost-element", || {
-            let acknowledged = when(object.history, "at", first.res_time().unwrap_or_default());
+        builder.count("lost", lost.len() as u64);
+        builder.anomaly("lost-element", || {
+            let acknowledged =
+                time_phrase(object.history, "at", first.res_time().unwrap_or_default());
             let others = match lost.len() {
                 1 => String::new(),
                 n => format!(
                     ", nor {} more of the {} acknowledged elements: {}",
                     n - 1,
                     elements.acknowledged,
-                    words(elements, &lost[1..])
+                    format_elements(elements, &lost[1..])
                 ),
             };
             let reads = || places.iter().map(|place| self.all[*place].read);
-            let of = object.of();
+            let of = object.of_key();
             let missing = match (places.len(), places.len() == self.all.len()) {
                 (1, _) => {
                     let begun = reads()
                         .next()
-                        .map(|read| when(object.history, "begun at", read.inv_time()));
+                        .map(|read| time_phrase(object.history, "begun at", read.inv_time()));
                     let begun = begun.unwrap_or_default();
                     format!("the final read{of}{} does not show it", names(reads(), &begun))
                 }
                 (n, true) => format!("none of the {n} final reads{of} shows it{}", ids(reads())),
                 (_, false) => format!("the final reads{of}{} do not show it", names(reads(), "")),
             };
-            let has = |last: &&Final<'_>| last.shows.has(lost[0]);
-            let also = self.all.iter().filter(has).take(NAMED).map(|last| {
+            let has = |last: &&FinalRead<'_>| last.shows.has(lost[0]);
+            let also = self.all.iter().filter(has).take(MAX_NAMED_READS).map(|last| {
                 format!("the final read{} shows it", names(std::iter::once(last.read), ""))
             });
             let because = format!(
@@ -289,59 +301,59 @@ impl<'h> Finals<'h> {
                 first.arg(),
                 first.id(),
             );
-            let ops = reads().chain(adds().take(ADDS));
+            let ops = reads().chain(adds().take(MAX_SHOWN_ADDS));
             Anomaly { explain: also.collect(), ..object.anomaly(ops, because) }
         });
     }
 
     /// Reports elements that these final reads lack and another one shows, although they were
     /// present before these reads began.
-    fn divergence(
+    fn report_divergence(
         &self,
         object: &Object<'_>,
         elements: &Elements<'_>,
         places: &[usize],
-        lacks: &[u32],
-        ledger: &mut FindingBuilder,
+        lacks: &[ElementIdx],
+        builder: &mut FindingBuilder,
     ) {
-        let has = |last: &&Final<'_>| last.shows.has(lacks[0]);
+        let has = |last: &&FinalRead<'_>| last.shows.has(lacks[0]);
         let Some(other) = self.all.iter().find(has) else { return };
         let Some(last) = places.first().map(|place| &self.all[*place]) else { return };
-        ledger.anomaly("divergence", || {
+        builder.anomaly("divergence", || {
             let because = format!(
                 "the final reads{} differ: that{} shows {} elements and lacks {}, that{} shows {} elements, with {}",
-                object.of(),
+                object.of_key(),
                 names(std::iter::once(last.read), ""),
                 last.size,
-                words(elements, lacks),
+                format_elements(elements, lacks),
                 names(std::iter::once(other.read), ""),
                 other.size,
-                words(elements, &lacks[..1]),
+                format_elements(elements, &lacks[..1]),
             );
             let reads = places.iter().map(|place| self.all[*place].read).chain([other.read]);
-            object.anomaly( reads, because)
+            object.anomaly(reads, because)
         });
     }
 
     /// The reason for an unknown verdict if final reads overlap and differ.
-    fn unsure(
+    fn ambiguity(
         &self,
         of: &str,
         elements: &Elements<'_>,
         group: &[usize],
-        number: u32,
+        number: ElementIdx,
         element: Element,
     ) -> String {
         let has = |shows: bool| {
             let mut reads = group.iter().map(|place| &self.all[*place]);
-            let due = |last: &Final<'_>| shows || element.acknowledged < last.read.inv_rank();
+            let due = |last: &FinalRead<'_>| shows || element.acknowledged < last.read.inv_rank();
             let found = reads.find(|last| last.shows.has(number) == shows && due(last));
             found.map(|last| last.read.id().to_string()).unwrap_or_default()
         };
         format!(
             "the last reads{of} overlap and differ: {} shows {}, {} does not, so it is unknown whether that is lost",
             has(true),
-            words(elements, &[number]),
+            format_elements(elements, &[number]),
             has(false)
         )
     }
@@ -361,8 +373,9 @@ fn names<'h>(reads: impl Iterator<Item = Op<'h>> + Clone, note: &str) -> String 
 
 /// ` (#4, #8)`.
 fn ids<'h>(reads: impl Iterator<Item = Op<'h>> + Clone) -> String {
-    let shown: Vec<String> = reads.clone().take(NAMED).map(|read| read.id().to_string()).collect();
-    let more = match reads.count().saturating_sub(NAMED) {
+    let shown: Vec<String> =
+        reads.clone().take(MAX_NAMED_READS).map(|read| read.id().to_string()).collect();
+    let more = match reads.count().saturating_sub(MAX_NAMED_READS) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };

@@ -30,16 +30,16 @@ fn list(values: &[i64]) -> Value {
 }
 
 /// The anomalies of a history: name, read and elements.
-pub(in crate::accounting) type Wrong = BTreeSet<(&'static str, OpId, Vec<Value>)>;
+pub(in crate::accounting) type ExpectedAnomalies = BTreeSet<(&'static str, OpId, Vec<Value>)>;
 
 /// The definition, implemented literally.
-pub(in crate::accounting) fn oracle(history: &History) -> (Verdict, Wrong) {
+pub(in crate::accounting) fn oracle(history: &History) -> (Verdict, ExpectedAnomalies) {
     let ops: Vec<Op<'_>> = history.ops().collect();
     let adds: Vec<&Op<'_>> = ops.iter().filter(|op| op.f() == "add").collect();
     let reads: Vec<&Op<'_>> = ops.iter().filter(|op| op.f() == "read").collect();
     let acked: Vec<&&Op<'_>> = adds.iter().filter(|op| op.is_ok()).collect();
     let shows = |read: &Op<'_>, value: &Value| read.ret().unwrap().list().unwrap().contains(value);
-    let mut wrong = Wrong::new();
+    let mut wrong = ExpectedAnomalies::new();
     let mut reported = BTreeSet::new();
     for read in reads.iter().filter(|read| read.is_ok()) {
         for value in read.ret().unwrap().list().unwrap() {

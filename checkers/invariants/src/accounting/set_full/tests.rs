@@ -29,7 +29,7 @@ fn list(values: &[i64]) -> Value {
 
 /// The final state of each element, and the elements that a read shows more than once.
 #[derive(Debug, Default, PartialEq)]
-struct Fates {
+struct Outcomes {
     stable: BTreeSet<Value>,
     stale: BTreeSet<Value>,
     lost: BTreeSet<Value>,
@@ -38,7 +38,7 @@ struct Fates {
     twice: BTreeSet<Value>,
 }
 
-fn oracle(history: &History) -> Fates {
+fn oracle(history: &History) -> Outcomes {
     let ops: Vec<Op<'_>> = history.ops().collect();
     let adds = || ops.iter().filter(|op| op.f() == "add" && op.status() != Status::Fail);
     let mut reads: Vec<&Op<'_>> = ops.iter().filter(|op| op.f() == "read" && op.is_ok()).collect();
@@ -46,7 +46,7 @@ fn oracle(history: &History) -> Fates {
     let count = |read: &Op<'_>, value: &Value| {
         read.ret().unwrap().list().unwrap().iter().filter(|v| *v == value).count()
     };
-    let mut fates = Fates::default();
+    let mut fates = Outcomes::default();
     for read in &reads {
         for value in read.ret().unwrap().list().unwrap() {
             if count(read, value) > 1 {

@@ -58,7 +58,7 @@ fn lost() {
     let finding = finds(delivery(LEAST), events(), "lost-message");
     assert_eq!(
         finding.reason,
-        "1 was acknowledged by #0 at 0.000 s and never came: the drain #6 at 0.000 s ended without it"
+        "message 1 was acknowledged by #0 at 0.000 s and never came: the drain #6 at 0.000 s ended without it"
     );
     assert_eq!(finding.stats["lost-message"], 1);
     finds(delivery(EXACTLY), events(), "lost-message");
@@ -106,7 +106,10 @@ fn what_crashed_may_have_taken_it() {
 fn unexpected() {
     let events = [did("enqueue", 1, ()), did("dequeue", (), 2), did("drain", (), [1])].concat();
     let finding = finds(delivery(LEAST), events, "unexpected-message");
-    assert_eq!(finding.reason, "2 was returned by #2 at 0.000 s, but no operation had sent it");
+    assert_eq!(
+        finding.reason,
+        "message 2 was returned by #2 at 0.000 s, but no operation had sent it"
+    );
     // Sent, but only later.
     let early = [did("dequeue", (), 1), did("enqueue", 1, ()), did("drain", (), [0; 0])].concat();
     let finding = check(delivery(LEAST), &history(early));

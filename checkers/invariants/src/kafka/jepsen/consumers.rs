@@ -7,19 +7,21 @@
 //! - under `subscribe`, between two operations and within one that reports a rebalance;
 //! - after a transaction that failed: the consumer may poll the same messages again, or go on.
 
-use danso_checkers_common::brief::strange;
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::brief::malformed;
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{History, Limits, Op, Process, Status, Time, Value};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
 
 use super::messages::{Log, Messages};
-use super::parse::{Keys, Transaction, Transactions};
-use crate::kafka::blame;
+use super::parse::{Keys, LogIdx, Transaction, Transactions};
+use crate::kafka::report;
 
 /// A consumer that went from one offset to another one that does not follow it.
 #[derive(Clone, Copy)]
 pub(super) struct Jump<'h> {
-    pub(super) key: usize,
+    pub(super) key: LogIdx,
     /// The offset before it; `None` for the beginning of the log.
     pub(super) from: Option<i64>,
     pub(super) to: i64,
@@ -45,10 +47,10 @@ pub(super) struct Consumers<'h> {
     /// Changes of positions that nothing explains.
     pub(super) jumps: Vec<Jump<'h>>,
     /// By key: the most conclusive last poll of a consumer that it was assigned to.
-    pub(super) last: Vec<Option<LastPoll<'h>>>,
+    pub(super) last: IndexVec<LogIdx, Option<LastPoll<'h>>>,
     /// By key: of the polls with an unknown result, the one that its client gave up last.
-    unknown: Vec<Option<Op<'h>>>,
-    /// The same for consumers that may have polled any log.
+    unknown: IndexVec<LogIdx, Option<Op<'h>>>,
+    /// The last such poll of a consumer that may have polled any log.
     unknown_anywhere: Option<Op<'h>>,
 }
 
@@ -67,12 +69,12 @@ struct Position<'h> {
 #[derive(Default)]
 struct Consumer<'h> {
     /// Its logs; `None` if the server chooses them.
-    assigned: Option<Vec<usize>>,
+    assigned: Option<Vec<LogIdx>>,
     is_subscribed: bool,
     epoch: u32,
     /// The `assign` of this epoch, if that went to the beginning.
     rewound: Option<Op<'h>>,
-    positions: FxHashMap<usize, Position<'h>>,
+    positions: FxHashMap<LogIdx, Position<'h>>,
     /// Its last successful poll of this epoch, and whether that was empty.
     last: Option<(Op<'h>, bool)>,
 }
@@ -97,13 +99,13 @@ impl<'h> Consumers<'h> {
         messages: &Messages<'h>,
         end: Time,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<Consumers<'h>, String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<Consumers<'h>, CheckError> {
         let keys = &transactions.keys;
         let mut all = Consumers {
             jumps: Vec::new(),
-            last: vec![None; keys.len()],
-            unknown: vec![None; keys.len()],
+            last: index_vec![None; keys.len()],
+            unknown: index_vec![None; keys.len()],
             unknown_anywhere: None,
         };
         // A process that polls before it has said what to poll may be subscribed if others are.
@@ -112,10 +114,10 @@ impl<'h> Consumers<'h> {
         let mut consumers = FxHashMap::<Process, Consumer<'h>>::default();
         let mut rest = transactions.all.iter().peekable();
         for (nth, op) in history.ops().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             let consumer = consumers.entry(op.process()).or_insert_with(fresh);
             if let Some(transaction) = rest.next_if(|next| next.op.row() == op.row()) {
-                all.poll(consumer, transaction, messages, ledger);
+                all.poll(consumer, transaction, messages, builder);
             } else if op.is_ok() && op.f() == "crash" {
                 *consumer = fresh();
             } else if op.is_ok() && matches!(op.f(), "assign" | "subscribe") {
@@ -142,7 +144,7 @@ impl<'h> Consumers<'h> {
     }
 
     /// A poll with an unknown result that may have returned a message of this send.
-    pub(super) fn may_have_polled(&self, key: usize, send: Op<'_>) -> Option<Op<'h>> {
+    pub(super) fn may_have_polled(&self, key: LogIdx, send: Op<'_>) -> Option<Op<'h>> {
         later(self.unknown[key], self.unknown_anywhere).filter(|op| given_up(*op) > send.id().0)
     }
 
@@ -151,7 +153,7 @@ impl<'h> Consumers<'h> {
         consumer: &mut Consumer<'h>,
         transaction: &Transaction<'h>,
         messages: &Messages<'h>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
         let op = transaction.op;
         // The positions before a transaction that fails.
@@ -159,7 +161,7 @@ impl<'h> Consumers<'h> {
         for poll in &transaction.polls {
             let Some(lists) = poll else {
                 if op.status() == Status::Info {
-                    ledger.count("unknown-polls", 1);
+                    builder.count("unknown-polls", 1);
                     self.unknown_result(consumer, op);
                 }
                 continue;
@@ -171,7 +173,7 @@ impl<'h> Consumers<'h> {
                 if op.status() == Status::Fail && !list.is_empty() {
                     before.entry(*key).or_insert(consumer.position(*key));
                 }
-                self.advance(consumer, op, (*key, &messages.logs[*key]), list, ledger);
+                self.advance(consumer, op, (*key, &messages.logs[*key]), list, builder);
             }
         }
         for (key, before) in before {
@@ -198,9 +200,9 @@ impl<'h> Consumers<'h> {
         &mut self,
         consumer: &mut Consumer<'h>,
         op: Op<'h>,
-        (key, log): (usize, &Log<'h>),
+        (key, log): (LogIdx, &Log<'h>),
         list: &[(i64, &Value)],
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
         for (to, _) in list.iter().copied() {
             let now =
@@ -218,9 +220,9 @@ impl<'h> Consumers<'h> {
             };
             let is_internal = jump.ops[0].row() == op.row();
             if op.was_rebalanced() || consumer.is_subscribed && !is_internal {
-                ledger.count("moved-by-rebalance", 1);
+                builder.count("moved-by-rebalance", 1);
             } else if !is_same_epoch {
-                ledger.count("moved-by-assign", 1);
+                builder.count("moved-by-assign", 1);
             } else {
                 self.jumps.push(jump);
             }
@@ -229,23 +231,23 @@ impl<'h> Consumers<'h> {
 
     /// Reports the jumps. A consumer that went to the beginning of a log may find its first messages
     /// deleted, as retention does.
-    pub(super) fn report(&self, keys: &Keys, ledger: &mut FindingBuilder) {
+    pub(super) fn report(&self, keys: &Keys, builder: &mut FindingBuilder) {
         for Jump { key, from, to, ops: [before, op], skipped } in self.jumps.iter().copied() {
             let Some(from) = from else { continue };
             let key = keys.name(key);
             let polled = || {
                 let (process, op, before) = (op.process(), op.id(), before.id());
                 format!(
-                    "{process} polled offset {to} of {key} ({op}) after offset {from} ({before})"
+                    "{process} polled offset {to} of log {key} ({op}) after offset {from} ({before})"
                 )
             };
             let mut ops = vec![op];
             ops.extend(Some(before).filter(|before| before.row() != op.row()));
             match skipped {
-                None => blame(ledger, "nonmonotonic-poll", key, ops, polled),
+                None => report(builder, "nonmonotonic-poll", key, ops, polled),
                 Some((offset, by)) => {
                     ops.extend(Some(by).filter(|by| ![op.row(), before.row()].contains(&by.row())));
-                    blame(ledger, "poll-skip", key, ops, || {
+                    report(builder, "poll-skip", key, ops, || {
                         format!(
                             "{}, and skipped the message at offset {offset} ({})",
                             polled(),
@@ -260,7 +262,7 @@ impl<'h> Consumers<'h> {
 
 impl<'h> Position<'h> {
     /// The jump from here to an offset, unless that is the next one.
-    fn jump(self, key: usize, log: &Log<'h>, to: i64, op: Op<'h>) -> Option<Jump<'h>> {
+    fn jump(self, key: LogIdx, log: &Log<'h>, to: i64, op: Op<'h>) -> Option<Jump<'h>> {
         if let Some((from, before)) = self.consumed.filter(|(from, _)| to <= *from) {
             return Some(Jump { key, from: Some(from), to, ops: [before, op], skipped: None });
         }
@@ -272,16 +274,16 @@ impl<'h> Position<'h> {
 
 impl<'h> Consumer<'h> {
     /// Its position in a log, if it has polled that in this epoch.
-    fn position(&self, key: usize) -> Option<Position<'h>> {
+    fn position(&self, key: LogIdx) -> Option<Position<'h>> {
         self.positions.get(&key).copied().filter(|position| position.epoch == self.epoch)
     }
 
     /// Applies an `assign` or a `subscribe`.
-    fn choose(&mut self, op: Op<'h>, keys: &Keys) -> Result<(), String> {
+    fn choose(&mut self, op: Op<'h>, keys: &Keys) -> Result<(), CheckError> {
         let arg = op.arg();
         // Jepsen's list of all keys is nil if there are none.
         let chosen = if arg.is_nil() { Some(&[][..]) } else { arg.list() };
-        let chosen = chosen.ok_or_else(|| strange(op, "[key …]"))?;
+        let chosen = chosen.ok_or_else(|| malformed(op, "[key …]"))?;
         self.is_subscribed = op.f() == "subscribe";
         let numbers = chosen.iter().filter_map(|key| keys.find(key));
         self.assigned = (!self.is_subscribed).then(|| numbers.collect());

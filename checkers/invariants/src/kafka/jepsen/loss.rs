@@ -13,15 +13,15 @@ use danso_vocab::Op;
 
 use super::consumers::{Consumers, Jump};
 use super::messages::Messages;
-use super::parse::Transactions;
-use crate::kafka::blame;
+use super::parse::{LogIdx, Transactions};
+use crate::kafka::report;
 
 /// Judges all committed messages that no poll returned.
 pub(super) fn judge(
     transactions: &Transactions<'_>,
     messages: &Messages<'_>,
     consumers: &Consumers<'_>,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
     let skips = Skips::new(&consumers.jumps);
     let all = transactions.all.iter().enumerate();
@@ -40,13 +40,13 @@ pub(super) fn judge(
                     false => "was sent by a transaction whose other messages were polled",
                 };
                 format!(
-                    "message {}{at} of {key} ({}) {how}, but no poll shows it",
+                    "message {}{at} of log {key} ({}) {how}, but no poll shows it",
                     send.message,
                     op.id()
                 )
             };
             let mut lost = |poll: Op<'_>, why: &dyn Fn() -> String| {
-                blame(ledger, "lost-write", key, [poll, op], || {
+                report(builder, "lost-write", key, [poll, op], || {
                     format!("{}, and {}", sent(), why())
                 });
             };
@@ -66,17 +66,17 @@ pub(super) fn judge(
                 (.., Some(last)) if last.is_final && last.is_empty => lost(last.op, &|| {
                     format!("the final polls end with one that shows nothing ({})", last.op.id())
                 }),
-                (_, Some(_), Some(poll), _) => ledger.doubt(|| {
+                (_, Some(_), Some(poll), _) => builder.undecided(|| {
                     format!("{}, unless it is {}, whose result is unknown", sent(), poll.id())
                 }),
-                (.., Some(last)) if last.is_final || last.is_empty => ledger.doubt(|| {
+                (.., Some(last)) if last.is_final || last.is_empty => builder.undecided(|| {
                     format!(
                         "{}: it is lost, or later than the last poll ({})",
                         sent(),
                         last.op.id()
                     )
                 }),
-                _ => ledger.count("unpolled", 1),
+                _ => builder.count("unpolled", 1),
             }
         }
     }
@@ -95,7 +95,7 @@ impl<'h> Skips<'h> {
     }
 
     /// A jump over this offset.
-    fn over(&self, key: usize, offset: i64) -> Option<Jump<'h>> {
+    fn over(&self, key: LogIdx, offset: i64) -> Option<Jump<'h>> {
         let begun = self.0.partition_point(|jump| (jump.key, jump.from) < (key, Some(offset)));
         self.0[..begun].last().copied().filter(|jump| jump.key == key && offset < jump.to)
     }

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{misread, twin};
 use danso_vocab::{History, Limits, Op, Status, Value};
+use index_vec::IndexVec;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::parse::Transactions;
-use crate::kafka::blame;
+use super::parse::{LogIdx, Transactions};
+use crate::kafka::report;
 
 /// What is known of one log.
 #[derive(Default)]
@@ -26,8 +28,7 @@ pub(super) struct Log<'h> {
 
 /// All logs.
 pub(super) struct Messages<'h> {
-    /// By key.
-    pub(super) logs: Vec<Log<'h>>,
+    pub(super) logs: IndexVec<LogIdx, Log<'h>>,
     /// By transaction: the rank from which on it is known to have committed, or [`History::NEVER`].
     pub(super) committed: Vec<u32>,
 }
@@ -40,28 +41,34 @@ impl<'h> Messages<'h> {
     pub(super) fn collect(
         transactions: &Transactions<'h>,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<Messages<'h>, String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<Messages<'h>, CheckError> {
         let acknowledged = |op: Op<'_>| if op.is_ok() { op.res_rank() } else { History::NEVER };
         let mut messages = Messages {
             logs: (0..transactions.keys.len()).map(|_| Log::default()).collect(),
             committed: transactions.all.iter().map(|it| acknowledged(it.op)).collect(),
         };
         messages.find_senders(transactions, limits)?;
-        messages.explain_polls(transactions, limits, ledger)?;
+        messages.explain_polls(transactions, limits, builder)?;
         for (nth, transaction) in transactions.all.iter().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             let op = transaction.op;
-            ledger.count("acknowledged", transaction.sends.len() as u64 * u64::from(op.is_ok()));
-            ledger.count("polls", transaction.polls.len() as u64 * u64::from(op.is_ok()));
+            builder.count("acknowledged", transaction.sends.len() as u64 * u64::from(op.is_ok()));
+            builder.count("polls", transaction.polls.len() as u64 * u64::from(op.is_ok()));
             let sends = transaction.sends.iter().filter(|_| messages.has_committed(nth));
             let sent = sends.filter_map(|send| Some((send.key, send.offset?, send.message)));
             for (key, offset, message) in sent.chain(transaction.polled()).collect::<Vec<_>>() {
-                messages.logs[key].record(transactions.keys.name(key), offset, message, op, ledger);
+                messages.logs[key].record(
+                    transactions.keys.name(key),
+                    offset,
+                    message,
+                    op,
+                    builder,
+                );
             }
         }
-        ledger.count("polled", messages.logs.iter().map(|log| log.polled.len() as u64).sum());
-        messages.judge_producers(transactions, ledger);
+        builder.count("polled", messages.logs.iter().map(|log| log.polled.len() as u64).sum());
+        messages.judge_producers(transactions, builder);
         Ok(messages)
     }
 
@@ -73,22 +80,22 @@ impl<'h> Messages<'h> {
         &mut self,
         transactions: &Transactions<'h>,
         limits: &Limits,
-    ) -> Result<(), String> {
+    ) -> Result<(), CheckError> {
         for (nth, transaction) in transactions.all.iter().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             for send in &transaction.sends {
                 let senders = &mut self.logs[send.key].senders;
                 let other = senders.get(send.message).map(|other| transactions.all[*other].op);
                 match other {
                     Some(_) if transaction.op.status() == Status::Fail => {}
                     Some(other) if other.status() != Status::Fail => {
-                        return Err(format!(
-                            "{} was sent to {} twice ({} and {}), so the two cannot be distinguished",
+                        return Err(CheckError::Input(format!(
+                            "message {} was sent to log {} twice ({} and {}), so the two cannot be distinguished",
                             send.message,
                             transactions.keys.name(send.key),
                             other.id(),
                             transaction.op.id()
-                        ));
+                        )));
                     }
                     _ => drop(senders.insert(send.message, nth)),
                 }
@@ -102,10 +109,10 @@ impl<'h> Messages<'h> {
         &mut self,
         transactions: &Transactions<'h>,
         limits: &Limits,
-        ledger: &mut FindingBuilder,
-    ) -> Result<(), String> {
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
         for (nth, transaction) in transactions.all.iter().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             let op = transaction.op;
             for (key, offset, message) in transaction.polled() {
                 let log = &mut self.logs[key];
@@ -132,14 +139,17 @@ impl<'h> Messages<'h> {
                         format!("ended before the send of it ({}) began", send.id()),
                     ),
                     None => match twin(message).filter(|twin| log.senders.contains_key(twin)) {
-                        Some(twin) => return Err(misread(op, message, &twin)),
+                        Some(twin) => return Err(CheckError::Input(misread(op, message, &twin))),
                         None => ("invented-value", "no operation sends it there".to_owned()),
                     },
                 };
                 let key = transactions.keys.name(key);
                 let send = sender.filter(|(at, _)| *at != nth).map(|(_, send)| send);
-                blame(ledger, name, key, [op].into_iter().chain(send), || {
-                    format!("{} shows {message} at offset {offset} of {key}, but {why}", op.id())
+                report(builder, name, key, [op].into_iter().chain(send), || {
+                    format!(
+                        "{} shows message {message} at offset {offset} of log {key}, but {why}",
+                        op.id()
+                    )
                 });
             }
         }
@@ -147,7 +157,7 @@ impl<'h> Messages<'h> {
     }
 
     /// Reports processes whose later message got a smaller offset, in one transaction or in two.
-    fn judge_producers(&self, transactions: &Transactions<'h>, ledger: &mut FindingBuilder) {
+    fn judge_producers(&self, transactions: &Transactions<'h>, builder: &mut FindingBuilder) {
         let mut last = FxHashMap::default();
         let all = transactions.all.iter().enumerate();
         for (_, transaction) in all.filter(|(nth, _)| self.has_committed(*nth)) {
@@ -160,9 +170,9 @@ impl<'h> Messages<'h> {
                     continue;
                 };
                 let key = transactions.keys.name(send.key);
-                blame(ledger, "nonmonotonic-send", key, [op, by], || {
+                report(builder, "nonmonotonic-send", key, [op, by], || {
                     format!(
-                        "{} sent {} to {key} ({}) and got offset {offset}, but its message before that ({}) had got {earlier}",
+                        "{} sent message {} to log {key} ({}) and got offset {offset}, but its message before that ({}) had got offset {earlier}",
                         op.process(),
                         send.message,
                         op.id(),
@@ -182,21 +192,23 @@ impl<'h> Log<'h> {
         offset: i64,
         message: &'h Value,
         op: Op<'h>,
-        ledger: &mut FindingBuilder,
+        builder: &mut FindingBuilder,
     ) {
         let (other, by) = *self.known.entry(offset).or_insert((message, op));
         if other != message {
-            blame(ledger, "inconsistent-offsets", key, [op, by], || {
+            report(builder, "inconsistent-offsets", key, [op, by], || {
                 let (op, by) = (op.id(), by.id());
-                format!("offset {offset} of {key} holds {message} ({op}) and {other} ({by})")
+                format!(
+                    "offset {offset} of log {key} holds message {message} ({op}) and message {other} ({by})"
+                )
             });
         }
         let (other, by) = *self.offsets.entry(message).or_insert((offset, op));
         if other != offset {
-            blame(ledger, "duplicate", key, [op, by], || {
+            report(builder, "duplicate", key, [op, by], || {
                 let (op, by) = (op.id(), by.id());
                 format!(
-                    "{message} is at offset {offset} of {key} ({op}) and at offset {other} ({by})"
+                    "message {message} is at offset {offset} of log {key} ({op}) and at offset {other} ({by})"
                 )
             });
         }

@@ -1,22 +1,29 @@
 //! [`Transactions`]: the micro-operations of a history.
 
-use danso_checkers_common::ledger::in_time;
+use danso_checkers_common::index_types;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_vocab::{History, Limits, Op, Status, Value};
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
 use crate::kafka::brief;
 use crate::kafka::logs::{Messages, shown};
 
+index_types! {
+/// A log, by first appearance.
+pub(super) struct LogIdx;
+}
+
 /// A message that a transaction sent.
 pub(super) struct Send<'h> {
-    pub(super) key: usize,
+    pub(super) key: LogIdx,
     pub(super) offset: Option<i64>,
     pub(super) message: &'h Value,
 }
 
 /// The messages that a poll returned, by key; `None` if the history does not have its result.
-pub(super) type Poll<'h> = Option<Vec<(usize, Messages<'h>)>>;
+pub(super) type Poll<'h> = Option<Vec<(LogIdx, Messages<'h>)>>;
 
 /// An operation that sends or polls.
 pub(super) struct Transaction<'h> {
@@ -27,7 +34,7 @@ pub(super) struct Transaction<'h> {
 
 impl<'h> Transaction<'h> {
     /// The key, offset and value of each message that it polled.
-    pub(super) fn polled(&self) -> impl Iterator<Item = (usize, i64, &'h Value)> + '_ {
+    pub(super) fn polled(&self) -> impl Iterator<Item = (LogIdx, i64, &'h Value)> + '_ {
         let lists = self.polls.iter().flatten().flatten();
         lists.flat_map(|(key, list)| list.iter().map(|(offset, value)| (*key, *offset, *value)))
     }
@@ -37,26 +44,25 @@ impl<'h> Transaction<'h> {
 /// poll's result are always text.
 #[derive(Default)]
 pub(super) struct Keys {
-    names: Vec<String>,
-    numbers: FxHashMap<String, usize>,
+    names: IndexVec<LogIdx, String>,
+    numbers: FxHashMap<String, LogIdx>,
 }
 
 impl Keys {
-    fn number(&mut self, name: &str) -> usize {
+    fn number(&mut self, name: &str) -> LogIdx {
         if let Some(number) = self.numbers.get(name) {
             return *number;
         }
-        self.numbers.insert(name.to_owned(), self.names.len());
-        self.names.push(name.to_owned());
-        self.names.len() - 1
+        self.numbers.insert(name.to_owned(), self.names.next_idx());
+        self.names.push(name.to_owned())
     }
 
     /// The number of a key, if an operation sends to it or polls it.
-    pub(super) fn find(&self, key: &Value) -> Option<usize> {
+    pub(super) fn find(&self, key: &Value) -> Option<LogIdx> {
         self.numbers.get(&text(key)).copied()
     }
 
-    pub(super) fn name(&self, key: usize) -> &str {
+    pub(super) fn name(&self, key: LogIdx) -> &str {
         &self.names[key]
     }
 
@@ -83,7 +89,10 @@ pub(super) fn is_transaction(op: Op<'_>) -> bool {
 impl<'h> Transactions<'h> {
     /// # Errors
     /// If an operation has another form, or the time limit is reached.
-    pub(super) fn parse(history: &'h History, limits: &Limits) -> Result<Transactions<'h>, String> {
+    pub(super) fn parse(
+        history: &'h History,
+        limits: &Limits,
+    ) -> Result<Transactions<'h>, CheckError> {
         let ops = || history.ops().filter(|op| is_transaction(*op));
         let results = ops().filter_map(|op| stored(op.ret()?)?.list());
         let has_lists = results.flatten().any(|micro| match micro.list() {
@@ -92,16 +101,16 @@ impl<'h> Transactions<'h> {
         });
         let (mut all, mut keys) = (Vec::new(), Keys::default());
         for (nth, op) in ops().enumerate() {
-            in_time(nth, limits)?;
+            poll_stop(nth, limits)?;
             match transaction(op, has_lists, &mut keys) {
                 Some(transaction) => all.push(transaction),
                 None if op.status() == Status::Fail => {}
                 None => {
-                    return Err(format!(
+                    return Err(CheckError::Input(format!(
                         "cannot read `{}`: expected a list of [send key message] and [poll], answered \
                          with [send key [offset message]] and [poll {{key [[offset message] …]}}]",
                         brief(&op)
-                    ));
+                    )));
                 }
             }
         }

@@ -84,7 +84,7 @@ fn a_poll_continues_where_the_last_one_ended() {
     let reason = finds(&[log(), poll(1, &[0]), poll(1, &[]), poll(1, &[2, 5])], &[]);
     assert_eq!(reason, "3 acknowledged messages kept their offsets in 4 polls");
     let reason = finds(&[log(), poll(1, &[0]), poll(1, &[]), poll(1, &[5])], &["poll-skip"]);
-    let want = "p1 polled offset 5 of 1 (#14) after offset 0 (#10), and skipped the message at offset 2 (#2)";
+    let want = "p1 polled offset 5 of log 1 (#14) after offset 0 (#10), and skipped the message at offset 2 (#2)";
     assert_eq!(reason, want);
     finds(&[log(), poll(1, &[0, 5])], &["poll-skip"]);
     finds(&[log(), poll(1, &[0, 2]), poll(1, &[2, 5])], &["nonmonotonic-poll"]);
@@ -125,7 +125,7 @@ fn a_consumer_may_poll_again_what_a_failed_transaction_polled() {
 fn messages_that_no_poll_returns() {
     let log = || sends(&[0, 1, 2]);
     let reason = finds(&[log(), poll(1, &[0]), poll(1, &[2])], &["lost-write", "poll-skip"]);
-    let want = "message 11 at offset 1 of 1 (#2) was acknowledged, but no poll shows it, and p1 went \
+    let want = "message 11 at offset 1 of log 1 (#2) was acknowledged, but no poll shows it, and p1 went \
                 from offset 0 to offset 2 (#8)";
     assert!(reason.starts_with(want), "{reason}");
     finds(&[log(), poll(1, &[1, 2])], &["lost-write"]);

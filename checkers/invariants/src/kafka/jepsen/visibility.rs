@@ -3,9 +3,13 @@
 //! A transaction commits after it began, and after all transactions whose messages it polled. So
 //! these cannot form a cycle (`G1c`, circular information flow), and no poll can return its messages
 //! before all of them have begun (`precommitted-read`).
+//!
+//! Kosaraju's algorithm finds the strongly connected components in reverse topological order, in
+//! O(transactions + messages polled).
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::{FindingBuilder, in_time};
+use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{Limits, Op, Status, Value};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -13,11 +17,11 @@ use petgraph::visit::EdgeRef;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::messages::Messages;
-use super::parse::Transactions;
-use crate::kafka::blame;
+use super::parse::{LogIdx, Transactions};
+use crate::kafka::report;
 
 /// Edges lead from a transaction to the senders of what it polled, with a key and a message.
-type Sources<'h> = DiGraph<Op<'h>, (usize, &'h Value)>;
+type Sources<'h> = DiGraph<Op<'h>, (LogIdx, &'h Value)>;
 
 /// Judges all transactions.
 ///
@@ -27,8 +31,8 @@ pub(super) fn judge<'h>(
     transactions: &Transactions<'h>,
     messages: &Messages<'h>,
     limits: &Limits,
-    ledger: &mut FindingBuilder,
-) -> Result<(), String> {
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
     if transactions.all.iter().all(|it| it.sends.is_empty() || it.polls.is_empty()) {
         return Ok(());
     }
@@ -38,7 +42,7 @@ pub(super) fn judge<'h>(
     // Senders come first.
     for component in kosaraju_scc(&graph) {
         let [reader] = component[..] else {
-            report_cycle(&graph, &component, transactions, ledger);
+            report_cycle(&graph, &component, transactions, builder);
             continue;
         };
         let op = graph[reader];
@@ -49,10 +53,10 @@ pub(super) fn judge<'h>(
             }
             if cause.inv_rank() > op.res_rank() {
                 let (key, message) = (transactions.keys.name(edge.weight().0), edge.weight().1);
-                blame(ledger, "precommitted-read", key, [op, sender, cause], || {
+                report(builder, "precommitted-read", key, [op, sender, cause], || {
                     let (op, sender, cause) = (op.id(), sender.id(), cause.id());
                     format!(
-                        "{op} shows {message} of {key} before its transaction ({sender}) can have committed: \
+                        "{op} shows message {message} of log {key} before its transaction ({sender}) can have committed: \
                          what that polled depends on {cause}, which began after {op} had ended"
                     )
                 });
@@ -66,13 +70,13 @@ fn sources<'h>(
     transactions: &Transactions<'h>,
     messages: &Messages<'h>,
     limits: &Limits,
-) -> Result<Sources<'h>, String> {
+) -> Result<Sources<'h>, CheckError> {
     let mut graph = Sources::with_capacity(transactions.all.len(), 0);
     for transaction in &transactions.all {
         graph.add_node(transaction.op);
     }
     for (nth, transaction) in transactions.all.iter().enumerate() {
-        in_time(nth, limits)?;
+        poll_stop(nth, limits)?;
         let mut known = FxHashSet::from_iter([nth]);
         for (key, _, message) in transaction.polled() {
             let Some(at) = messages.logs[key].senders.get(message).copied() else { continue };
@@ -93,7 +97,7 @@ fn report_cycle(
     graph: &Sources<'_>,
     component: &[NodeIndex],
     transactions: &Transactions<'_>,
-    ledger: &mut FindingBuilder,
+    builder: &mut FindingBuilder,
 ) {
     let members: FxHashSet<NodeIndex> = component.iter().copied().collect();
     let (mut path, mut visited) = (Vec::new(), FxHashMap::default());
@@ -107,13 +111,13 @@ fn report_cycle(
         at = edge.target();
     }
     let cycle = &path[visited[&at]..];
-    let name = |key: usize| transactions.keys.name(key);
+    let name = |key: LogIdx| transactions.keys.name(key);
     let ops = cycle.iter().map(|edge| graph[edge.source()]);
-    blame(ledger, "G1c", name(cycle[0].weight().0), ops, || {
+    report(builder, "G1c", name(cycle[0].weight().0), ops, || {
         let steps = cycle.iter().map(|edge| {
             let (reader, sender) = (graph[edge.source()].id(), graph[edge.target()].id());
             let (key, message) = (name(edge.weight().0), edge.weight().1);
-            format!("{reader} polled message {message} of {key} from {sender}")
+            format!("{reader} polled message {message} of log {key} from {sender}")
         });
         format!("{}, so none of them can have committed first", joined(steps, "and"))
     });

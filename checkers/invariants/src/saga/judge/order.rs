@@ -1,16 +1,16 @@
 //! The order of a saga's events: reports pairs whose proven order contradicts the required one.
 
-use super::super::case::{Case, steps};
-use super::super::evidence::{Act, NONE};
+use super::super::case::SagaState;
+use super::super::evidence::EffectKind;
 use super::super::figure::Highlight;
 use super::super::precedence::{Edge, Event};
-use super::super::tally::Tally;
+use super::super::tally::AnomalyTally;
 use super::Judge;
 
 impl Judge<'_, '_> {
-    /// S3, S6, S7 and decisions in the wrong order. Returns whether the order of some steps is
-    /// unknown, and that of some compensations.
-    pub(super) fn order(&self, case: &Case, tally: &mut Tally) -> [bool; 2] {
+    /// Reports steps, compensations and decisions in the wrong order. Returns whether the order of
+    /// some steps is unknown, and that of some compensations.
+    pub(super) fn order(&self, case: &SagaState, tally: &mut AnomalyTally) -> [bool; 2] {
         let precedence = self.precedence(case);
         let mut reported = false;
         for (first, second, why) in precedence.contradictions() {
@@ -24,25 +24,24 @@ impl Judge<'_, '_> {
             reported = true;
             let (a, b) = (self.words(first.event), self.words(second.event));
             let by = if second.needs_timestamps(&first) { ", by their timestamps" } else { "" };
-            let t = format!("saga {}: {b} came before {a}{by}", self.saga(case));
-            let guilt = Highlight::Against(first.event, second.event);
-            self.blame(tally, anomaly(why, first.event), case, t, &guilt);
+            let because = format!("saga {}: {b} came before {a}{by}", self.saga(case));
+            let highlight = Highlight::Reversed(first.event, second.event);
+            self.report_highlighted(tally, anomaly(why, first.event), case, because, &highlight);
         }
         // Requested after the decision to abort: a message in flight cannot explain that.
-        for i in steps(case.applied() & !case.late) {
-            let at = case.first[Act::Apply as usize][i] as usize;
+        for (i, at) in case.firsts(EffectKind::Apply).filter(|(i, _)| case.late & (1 << i) == 0) {
             let after = self.evidence.effects.after[at];
-            if case.abort != NONE && after > case.abort {
+            if let Some(abort) = case.abort.get().filter(|abort| after > abort.raw()) {
                 reported = true;
-                let t = format!(
+                let because = format!(
                     "saga {}: {} was asked for after {} had decided to abort (record {})",
                     self.saga(case),
                     self.name(i),
                     self.definition.decider,
-                    case.abort
+                    abort.raw()
                 );
-                let guilt = Highlight::Came(Event::Abort, Event::Apply(i as u8));
-                self.blame(tally, "orphan-step", case, t, &guilt);
+                let highlight = Highlight::Forbidden(Event::Abort, Event::Apply(i as u8));
+                self.report_highlighted(tally, "orphan-step", case, because, &highlight);
             }
         }
         if !reported && case.late == 0 && precedence.is_cyclic() {
@@ -54,12 +53,12 @@ impl Judge<'_, '_> {
                 .iter()
                 .map(|(a, b, why)| format!("{} before {} ({why})", a.words, b.words))
                 .collect();
-            let t = format!(
+            let because = format!(
                 "saga {}: its events cannot be put in any legal order: {}",
                 self.saga(case),
                 words.join(", ")
             );
-            self.blame(tally, name, case, t, &Highlight::Cycle);
+            self.report_highlighted(tally, name, case, because, &Highlight::Cycle);
         }
         [
             precedence.is_unproven(&[Edge::ProgramOrder]),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_vocab::{Limits, Value, Verdict};
 
 use super::figures;
-use super::story::{Heard, Story, entry, record, shown};
+use super::story::{ClientOutcome, Story, entry, record, shown};
 use crate::saga::{Definition, StepKind};
 
 fn business() -> Story {
@@ -43,7 +43,7 @@ fn missing_compensation() {
 #[test]
 fn a_compensation_that_did_nothing_is_missing_too() {
     let story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .record("s1", "abort")
@@ -93,12 +93,12 @@ fn an_order_forced_through_another_saga_is_one() {
     // No record orders the compensation of s1, but s2's entries around it in both journals do.
     let silent = |step, kind| entry(step, "s1", kind, 0);
     let mut story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .effect(1, "s1", "apply");
     story.journals[0].push(silent(0, "compensate"));
-    story = story.order("s2", Heard::Committed).record("s2", "begin");
+    story = story.order("s2", ClientOutcome::Committed).record("s2", "begin");
     story = story.effect(0, "s2", "apply").record("s2", "reserve");
     story = story.effect(1, "s2", "apply").record("s2", "charge");
     story.journals[1].push(silent(1, "compensate"));
@@ -143,7 +143,7 @@ fn orphan_step_after_its_compensation() {
     let story = business().effect(1, "s3", "null-compensation").effect(1, "s3", "apply");
     shows(story.clone(), &["orphan-step", "wrong-step-order"]);
     let story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .record("s1", "reserve")
@@ -158,7 +158,7 @@ fn orphan_step_after_its_compensation() {
 #[test]
 fn orphan_step_after_the_decision() {
     let story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .record("s1", "abort")
         .effect(0, "s1", "apply")
@@ -170,7 +170,7 @@ fn orphan_step_after_the_decision() {
 #[test]
 fn a_late_step_that_is_undone_is_none() {
     let mut story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .record("s1", "abort")
         .record("s1", "aborted");
@@ -189,11 +189,11 @@ fn orphan_step_of_a_saga_that_never_began() {
 
 #[test]
 fn incomplete_saga() {
-    let begun = business().order("s5", Heard::Nothing).record("s5", "begin");
+    let begun = business().order("s5", ClientOutcome::Nothing).record("s5", "begin");
     shows(begun.clone(), &["incomplete-saga"]);
     shows(begun.effect(0, "s5", "apply").record("s5", "abort"), &["incomplete-saga"]);
     // The decider has no record of the saga at all.
-    let forgotten = business().order("s5", Heard::Nothing).effect(0, "s5", "apply");
+    let forgotten = business().order("s5", ClientOutcome::Nothing).effect(0, "s5", "apply");
     shows(forgotten.clone(), &["incomplete-saga"]);
     let mute = Story { mute: true, ..forgotten };
     shows(mute, &["incomplete-saga"]);
@@ -201,15 +201,17 @@ fn incomplete_saga() {
 
 #[test]
 fn an_order_that_never_arrived_is_none() {
-    let story = business().order("s5", Heard::Nothing);
+    let story = business().order("s5", ClientOutcome::Nothing);
     assert_eq!(story.finding().verdict, Verdict::Valid);
     assert_eq!(story.finding().stats["open"], 1);
 }
 
 #[test]
 fn a_saga_under_way_is_not_judged_for_what_is_missing() {
-    let story =
-        business().order("s5", Heard::Nothing).record("s5", "begin").effect(0, "s5", "apply");
+    let story = business()
+        .order("s5", ClientOutcome::Nothing)
+        .record("s5", "begin")
+        .effect(0, "s5", "apply");
     let patient = Definition::orders(Duration::from_secs(3_600));
     let finding = story.finding_by(patient);
     assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
@@ -221,20 +223,21 @@ fn split_decision() {
     shows(business().record("s1", "abort"), &["split-decision"]);
     let story = business();
     let orders = story.orders.into_iter();
-    let orders = orders.map(|(s, h)| if s == "s1" { (s, Heard::Failed) } else { (s, h) }).collect();
+    let orders =
+        orders.map(|(s, h)| if s == "s1" { (s, ClientOutcome::Failed) } else { (s, h) }).collect();
     shows(Story { orders, ..business() }, &["split-decision"]);
 }
 
 #[test]
 fn a_failed_attempt_says_nothing_of_another() {
-    let story = business().order("s1", Heard::Failed);
+    let story = business().order("s1", ClientOutcome::Failed);
     assert_eq!(story.finding().verdict, Verdict::Valid, "{:?}", story.finding());
 }
 
 #[test]
 fn wrong_step_order() {
     let story = Story::default()
-        .order("s1", Heard::Committed)
+        .order("s1", ClientOutcome::Committed)
         .record("s1", "begin")
         .effect(1, "s1", "apply")
         .record("s1", "charge")
@@ -249,7 +252,7 @@ fn wrong_step_order() {
 #[test]
 fn early_decision() {
     let story = Story::default()
-        .order("s1", Heard::Committed)
+        .order("s1", ClientOutcome::Committed)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .effect(1, "s1", "apply")
@@ -271,7 +274,7 @@ fn idempotency_key_reused() {
 #[test]
 fn dirty_reads_are_figures_unless_isolation_is_declared() {
     let story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .committed("s2")
@@ -320,7 +323,7 @@ fn conservation() {
         let reported = finding.anomalies.iter().any(|a| a.because.contains(says));
         assert!(reported && finding.anomalies[0].name == "conservation-violated", "{finding:?}");
     }
-    let band = business().order("s5", Heard::Nothing);
+    let band = business().order("s5", ClientOutcome::Nothing);
     let band = band.state("shipping", Value::from_entries([("shipments", 3.into())]));
     assert_eq!(band.finding().verdict, Verdict::Valid, "s5 may have been under way");
 }

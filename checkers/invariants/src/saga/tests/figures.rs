@@ -3,7 +3,7 @@
 use danso_vocab::figure::{Figure, Graph};
 use danso_vocab::{Anomaly, Value};
 
-use super::story::{Heard, Story, entry, shown};
+use super::story::{ClientOutcome, Story, entry, shown};
 
 /// The graph of an anomaly, if it has one; asserts that it matches the explanation.
 pub(super) fn graph(anomaly: &Anomaly) -> Option<&Graph> {
@@ -54,7 +54,7 @@ fn an_order_against_the_rules_is_the_rule_and_what_was_seen() {
 #[test]
 fn a_step_asked_for_after_the_abort_is_the_way_there() {
     let story = Story::default()
-        .order("s1", Heard::Aborted)
+        .order("s1", ClientOutcome::Aborted)
         .record("s1", "begin")
         .effect(0, "s1", "apply")
         .record("s1", "reserve")
@@ -115,7 +115,7 @@ fn what_never_happened_is_drawn_where_it_is_missing() {
 fn a_cycle_is_marked_all_around() {
     // No evidence orders the steps; but they come after the beginning and before the commit, and
     // the decider wrote those two in the reverse order.
-    let mut story = Story::default().order("s1", Heard::Committed);
+    let mut story = Story::default().order("s1", ClientOutcome::Committed);
     story = story.record("s1", "commit").record("s1", "begin");
     for step in 0..3 {
         story.journals[step].push(entry(step, "s1", "apply", 0));

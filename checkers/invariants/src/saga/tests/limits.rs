@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use danso_vocab::{Call, Event, History, Limits, Outcome, Value, Verdict};
 
-use super::story::{Heard, Story, entry};
+use super::story::{ClientOutcome, Story, entry};
 use crate::saga::evidence::Evidence;
 use crate::saga::{Definition, sagas};
 
 #[test]
 fn nothing_observed_is_unknown() {
     assert_eq!(Story::default().finding().verdict, Verdict::Unknown);
-    let lost = Story::default().order("s1", Heard::Nothing);
+    let lost = Story::default().order("s1", ClientOutcome::Nothing);
     assert_eq!(lost.finding().verdict, Verdict::Unknown);
 }
 

@@ -19,7 +19,7 @@ fn edit(
     }
 }
 
-/// The same story, in which `at` replaces `after` and `done`. It gets the service and the order.
+/// A story in which `at` replaces `after` and `done`. It gets the service and the order.
 fn timed(mut story: Story, at: impl Fn(usize, i64) -> Value) -> Story {
     story.decider.retain(|record| record.get("kind") != Some(&"done".into()));
     edit(&mut story, |service, fields| {

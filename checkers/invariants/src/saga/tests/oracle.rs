@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use danso_vocab::Value;
 
-use super::story::{Heard, STEPS, Story};
+use super::story::{ClientOutcome, STEPS, Story};
 
 fn text<'v>(entry: &'v Value, field: &str) -> &'v str {
     entry.get(field).and_then(Value::str).unwrap_or("")
@@ -149,13 +149,14 @@ fn legal_end(story: &Story, saga: &str) -> bool {
     let [applied, undone, _] = masks(story, saga, &whole);
     let all = story.decider.len();
     let record = |kind, outcome| records(story, saga, all, kind, outcome);
-    let heard = |what| story.orders.iter().any(|(s, h)| s == saga && *h == what);
-    let committed =
-        record("decide", "commit") || record("end", "committed") || heard(Heard::Committed);
+    let answer = |what| story.orders.iter().any(|(s, h)| s == saga && *h == what);
+    let committed = record("decide", "commit")
+        || record("end", "committed")
+        || answer(ClientOutcome::Committed);
     let aborted = record("decide", "abort")
         || record("end", "aborted")
-        || heard(Heard::Aborted)
-        || heard(Heard::Failed);
+        || answer(ClientOutcome::Aborted)
+        || answer(ClientOutcome::Failed);
     let known = story
         .decider
         .iter()

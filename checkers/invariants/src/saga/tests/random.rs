@@ -6,16 +6,16 @@ use danso_vocab::{Rng, Value, Verdict};
 
 use super::figures;
 use super::oracle::{is_legal, is_possible};
-use super::story::{Heard, STEPS, Story, entry, record};
+use super::story::{ClientOutcome, STEPS, Story, entry, record};
 
 /// The events of one saga, in order: an effect of a step or a record of the decider.
-enum Happens {
+enum SagaEvent {
     Effect(usize, &'static str),
     Record(String),
 }
 
-fn script(rng: &mut Rng) -> (Vec<Happens>, Heard) {
-    use Happens::{Effect, Record};
+fn script(rng: &mut Rng) -> (Vec<SagaEvent>, ClientOutcome) {
+    use SagaEvent::{Effect, Record};
     let record = |what: &str| Record(what.to_owned());
     let mut all = vec![record("begin")];
     let done = if rng.chance(1, 3) { 3 } else { rng.below(4) as usize };
@@ -41,22 +41,22 @@ fn script(rng: &mut Rng) -> (Vec<Happens>, Heard) {
         }
         all.push(record("aborted"));
     }
-    let heard = match (rng.below(4), commits) {
-        (0, _) => Heard::Nothing,
-        (_, true) => Heard::Committed,
-        (1, false) => Heard::Failed,
-        (_, false) => Heard::Aborted,
+    let answer = match (rng.below(4), commits) {
+        (0, _) => ClientOutcome::Nothing,
+        (_, true) => ClientOutcome::Committed,
+        (1, false) => ClientOutcome::Failed,
+        (_, false) => ClientOutcome::Aborted,
     };
-    (all, heard)
+    (all, answer)
 }
 
 /// A correct history of a few concurrent sagas.
 fn sound(rng: &mut Rng) -> Story {
     let mut story = Story::default();
-    let mut scripts: Vec<(String, std::vec::IntoIter<Happens>)> = Vec::new();
+    let mut scripts: Vec<(String, std::vec::IntoIter<SagaEvent>)> = Vec::new();
     for i in 0..=rng.below(2) {
-        let (script, heard) = script(rng);
-        story = story.order(&format!("s{i}"), heard);
+        let (script, answer) = script(rng);
+        story = story.order(&format!("s{i}"), answer);
         scripts.push((format!("s{i}"), script.into_iter()));
     }
     while !scripts.is_empty() {
@@ -64,8 +64,8 @@ fn sound(rng: &mut Rng) -> Story {
         let (saga, script) = &mut scripts[i];
         match script.next() {
             None => drop(scripts.swap_remove(i)),
-            Some(Happens::Record(what)) => story.decider.push(record(saga, &what)),
-            Some(Happens::Effect(step, kind)) => {
+            Some(SagaEvent::Record(what)) => story.decider.push(record(saga, &what)),
+            Some(SagaEvent::Effect(step, kind)) => {
                 // A service may know of fewer records than there are, but not of later ones.
                 let known = story.decider.len() as u64;
                 let after = if rng.chance(2, 3) { known } else { rng.below(known + 1) };
@@ -112,7 +112,12 @@ fn mutilate(rng: &mut Rng, story: &mut Story) {
         }
         _ => {
             let i = rng.below(story.orders.len() as u64) as usize;
-            let heards = [Heard::Committed, Heard::Aborted, Heard::Failed, Heard::Nothing];
+            let heards = [
+                ClientOutcome::Committed,
+                ClientOutcome::Aborted,
+                ClientOutcome::Failed,
+                ClientOutcome::Nothing,
+            ];
             story.orders[i].1 = heards[rng.below(4) as usize];
         }
     }

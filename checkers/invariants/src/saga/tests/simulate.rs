@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use danso_vocab::{Rng, Verdict};
 
-use super::story::{Heard, STEPS, Story, entry, record};
+use super::story::{ClientOutcome, STEPS, Story, entry, record};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
@@ -267,13 +267,13 @@ fn run(rng: &mut Rng, bug: Option<Bug>) -> World {
     }
     for saga in 0..count {
         let ended = |what| world.story.decider.contains(&record(&name(saga), what));
-        let heard = match (ended("committed"), ended("aborted")) {
-            _ if rng.chance(1, 5) => Heard::Nothing,
-            (true, _) => Heard::Committed,
-            (_, true) => Heard::Aborted,
-            _ => Heard::Nothing,
+        let answer = match (ended("committed"), ended("aborted")) {
+            _ if rng.chance(1, 5) => ClientOutcome::Nothing,
+            (true, _) => ClientOutcome::Committed,
+            (_, true) => ClientOutcome::Aborted,
+            _ => ClientOutcome::Nothing,
         };
-        world.story.orders.push((name(saga), heard));
+        world.story.orders.push((name(saga), answer));
     }
     world
 }

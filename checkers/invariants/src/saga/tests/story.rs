@@ -13,7 +13,7 @@ const SECOND: u64 = 1_000_000_000;
 
 /// The answer that a client received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum ClientOutcome {
     Committed,
     Aborted,
     Failed,
@@ -23,7 +23,7 @@ pub(super) enum Heard {
 /// A run: the orders, and the journals at the end.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Story {
-    pub(super) orders: Vec<(String, Heard)>,
+    pub(super) orders: Vec<(String, ClientOutcome)>,
     pub(super) journals: [Vec<Value>; 3],
     pub(super) decider: Vec<Value>,
     pub(super) states: Vec<(&'static str, Value)>,
@@ -58,8 +58,8 @@ pub(super) fn entry(step: usize, saga: &str, kind: &str, after: usize) -> Value 
 
 impl Story {
     /// A client orders `saga` and receives this answer.
-    pub(super) fn order(mut self, saga: &str, heard: Heard) -> Story {
-        self.orders.push((saga.to_owned(), heard));
+    pub(super) fn order(mut self, saga: &str, answer: ClientOutcome) -> Story {
+        self.orders.push((saga.to_owned(), answer));
         self
     }
 
@@ -86,7 +86,7 @@ impl Story {
 
     /// Adds a saga that commits, step by step, as a correct system does it.
     pub(super) fn committed(mut self, saga: &str) -> Story {
-        self = self.order(saga, Heard::Committed).record(saga, "begin");
+        self = self.order(saga, ClientOutcome::Committed).record(saga, "begin");
         for (step, name) in STEPS.iter().enumerate() {
             self = self.effect(step, saga, "apply").record(saga, name);
         }
@@ -98,14 +98,14 @@ impl Story {
         self.undone(saga, done, (0..done).rev())
     }
 
-    /// The same, with the compensations in this order.
+    /// An aborted saga, with the compensations in this order.
     pub(super) fn undone(
         mut self,
         saga: &str,
         done: usize,
         order: impl Iterator<Item = usize>,
     ) -> Story {
-        self = self.order(saga, Heard::Aborted).record(saga, "begin");
+        self = self.order(saga, ClientOutcome::Aborted).record(saga, "begin");
         for (step, name) in STEPS.iter().enumerate().take(done) {
             self = self.effect(step, saga, "apply").record(saga, name);
         }
@@ -126,7 +126,7 @@ impl Story {
             events.push((Time(time), Event::Invoke { process, node: None, call }));
             events.push((Time(time + SECOND / 2), Event::Complete { process, outcome }));
         };
-        for (i, (saga, heard)) in self.orders.iter().enumerate() {
+        for (i, (saga, answer)) in self.orders.iter().enumerate() {
             let arg = Value::from_entries([
                 ("saga", saga.as_str().into()),
                 ("item", "widget-1".into()),
@@ -134,13 +134,15 @@ impl Story {
                 ("amount", 40.into()),
                 ("customer", "c1".into()),
             ]);
-            let outcome = match heard {
-                Heard::Committed => {
+            let outcome = match answer {
+                ClientOutcome::Committed => {
                     Outcome::Ok(Value::from_entries([("outcome", "committed".into())]))
                 }
-                Heard::Aborted => Outcome::Ok(Value::from_entries([("outcome", "aborted".into())])),
-                Heard::Failed => Outcome::Fail("refused".into()),
-                Heard::Nothing => Outcome::Info("timeout".into()),
+                ClientOutcome::Aborted => {
+                    Outcome::Ok(Value::from_entries([("outcome", "aborted".into())]))
+                }
+                ClientOutcome::Failed => Outcome::Fail("refused".into()),
+                ClientOutcome::Nothing => Outcome::Info("timeout".into()),
             };
             push(i as u64 * SECOND, i as u32, Call::new("order", arg), outcome);
         }

@@ -1,5 +1,5 @@
-//! All histories of a few operations of three processes on two logs or growing sets, one after the other.
-//! `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
+//! All histories of a few operations of three processes on two logs or growing sets, one after the
+//! other. `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
 
 use danso_checkers_common::testing::history;
 use danso_vocab::{Call, Event, Outcome, Process, Time, Value};

@@ -1,19 +1,19 @@
 //! States as text.
 
 use super::Object;
-use super::elements::Elements;
+use super::elements::{ElementIdx, Elements};
 use super::key::Read;
 
 /// Maximum number of elements that are listed.
-const NAMED: usize = 5;
+const MAX_NAMED: usize = 5;
 
 /// Formats the states of an object.
-pub(super) struct Words<'e> {
+pub(super) struct StateFormatter<'e> {
     pub(super) object: Object,
     pub(super) elements: &'e Elements,
 }
 
-impl Words<'_> {
+impl StateFormatter<'_> {
     /// What a read showed: `7`, `{3 5}`, `212 elements`.
     pub(super) fn state(&self, read: &Read<'_>) -> String {
         match self.object {
@@ -24,7 +24,7 @@ impl Words<'_> {
                 held.to_string()
             }
             Object::GSet | Object::OrSet => match self.elements.members(read.state) {
-                many if many.len() > NAMED => format!("{} elements", many.len()),
+                many if many.len() > MAX_NAMED => format!("{} elements", many.len()),
                 few => format!("{{{}}}", self.named(few)),
             },
         }
@@ -38,7 +38,7 @@ impl Words<'_> {
         }
         let only = |a: &Read<'_>, b: &Read<'_>, which: &str| {
             let (a, b) = (self.elements.members(a.state), self.elements.members(b.state));
-            let only: Vec<u32> =
+            let only: Vec<ElementIdx> =
                 a.iter().filter(|e| b.binary_search(e).is_err()).copied().collect();
             (!only.is_empty()).then(|| format!("only the {which} shows {}", self.named(&only)))
         };
@@ -49,10 +49,10 @@ impl Words<'_> {
         format!(": {}", both.join(", "))
     }
 
-    fn named(&self, elements: &[u32]) -> String {
-        let named = elements.iter().take(NAMED).map(|e| self.elements.value(*e).to_string());
+    fn named(&self, elements: &[ElementIdx]) -> String {
+        let named = elements.iter().take(MAX_NAMED).map(|e| self.elements.value(*e).to_string());
         let named = named.collect::<Vec<_>>().join(" ");
-        match elements.len().saturating_sub(NAMED) {
+        match elements.len().saturating_sub(MAX_NAMED) {
             0 => named,
             more => format!("{named} and {more} more"),
         }

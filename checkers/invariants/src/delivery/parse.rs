@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::known::Fit;
+use danso_checkers_common::limits::CheckError;
 use danso_linearizable::models::words::nothing;
 use danso_vocab::{Op, Status, Value};
 
 /// An operation of a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Word {
+pub(super) enum QueueOp {
     Enqueue,
     Dequeue,
     Ack,
@@ -18,24 +19,26 @@ pub(super) enum Word {
 
 /// The operation called `f`, if the checker accounts for it. It ignores `nack`: rejecting a message
 /// does not change the guarantees for it.
-pub(super) fn word(f: &str) -> Option<Word> {
+pub(super) fn queue_op(f: &str) -> Option<QueueOp> {
     match f {
-        "enqueue" | "enq" => Some(Word::Enqueue),
-        "dequeue" | "deq" => Some(Word::Dequeue),
-        "ack" => Some(Word::Ack),
-        "drain" => Some(Word::Drain),
-        "dead-letters" => Some(Word::DeadLetters),
+        "enqueue" | "enq" => Some(QueueOp::Enqueue),
+        "dequeue" | "deq" => Some(QueueOp::Dequeue),
+        "ack" => Some(QueueOp::Ack),
+        "drain" => Some(QueueOp::Drain),
+        "dead-letters" => Some(QueueOp::DeadLetters),
         _ => None,
     }
 }
 
 /// How an operation fits a queue.
 pub(super) fn fit(op: Op<'_>) -> Fit {
-    match word(op.f()) {
-        Some(Word::Enqueue) if nothing(&op.arg()) => {
+    match queue_op(op.f()) {
+        Some(QueueOp::Enqueue) if nothing(&op.arg()) => {
             Fit::Odd("expected a message; nil and `empty` stand for none")
         }
-        Some(Word::Drain | Word::DeadLetters) if op.ret().is_some_and(|ret| !is_lists(&ret)) => {
+        Some(QueueOp::Drain | QueueOp::DeadLetters)
+            if op.ret().is_some_and(|ret| !is_lists(&ret)) =>
+        {
             Fit::Odd("expected a list of messages, or a map with the list `values`")
         }
         Some(_) => Fit::Known,
@@ -49,7 +52,7 @@ fn is_lists(ret: &Value) -> bool {
 }
 
 /// The outcome of an enqueue: one that returned `false` was refused.
-pub(super) fn fate(op: Op<'_>) -> Status {
+pub(super) fn outcome(op: Op<'_>) -> Status {
     let refused = op.ret().is_some_and(|ret| *ret == Value::Bool(false));
     if refused { Status::Fail } else { op.status() }
 }
@@ -61,30 +64,30 @@ pub(super) fn only_sent(op: Op<'_>) -> bool {
 
 /// A value for comparisons that is not copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Atom<'h> {
+pub(super) enum ValueRef<'h> {
     Int(i64),
     Other(&'h Value),
 }
 
-impl<'h> Atom<'h> {
+impl<'h> ValueRef<'h> {
     /// The value itself.
     pub(super) fn value(self) -> Value {
         match self {
-            Atom::Int(int) => Value::Int(int),
-            Atom::Other(value) => value.clone(),
+            ValueRef::Int(int) => Value::Int(int),
+            ValueRef::Other(value) => value.clone(),
         }
     }
 
-    pub(super) fn new(value: &'h Value) -> Atom<'h> {
-        value.int().map_or(Atom::Other(value), Atom::Int)
+    pub(super) fn new(value: &'h Value) -> ValueRef<'h> {
+        value.int().map_or(ValueRef::Other(value), ValueRef::Int)
     }
 }
 
-/// The atom of an operation's argument or result.
-pub(super) fn atom(value: Cow<'_, Value>) -> Atom<'_> {
+/// A reference to an operation's argument or result.
+pub(super) fn value_ref(value: Cow<'_, Value>) -> ValueRef<'_> {
     match value {
-        Cow::Borrowed(value) => Atom::new(value),
-        Cow::Owned(Value::Int(int)) => Atom::Int(int),
+        Cow::Borrowed(value) => ValueRef::new(value),
+        Cow::Owned(Value::Int(int)) => ValueRef::Int(int),
         // A history stores every other value.
         Cow::Owned(other) => unreachable!("{other} is not lent by its history"),
     }
@@ -93,17 +96,17 @@ pub(super) fn atom(value: Cow<'_, Value>) -> Atom<'_> {
 /// A delivered message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Item<'h> {
-    pub(super) value: Atom<'h>,
+    pub(super) value: ValueRef<'h>,
     /// Its offset in its partition, if known.
     pub(super) offset: Option<i64>,
     /// The number of this delivery, from 1, if known.
     pub(super) attempt: Option<i64>,
     /// The identifier that an acknowledgement uses.
-    pub(super) delivery: Option<Atom<'h>>,
+    pub(super) delivery: Option<ValueRef<'h>>,
 }
 
 impl<'h> Item<'h> {
-    fn bare(value: Atom<'h>) -> Item<'h> {
+    fn bare(value: ValueRef<'h>) -> Item<'h> {
         Item { value, offset: None, attempt: None, delivery: None }
     }
 
@@ -112,14 +115,14 @@ impl<'h> Item<'h> {
     fn new(value: &'h Value) -> Item<'h> {
         let rich = value.get("delivery").is_some() || value.get("offset").is_some();
         let Some(inner) = value.get("value").filter(|_| rich) else {
-            return Item::bare(Atom::new(value));
+            return Item::bare(ValueRef::new(value));
         };
         let int = |name| value.get(name).and_then(Value::int);
         Item {
-            value: Atom::new(inner),
+            value: ValueRef::new(inner),
             offset: int("offset"),
             attempt: int("attempt"),
-            delivery: value.get("delivery").map(Atom::new),
+            delivery: value.get("delivery").map(ValueRef::new),
         }
     }
 }
@@ -129,7 +132,7 @@ pub(super) fn taken<'h>(op: Op<'h>) -> Option<Item<'h>> {
     match op.ret()? {
         Cow::Borrowed(ret) if nothing(ret) => None,
         Cow::Borrowed(ret) => Some(Item::new(ret)),
-        owned => Some(Item::bare(atom(owned))),
+        owned => Some(Item::bare(value_ref(owned))),
     }
 }
 
@@ -137,7 +140,7 @@ pub(super) fn taken<'h>(op: Op<'h>) -> Option<Item<'h>> {
 ///
 /// # Errors
 /// If the result is neither a list nor a map with the list `values`.
-pub(super) fn lists<'h>(op: Op<'h>) -> Result<[Vec<Item<'h>>; 2], String> {
+pub(super) fn lists<'h>(op: Op<'h>) -> Result<[Vec<Item<'h>>; 2], CheckError> {
     let list = |value: Option<&'h Value>| value.and_then(Value::list);
     let items = |list: &'h [Value]| list.iter().map(Item::new).collect::<Vec<_>>();
     if let Some(Cow::Borrowed(ret)) = op.ret() {
@@ -151,5 +154,9 @@ pub(super) fn lists<'h>(op: Op<'h>) -> Result<[Vec<Item<'h>>; 2], String> {
             return Ok([Vec::new(), Vec::new()]);
         }
     }
-    Err(format!("{} `{}` answers neither a list nor a map with the list `values`", op.id(), op.f()))
+    Err(CheckError::Input(format!(
+        "{} `{}` answers neither a list nor a map with the list `values`",
+        op.id(),
+        op.f()
+    )))
 }

@@ -10,24 +10,30 @@
 //!
 //! A difference that a missing field can explain is not an anomaly; the verdict names that field.
 
+use danso_checkers_common::index::Row;
+use danso_checkers_common::numbering::stored;
 use danso_checkers_common::rows::Rows;
 use danso_vocab::{Anomaly, History, OpId, Value};
+use index_vec::{IndexVec, index_vec};
 
 use super::amounts::Amounts;
-use super::definition::{Definition, Ledger, SagaStep};
-use super::evidence::{Act, Evidence, Journal, NO_AMOUNT, NONE, State, What, lent};
-use super::tally::Tally;
+use super::definition::{AmountFields, Definition, SagaStep};
+use super::evidence::{
+    EffectIdx, EffectKind, Evidence, Journal, NO_AMOUNT, ObjectIdx, Record, RecordIdx, SagaIdx,
+    State,
+};
+use super::tally::AnomalyTally;
 use super::unchecked::Unchecked;
 
 const NAME: &str = "conservation-violated";
 
 /// Checks all states and effects. O(n + s·o) for n effects and s states of o objects.
-pub(super) fn conservation(
+pub(super) fn check(
     history: &History,
     definition: &Definition,
     evidence: &Evidence<'_>,
-    records: &Rows,
-    tally: &mut Tally,
+    records: &Rows<RecordIdx, SagaIdx>,
+    tally: &mut AnomalyTally,
     unchecked: &mut Unchecked,
 ) {
     for (number, step) in definition.steps.iter().enumerate() {
@@ -35,13 +41,13 @@ pub(super) fn conservation(
         let mut audit = Audit { history, evidence, number, step, ledger, tally, unchecked };
         let ours = evidence.states.iter().filter(|s| s.service == step.service);
         let mut states: Vec<&State<'_>> = ours.collect();
-        states.iter().for_each(|state| audit.adds_up(state));
+        states.iter().for_each(|state| audit.check_sum(state));
         if let Some(journal) = evidence.journals.iter().find(|j| j.service == step.service) {
-            audit.follows(journal, &mut states);
-            audit.moved(journal);
+            audit.check_against_journal(journal, &mut states);
+            audit.check_against_orders(journal);
         }
-        match states.iter().max_by_key(|s| history.row(s.row as usize).inv_rank()) {
-            Some(last) => audit.totals(records, last),
+        match states.iter().max_by_key(|s| s.row.op(history).inv_rank()) {
+            Some(last) => audit.check_totals(records, last),
             None => unchecked.state(&step.service),
         }
     }
@@ -63,8 +69,8 @@ struct Audit<'a, 'h> {
     evidence: &'a Evidence<'h>,
     number: usize,
     step: &'a SagaStep,
-    ledger: &'a Ledger,
-    tally: &'a mut Tally,
+    ledger: &'a AmountFields,
+    tally: &'a mut AnomalyTally,
     unchecked: &'a mut Unchecked,
 }
 
@@ -73,8 +79,8 @@ impl<'a> Audit<'a, '_> {
         Amounts { state: state.value, ledger: self.ledger }
     }
 
-    fn id(&self, row: u32) -> OpId {
-        self.history.row(row as usize).id()
+    fn id(&self, row: Row) -> OpId {
+        row.op(self.history).id()
     }
 
     fn report(&mut self, state: &State<'_>, object: &str, because: String) {
@@ -91,19 +97,19 @@ impl<'a> Audit<'a, '_> {
         &mut self,
         state: &State<'a>,
         objects: &[&str],
-        (least, most): (i128, i128),
+        (min, max): (i128, i128),
     ) -> Option<i128> {
         let held = self.amounts(state).held(objects);
-        if !held.may_be(least, most) {
+        if !held.may_be(min, max) {
             return Some(held.known);
         }
-        if !(least..=most).contains(&held.known) || held.missing.len() == self.ledger.held.len() {
+        if !(min..=max).contains(&held.known) || held.missing.len() == self.ledger.held.len() {
             held.missing.iter().for_each(|(field, _)| self.state_lacks(field));
         }
         None
     }
 
-    fn adds_up(&mut self, state: &State<'a>) {
+    fn check_sum(&mut self, state: &State<'a>) {
         let Some([initial, free]) = &self.ledger.free else { return };
         let (amounts, service, id) = (self.amounts(state), &self.step.service, self.id(state.row));
         for field in [initial, free].into_iter().filter(|field| amounts.get(field, "").is_none()) {
@@ -139,42 +145,44 @@ impl<'a> Audit<'a, '_> {
     }
 
     /// Whether an effect of this step changes amounts, and in which direction.
-    fn sign(&self, at: usize) -> Option<i128> {
+    fn sign(&self, at: EffectIdx) -> Option<i128> {
         let effects = &self.evidence.effects;
         match effects.act[at] {
             _ if usize::from(effects.step[at]) != self.number => None,
-            Act::Apply => Some(1),
-            Act::Compensate => Some(-1),
-            Act::Null | Act::Idle => None,
+            EffectKind::Apply => Some(1),
+            EffectKind::Compensate => Some(-1),
+            EffectKind::Null | EffectKind::Idle => None,
         }
     }
 
     /// Checks that each state matches its journal: folds the journal once for all states.
-    fn follows(&mut self, journal: &Journal, states: &mut [&State<'a>]) {
+    fn check_against_journal(&mut self, journal: &Journal, states: &mut [&State<'a>]) {
         let includes = |s: &State<'_>| usize::try_from(s.value.get("journal")?.int()?).ok();
         states.sort_by_key(|state| includes(state));
         let Evidence { effects, objects, .. } = self.evidence;
-        let mut net = vec![0_i128; objects.len()];
-        let mut done = journal.range.start;
+        let mut net: IndexVec<ObjectIdx, i128> = index_vec![0; objects.len()];
+        let mut done = 0;
         for state in states.iter() {
             // It may include entries that no client read.
-            let Some(count) = includes(state).filter(|count| *count <= journal.range.len()) else {
+            let Some(count) = includes(state).filter(|count| *count <= journal.len()) else {
                 continue;
             };
-            for at in std::mem::replace(&mut done, journal.range.start + count)..done {
+            for at in journal.effects_in(std::mem::replace(&mut done, count)..count) {
                 let Some(sign) = self.sign(at) else { continue };
-                if effects.object[at] == NONE || effects.measure[at] == NO_AMOUNT {
-                    return; // the sums are unknown from here on
-                }
-                net[effects.object[at] as usize] += sign * i128::from(effects.measure[at]);
+                let object = effects.object[at].get().filter(|_| effects.measure[at] != NO_AMOUNT);
+                // Otherwise the sums are unknown from here on.
+                let Some(object) = object else { return };
+                net[object] += sign * i128::from(effects.measure[at]);
             }
             let mut seen = self.amounts(state).objects();
             seen.extend(net.iter().zip(objects).filter(|(n, _)| **n != 0).map(|(_, o)| *o));
             for object in seen {
-                let did = self.evidence.find_object(object).map_or(0, |id| net[id as usize]);
-                let Some(says) = self.held_outside(state, &[object], (did, did)) else { continue };
+                let did = self.evidence.find_object(object).map_or(0, |id| net[id]);
+                let Some(reported) = self.held_outside(state, &[object], (did, did)) else {
+                    continue;
+                };
                 let because = format!(
-                    "{} holds {says}{} as {} read, but the first {count} entries of its journal add \
+                    "{} holds {reported}{} as {} read, but the first {count} entries of its journal add \
                      up to {did}",
                     self.step.service,
                     of(object),
@@ -186,22 +194,19 @@ impl<'a> Audit<'a, '_> {
     }
 
     /// Checks that every effect moved the amount and the object that its order specified.
-    fn moved(&mut self, journal: &Journal) {
+    fn check_against_orders(&mut self, journal: &Journal) {
         let (evidence, step, effects) = (self.evidence, self.step, &self.evidence.effects);
         let place = format!("the journal of {}", step.service);
         let (measure, object) = (self.ledger.measure.as_deref(), self.ledger.object.as_deref());
-        for at in journal.range.clone() {
+        for at in journal.effects() {
             let Some(sign) = self.sign(at) else { continue };
             let did = Some(effects.measure[at]).filter(|amount| *amount != NO_AMOUNT);
-            let on = evidence.objects.get(effects.object[at] as usize).copied();
+            let on = effects.object[at].get().map(|object| evidence.objects[object]);
             let lacks = [object.filter(|_| on.is_none()), measure.filter(|_| did.is_none())];
             lacks.into_iter().flatten().for_each(|field| self.unchecked.field(&place, field));
-            let row = evidence.orders[effects.saga[at] as usize].row;
-            if row == NONE {
-                continue;
-            }
-            let order = self.history.row(row as usize);
-            let ordered = |field: Option<&str>| lent(self.history, order.arg_id())?.get(field?);
+            let Some(row) = evidence.orders[effects.saga[at]].row.get() else { continue };
+            let order = row.op(self.history);
+            let ordered = |field: Option<&str>| stored(order.arg())?.get(field?);
             let wanted = ordered(measure).and_then(Value::int);
             let named = ordered(object).and_then(Value::str);
             let lacks = [object.filter(|_| named.is_none()), measure.filter(|_| wanted.is_none())];
@@ -216,12 +221,12 @@ impl<'a> Audit<'a, '_> {
                     amount.map(|it| it.to_string()).into_iter().chain(object.map(Into::into));
                 words.collect::<Vec<String>>().join(" ")
             };
-            let saga = evidence.sagas[effects.saga[at] as usize];
+            let saga = evidence.sagas[effects.saga[at]];
             let because = format!(
                 "{} of saga {saga} moved {} (position {} of {place}), but {} ordered {}",
                 if sign > 0 { &step.name } else { &step.undo },
                 what(did, on),
-                at - journal.range.start,
+                journal.position(at),
                 order.id(),
                 what(wanted, named)
             );
@@ -232,20 +237,20 @@ impl<'a> Audit<'a, '_> {
     }
 
     /// Checks that the last state holds what committed sagas ordered.
-    fn totals(&mut self, records: &Rows, state: &State<'a>) {
+    fn check_totals(&mut self, records: &Rows<RecordIdx, SagaIdx>, state: &State<'a>) {
         let (history, evidence) = (self.history, self.evidence);
-        let op = history.row(state.row as usize);
-        let known = |row: u32| history.row(row as usize).res_rank() < op.inv_rank();
-        let (mut least, mut most, mut under_way) = (0_i128, 0_i128, 0_u64);
-        for (saga, order) in evidence.orders.iter().enumerate() {
-            let records = records.of(saga as u32);
-            if order.row == NONE {
+        let op = state.row.op(history);
+        let known = |row: Row| row.op(history).res_rank() < op.inv_rank();
+        let (mut min, mut max, mut in_progress) = (0_i128, 0_i128, 0_u64);
+        for (saga, order) in evidence.orders.iter_enumerated() {
+            let records = records.of(saga);
+            let Some(row) = order.row.get() else {
                 if !records.is_empty() {
                     return; // the amount that this saga moves is unknown
                 }
                 continue;
-            }
-            let arg = lent(history, history.row(order.row as usize).arg_id());
+            };
+            let arg = stored(row.op(history).arg());
             let moves = match &self.ledger.measure {
                 None => 1,
                 Some(field) => match arg.and_then(|arg| arg.get(field)?.int()) {
@@ -254,28 +259,26 @@ impl<'a> Audit<'a, '_> {
                     None => return self.unchecked.field("orders", field),
                 },
             };
-            let ended = |what: What| {
-                let at = records.iter().find(|r| evidence.decisions.what[**r as usize] == what);
-                at.is_some_and(|at| known(evidence.decisions.row[*at as usize]))
+            let ended = |what: Record| {
+                let at = records.iter().find(|r| evidence.decisions.record[**r] == what);
+                at.is_some_and(|at| known(evidence.decisions.row[*at]))
             };
-            if (order.committed && known(order.row)) || ended(What::Committed) {
-                least += moves;
-                most += moves;
-            } else if !ended(What::Aborted)
-                && history.row(order.row as usize).inv_rank() < op.res_rank()
-            {
-                most += moves;
-                under_way += 1;
+            if (order.committed && known(row)) || ended(Record::Committed) {
+                min += moves;
+                max += moves;
+            } else if !ended(Record::Aborted) && row.op(history).inv_rank() < op.res_rank() {
+                max += moves;
+                in_progress += 1;
             }
         }
         let objects: Vec<&str> = self.amounts(state).objects().into_iter().collect();
-        let Some(holds) = self.held_outside(state, &objects, (least, most)) else { return };
+        let Some(holds) = self.held_outside(state, &objects, (min, max)) else { return };
         let because = format!(
-            "{} holds {holds} in all as {} read, but sagas that had committed ordered {least}, and the \
-             {under_way} others that may have been in progress explain at most {} more",
+            "{} holds {holds} in all as {} read, but sagas that had committed ordered {min}, and the \
+             {in_progress} others that may have been in progress explain at most {} more",
             self.step.service,
             op.id(),
-            most - least
+            max - min
         );
         self.report(state, "", because);
     }
