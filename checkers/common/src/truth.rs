@@ -88,10 +88,10 @@ impl<'t> Said<'t> {
         text.parse().unwrap_or_else(|_| panic!("`{text}` is not a number"))
     }
 
-    /// The operations named in this part: `#4, #8`.
+    /// The operations named in this part: `#4, #8`, or `T4` for a transaction.
     pub fn ids(&self, name: &str) -> Vec<Op<'t>> {
-        let ids = self.text(name).split(|c: char| !c.is_ascii_digit() && c != '#');
-        let ids = ids.filter_map(|id| id.strip_prefix('#')?.parse().ok());
+        let ids = self.text(name).split(|c: char| !c.is_ascii_digit() && c != '#' && c != 'T');
+        let ids = ids.filter_map(|id| id.strip_prefix(['#', 'T'])?.parse().ok());
         ids.map(|id| self.history.op(OpId(id)).expect("an operation of the history")).collect()
     }
 

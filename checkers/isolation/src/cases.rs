@@ -1,85 +1,96 @@
-//! [`Cases`]: cycles of dependencies, of which every order of versions has one.
+//! [`CycleCases`]: cycles of dependencies, of which every order of versions has one.
 
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Op, Stop};
 
-use super::graph::Kinds;
-use super::proof::cycles::{Pair, is_certain_within};
+use crate::graph::EdgeKinds;
+use crate::ids::{KeyId, TxnId, TxnName};
+use crate::proof::cycles::is_certain_within;
 
-/// Comparisons with cycles that are spent on leaving out cases.
-const EFFORT: u64 = 1 << 21;
+/// The comparisons with cycles that may be spent on leaving out cases.
+const REDUCTION_BUDGET: u64 = 1 << 21;
+
+/// `(key, a, b)`: transaction `a` wrote this key before `b` did.
+pub(crate) type AssumedOrder = (KeyId, TxnId, TxnId);
 
 /// A dependency on a cycle: the transaction of the next step depends on this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Step {
-    pub(crate) from: u32,
-    pub(crate) kind: Kinds,
-    /// The object, if it is known which one causes the dependency.
-    pub(crate) key: Option<u32>,
-    /// The dependency exists only if this transaction wrote the object before the next one did.
-    pub(crate) earlier: Option<u32>,
+pub(crate) struct CycleStep {
+    pub(crate) from: TxnId,
+    pub(crate) kind: EdgeKinds,
+    /// The key, if it is known which one causes the dependency.
+    pub(crate) key: Option<KeyId>,
+    /// The dependency exists only if this transaction wrote the key before the next one did.
+    pub(crate) earlier: Option<TxnId>,
 }
 
-impl Step {
+impl CycleStep {
     /// A dependency that exists in every order of versions.
-    pub(crate) fn certain(from: u32, kind: Kinds) -> Step {
-        Step { from, kind, key: None, earlier: None }
+    pub(crate) fn certain(from: TxnId, kind: EdgeKinds) -> CycleStep {
+        CycleStep { from, kind, key: None, earlier: None }
     }
 }
 
 /// Why a dependency exists.
-pub(crate) struct Reason {
-    pub(crate) words: String,
+pub(crate) struct Justification {
+    pub(crate) text: String,
     /// Further transactions without which the history would not show it.
-    pub(crate) witnesses: Vec<u32>,
+    pub(crate) witnesses: Vec<TxnId>,
 }
 
-impl From<String> for Reason {
-    fn from(words: String) -> Reason {
-        Reason { words, witnesses: Vec::new() }
+impl From<String> for Justification {
+    fn from(text: String) -> Justification {
+        Justification { text, witnesses: Vec::new() }
     }
 }
 
 /// What a history says about its transactions and their dependencies.
 pub(crate) trait Evidence {
-    fn op(&self, txn: u32) -> Op<'_>;
+    fn op(&self, txn: TxnId) -> Op<'_>;
 
-    /// A transaction in a few words.
-    fn summary(&self, txn: u32) -> String;
+    fn name(&self, txn: TxnId) -> TxnName {
+        self.op(txn).into()
+    }
 
-    /// The name of an object.
-    fn key(&self, key: u32) -> String;
+    /// The label of a transaction in a figure.
+    fn summary(&self, txn: TxnId) -> String;
 
-    /// Whether it is known that one transaction wrote an object before the other one.
-    fn is_ordered(&self, key: u32, earlier: u32, later: u32) -> bool;
+    /// The name of a key.
+    fn key(&self, key: KeyId) -> String;
+
+    /// Whether it is known that one transaction wrote a key before the other one.
+    fn is_ordered(&self, key: KeyId, earlier: TxnId, later: TxnId) -> bool;
 
     /// Why a transaction depends on that of a step by ww, wr or rw.
-    fn why(&self, step: Step, to: u32) -> Reason;
+    fn why(&self, step: CycleStep, to: TxnId) -> Justification;
 }
 
 /// See the [module](self). A cycle that needs no order of versions is the only case.
 #[derive(Clone, Debug)]
-pub(crate) struct Cases(pub(crate) Vec<Vec<Step>>);
+pub(crate) struct CycleCases(pub(crate) Vec<Vec<CycleStep>>);
 
-impl Cases {
+impl CycleCases {
     /// A cycle that exists in every order of versions.
-    pub(crate) fn certain(cycle: &[(u32, Kinds)]) -> Cases {
-        Cases(vec![cycle.iter().map(|(from, kind)| Step::certain(*from, *kind)).collect()])
+    pub(crate) fn certain(cycle: &[(TxnId, EdgeKinds)]) -> CycleCases {
+        CycleCases(vec![
+            cycle.iter().map(|(from, kind)| CycleStep::certain(*from, *kind)).collect(),
+        ])
     }
 
     /// The transactions on the cycles, and those whose versions they order; some more than once.
-    pub(crate) fn txns(&self) -> impl Iterator<Item = u32> + '_ {
+    pub(crate) fn txns(&self) -> impl Iterator<Item = TxnId> + '_ {
         self.0.iter().flatten().flat_map(|step| [step.from].into_iter().chain(step.earlier))
     }
 
     /// Fewer cases, of which every order of versions still has one.
-    pub(crate) fn reduced(&self, evidence: &dyn Evidence, stop: &Stop) -> Cases {
-        let needs: Vec<Vec<Pair>> = self.0.iter().map(|cycle| assumed(cycle, evidence)).collect();
+    pub(crate) fn reduced(&self, evidence: &dyn Evidence, stop: &Stop) -> CycleCases {
+        let needs: Vec<Vec<AssumedOrder>> =
+            self.0.iter().map(|cycle| assumed(cycle, evidence)).collect();
         let certain = self.0.iter().zip(&needs).filter(|(_, needs)| needs.is_empty());
         if let Some((cycle, _)) = certain.min_by_key(|(cycle, _)| cycle.len()) {
-            return Cases(vec![cycle.clone()]);
+            return CycleCases(vec![cycle.clone()]);
         }
-        let mut left = EFFORT;
+        let mut left = REDUCTION_BUDGET;
         let kept = minimize(&(), vec![true; needs.len()], stop, |kept| {
             let rest = || needs.iter().zip(kept).filter(|(_, kept)| **kept);
             let rest = || rest().map(|(needs, _)| needs.clone()).collect::<Vec<_>>();
@@ -89,19 +100,19 @@ impl Cases {
         let mut kept: Vec<_> = kept.map(|(case, _)| case).collect();
         // Those with fewer assumptions are easier to follow.
         kept.sort_by_key(|(_, needs)| needs.len());
-        Cases(kept.into_iter().map(|(cycle, _)| cycle.clone()).collect())
+        CycleCases(kept.into_iter().map(|(cycle, _)| cycle.clone()).collect())
     }
 }
 
 /// Each step of a cycle with the transaction to which it leads.
-pub(crate) fn with_next(cycle: &[Step]) -> impl Iterator<Item = (Step, u32)> + '_ {
+pub(crate) fn with_next(cycle: &[CycleStep]) -> impl Iterator<Item = (CycleStep, TxnId)> + '_ {
     cycle.iter().copied().zip(cycle.iter().cycle().skip(1).map(|next| next.from))
 }
 
 /// The orders of versions that a cycle needs and the history does not show.
-pub(crate) fn assumed(cycle: &[Step], evidence: &dyn Evidence) -> Vec<Pair> {
+pub(crate) fn assumed(cycle: &[CycleStep], evidence: &dyn Evidence) -> Vec<AssumedOrder> {
     let pairs = with_next(cycle).filter_map(|(step, to)| Some((step.key?, step.earlier?, to)));
-    let mut pairs: Vec<Pair> = pairs
+    let mut pairs: Vec<AssumedOrder> = pairs
         .filter(|(key, earlier, later)| !evidence.is_ordered(*key, *earlier, *later))
         .collect();
     pairs.sort_unstable();

@@ -1,39 +1,39 @@
-//! [`Isolation`]: the checkers of transactions. They differ in their [`Model`].
+//! [`Isolation`]: the checkers of transactions. They differ in their [`ObjectModel`].
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
 use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::too_large;
+use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Made, whole};
 use danso_vocab::certificate::{Claim, Rejected, TxnCertifier, TxnProof};
 use danso_vocab::{Checker, Finding, History, IsolationLevels, Limits, Op, Params, Value};
 
-use super::initial::{self, Initial};
-use super::levels::{Requirement, Standing};
-use super::proof::{Subject, verify};
-use super::prove::prove;
-use super::registers::Assumptions;
-use super::report::Report;
-use super::txns::Objects;
+use crate::assumptions::Assumptions;
+use crate::initial::{self, InitialValues};
+use crate::levels::{LevelStatuses, Requirement};
+use crate::proof::{ProofSubject, verify};
+use crate::prove::prove;
+use crate::report::AnomalyCollector;
+use crate::txns::ObjectType;
 
 /// Decides which isolation levels allow a history of transactions on objects of type `O`.
 #[derive(Clone, Debug, Default)]
 pub struct Isolation<O> {
     pub(super) requirement: Requirement,
     pub(super) assumptions: Assumptions,
-    initial: Initial,
+    initial: InitialValues,
     objects: PhantomData<O>,
 }
 
 /// The type of the objects of an [`Isolation`] checker.
 pub trait Transactional: Clone + Default + Send + Sync {
     /// What is particular to them.
-    const MODEL: Model;
+    const MODEL: ObjectModel;
 }
 
 /// What is particular to a kind of objects.
-pub struct Model {
+pub struct ObjectModel {
     pub(super) name: &'static str,
     pub(super) decides: &'static str,
     pub(super) anomalies: &'static [&'static str],
@@ -42,13 +42,18 @@ pub struct Model {
     pub(super) known: Known<'static>,
     pub(super) fit: fn(Op<'_>) -> Fit,
     /// Finds the anomalies of a history and the levels that allow it, or says why there is no answer.
-    pub(super) examine: Examine,
+    pub(super) analyze: Analyze,
     /// The objects in proofs, if there are any.
-    pub(super) proofs: Option<Objects>,
+    pub(super) proofs: Option<ObjectType>,
 }
 
-type Examine =
-    fn(&History, Assumptions, &Initial, &Limits, &mut Report<'_>) -> Result<Standing, String>;
+type Analyze = fn(
+    &History,
+    Assumptions,
+    &InitialValues,
+    &Limits,
+    &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError>;
 
 impl<O: Transactional> Isolation<O> {
     /// Requires these isolation levels, and the absence of these anomalies. Without any, it requires
@@ -64,7 +69,7 @@ impl<O: Transactional> Isolation<O> {
     pub(super) fn make(
         params: &Params,
         assumptions: Assumptions,
-        initial: Initial,
+        initial: InitialValues,
     ) -> Made<dyn Checker>
     where
         O: 'static,
@@ -73,29 +78,29 @@ impl<O: Transactional> Isolation<O> {
         whole(Isolation::<O> { requirement, assumptions, initial, objects: PhantomData })
     }
 
-    fn subject(&self) -> Result<Subject<'_>, &'static str> {
+    fn subject(&self) -> Result<ProofSubject<'_>, &'static str> {
         let objects = O::MODEL.proofs.ok_or("there are no proofs about these objects")?;
         let Isolation { requirement, assumptions, initial, .. } = self;
-        Ok(Subject { objects, requirement, assumptions: *assumptions, initial })
+        Ok(ProofSubject { objects, requirement, assumptions: *assumptions, initial })
     }
 }
 
-impl Model {
+impl ObjectModel {
     fn check_levels(
         &self,
         requirement: &Requirement,
         assumptions: Assumptions,
-        initial: &Initial,
+        initial: &InitialValues,
         history: &History,
         limits: &Limits,
     ) -> (Finding, Option<IsolationLevels>) {
         self.known.check_levels(history, self.fit, || {
-            if let Some(why) = too_large(history, self.bytes, limits) {
-                return (Finding::unknown(self.name, why), None);
+            if let Err(limit) = check_memory(history, self.bytes, limits) {
+                return (Finding::unknown(self.name, limit.to_string()), None);
             }
-            let mut report = Report::new(requirement);
-            let standing = (self.examine)(history, assumptions, initial, limits, &mut report);
-            report.finish(self.name, standing)
+            let mut report = AnomalyCollector::new(requirement);
+            let statuses = (self.analyze)(history, assumptions, initial, limits, &mut report);
+            report.finish(self.name, statuses)
         })
     }
 }
@@ -162,10 +167,8 @@ impl<O: Transactional> TxnCertifier for Isolation<O> {
         finding: &Finding,
         limits: &Limits,
     ) -> Result<TxnProof, String> {
-        match too_large(history, O::MODEL.bytes, limits) {
-            Some(why) => Err(why),
-            None => prove(self.subject()?, finding, history, limits),
-        }
+        check_memory(history, O::MODEL.bytes, limits)?;
+        prove(self.subject()?, finding, history, limits)
     }
 
     fn verify(&self, history: &History, proof: &TxnProof) -> Result<Claim, Rejected> {

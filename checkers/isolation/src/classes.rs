@@ -11,8 +11,10 @@
 //! A cycle of class `X-process` also has edges of the order of processes, one of class `X-realtime`
 //! also real-time order.
 //!
-//! Existence is decided exactly and, except for G-single, in linear time; what is limited is only the
-//! effort to find the shortest cycle. Some facts that make this possible:
+//! The classes are Adya's, with those that Elle adds. As in Elle, cycles are searched for breadth-first
+//! within strongly connected components. Existence is decided exactly and, except for G-single, in
+//! O(nodes + edges); only the effort to find the shortest cycle is limited. These facts make that
+//! possible:
 //!
 //! - A closed walk without two `rw` in a row contains a cycle without two in a row: if it repeats a
 //!   node, it is split there into two walks, and only one of them can have got two in a row.
@@ -22,20 +24,23 @@
 //! - A class is implied by those above it in the table, and by the same ones with fewer kinds of
 //!   edges: whatever isolation level it rules out, they rule out as well. An implied class that needs
 //!   process or real-time order is left out, and so is a G-nonadjacent or G2-item that is not found
-//!   quickly. Where nothing implies it, all walks of the kind that is looked for have its class.
+//!   quickly. Where nothing implies it, all walks of the kind that is searched for have its class.
 
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::limits::{LimitExceeded, check_time};
 use danso_vocab::Stop;
+use index_vec::{IndexVec, index_vec};
 
-use super::cycles::{Found, Path, Rule, Search, Walks};
-use super::graph::{Graph, Kinds};
-use super::reach::{Stopped, connected};
+use crate::cycles::{Path, PathResult, PathSearch, ProductGraph, RwRule, StateId};
+use crate::graph::{DependencyGraph, EdgeKinds};
+use crate::ids::{Rank, TxnId};
+use crate::reach::connected;
 
 /// A class of cycles, the most severe one first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Class {
+pub enum CycleClass {
     /// Only writes.
     G0,
     /// Writes, and reads of them.
@@ -50,7 +55,7 @@ pub enum Class {
 
 /// The kinds of order that a cycle needs in addition to data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Order {
+pub enum OrderKind {
     /// None.
     Data,
     /// The order of the transactions of a process.
@@ -61,79 +66,80 @@ pub enum Order {
 
 /// All cycles of this class and of those above it, with this order or less.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Bound {
+pub struct CycleBound {
     /// The least severe class.
-    pub class: Class,
+    pub class: CycleClass,
     /// The strongest order.
-    pub order: Order,
+    pub order: OrderKind,
 }
 
-const ITEMS: Kinds = Kinds::WW.and(Kinds::WR);
-const DATA: Kinds = ITEMS.and(Kinds::RW);
-const ALL: Kinds = DATA.and(Kinds::PROCESS);
+const WW_AND_WR: EdgeKinds = EdgeKinds::WW.union(EdgeKinds::WR);
+const DATA_EDGES: EdgeKinds = WW_AND_WR.union(EdgeKinds::RW);
+const ALL_EDGES: EdgeKinds = DATA_EDGES.union(EdgeKinds::PROCESS);
 
-impl Bound {
+impl CycleBound {
     /// All of them, the weakest requirement first.
-    pub(crate) fn all() -> impl Iterator<Item = Bound> {
-        use Class::{G0, G1c, G2Item, GNonadjacent, GSingle};
-        let orders = [Order::Data, Order::Process, Order::Realtime].into_iter();
+    pub(crate) fn all() -> impl Iterator<Item = CycleBound> {
+        use CycleClass::{G0, G1c, G2Item, GNonadjacent, GSingle};
+        let orders = [OrderKind::Data, OrderKind::Process, OrderKind::Realtime].into_iter();
         orders.flat_map(|order| {
-            [G0, G1c, GSingle, GNonadjacent, G2Item].map(|class| Bound { class, order })
+            [G0, G1c, GSingle, GNonadjacent, G2Item].map(|class| CycleBound { class, order })
         })
     }
 
     /// The established name of a cycle of this very class and order.
     pub(crate) fn name(self) -> &'static str {
         let names = match self.class {
-            Class::G0 => ["G0", "G0-process", "G0-realtime"],
-            Class::G1c => ["G1c", "G1c-process", "G1c-realtime"],
-            Class::GSingle => ["G-single", "G-single-process", "G-single-realtime"],
-            Class::GNonadjacent => {
+            CycleClass::G0 => ["G0", "G0-process", "G0-realtime"],
+            CycleClass::G1c => ["G1c", "G1c-process", "G1c-realtime"],
+            CycleClass::GSingle => ["G-single", "G-single-process", "G-single-realtime"],
+            CycleClass::GNonadjacent => {
                 ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"]
             }
-            Class::G2Item => ["G2-item", "G2-item-process", "G2-item-realtime"],
+            CycleClass::G2Item => ["G2-item", "G2-item-process", "G2-item-realtime"],
         };
         names[self.order as usize]
     }
 
     /// Whether a cycle of the other bound is one of this bound, too.
-    pub(crate) fn covers(self, other: Bound) -> bool {
+    pub(crate) fn covers(self, other: CycleBound) -> bool {
         other.class <= self.class && other.order <= self.order
     }
 
     /// What the edges of these cycles have in common.
-    pub(crate) fn rule(self) -> Rule {
+    pub(crate) fn rule(self) -> RwRule {
         match self.class {
-            Class::G0 | Class::G1c | Class::G2Item => Rule::Any,
-            Class::GSingle => Rule::One,
-            Class::GNonadjacent => Rule::Apart,
+            CycleClass::G0 | CycleClass::G1c | CycleClass::G2Item => RwRule::Any,
+            CycleClass::GSingle => RwRule::AtMostOne,
+            CycleClass::GNonadjacent => RwRule::Nonadjacent,
         }
     }
 
     /// The walks along which these cycles are found, without steps in real-time order.
-    pub(crate) fn walks(self, graph: &Graph) -> Walks<'_> {
+    pub(crate) fn walks(self, graph: &DependencyGraph) -> ProductGraph<'_> {
         let kinds = match self.class {
-            Class::G0 => Kinds::WW,
-            Class::G1c => ITEMS,
-            Class::GSingle | Class::GNonadjacent | Class::G2Item => DATA,
+            CycleClass::G0 => EdgeKinds::WW,
+            CycleClass::G1c => WW_AND_WR,
+            CycleClass::GSingle | CycleClass::GNonadjacent | CycleClass::G2Item => DATA_EDGES,
         };
-        let kinds = if self.order == Order::Data { kinds } else { kinds.and(Kinds::PROCESS) };
-        Walks::new(graph, kinds, self.rule())
+        let kinds =
+            if self.order == OrderKind::Data { kinds } else { kinds.union(EdgeKinds::PROCESS) };
+        ProductGraph::new(graph, kinds, self.rule())
     }
 }
 
-/// Edges followed to find a shortest cycle of one class, before any cycle is good enough: at least this
-/// number, and at least this many times all edges.
-const EFFORT: u64 = 1 << 20;
-const TIMES: u64 = 4;
+/// The budget for finding a shortest cycle of one class, in edges followed: at least this number, and
+/// at least this many times all edges. After that, any cycle is good enough.
+const MIN_BUDGET: u64 = 1 << 20;
+const BUDGET_PER_EDGE: u64 = 4;
 
-/// Cycles of which the shortest one is good enough then.
-const SOME: usize = 8;
+/// When the budget is exhausted, the shortest of this many cycles is taken.
+const FALLBACK_CYCLES: usize = 8;
 
 /// A cycle of dependencies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Cycle {
-    pub(crate) bound: Bound,
+    pub(crate) bound: CycleBound,
     /// Each transaction with the kind of the edge to the next one; after the last one comes the
     /// first one.
     pub(crate) steps: Path,
@@ -144,30 +150,28 @@ pub(crate) struct Cycle {
 ///
 /// # Errors
 /// If `stop` was tripped.
-pub(crate) fn classify(graph: &Graph, stop: &Stop) -> Result<Vec<Cycle>, Stopped> {
-    let nodes = suspects(graph);
+pub(crate) fn classify(graph: &DependencyGraph, stop: &Stop) -> Result<Vec<Cycle>, LimitExceeded> {
+    let nodes = nodes_on_cycles(graph);
     if nodes.is_empty() {
         return Ok(Vec::new());
     }
-    let part = graph.part(&nodes);
-    let mut judge = Judge { part: &part, stop, found: Vec::new() };
-    for bound in Bound::all() {
-        if stop.is_tripped() {
-            return Err(Stopped);
-        }
-        if bound.order > Order::Data && judge.is_implied(bound) {
+    let part = graph.subgraph(&nodes);
+    let mut judge = Classifier { part: &part, stop, found: Vec::new() };
+    for bound in CycleBound::all() {
+        check_time(stop)?;
+        if bound.order > OrderKind::Data && judge.is_implied(bound) {
             continue;
         }
         let steps = match bound.order {
-            Order::Realtime => judge.across_time(bound),
+            OrderKind::Realtime => judge.with_realtime_edge(bound),
             _ => judge.closed(bound)?,
         };
         judge.found.extend(steps.map(|steps| Cycle { bound, steps }));
     }
     let mut found = judge.found;
     for cycle in &mut found {
-        cycle.steps.retain(|(_, kind)| *kind != Kinds::PASS);
-        cycle.steps.iter_mut().for_each(|(node, _)| *node = nodes[*node as usize]);
+        cycle.steps.retain(|(_, kind)| *kind != EdgeKinds::PASS);
+        cycle.steps.iter_mut().for_each(|(node, _)| *node = nodes[*node]);
     }
     found.sort_by_key(|cycle| cycle.bound);
     Ok(found)
@@ -175,41 +179,41 @@ pub(crate) fn classify(graph: &Graph, stop: &Stop) -> Result<Vec<Cycle>, Stopped
 
 /// An order in which the transactions may have committed, where a snapshot of the data explains
 /// their reads: a transaction with a greater number committed before one with a smaller number.
-pub(crate) fn commits(graph: &Graph) -> Vec<u32> {
-    let walks = Walks::new(graph, ALL, Rule::Apart);
+pub(crate) fn commit_ranks(graph: &DependencyGraph) -> IndexVec<TxnId, u32> {
+    let walks = ProductGraph::new(graph, ALL_EDGES, RwRule::Nonadjacent);
     let components = walks.components();
-    (0..graph.len() as u32).map(|node| components.of[walks.state(node, 1) as usize]).collect()
+    graph.nodes().map(|node| components.ids[walks.state(node, 1)].raw()).collect()
 }
 
 /// The nodes on cycles of any class.
-fn suspects(graph: &Graph) -> Vec<u32> {
-    let walks = Walks::new(graph, ALL, Rule::Any);
+fn nodes_on_cycles(graph: &DependencyGraph) -> IndexVec<TxnId, TxnId> {
+    let walks = ProductGraph::new(graph, ALL_EDGES, RwRule::Any);
     let components = walks.components();
-    let count = components.sizes.len();
+    let (ids, count) = (&components.ids, components.sizes.len());
     // The earliest completion that a component leads to, and the latest invocation that leads to it.
-    let (mut end, mut begin) = (vec![u32::MAX; count], vec![0; count]);
-    let of = |node: u32| components.of[node as usize] as usize;
-    for node in &components.order {
-        let here = of(*node);
-        begin[here] = graph.inv(*node).max(begin[here]);
-        end[here] = graph.res(*node).min(end[here]);
-        for (next, _) in walks.next(*node) {
-            end[here] = end[here].min(end[of(next)]);
+    let (mut end, mut begin) = (index_vec![Rank::NEVER; count], index_vec![Rank::FIRST; count]);
+    for state in &components.order {
+        let (here, node) = (ids[*state], walks.node(*state));
+        begin[here] = graph.inv(node).max(begin[here]);
+        end[here] = graph.res(node).min(end[here]);
+        for (next, _) in walks.successors(*state) {
+            end[here] = end[here].min(end[ids[next]]);
         }
     }
-    for node in components.order.iter().rev() {
-        let here = begin[of(*node)];
-        for (next, _) in walks.next(*node) {
-            begin[of(next)] = here.max(begin[of(next)]);
+    for state in components.order.iter().rev() {
+        let here = begin[ids[*state]];
+        for (next, _) in walks.successors(*state) {
+            begin[ids[next]] = here.max(begin[ids[next]]);
         }
     }
-    let on_cycle = |node: &u32| components.on_cycle(*node) || end[of(*node)] < begin[of(*node)];
-    (0..graph.len() as u32).filter(on_cycle).collect()
+    let on_cycle =
+        |state: &StateId| components.on_cycle(*state) || end[ids[*state]] < begin[ids[*state]];
+    walks.states().filter(on_cycle).map(|state| walks.node(state)).collect()
 }
 
-/// Looks for one class after the other.
-struct Judge<'g> {
-    part: &'g Graph,
+/// Searches for one class after the other.
+struct Classifier<'g> {
+    part: &'g DependencyGraph,
     stop: &'g Stop,
     found: Vec<Cycle>,
 }
@@ -217,134 +221,149 @@ struct Judge<'g> {
 /// An edge that a cycle of a class must contain.
 #[derive(Clone, Copy)]
 struct Anchor {
-    from: u32,
-    to: u32,
-    kind: Kinds,
+    from: TxnId,
+    to: TxnId,
+    kind: EdgeKinds,
 }
 
-impl Judge<'_> {
+impl Classifier<'_> {
     /// Whether a cycle was found that rules out whatever this class rules out.
-    fn is_implied(&self, bound: Bound) -> bool {
+    fn is_implied(&self, bound: CycleBound) -> bool {
         self.found.iter().any(|cycle| bound.covers(cycle.bound))
     }
 
     /// The edges of one kind that fit.
-    fn anchors(&self, kind: Kinds, fits: impl Fn(u32, u32) -> bool) -> Vec<Anchor> {
-        let from = 0..self.part.len() as u32;
-        let edges = from
-            .flat_map(|from| self.part.next(from).map(move |(to, kind)| Anchor { from, to, kind }));
-        edges.filter(|edge| edge.kind.has(kind) && fits(edge.from, edge.to)).collect()
+    fn anchors(&self, kind: EdgeKinds, fits: impl Fn(TxnId, TxnId) -> bool) -> Vec<Anchor> {
+        let from = self.part.nodes();
+        let edges = from.flat_map(|from| {
+            self.part.successors(from).map(move |(to, kind)| Anchor { from, to, kind })
+        });
+        edges.filter(|edge| edge.kind.intersects(kind) && fits(edge.from, edge.to)).collect()
     }
 
     /// A cycle of this class without real-time order.
-    fn closed(&self, bound: Bound) -> Result<Option<Path>, Stopped> {
-        let Bound { class, order } = bound;
-        let more = if order == Order::Data { Kinds::default() } else { Kinds::PROCESS };
-        let walks = |class| Bound { class, order }.walks(self.part);
+    fn closed(&self, bound: CycleBound) -> Result<Option<Path>, LimitExceeded> {
+        let CycleBound { class, order } = bound;
+        let more = if order == OrderKind::Data { EdgeKinds::default() } else { EdgeKinds::PROCESS };
+        let walks = |class| CycleBound { class, order }.walks(self.part);
         let plain = match class {
-            Class::G0 => walks(Class::G0),
-            Class::G1c | Class::GSingle => walks(Class::G1c),
-            Class::GNonadjacent | Class::G2Item => walks(Class::G2Item),
+            CycleClass::G0 => walks(CycleClass::G0),
+            CycleClass::G1c | CycleClass::GSingle => walks(CycleClass::G1c),
+            CycleClass::GNonadjacent | CycleClass::G2Item => walks(CycleClass::G2Item),
         };
         let kind = match (class, order) {
-            (Class::G0 | Class::G1c, Order::Process) => Kinds::PROCESS,
-            (Class::G0, _) => Kinds::WW,
-            (Class::G1c, _) => Kinds::WR,
-            _ => Kinds::RW,
+            (CycleClass::G0 | CycleClass::G1c, OrderKind::Process) => EdgeKinds::PROCESS,
+            (CycleClass::G0, _) => EdgeKinds::WW,
+            (CycleClass::G1c, _) => EdgeKinds::WR,
+            _ => EdgeKinds::RW,
         };
         // Cycles of these classes have no two `rw` in a row.
-        let is_apart = matches!(class, Class::GSingle | Class::GNonadjacent);
-        let around = if is_apart { walks(Class::GNonadjacent) } else { plain };
+        let is_nonadjacent = matches!(class, CycleClass::GSingle | CycleClass::GNonadjacent);
+        let around = if is_nonadjacent { walks(CycleClass::GNonadjacent) } else { plain };
         let components = around.components();
         let anchors = self.anchors(kind, |from, to| {
-            components.same(around.state(from, 0), around.state(to, u32::from(is_apart)))
+            components.same(around.state(from, 0), around.state(to, u8::from(is_nonadjacent)))
         });
         if anchors.is_empty() {
             return Ok(None);
         }
         // The walk from the end of the anchor back to its beginning.
         let (back, start, end) = match class {
-            Class::G0 | Class::G1c | Class::GSingle => (plain, 0, 0),
-            Class::GNonadjacent => (Walks::new(self.part, DATA.and(more), Rule::ApartTwice), 1, 2),
-            Class::G2Item => (Walks::new(self.part, DATA.and(more), Rule::Last), 1, 1),
+            CycleClass::G0 | CycleClass::G1c | CycleClass::GSingle => (plain, 0, 0),
+            CycleClass::GNonadjacent => (
+                ProductGraph::new(self.part, DATA_EDGES.union(more), RwRule::NonadjacentTwice),
+                1,
+                2,
+            ),
+            CycleClass::G2Item => {
+                (ProductGraph::new(self.part, DATA_EDGES.union(more), RwRule::TrackLast), 1, 1)
+            }
         };
-        let starts: Vec<u32> = anchors.iter().map(|a| back.state(a.to, start)).collect();
+        let starts: Vec<StateId> = anchors.iter().map(|a| back.state(a.to, start)).collect();
         let accept = |at: usize, state| state == back.state(anchors[at].from, end);
         let close = |at: usize, path: Path| {
             let Anchor { from, kind, .. } = anchors[at];
             [(from, kind)].into_iter().chain(path).collect::<Path>()
         };
         match shortest(back, &starts, accept) {
-            Shortest::Path(at, path, _) => {
+            ShortestPath::Path(at, path, _) => {
                 let cycle = close(at, path);
-                return Ok(is_simple(&cycle).then(|| without_detours(&cycle)));
+                return Ok(is_simple(&cycle).then(|| merge_process_edges(&cycle)));
             }
-            Shortest::Nothing => return Ok(None),
-            Shortest::Tired => {}
+            ShortestPath::Unreachable => return Ok(None),
+            ShortestPath::BudgetExhausted => {}
         }
         let some: Vec<usize> = match class {
-            Class::GSingle => {
+            CycleClass::GSingle => {
                 let pairs: Vec<_> = anchors.iter().map(|a| (a.to, a.from)).collect();
                 connected(plain, &pairs, self.stop)?.into_iter().collect()
             }
-            Class::GNonadjacent | Class::G2Item if self.is_implied(bound) => Vec::new(),
-            _ => (0..anchors.len()).step_by(anchors.len().div_ceil(SOME)).collect(),
+            CycleClass::GNonadjacent | CycleClass::G2Item if self.is_implied(bound) => Vec::new(),
+            _ => (0..anchors.len()).step_by(anchors.len().div_ceil(FALLBACK_CYCLES)).collect(),
         };
         // All cycles of `plain` have the class, unless two `rw` must not follow each other.
         let (back, start, end) =
-            if class == Class::GNonadjacent { (back, start, end) } else { (plain, 0, 0) };
-        let (mut search, mut best) = (Search::new(back), None::<Path>);
+            if class == CycleClass::GNonadjacent { (back, start, end) } else { (plain, 0, 0) };
+        let (mut search, mut best) = (PathSearch::new(back), None::<Path>);
         for at in some {
             let Anchor { from, to, .. } = anchors[at];
             let (goal, limit) = (back.state(from, end), best.as_ref().map(|cycle| cycle.len() - 2));
             let found =
                 search.path(back.state(to, start), limit.unwrap_or(usize::MAX), |s| s == goal);
-            if let Found::Path(path, _) = found {
+            if let PathResult::Path(path, _) = found {
                 best = Some(close(at, path));
             }
         }
-        Ok(best.map(|cycle| without_detours(&split(cycle))))
+        Ok(best.map(|cycle| merge_process_edges(&split(cycle))))
     }
 
     /// A cycle of this class with one step in real-time order. Nothing implies the class, so the
     /// walks that it allows form no cycles without that step.
-    fn across_time(&self, bound: Bound) -> Option<Path> {
+    fn with_realtime_edge(&self, bound: CycleBound) -> Option<Path> {
         let walks = bound.walks(self.part);
-        let end = walks.ends(&walks.components());
-        let starts: Vec<u32> = (0..self.part.len() as u32)
+        let end = walks.earliest_completions();
+        let starts: Vec<StateId> = self
+            .part
+            .nodes()
             .map(|node| walks.state(node, 0))
-            .filter(|state| end[*state as usize] < self.part.inv(walks.node(*state)))
+            .filter(|state| end[*state] < self.part.inv(walks.node(*state)))
             .collect();
-        let accept =
-            |at: usize, state: u32| self.part.precedes(walks.node(state), walks.node(starts[at]));
+        let accept = |at: usize, state: StateId| {
+            self.part.precedes(walks.node(state), walks.node(starts[at]))
+        };
         let (mut path, last) = match shortest(walks, &starts, accept) {
-            Shortest::Path(_, path, last) => (path, last),
-            Shortest::Nothing => return None,
-            Shortest::Tired => {
-                let found = Search::new(walks).path(starts[0], usize::MAX, |s| accept(0, s));
-                let Found::Path(path, last) = found else { return None };
+            ShortestPath::Path(_, path, last) => (path, last),
+            ShortestPath::Unreachable => return None,
+            ShortestPath::BudgetExhausted => {
+                let found = PathSearch::new(walks).path(starts[0], usize::MAX, |s| accept(0, s));
+                let PathResult::Path(path, last) = found else { return None };
                 (path, last)
             }
         };
-        path.push((walks.node(last), Kinds::REALTIME));
-        Some(without_detours(&path))
+        path.push((walks.node(last), EdgeKinds::REALTIME));
+        Some(merge_process_edges(&path))
     }
 }
 
 /// The result of looking for a shortest path from any of several states.
-enum Shortest {
+enum ShortestPath {
     /// Which state it begins with, the path, and the state in which it ends.
-    Path(usize, Path, u32),
+    Path(usize, Path, StateId),
     /// There is no path.
-    Nothing,
-    /// The effort was not enough.
-    Tired,
+    Unreachable,
+    /// The search gave up.
+    BudgetExhausted,
 }
 
-/// Looks for a shortest path from any of `starts` to a state that `accept` allows for that start.
-fn shortest(walks: Walks<'_>, starts: &[u32], accept: impl Fn(usize, u32) -> bool) -> Shortest {
-    let mut search = Search::new(walks);
-    let effort = EFFORT.max(walks.graph.size() as u64 * TIMES);
+/// Searches for a shortest path from any of `starts` to a state that `accept` allows for that start, by
+/// iterative deepening.
+fn shortest(
+    walks: ProductGraph<'_>,
+    starts: &[StateId],
+    accept: impl Fn(usize, StateId) -> bool,
+) -> ShortestPath {
+    let mut search = PathSearch::new(walks);
+    let budget = MIN_BUDGET.max(walks.graph.edge_count() as u64 * BUDGET_PER_EDGE);
     let mut open: Vec<usize> = (0..starts.len()).collect();
     let mut limit = 0;
     while !open.is_empty() {
@@ -352,30 +371,30 @@ fn shortest(walks: Walks<'_>, starts: &[u32], accept: impl Fn(usize, u32) -> boo
         let mut left = Vec::new();
         for at in open {
             match search.path(starts[at], limit, |state| accept(at, state)) {
-                Found::Path(path, last) => return Shortest::Path(at, path, last),
-                Found::Cut => left.push(at),
-                Found::Nothing => {}
+                PathResult::Path(path, last) => return ShortestPath::Path(at, path, last),
+                PathResult::TooLong => left.push(at),
+                PathResult::Unreachable => {}
             }
-            if search.work > effort {
-                return Shortest::Tired;
+            if search.work > budget {
+                return ShortestPath::BudgetExhausted;
             }
         }
         open = left;
     }
-    Shortest::Nothing
+    ShortestPath::Unreachable
 }
 
 fn is_simple(cycle: &Path) -> bool {
-    let mut nodes: Vec<u32> = cycle.iter().map(|(node, _)| *node).collect();
+    let mut nodes: Vec<TxnId> = cycle.iter().map(|(node, _)| *node).collect();
     nodes.sort_unstable();
     nodes.windows(2).all(|pair| pair[0] != pair[1])
 }
 
 /// Whether no two `rw` follow each other.
-fn is_apart(cycle: &[(u32, Kinds)]) -> bool {
-    let edges = cycle.iter().map(|(_, kind)| *kind).filter(|kind| *kind != Kinds::PASS);
+fn is_nonadjacent(cycle: &[(TxnId, EdgeKinds)]) -> bool {
+    let edges = cycle.iter().map(|(_, kind)| *kind).filter(|kind| *kind != EdgeKinds::PASS);
     let next = edges.clone().cycle().skip(1);
-    edges.zip(next).all(|(a, b)| !(a.has(Kinds::RW) && b.has(Kinds::RW)))
+    edges.zip(next).all(|(a, b)| !(a.intersects(EdgeKinds::RW) && b.intersects(EdgeKinds::RW)))
 }
 
 /// A cycle without repeated nodes from a closed walk without two `rw` in a row.
@@ -388,17 +407,17 @@ fn split(mut walk: Path) -> Path {
             .find_map(|(at, (node, _))| last.insert(*node, at).map(|before| before..at));
         let Some(loops) = again else { return walk };
         let inner: Path = walk.drain(loops).collect();
-        if is_apart(&inner) {
+        if is_nonadjacent(&inner) {
             walk = inner;
         }
     }
 }
 
 /// The order of a process is transitive, so of several of its steps in a row one is enough.
-fn without_detours(cycle: &Path) -> Path {
+fn merge_process_edges(cycle: &Path) -> Path {
     let before = cycle.iter().cycle().skip(cycle.len() - 1);
-    let needed = |((_, kind), (_, before)): &(&(u32, Kinds), &(u32, Kinds))| {
-        !(kind.has(Kinds::PROCESS) && before.has(Kinds::PROCESS))
+    let needed = |((_, kind), (_, before)): &(&(TxnId, EdgeKinds), &(TxnId, EdgeKinds))| {
+        !(kind.intersects(EdgeKinds::PROCESS) && before.intersects(EdgeKinds::PROCESS))
     };
     cycle.iter().zip(before).filter(needed).map(|(step, _)| *step).collect()
 }

@@ -1,4 +1,5 @@
-//! Anomalies as text and figures.
+//! Anomalies as text and figures. Sentences call the transaction of operation `#5` `T5`, and label
+//! keys.
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::figure::{edge, vertex};
@@ -7,9 +8,10 @@ use danso_vocab::figure::{Edge, Graph};
 use danso_vocab::{Anomaly, Figure, Op, Stop, Value};
 use rustc_hash::FxHashSet;
 
-use super::cases::{Cases, Evidence, Reason, Step, assumed, with_next};
-use super::graph::Kinds;
-use super::txns::{Mop, Txns};
+use crate::cases::{CycleCases, CycleStep, Evidence, Justification, assumed, with_next};
+use crate::graph::EdgeKinds;
+use crate::ids::{TxnId, TxnName, ValueId};
+use crate::txns::{Mop, Txns};
 
 /// An anomaly of a few transactions.
 pub fn anomaly(
@@ -23,69 +25,70 @@ pub fn anomaly(
 }
 
 /// Adds transactions to those that an anomaly names.
-pub(crate) fn name_also<'h>(anomaly: &mut Anomaly, ops: impl IntoIterator<Item = Op<'h>>) {
+pub(crate) fn add_ops<'h>(anomaly: &mut Anomaly, ops: impl IntoIterator<Item = Op<'h>>) {
     let mut named: FxHashSet<_> = anomaly.ops.iter().copied().collect();
     anomaly.ops.extend(ops.into_iter().map(Op::id).filter(|id| named.insert(*id)));
 }
 
-/// What every order of versions does, for most anomalies.
-pub(crate) const CYCLE: &str = "causes a cycle";
+/// The consequence of every version order, for most anomalies.
+pub(crate) const CAUSES_CYCLE: &str = "causes a cycle";
 
-/// The most cases that are spelled out.
-const CASES: usize = 24;
+/// The maximum number of cases that are spelled out.
+const MAX_CASES: usize = 24;
 
-/// Cycles of which every order of versions has one. `fails` says what that order does. The anomaly names
+/// Cycles of which every version order has one. `fails` says what that order does. The anomaly names
 /// all transactions that are needed to see it.
 pub(crate) fn cases(
     name: &'static str,
-    cases: &Cases,
+    cases: &CycleCases,
     fails: &str,
     evidence: &dyn Evidence,
     stop: &Stop,
 ) -> Anomaly {
-    let Cases(cycles) = cases.reduced(evidence, stop);
-    let reason = |(step, to): (Step, u32)| {
-        let by_time = in_time(step.kind, evidence.op(step.from), evidence.op(to));
-        by_time.map_or_else(|| evidence.why(step, to), Reason::from)
+    let CycleCases(cycles) = cases.reduced(evidence, stop);
+    let reason = |(step, to): (CycleStep, TxnId)| {
+        let by_time = in_time(step.kind, evidence.op(step.from), evidence.op(to), txn_name);
+        by_time.map_or_else(|| evidence.why(step, to), Justification::from)
     };
-    let reasons: Vec<Vec<Reason>> =
+    let reasons: Vec<Vec<Justification>> =
         cycles.iter().map(|cycle| with_next(cycle).map(reason).collect()).collect();
     let mut anomaly = match cycles.as_slice() {
         [cycle] if assumed(cycle, evidence).is_empty() => {
             let path: Vec<_> = cycle.iter().map(|step| (step.from, step.kind)).collect();
             let why = |from, to, kind| {
-                let is_it =
-                    |(step, next): &(Step, u32)| (step.from, *next, step.kind) == (from, to, kind);
+                let is_it = |(step, next): &(CycleStep, TxnId)| {
+                    (step.from, *next, step.kind) == (from, to, kind)
+                };
                 let found = with_next(cycle).zip(&reasons[0]).find(|(step, _)| is_it(step));
-                found.map(|(_, reason)| reason.words.clone()).unwrap_or_default()
+                found.map(|(_, reason)| reason.text.clone()).unwrap_or_default()
             };
-            steps(name, &path, &|txn| (evidence.op(txn), evidence.summary(txn)), &why)
+            txn_steps(name, &path, &|txn| (evidence.op(txn), evidence.summary(txn)), &why)
         }
         _ => alternatives(name, &cycles, &reasons, fails, evidence),
     };
     let on_cycles = cycles.iter().flatten().map(|step| step.from);
     let witnesses = reasons.iter().flatten().flat_map(|reason| &reason.witnesses).copied();
-    name_also(&mut anomaly, on_cycles.chain(witnesses).map(|txn| evidence.op(txn)));
+    add_ops(&mut anomaly, on_cycles.chain(witnesses).map(|txn| evidence.op(txn)));
     anomaly
 }
 
 /// Several cycles, each with the order of versions in which it exists.
 fn alternatives(
     name: &'static str,
-    cycles: &[Vec<Step>],
-    reasons: &[Vec<Reason>],
+    cycles: &[Vec<CycleStep>],
+    reasons: &[Vec<Justification>],
     fails: &str,
     evidence: &dyn Evidence,
 ) -> Anomaly {
-    let id = |txn: u32| evidence.op(txn).id();
+    let id = |txn: TxnId| evidence.name(txn);
     let (mut summaries, mut lines) = (Vec::new(), Vec::new());
     let (mut txns, mut edges) = (Vec::new(), Vec::new());
-    let mut place = |txn: u32| {
+    let mut position = |txn: TxnId| {
         let known = txns.iter().position(|other| *other == txn);
         txns.extend(known.is_none().then_some(txn));
         known.unwrap_or(txns.len() - 1) as u32
     };
-    for (number, (cycle, reasons)) in (1..).zip(cycles.iter().zip(reasons)).take(CASES) {
+    for (number, (cycle, reasons)) in (1..).zip(cycles.iter().zip(reasons)).take(MAX_CASES) {
         let orders = assumed(cycle, evidence).into_iter().map(|(key, earlier, later)| {
             format!("{} wrote key {} before {}", id(earlier), evidence.key(key), id(later))
         });
@@ -93,15 +96,15 @@ fn alternatives(
         let ids = cycle.iter().chain(cycle.first()).map(|step| id(step.from).to_string());
         summaries.push(format!("if {condition}, then {}", ids.collect::<Vec<_>>().join(" → ")));
         lines.push(format!("case {number}: if {condition}"));
-        for ((step, to), Reason { words, .. }) in with_next(cycle).zip(reasons) {
-            let kind = step.kind.word();
-            lines.push(format!("  {} → {} ({kind}): {words}", id(step.from), id(to)));
-            let words = format!("case {number}, if {condition}: {words}");
-            edges.push(edge(place(step.from), place(to), kind, brief(words), true));
+        for ((step, to), Justification { text, .. }) in with_next(cycle).zip(reasons) {
+            let kind = step.kind.label();
+            lines.push(format!("  {} → {} ({kind}): {text}", id(step.from), id(to)));
+            let text = format!("case {number}, if {condition}: {text}");
+            edges.push(edge(position(step.from), position(to), kind, brief(text), true));
         }
     }
-    if cycles.len() > CASES {
-        lines.push(format!("and {} more cases", cycles.len() - CASES));
+    if cycles.len() > MAX_CASES {
+        lines.push(format!("and {} more cases", cycles.len() - MAX_CASES));
     }
     let summaries = summaries.join("; ");
     let because =
@@ -111,33 +114,64 @@ fn alternatives(
     Anomaly { explain: lines, figure, ..anomaly(name, None, &[], brief(because)) }
 }
 
+/// How a text refers to an operation.
+type Naming = fn(Op<'_>) -> String;
+
+fn txn_name(op: Op<'_>) -> String {
+    TxnName::from(op).to_string()
+}
+
 /// Why a transaction precedes another one, if no data is the reason.
-fn in_time(kind: Kinds, a: Op<'_>, b: Op<'_>) -> Option<String> {
+fn in_time(kind: EdgeKinds, a: Op<'_>, b: Op<'_>, name: Naming) -> Option<String> {
     match kind {
-        Kinds::PROCESS => Some(format!("{} executed {} before {}", a.process(), a.id(), b.id())),
-        Kinds::REALTIME => Some(format!("{} completed before {} was invoked", a.id(), b.id())),
+        EdgeKinds::PROCESS => {
+            Some(format!("{} executed {} before {}", a.process(), name(a), name(b)))
+        }
+        EdgeKinds::REALTIME => {
+            Some(format!("{} completed before {} was invoked", name(a), name(b)))
+        }
         _ => None,
     }
 }
 
-/// A cycle of dependencies. `show` returns the operation and a summary of each transaction, and `why`
-/// explains the dependencies that follow from data.
-pub fn steps<'h>(
+/// A cycle of dependencies between single operations. `show` returns the operation and a summary of
+/// each node, and `why` explains the dependencies that follow from data.
+pub fn steps<'h, N: Copy>(
     name: &'static str,
-    steps: &[(u32, Kinds)],
-    show: &dyn Fn(u32) -> (Op<'h>, String),
-    why: &dyn Fn(u32, u32, Kinds) -> String,
+    steps: &[(N, EdgeKinds)],
+    show: &dyn Fn(N) -> (Op<'h>, String),
+    why: &dyn Fn(N, N, EdgeKinds) -> String,
+) -> Anomaly {
+    cycle(name, steps, show, why, |op| op.id().to_string())
+}
+
+/// A cycle of dependencies between transactions. The arguments are those of [`steps`].
+pub(crate) fn txn_steps<'h>(
+    name: &'static str,
+    steps: &[(TxnId, EdgeKinds)],
+    show: &dyn Fn(TxnId) -> (Op<'h>, String),
+    why: &dyn Fn(TxnId, TxnId, EdgeKinds) -> String,
+) -> Anomaly {
+    cycle(name, steps, show, why, txn_name)
+}
+
+fn cycle<'h, N: Copy>(
+    name: &'static str,
+    steps: &[(N, EdgeKinds)],
+    show: &dyn Fn(N) -> (Op<'h>, String),
+    why: &dyn Fn(N, N, EdgeKinds) -> String,
+    naming: Naming,
 ) -> Anomaly {
     let count = steps.len();
     let edges = steps.iter().enumerate().map(|(at, (from, kind))| {
         let (to, _) = steps[(at + 1) % count];
         let (a, b) = (show(*from).0, show(to).0);
-        let words = in_time(*kind, a, b).unwrap_or_else(|| why(*from, to, *kind));
-        edge(at as u32, ((at + 1) % count) as u32, kind.word(), words, true)
+        let text = in_time(*kind, a, b, naming).unwrap_or_else(|| why(*from, to, *kind));
+        edge(at as u32, ((at + 1) % count) as u32, kind.label(), text, true)
     });
     let edges: Vec<Edge> = edges.collect();
     let ops: Vec<Op<'_>> = steps.iter().map(|(txn, _)| show(*txn).0).collect();
-    let ids: Vec<String> = ops.iter().map(|op| op.id().to_string()).collect();
+    let ids: Vec<String> = ops.iter().copied().map(naming).collect();
     let reasons = edges.iter().map(|edge| edge.words.as_str()).collect::<Vec<_>>().join("; ");
     let because = match ids.as_slice() {
         [a, b] => format!("{a} and {b} must each precede the other: {reasons}"),
@@ -153,38 +187,42 @@ pub fn steps<'h>(
         format!("{a} → {b} ({}): {}", edge.kind, edge.words)
     }));
     let vertices = steps.iter().map(|(txn, _)| {
-        let (op, words) = show(*txn);
-        vertex(op, words)
+        let (op, text) = show(*txn);
+        vertex(op, text)
     });
     anomaly.figure = Some(Figure::Graph(Graph { vertices: vertices.collect(), edges }));
     anomaly
 }
 
-/// A transaction in a few words: `append x 1, r y [2 3]`.
-pub(crate) fn summary(txns: &Txns<'_>, txn: u32) -> String {
-    const SHOWN: usize = 4;
-    let mops = txns.mops(txn);
-    let words = mops.iter().take(SHOWN).map(|mop| {
-        let key = txns.key(mop.key());
+/// The label of a transaction in a figure: `T5: append 1 to key x, read key y as [2 3]`.
+pub(crate) fn summary(txns: &Txns<'_>, txn: TxnId) -> String {
+    let mops = txns.mops(txn).iter().map(|mop| {
+        let name = txns.key(mop.key());
         match *mop {
-            Mop::Append { value, .. } => format!("append {key} {}", txns.value(value)),
-            Mop::Write { value, .. } => format!("w {key} {}", txns.value(value)),
-            Mop::Read { key: of, value } => format!("r {key} {}", txns.value_of(of, value)),
-            Mop::ReadList { key: of, list } => {
-                format!("r {key} {}", few(txns, txns.elements(of, list)))
+            Mop::Append { value, .. } => format!("append {} to key {name}", txns.value(value)),
+            Mop::Write { value, .. } => format!("set key {name} to {}", txns.value(value)),
+            Mop::Read { key, value } => format!("read key {name} as {}", txns.value_of(key, value)),
+            Mop::ReadList { key, list } => {
+                format!("read key {name} as {}", format_list(txns, txns.elements(key, list)))
             }
-            Mop::Unread { .. } => format!("r {key}"),
+            Mop::Unread { .. } => format!("read key {name}"),
         }
     });
-    let more = if mops.len() > SHOWN { ", …" } else { "" };
-    brief(words.collect::<Vec<_>>().join(", ") + more)
+    label(txns.name(txn), mops)
+}
+
+/// The name of a transaction, followed by the first of its micro-operations.
+pub(crate) fn label(name: TxnName, mops: impl ExactSizeIterator<Item = String>) -> String {
+    const MAX_MOPS: usize = 4;
+    let more = if mops.len() > MAX_MOPS { ", …" } else { "" };
+    brief(format_args!("{name}: {}{more}", mops.take(MAX_MOPS).collect::<Vec<_>>().join(", ")))
 }
 
 /// A list as text, without its beginning if it is long.
-pub(crate) fn few(txns: &Txns<'_>, list: &[u32]) -> String {
-    const SHOWN: usize = 8;
-    let last = &list[list.len().saturating_sub(SHOWN)..];
-    let words: Vec<String> = last.iter().map(|value| txns.value(*value).to_string()).collect();
-    let more = if list.len() > SHOWN { "… " } else { "" };
-    format!("[{more}{}]", words.join(" "))
+pub(crate) fn format_list(txns: &Txns<'_>, list: &[ValueId]) -> String {
+    const MAX_ELEMENTS: usize = 8;
+    let last = &list[list.len().saturating_sub(MAX_ELEMENTS)..];
+    let text: Vec<String> = last.iter().map(|value| txns.value(*value).to_string()).collect();
+    let more = if list.len() > MAX_ELEMENTS { "… " } else { "" };
+    format!("[{more}{}]", text.join(" "))
 }

@@ -1,8 +1,10 @@
-//! [`Initial`]: the values of objects before the first transaction.
+//! [`InitialValues`]: the values of keys before the first transaction.
 
 use danso_vocab::{ParamSpec, Params, Value, codec};
 
-/// The parameter that [`Initial::from_params`] reads.
+use crate::ids::KeyId;
+
+/// The parameter that [`InitialValues::from_params`] reads.
 pub(crate) const PARAM: ParamSpec = ParamSpec {
     name: "initial",
     about: "the value of every key before the first transaction, or a map with that of each key",
@@ -11,21 +13,21 @@ pub(crate) const PARAM: ParamSpec = ParamSpec {
 
 /// A map with the value of each key, where other keys have nil; or the value of all keys.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Initial(pub(crate) Value);
+pub(crate) struct InitialValues(pub(crate) Value);
 
-impl Initial {
-    pub(crate) fn from_params(params: &Params) -> Initial {
+impl InitialValues {
+    pub(crate) fn from_params(params: &Params) -> InitialValues {
         let value = params.get(PARAM.name);
-        Initial(if is_empty(value) { Value::Nil } else { value.clone() })
+        InitialValues(if is_empty(value) { Value::Nil } else { value.clone() })
     }
 
-    /// Whether all objects begin with nil.
+    /// Whether all keys begin with nil.
     pub(crate) fn is_nil(&self) -> bool {
         self.0.is_nil()
     }
 
-    /// The value of an object. The keys of a map are text, so 1 and "1" are the same.
-    pub(crate) fn of(&self, key: &Value) -> &Value {
+    /// The value of a key. The keys of a map are text, so 1 and "1" are the same.
+    pub(crate) fn get(&self, key: &Value) -> &Value {
         let Value::Map(values) = &self.0 else { return &self.0 };
         let found = match key {
             Value::Str(text) => values.get(text),
@@ -35,14 +37,14 @@ impl Initial {
     }
 }
 
-/// An empty list or map stands for no initial values.
+/// An empty list or map means that there are no initial values.
 fn is_empty(value: &Value) -> bool {
     value.list().is_some_and(<[_]>::is_empty) || value.map().is_some_and(|map| map.is_empty())
 }
 
 /// A hint at `--initial`, given all reads of values that no transaction wrote, by key. There is none
 /// if a key has two such values.
-pub(crate) fn hint(reads: impl Iterator<Item = (u32, Value)>) -> Option<String> {
+pub(crate) fn hint(reads: impl Iterator<Item = (KeyId, Value)>) -> Option<String> {
     let mut values = std::collections::BTreeMap::new();
     for (key, value) in reads {
         if *values.entry(key).or_insert_with(|| value.clone()) != value {

@@ -2,18 +2,20 @@
 
 mod lattice;
 mod proofs;
-mod standing;
+mod statuses;
 #[cfg(test)]
 mod tests;
 
 use danso_vocab::suggest::similar;
 use danso_vocab::{ParamError, ParamSpec, Params, Value};
 
-use super::classes::{Bound, Class, Order};
+use crate::classes::{CycleBound, CycleClass, OrderKind};
 use lattice::{
-    IMPLIED, IMPLIED_WITH_SEARCHES, LEVELS, Names, SESSION, Set, and_stronger, has, number, set,
+    IMPLIED, IMPLIED_WITH_SEARCHES, LEVELS, LevelSet, Names, SESSION, and_stronger, contains,
+    level_index, set,
 };
-pub(crate) use standing::Standing;
+
+pub(crate) use statuses::LevelStatuses;
 
 /// Objects whose transactions can have an anomaly.
 const LISTS: u8 = 1;
@@ -23,7 +25,7 @@ const ITEMS: u8 = LISTS | REGISTERS;
 const ALL: u8 = ITEMS | ROWS;
 /// An anomaly that a search may cause, and that repeatable read therefore allows. It is reported under
 /// its first other name.
-const VARIANT: u8 = 0;
+const PREDICATE_VARIANT: u8 = 0;
 
 /// What an anomaly rules out: its name, other names, the weakest levels that prohibit it, and the
 /// objects that have it. The most severe come first.
@@ -42,7 +44,12 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
     ("missed-own-write", &[], &["read-committed"], ALL),
     ("internal", &[], &["read-atomic"], ALL),
     ("observed-transaction-vanishes", &["otv"], &["monotonic-atomic-view"], ALL),
-    ("otv-predicate", &["observed-transaction-vanishes"], &["monotonic-atomic-view"], VARIANT),
+    (
+        "otv-predicate",
+        &["observed-transaction-vanishes"],
+        &["monotonic-atomic-view"],
+        PREDICATE_VARIANT,
+    ),
     ("fractured-read", &["fractured-reads"], &["read-atomic"], ALL),
     ("causality-violation", &[], &["causal-cerone"], ALL),
     ("lost-update", &["g-cursor"], &["cursor-stability"], ITEMS),
@@ -69,7 +76,7 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
         "G-single-predicate-process",
         &["G-single-process"],
         &["strong-session-consistent-view"],
-        VARIANT,
+        PREDICATE_VARIANT,
     ),
     (
         "G-nonadjacent-process",
@@ -81,7 +88,7 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
         "G-nonadjacent-predicate-process",
         &["G-nonadjacent-process"],
         &["strong-session-snapshot-isolation"],
-        VARIANT,
+        PREDICATE_VARIANT,
     ),
     ("G2-item-process", &[], &["strong-session-repeatable-read"], ALL),
     ("G2-process", &[], &["strong-session-serializable"], ROWS),
@@ -95,7 +102,7 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
         "otv-predicate-process",
         &["observed-transaction-vanishes-process"],
         &["strong-session-monotonic-atomic-view"],
-        VARIANT,
+        PREDICATE_VARIANT,
     ),
     ("fractured-read-process", &[], &["strong-session-read-atomic"], ALL),
     ("causality-violation-process", &[], &["causal"], ALL),
@@ -115,7 +122,7 @@ const ANOMALIES: &[(&str, Names, Names, u8)] = &[
 
 /// The names of cycles, and those of the same cycles if they exist only because a search for rows by
 /// their value missed one. Repeatable read allows these: it does not lock rows that do not exist.
-const SEARCHED: [(&str, &str); 9] = [
+const PREDICATE_VARIANTS: [(&str, &str); 9] = [
     ("observed-transaction-vanishes", "otv-predicate"),
     ("observed-transaction-vanishes-process", "otv-predicate-process"),
     ("G-single", "G-single-predicate"),
@@ -128,14 +135,17 @@ const SEARCHED: [(&str, &str); 9] = [
 ];
 
 /// The name of a cycle that exists only because of a search.
-pub(crate) fn searched(cycle: &'static str) -> &'static str {
-    SEARCHED.iter().find(|(item, _)| *item == cycle).map_or(cycle, |(_, searched)| searched)
+pub(crate) fn predicate_variant(cycle: &'static str) -> &'static str {
+    PREDICATE_VARIANTS
+        .iter()
+        .find(|(item, _)| *item == cycle)
+        .map_or(cycle, |(_, predicate_variant)| predicate_variant)
 }
 
 /// The name under which an anomaly is reported.
 pub(crate) fn reported(anomaly: &'static str) -> &'static str {
     match ANOMALIES[severity(anomaly)] {
-        (_, names, _, VARIANT) => names[0],
+        (_, names, _, PREDICATE_VARIANT) => names[0],
         _ => anomaly,
     }
 }
@@ -167,11 +177,11 @@ pub(crate) fn severity(anomaly: &str) -> usize {
 }
 
 /// The levels that prohibit each anomaly.
-const PROHIBITING: [Set; ANOMALIES.len()] = {
+const PROHIBITING: [LevelSet; ANOMALIES.len()] = {
     let (mut sets, mut at) = ([0; ANOMALIES.len()], 0);
     while at < ANOMALIES.len() {
         let (_, _, weakest, objects) = ANOMALIES[at];
-        let implied = if objects == VARIANT { &IMPLIED_WITH_SEARCHES } else { &IMPLIED };
+        let implied = if objects == PREDICATE_VARIANT { &IMPLIED_WITH_SEARCHES } else { &IMPLIED };
         sets[at] = and_stronger(set(weakest), implied);
         at += 1;
     }
@@ -179,28 +189,31 @@ const PROHIBITING: [Set; ANOMALIES.len()] = {
 };
 
 /// The levels that prohibit an anomaly of the table.
-fn prohibiting(anomaly: &str) -> Set {
+fn prohibiting(anomaly: &str) -> LevelSet {
     PROHIBITING[severity(anomaly)]
 }
 
 /// The anomalies that users can name, with their other names.
-fn public() -> impl Iterator<Item = (&'static str, Names)> {
-    ANOMALIES.iter().filter(|row| row.3 != VARIANT).map(|(name, aliases, ..)| (*name, *aliases))
+fn nameable() -> impl Iterator<Item = (&'static str, Names)> {
+    ANOMALIES
+        .iter()
+        .filter(|row| row.3 != PREDICATE_VARIANT)
+        .map(|(name, aliases, ..)| (*name, *aliases))
 }
 
 /// A name without the notation of Elle's options or of SQL.
-fn plain(name: &str) -> String {
+fn normalize(name: &str) -> String {
     name.trim_start_matches(':').to_lowercase().replace(['_', ' '], "-")
 }
 
 /// The anomaly of transactions with this name, which can be one that other tools use:
 /// `fractured-read` for `fractured-reads`.
 pub fn anomaly(name: &str) -> Option<&'static str> {
-    let name = plain(name);
+    let name = normalize(name);
     let fits = |known: &str, aliases: &[&str]| {
         known.to_lowercase() == name || aliases.contains(&name.as_str())
     };
-    public().find(|(known, aliases)| fits(known, aliases)).map(|(known, _)| known)
+    nameable().find(|(known, aliases)| fits(known, aliases)).map(|(known, _)| known)
 }
 
 /// The parameters that [`Requirement::from_params`] reads.
@@ -212,7 +225,7 @@ pub(crate) const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "consistency-models",
-        about: "the same, under the name that it has in Elle",
+        about: "Elle's name for the parameter consistency",
         default: || Value::Nil,
     },
     ParamSpec {
@@ -240,28 +253,29 @@ fn names(value: &Value, is_known: impl Fn(&str) -> bool) -> Vec<String> {
 
 /// The number of the level with this name.
 fn level(name: &str) -> Option<usize> {
-    lattice::find(&plain(name))
+    lattice::find(&normalize(name))
 }
 
 /// The anomaly with this name, or the group of them.
-fn or_g1(name: &str) -> Option<&'static str> {
-    if plain(name) == "g1" { Some("G1") } else { anomaly(name) }
+fn anomaly_or_g1(name: &str) -> Option<&'static str> {
+    if normalize(name) == "g1" { Some("G1") } else { anomaly(name) }
 }
 
-/// What all names stand for, or the first unknown one.
-fn all<T>(names: &[String], find: fn(&str) -> Option<T>) -> Result<Vec<T>, String> {
+/// What all names resolve to, or the first unknown one.
+fn resolve_all<T>(names: &[String], find: fn(&str) -> Option<T>) -> Result<Vec<T>, String> {
     names.iter().map(|name| find(name).ok_or_else(|| name.clone())).collect()
 }
 
 /// The levels with these names and whether `all` is among them, or the first unknown name.
 fn levels_or_all(names: &[String]) -> Result<(Vec<usize>, bool), String> {
-    let levels: Vec<String> = names.iter().filter(|name| plain(name) != "all").cloned().collect();
-    Ok((all(&levels, level)?, levels.len() < names.len()))
+    let levels: Vec<String> =
+        names.iter().filter(|name| normalize(name) != "all").cloned().collect();
+    Ok((resolve_all(&levels, level)?, levels.len() < names.len()))
 }
 
 /// Whether a level prohibits an anomaly.
 pub(crate) fn level_prohibits(level: &str, anomaly: &str) -> bool {
-    has(prohibiting(anomaly), number(level))
+    contains(prohibiting(anomaly), level_index(level))
 }
 
 /// What a history must satisfy: isolation levels, and the absence of further anomalies.
@@ -276,7 +290,7 @@ pub(crate) struct Requirement {
 impl Default for Requirement {
     /// Strict serializability.
     fn default() -> Self {
-        let levels = vec![number("strict-serializable")];
+        let levels = vec![level_index("strict-serializable")];
         Requirement { levels, anomalies: Vec::new(), lists_all: false }
     }
 }
@@ -291,7 +305,7 @@ impl Requirement {
             return Ok(Requirement::default());
         }
         let (levels, lists_all) = levels_or_all(levels)?;
-        Ok(Requirement { levels, anomalies: all(anomalies, or_g1)?, lists_all })
+        Ok(Requirement { levels, anomalies: resolve_all(anomalies, anomaly_or_g1)?, lists_all })
     }
 
     /// The requirement in [`PARAMS`].
@@ -300,7 +314,7 @@ impl Requirement {
     /// The first name that is unknown.
     pub(crate) fn from_params(params: &Params) -> Result<Requirement, ParamError> {
         let bad = |name: &str, unknown: &str, known: &[&str], want: String| {
-            let nearest = similar(&plain(unknown), known);
+            let nearest = similar(&normalize(unknown), known);
             let nearest =
                 nearest.map_or_else(String::new, |name| format!("; did you mean `{name}`?"));
             let (got, want) = (params.get(name).clone(), want + &nearest);
@@ -324,8 +338,8 @@ impl Requirement {
             }
         }
         let anomalies = names(params.get("anomalies"), |name| anomaly(name).is_some());
-        let anomalies = all(&anomalies, or_g1).map_err(|odd| {
-            let known: Vec<&str> = public().map(|(name, _)| name).chain(["G1"]).collect();
+        let anomalies = resolve_all(&anomalies, anomaly_or_g1).map_err(|odd| {
+            let known: Vec<&str> = nameable().map(|(name, _)| name).chain(["G1"]).collect();
             bad("anomalies", &odd, &known, format!("one or more of {}", known.join(", ")))
         })?;
         let levels = levels.unwrap_or_else(|| Requirement::default().levels);
@@ -344,7 +358,7 @@ impl Requirement {
 
     /// The numbers of the levels that must hold. In a survey that is the weakest one.
     fn required(&self) -> &[usize] {
-        const WEAKEST: &[usize] = &[number("read-uncommitted")];
+        const WEAKEST: &[usize] = &[level_index("read-uncommitted")];
         if self.is_survey() { WEAKEST } else { &self.levels }
     }
 
@@ -360,8 +374,8 @@ impl Requirement {
         found: impl Iterator<Item = &'a str> + Clone,
     ) -> Option<(&'static str, &'a str)> {
         self.anomalies.iter().find_map(|named| {
-            // Cycles of data are all looked for.
-            let bound = cycle(named).filter(|bound| bound.order != Order::Data)?;
+            // Cycles of data are all searched for.
+            let bound = cycle(named).filter(|bound| bound.order != OrderKind::Data)?;
             let hides = |found: &&str| cycle(found).is_some_and(|found| bound.covers(found));
             Some((*named, found.clone().find(hides)?))
         })
@@ -369,7 +383,8 @@ impl Requirement {
 
     /// Whether an anomaly violates it.
     pub(crate) fn prohibits(&self, anomaly: &str) -> bool {
-        self.required().iter().any(|level| has(prohibiting(anomaly), *level)) || self.names(anomaly)
+        self.required().iter().any(|level| contains(prohibiting(anomaly), *level))
+            || self.names(anomaly)
     }
 
     /// Whether an anomaly is one of those that it names.
@@ -379,28 +394,29 @@ impl Requirement {
 }
 
 /// The class of cycles that an anomaly is, if it is one.
-fn cycle(anomaly: &str) -> Option<Bound> {
-    Bound::all().find(|bound| bound.name() == anomaly || searched(bound.name()) == anomaly)
+fn cycle(anomaly: &str) -> Option<CycleBound> {
+    CycleBound::all()
+        .find(|bound| bound.name() == anomaly || predicate_variant(bound.name()) == anomaly)
 }
 
 /// Whether users who ask for one anomaly mean the other one, too: a cycle with fewer kinds of edges.
 fn includes(named: &str, found: &str) -> bool {
-    use Class::{G0, G1c, G2Item, GNonadjacent, GSingle};
+    use CycleClass::{G0, G1c, G2Item, GNonadjacent, GSingle};
     let cycles = || {
         let (wide, narrow) = (cycle(named)?, cycle(found)?);
-        let classes: &[Class] = match wide.class {
+        let classes: &[CycleClass] = match wide.class {
             G0 => &[G0],
             G1c => &[G0, G1c],
             GSingle => &[GSingle],
             GNonadjacent => &[GSingle, GNonadjacent],
             G2Item => &[GSingle, GNonadjacent, G2Item],
         };
-        let is_searched = SEARCHED.iter().any(|(_, searched)| *searched == found);
+        let is_searched =
+            PREDICATE_VARIANTS.iter().any(|(_, predicate_variant)| *predicate_variant == found);
         let only_items = named.starts_with("G2-item");
         let is_one = classes.contains(&narrow.class) && narrow.order <= wide.order;
         Some(is_one && !(is_searched && only_items))
     };
-    let is_variant =
-        matches!(ANOMALIES.get(severity(found)), Some((_, [name], _, VARIANT)) if *name == named);
+    let is_variant = matches!(ANOMALIES.get(severity(found)), Some((_, [name], _, PREDICATE_VARIANT)) if *name == named);
     named == found || is_variant || named == "G1" && G1.contains(&found) || cycles() == Some(true)
 }

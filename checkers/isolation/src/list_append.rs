@@ -1,21 +1,21 @@
 //! [`ListAppend`]: which isolation levels allow transactions on lists.
 
 use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, Op, Stop};
 
-use super::checker::{Isolation, Model, Transactional};
-use super::classes::{Bound, Class, classify};
-use super::decide::Case;
-use super::initial::Initial;
-use super::levels::{self, Standing};
-use super::lists::{Lists, reads};
-use super::open::{Judged, Undecided, every};
-use super::reach::Stopped;
-use super::registers::Assumptions;
-use super::report::{LATE, Report};
-use super::txns::{Objects, Txns, is_txn};
-use super::{views, weak};
+use crate::assumptions::Assumptions;
+use crate::checker::{Isolation, ObjectModel, Transactional};
+use crate::classes::{CycleBound, CycleClass, classify};
+use crate::decide::LevelDecider;
+use crate::initial::InitialValues;
+use crate::levels::{self, LevelStatuses};
+use crate::lists::{AppendOrder, reads};
+use crate::partial::{Classification, search_order};
+use crate::report::AnomalyCollector;
+use crate::txns::{ObjectType, Txns, is_txn};
+use crate::{views, weak};
 
 /// Decides which isolation levels allow a history of transactions that append to lists and read
 /// them: `txn [[append key element] [r key nil] …]`. No element that is read was appended to its
@@ -35,11 +35,11 @@ pub const LIST_APPEND: Spec<dyn Checker> = Spec {
     name: NAME,
     about: "txn [[append k v] [r k nil] …]: transactions on lists satisfy their isolation level",
     params: levels::PARAMS,
-    make: |params| ListAppend::make(params, Assumptions::default(), Initial::default()),
+    make: |params| ListAppend::make(params, Assumptions::default(), InitialValues::default()),
 };
 
 impl Transactional for ListObjects {
-    const MODEL: Model = Model {
+    const MODEL: ObjectModel = ObjectModel {
         name: NAME,
         decides: "transactions on lists are isolated from each other, as the required level demands",
         anomalies: &levels::LIST_ANOMALIES,
@@ -50,8 +50,8 @@ impl Transactional for ListObjects {
             before: &["G1a", "G1b", "invented-value", "incompatible-order"],
         },
         fit,
-        examine,
-        proofs: Some(Objects::Lists),
+        analyze,
+        proofs: Some(ObjectType::Lists),
     };
 }
 
@@ -60,38 +60,37 @@ pub(super) fn fit(op: Op<'_>) -> Fit {
     if op.f() == "txn" || is_txn(op) { Fit::Known } else { Fit::other(op) }
 }
 
-fn examine(
+fn analyze(
     history: &History,
     _: Assumptions,
-    _: &Initial,
+    _: &InitialValues,
     limits: &Limits,
-    report: &mut Report<'_>,
-) -> Result<Standing, String> {
-    let txns = Txns::new(history, Objects::Lists)?;
-    let lists = Lists::new(&txns)?;
-    if limits.stop.is_tripped() {
-        return Err(LATE.to_owned());
-    }
-    reads::judge(&lists, report)?;
-    let mut edges = lists.dependencies().known();
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let txns = Txns::new(history, ObjectType::Lists)?;
+    let lists = AppendOrder::new(&txns)?;
+    check_time(&limits.stop)?;
+    reads::check(&lists, report)?;
+    let mut edges = lists.dependencies().certain_edges();
     report.stat("transactions", lists.all_committed().count());
-    report.stat("dependencies", edges.len());
-    let is_tested = edges.len() > 0;
+    report.stat("dependencies", edges.edge_count());
+    let is_tested = edges.edge_count() > 0;
     edges.add_processes(txns.processes(lists.all_committed()));
     let graph = edges.finish();
-    let cycles = classify(&graph, &limits.stop).map_err(|Stopped| LATE.to_owned())?;
-    let mut judged = Judged { cycles, evidence: Vec::new(), undecided: Vec::new(), graph };
+    let cycles = classify(&graph, &limits.stop)?;
+    let mut classification =
+        Classification { cycles, evidence: Vec::new(), undecided: Vec::new(), graph };
     let mut views = Vec::new();
-    if lists.is_open() && !judged.cycles.is_empty() {
-        views = views::required(report.requirement(), &|| lists.flow(), &limits.stop);
-        judge_snapshots(&lists, &mut judged, limits);
+    if lists.is_open() && !classification.cycles.is_empty() {
+        views = views::required(report.requirement(), &|| lists.reads_from(), &limits.stop);
+        check_snapshots(&lists, &mut classification, limits);
     }
-    let case = Case {
-        judged,
+    let case = LevelDecider {
+        classification,
         is_tested,
         evidence: &lists,
         lost_update: &|order| Ok(lists.lost_update(order)),
-        flow: &|| lists.flow(),
+        reads_from: &|| lists.reads_from(),
         views,
     };
     case.decide(report, limits)
@@ -100,26 +99,30 @@ fn examine(
 /// Adds the cycles that every order of the appends causes whose order no read shows. If the known
 /// dependencies have no cycle of a class, the transactions have an order, which also orders the other
 /// appends. Only snapshots need more than that.
-pub(super) fn judge_snapshots(lists: &Lists<'_, '_>, judged: &mut Judged, limits: &Limits) {
-    let is_open = |bound: &Bound| {
-        matches!(bound.class, Class::GSingle | Class::GNonadjacent)
-            && !judged.cycles.iter().any(|cycle| bound.covers(cycle.bound))
+pub(super) fn check_snapshots(
+    lists: &AppendOrder<'_, '_>,
+    classification: &mut Classification,
+    limits: &Limits,
+) {
+    let is_open = |bound: &CycleBound| {
+        matches!(bound.class, CycleClass::GSingle | CycleClass::GNonadjacent)
+            && !classification.cycles.iter().any(|cycle| bound.covers(cycle.bound))
     };
-    let open: Vec<Bound> = every().filter(is_open).collect();
+    let open: Vec<CycleBound> = search_order().filter(is_open).collect();
     if open.is_empty() {
         return;
     }
-    match lists.open().judge(&open, limits) {
+    match lists.partial_graph().classify(&open, limits) {
         Ok(more) => {
             let new = more.cycles.into_iter().filter(|cycle| open.contains(&cycle.bound));
-            judged.cycles.extend(new);
-            judged.cycles.sort_by_key(|cycle| cycle.bound);
-            judged.evidence = more.evidence;
-            judged.evidence.retain(|(bound, _)| open.contains(bound));
-            judged.undecided = more.undecided;
+            classification.cycles.extend(new);
+            classification.cycles.sort_by_key(|cycle| cycle.bound);
+            classification.evidence = more.evidence;
+            classification.evidence.retain(|(bound, _)| open.contains(bound));
+            classification.undecided = more.undecided;
         }
-        Err(Stopped) => {
-            judged.undecided = open.into_iter().map(|b| (b, Undecided::Stopped)).collect();
+        Err(why) => {
+            classification.undecided = open.into_iter().map(|bound| (bound, why)).collect();
         }
     }
 }
@@ -131,16 +134,16 @@ pub(super) fn judge_snapshots(lists: &Lists<'_, '_>, judged: &mut Judged, limits
 /// If the history is of another kind.
 #[doc(hidden)]
 pub fn weak_levels(history: &History) -> Result<impl Fn(&str) -> Option<bool>, String> {
-    let txns = Txns::new(history, Objects::Lists)?;
-    let flow = Lists::new(&txns)?.flow();
+    let txns = Txns::new(history, ObjectType::Lists)?;
+    let reads_from = AppendOrder::new(&txns)?.reads_from();
     Ok(move |level: &str| {
         let level = match level {
-            "read-committed" => weak::Level::ReadCommitted,
-            "read-atomic" => weak::Level::ReadAtomic,
-            "causal" => weak::Level::Causal,
+            "read-committed" => weak::WeakLevel::ReadCommitted,
+            "read-atomic" => weak::WeakLevel::ReadAtomic,
+            "causal" => weak::WeakLevel::Causal,
             _ => return None,
         };
-        let breach = weak::breach(&flow, level, true, &Stop::default()).ok()?;
-        Some(breach.is_none())
+        let violation = weak::find_violation(&reads_from, level, true, &Stop::default()).ok()?;
+        Some(violation.is_none())
     })
 }

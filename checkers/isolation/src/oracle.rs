@@ -7,8 +7,9 @@
 //! | [`stores`] | nothing: simulates a store of each level, whose histories are therefore valid |
 //! | [`replicas`] | nothing: simulates the protocols of replicated stores |
 //!
-//! The first two share only [`Small`], the history, and must agree where both decide. A transaction
-//! of unknown outcome may count, at any later time, or not; nothing is known of what it read.
+//! The first two share only [`SmallHistory`], the history, and must agree where both decide. A
+//! transaction of unknown outcome may count, at any later time, or not; nothing is known of what it
+//! read.
 
 pub(crate) mod axioms;
 pub(crate) mod replay;
@@ -21,7 +22,7 @@ use rustc_hash::FxHashMap;
 
 /// An isolation level that brute force decides; each implies those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Level {
+pub(crate) enum OracleLevel {
     /// Reads see the last write of their own transaction, or else that of a committed one, and there is
     /// no cycle of reads and writes.
     ReadCommitted,
@@ -39,22 +40,22 @@ pub(crate) enum Level {
     Serializable,
 }
 
-impl Level {
-    pub(crate) const ALL: [Level; 7] = [
-        Level::ReadCommitted,
-        Level::MonotonicAtomicView,
-        Level::ReadAtomic,
-        Level::Causal,
-        Level::ParallelSnapshot,
-        Level::Snapshot,
-        Level::Serializable,
+impl OracleLevel {
+    pub(crate) const ALL: [OracleLevel; 7] = [
+        OracleLevel::ReadCommitted,
+        OracleLevel::MonotonicAtomicView,
+        OracleLevel::ReadAtomic,
+        OracleLevel::Causal,
+        OracleLevel::ParallelSnapshot,
+        OracleLevel::Snapshot,
+        OracleLevel::Serializable,
     ];
 }
 
 /// Which transactions commit before others, whatever these read. From read atomic on they are also
 /// visible to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Order {
+pub(crate) enum TimeOrder {
     /// None.
     Free,
     /// Those of the same process: strong session levels.
@@ -63,47 +64,52 @@ pub(crate) enum Order {
     RealTime,
 }
 
-impl Order {
-    pub(crate) const ALL: [Order; 3] = [Order::Free, Order::Session, Order::RealTime];
+impl TimeOrder {
+    pub(crate) const ALL: [TimeOrder; 3] =
+        [TimeOrder::Free, TimeOrder::Session, TimeOrder::RealTime];
 }
 
 /// The levels that brute force decides, by name. Transactional causal consistency includes sessions.
-pub(crate) const DECIDED: [(&str, Level, Order); 17] = [
-    ("read-committed", Level::ReadCommitted, Order::Free),
-    ("strong-session-read-committed", Level::ReadCommitted, Order::Session),
-    ("strong-read-committed", Level::ReadCommitted, Order::RealTime),
-    ("monotonic-atomic-view", Level::MonotonicAtomicView, Order::Free),
-    ("strong-session-monotonic-atomic-view", Level::MonotonicAtomicView, Order::Session),
-    ("read-atomic", Level::ReadAtomic, Order::Free),
-    ("strong-session-read-atomic", Level::ReadAtomic, Order::Session),
-    ("causal-cerone", Level::Causal, Order::Free),
-    ("causal", Level::Causal, Order::Session),
-    ("parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Free),
-    ("strong-session-parallel-snapshot-isolation", Level::ParallelSnapshot, Order::Session),
-    ("snapshot-isolation", Level::Snapshot, Order::Free),
-    ("strong-session-snapshot-isolation", Level::Snapshot, Order::Session),
-    ("strong-snapshot-isolation", Level::Snapshot, Order::RealTime),
-    ("serializable", Level::Serializable, Order::Free),
-    ("strong-session-serializable", Level::Serializable, Order::Session),
-    ("strict-serializable", Level::Serializable, Order::RealTime),
+pub(crate) const DECIDED: [(&str, OracleLevel, TimeOrder); 17] = [
+    ("read-committed", OracleLevel::ReadCommitted, TimeOrder::Free),
+    ("strong-session-read-committed", OracleLevel::ReadCommitted, TimeOrder::Session),
+    ("strong-read-committed", OracleLevel::ReadCommitted, TimeOrder::RealTime),
+    ("monotonic-atomic-view", OracleLevel::MonotonicAtomicView, TimeOrder::Free),
+    ("strong-session-monotonic-atomic-view", OracleLevel::MonotonicAtomicView, TimeOrder::Session),
+    ("read-atomic", OracleLevel::ReadAtomic, TimeOrder::Free),
+    ("strong-session-read-atomic", OracleLevel::ReadAtomic, TimeOrder::Session),
+    ("causal-cerone", OracleLevel::Causal, TimeOrder::Free),
+    ("causal", OracleLevel::Causal, TimeOrder::Session),
+    ("parallel-snapshot-isolation", OracleLevel::ParallelSnapshot, TimeOrder::Free),
+    (
+        "strong-session-parallel-snapshot-isolation",
+        OracleLevel::ParallelSnapshot,
+        TimeOrder::Session,
+    ),
+    ("snapshot-isolation", OracleLevel::Snapshot, TimeOrder::Free),
+    ("strong-session-snapshot-isolation", OracleLevel::Snapshot, TimeOrder::Session),
+    ("strong-snapshot-isolation", OracleLevel::Snapshot, TimeOrder::RealTime),
+    ("serializable", OracleLevel::Serializable, TimeOrder::Free),
+    ("strong-session-serializable", OracleLevel::Serializable, TimeOrder::Session),
+    ("strict-serializable", OracleLevel::Serializable, TimeOrder::RealTime),
 ];
 
 /// A small history of transactions on lists or registers.
 #[derive(Debug)]
-pub(crate) struct Small {
+pub(crate) struct SmallHistory {
     /// Whether writes append to lists. Otherwise they replace the value of a register.
     pub(crate) lists: bool,
     pub(crate) keys: usize,
     /// Those that did not fail.
-    pub(crate) txns: Vec<Txn>,
+    pub(crate) txns: Vec<SmallTxn>,
 }
 
 /// A transaction.
 #[derive(Debug)]
-pub(crate) struct Txn {
+pub(crate) struct SmallTxn {
     /// Whether it certainly committed.
     pub(crate) ok: bool,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<SmallStep>,
     process: u32,
     inv: u32,
     res: u32,
@@ -111,7 +117,7 @@ pub(crate) struct Txn {
 
 /// What a transaction does with one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum SmallStep {
     Write(usize, u32),
     /// The elements of the list, or the value of the register: empty if nothing was written.
     Read(usize, Vec<u32>),
@@ -128,9 +134,9 @@ impl Ids {
     }
 }
 
-impl Small {
+impl SmallHistory {
     /// The transactions of a history: every operation is one.
-    pub(crate) fn new(history: &History) -> Small {
+    pub(crate) fn new(history: &History) -> SmallHistory {
         let (mut keys, mut values, mut lists) = (Ids::default(), Ids::default(), false);
         let mut txns = Vec::new();
         for op in history.ops().filter(|op| op.status() != Status::Fail) {
@@ -141,37 +147,37 @@ impl Small {
                 let key = keys.id(key);
                 match (f.str(), value) {
                     (Some("r"), _) if !op.is_ok() => {}
-                    (Some("r"), Value::Nil) => steps.push(Step::Read(key, Vec::new())),
+                    (Some("r"), Value::Nil) => steps.push(SmallStep::Read(key, Vec::new())),
                     (Some("r"), Value::List(list)) => {
                         let list = list.iter().map(|value| values.id(value) as u32);
-                        steps.push(Step::Read(key, list.collect()));
+                        steps.push(SmallStep::Read(key, list.collect()));
                     }
                     (Some("r"), value) => {
-                        steps.push(Step::Read(key, vec![values.id(value) as u32]));
+                        steps.push(SmallStep::Read(key, vec![values.id(value) as u32]));
                     }
                     (Some(f), value) => {
                         lists |= f == "append";
-                        steps.push(Step::Write(key, values.id(value) as u32));
+                        steps.push(SmallStep::Write(key, values.id(value) as u32));
                     }
                     (None, _) => panic!("{mop} of {op}"),
                 }
             }
-            txns.push(Txn::new(op, steps));
+            txns.push(SmallTxn::new(op, steps));
         }
         assert!(txns.len() <= 64, "brute force is for small histories");
-        Small { lists, keys: keys.0.len(), txns }
+        SmallHistory { lists, keys: keys.0.len(), txns }
     }
 
     /// For each transaction those that must precede it, as a set.
-    fn earlier(&self, order: Order) -> Vec<u64> {
+    fn earlier(&self, order: TimeOrder) -> Vec<u64> {
         // Two operations of a process may overlap, if their clock is coarse.
-        let session = |a: &Txn, b: &Txn| a.process == b.process && a.inv < b.inv;
-        let precedes = |a: &Txn, b: &Txn| match order {
-            Order::Free => false,
-            Order::Session => session(a, b),
-            Order::RealTime => a.res < b.inv || session(a, b),
+        let session = |a: &SmallTxn, b: &SmallTxn| a.process == b.process && a.inv < b.inv;
+        let precedes = |a: &SmallTxn, b: &SmallTxn| match order {
+            TimeOrder::Free => false,
+            TimeOrder::Session => session(a, b),
+            TimeOrder::RealTime => a.res < b.inv || session(a, b),
         };
-        let before = |b: &Txn| {
+        let before = |b: &SmallTxn| {
             let those = self.txns.iter().enumerate().filter(|(_, a)| precedes(a, b));
             those.fold(0, |set, (nth, _)| set | 1 << nth)
         };
@@ -185,17 +191,17 @@ impl Small {
     }
 }
 
-impl Txn {
-    fn new(op: Op<'_>, steps: Vec<Step>) -> Txn {
+impl SmallTxn {
+    fn new(op: Op<'_>, steps: Vec<SmallStep>) -> SmallTxn {
         let (process, inv, res) = (op.process().0, op.inv_rank(), op.res_rank());
-        Txn { ok: op.is_ok(), steps, process, inv, res }
+        SmallTxn { ok: op.is_ok(), steps, process, inv, res }
     }
 
     /// The keys it writes, as a set.
     fn written(&self) -> u64 {
         self.steps.iter().fold(0, |set, step| match step {
-            Step::Write(key, _) => set | 1 << key,
-            Step::Read(..) => set,
+            SmallStep::Write(key, _) => set | 1 << key,
+            SmallStep::Read(..) => set,
         })
     }
 }

@@ -4,12 +4,12 @@
 //! | --- | --- |
 //! | `rows` | the transactions |
 //! | `reads` | which versions of rows they can have read |
-//! | `explained` | the cycles of dependencies, for every way to explain the reads |
+//! | `interpretations` | the cycles of dependencies, for every way to explain the reads |
 //! | `views` | the same for the levels that classes of cycles do not decide |
 //! | `evidence` | reads and dependencies in words |
 
 mod evidence;
-mod explained;
+mod interpretations;
 mod reads;
 mod rows;
 #[cfg(test)]
@@ -17,18 +17,19 @@ mod tests;
 mod views;
 
 use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, Op, ParamSpec};
 
-use super::checker::{Isolation, Model, Transactional};
-use super::explain::anomaly;
-use super::initial::{self, Initial};
-use super::levels::{self, Standing};
-use super::registers::Assumptions;
-use super::report::{LATE, Report};
-use explained::{Explained, TOO_MANY};
-use reads::Reads;
-use rows::{Rows, is_txn};
+use crate::assumptions::Assumptions;
+use crate::checker::{Isolation, ObjectModel, Transactional};
+use crate::explain::anomaly;
+use crate::initial::{self, InitialValues};
+use crate::levels::{self, LevelStatuses};
+use crate::report::AnomalyCollector;
+use interpretations::{Interpretations, TOO_MANY_INTERPRETATIONS};
+use reads::RowReads;
+use rows::{RowTxns, is_txn};
 
 /// Decides which isolation levels allow a history of transactions that write rows and search for rows
 /// by their value: `txn [[insert key value] [rp [= value] nil] …]`. All keys occur in the history.
@@ -51,12 +52,12 @@ pub const CLOSED_PREDICATE: Spec<dyn Checker> = Spec {
     about: "txn [[insert k v] [rp [= v] nil] …]: searches for rows satisfy their isolation level",
     params: PARAMS,
     make: |params| {
-        ClosedPredicate::make(params, Assumptions::default(), Initial::from_params(params))
+        ClosedPredicate::make(params, Assumptions::default(), InitialValues::from_params(params))
     },
 };
 
 impl Transactional for RowObjects {
-    const MODEL: Model = Model {
+    const MODEL: ObjectModel = ObjectModel {
         name: NAME,
         decides: "searches for rows are isolated from transactions that write some, as the required level demands",
         anomalies: &levels::ROW_ANOMALIES,
@@ -68,41 +69,45 @@ impl Transactional for RowObjects {
             before: &[],
         },
         fit: |op| if is_txn(op) { Fit::Known } else { Fit::other(op) },
-        examine,
+        analyze,
         proofs: None,
     };
 }
 
-fn examine(
+fn analyze(
     history: &History,
     _: Assumptions,
-    initial: &Initial,
+    initial: &InitialValues,
     limits: &Limits,
-    report: &mut Report<'_>,
-) -> Result<Standing, String> {
-    let rows = Rows::new(history, initial)?;
-    let reads = Reads::new(&rows, limits)?;
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let rows = RowTxns::new(history, initial)?;
+    let reads = RowReads::new(&rows, limits)?;
     report.stat("transactions", rows.txns.len());
-    for fault in &reads.faults {
-        report.anomaly(fault.name, || {
-            let txns = [fault.txn].into_iter().chain(fault.writer);
-            let ops: Vec<Op<'_>> = txns.map(|txn| rows.txns[txn as usize].op).collect();
-            anomaly(fault.name, Some(&rows.key(fault.key).into()), &ops, reads.because(fault))
+    for local in &reads.local_anomalies {
+        report.anomaly(local.name, || {
+            let txns = [local.txn].into_iter().chain(local.writer);
+            let ops: Vec<Op<'_>> = txns.map(|txn| rows.txns[txn].op).collect();
+            anomaly(local.name, Some(&rows.key(local.key).into()), &ops, reads.because(local))
         });
     }
-    if initial.is_nil() && !rows.has_initial {
-        report.advise("invented-value", || initial::hint(reads.unwritten()));
+    if initial.is_nil() && rows.init.is_none() {
+        report.add_hint("invented-value", || initial::hint(reads.unwritten()));
     }
     if reads.is_empty() && !report.is_violated() {
-        return Err("no transaction depends on another one, so nothing was tested".to_owned());
+        return Err(CheckError::Input(
+            "no transaction depends on another one, so nothing was tested".to_owned(),
+        ));
     }
-    let explained = Explained::new(&rows, &reads, limits).map_err(|_| LATE.to_owned())?;
-    for (name, refutation) in explained.cycles() {
+    let interpretations = Interpretations::new(&rows, &reads, limits)?;
+    for (name, refutation) in interpretations.cycles() {
         report.anomaly(name, || refutation.explain(name, &reads, &limits.stop));
     }
-    let mut standing = Standing::with_searches(report.names());
-    standing.allow_by_cycles(|level| (!explained.allows(level)).then_some(TOO_MANY));
-    let decide = |view| views::decide(view, &reads, &explained, &limits.stop);
-    super::views::judge(&mut standing, report, decide);
-    Ok(standing)
+    let mut statuses = LevelStatuses::with_searches(report.names());
+    statuses.allow_by_cycles(|level| {
+        (!interpretations.allows(level)).then_some(TOO_MANY_INTERPRETATIONS)
+    });
+    let decide = |view| views::decide(view, &reads, &interpretations, &limits.stop);
+    super::views::decide_all(&mut statuses, report, decide);
+    Ok(statuses)
 }

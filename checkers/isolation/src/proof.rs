@@ -19,36 +19,36 @@ mod views;
 use danso_vocab::certificate::{Claim, Rejected, TxnProof};
 use danso_vocab::{History, OpId, Verdict};
 
-use super::initial::Initial;
-use super::levels::Requirement;
-use super::registers::Assumptions;
-use super::txns::Objects;
-use facts::Facts;
+use crate::assumptions::Assumptions;
+use crate::initial::InitialValues;
+use crate::levels::Requirement;
+use crate::txns::ObjectType;
+use facts::HistoryFacts;
 
 /// What is proved or refuted.
 #[derive(Clone, Copy)]
-pub(super) struct Subject<'r> {
-    pub(super) objects: Objects,
+pub(super) struct ProofSubject<'r> {
+    pub(super) objects: ObjectType,
     pub(super) requirement: &'r Requirement,
     pub(super) assumptions: Assumptions,
-    pub(super) initial: &'r Initial,
+    pub(super) initial: &'r InitialValues,
 }
 
 /// The levels that an order of whole transactions can prove, and those that an order of their starts
 /// and commits can: first without regard to time, then if it keeps the order of each process, then if
 /// it also keeps real-time order.
-pub(super) const LEVELS: [[&str; 3]; 2] = [
+pub(super) const PROVABLE_LEVELS: [[&str; 3]; 2] = [
     ["serializable", "strong-session-serializable", "strict-serializable"],
     ["snapshot-isolation", "strong-session-snapshot-isolation", "strong-snapshot-isolation"],
 ];
 
-impl Subject<'_> {
-    /// Whether an order that proves one of [`LEVELS`] proves what is required.
+impl ProofSubject<'_> {
+    /// Whether an order that proves one of [`PROVABLE_LEVELS`] proves what is required.
     pub(super) fn follows_from(&self, snapshots: bool, time: usize) -> bool {
         let assumed = self.assumptions;
         (!assumed.linearizable_keys || time == 2)
             && (!assumed.sequential_keys || time > 0)
-            && self.requirement.follows_from(LEVELS[usize::from(snapshots)][time])
+            && self.requirement.follows_from(PROVABLE_LEVELS[usize::from(snapshots)][time])
     }
 }
 
@@ -57,15 +57,15 @@ impl Subject<'_> {
 /// # Errors
 /// If it does not hold, or if checking it is too much work.
 pub(super) fn verify(
-    subject: Subject<'_>,
+    subject: ProofSubject<'_>,
     history: &History,
     proof: &TxnProof,
 ) -> Result<Claim, Rejected> {
-    let facts = Facts::new(history, subject)?;
+    let facts = HistoryFacts::new(history, subject)?;
     let replayed = |events: &[OpId], snapshots: bool| {
         let time = replay::replay(&facts, events)?;
-        let level = LEVELS[usize::from(snapshots)][time];
-        holds(subject.follows_from(snapshots, time), || {
+        let level = PROVABLE_LEVELS[usize::from(snapshots)][time];
+        ensure(subject.follows_from(snapshots, time), || {
             format!("its order proves {level}, which is not enough")
         })?;
         let ops = history.ops().filter(|op| op.is_ok()).count();
@@ -80,10 +80,10 @@ pub(super) fn verify(
         TxnProof::Cycles(cycles) => facts.refute(cycles, subject.requirement)?,
         TxnProof::Anomaly { name, key, ops } => {
             let ops = ops.iter().map(|id| facts.find(*id)).collect::<Result<Vec<_>, _>>()?;
-            holds(reads::shows(&facts, name, key, &ops), || {
-                format!("the history does not have this {name} of {key}")
+            ensure(reads::shows(&facts, name, key, &ops), || {
+                format!("the history does not have this {name} on key {key}")
             })?;
-            holds(subject.requirement.prohibits(name), || {
+            ensure(subject.requirement.prohibits(name), || {
                 format!("{name} is allowed by what is required")
             })?;
         }
@@ -92,6 +92,6 @@ pub(super) fn verify(
     Ok(Claim { verdict: Verdict::Invalid, ops: proof.contradiction().len(), objects: 1 })
 }
 
-fn holds(so: bool, why_not: impl FnOnce() -> String) -> Result<(), Rejected> {
-    if so { Ok(()) } else { Err(Rejected::Wrong(why_not())) }
+fn ensure(condition: bool, why_not: impl FnOnce() -> String) -> Result<(), Rejected> {
+    if condition { Ok(()) } else { Err(Rejected::Wrong(why_not())) }
 }

@@ -5,32 +5,33 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::limits::check_time;
 use danso_vocab::certificate::{Dependency, DependencyKind, Rejected, TxnProof};
 use danso_vocab::{Anomaly, Finding, History, Limits, OpId, Verdict};
 use rustc_hash::FxHashSet;
 
-use super::cases::{Cases, Evidence, Step, with_next};
-use super::classes::{Bound, Class, Order};
-use super::graph::Kinds;
-use super::lists::Lists;
-use super::open::{Open, Settled, Undecided};
-use super::proof::facts::Facts;
-use super::proof::{LEVELS, Subject, verify};
-use super::registers::{RegisterEvidence, Registers};
-use super::report::LATE;
-use super::txns::{Objects, Txns};
-use super::views::{VIEWS, View};
-use super::weak::Flow;
+use crate::cases::{CycleCases, CycleStep, Evidence, with_next};
+use crate::classes::{CycleBound, CycleClass, OrderKind};
+use crate::graph::EdgeKinds;
+use crate::ids::{KeyId, TxnId};
+use crate::lists::AppendOrder;
+use crate::partial::{PartialGraph, Solution};
+use crate::proof::facts::HistoryFacts;
+use crate::proof::{PROVABLE_LEVELS, ProofSubject, verify};
+use crate::registers::{RegisterEvidence, RegisterVersions};
+use crate::txns::{ObjectType, Txns};
+use crate::views::{VIEWS, ViewLevel};
+use crate::weak::ReadsFrom;
 use schedule::schedule;
 
-const ORDERS: [Order; 3] = [Order::Data, Order::Process, Order::Realtime];
+const ORDERS: [OrderKind; 3] = [OrderKind::Data, OrderKind::Process, OrderKind::Realtime];
 
 /// A proof of this finding.
 ///
 /// # Errors
 /// With the reason why there is none.
 pub(super) fn prove(
-    subject: Subject<'_>,
+    subject: ProofSubject<'_>,
     finding: &Finding,
     history: &History,
     limits: &Limits,
@@ -39,9 +40,17 @@ pub(super) fn prove(
         return Err(finding.reason.clone());
     }
     let txns = Txns::with_initial(history, subject.objects, subject.initial)?;
-    let run = |open, committed, evidence: &dyn Evidence, flow: &dyn Fn() -> Flow| {
-        let prover =
-            Prover { subject, history, txns: &txns, open, committed, evidence, flow, limits };
+    let run = |partial, committed, evidence: &dyn Evidence, reads_from: &dyn Fn() -> ReadsFrom| {
+        let prover = Prover {
+            subject,
+            history,
+            txns: &txns,
+            partial,
+            committed,
+            evidence,
+            reads_from,
+            limits,
+        };
         if finding.verdict == Verdict::Valid {
             prover.order()
         } else {
@@ -49,34 +58,36 @@ pub(super) fn prove(
         }
     };
     match subject.objects {
-        Objects::Lists => {
-            let lists = Lists::new(&txns)?;
-            run(lists.open(), lists.all_committed().collect(), &lists, &|| lists.flow())
+        ObjectType::Lists => {
+            let lists = AppendOrder::new(&txns)?;
+            run(lists.partial_graph(), lists.all_committed().collect(), &lists, &|| {
+                lists.reads_from()
+            })
         }
-        Objects::Registers => {
-            let (registers, assumptions) = (Registers::new(&txns), subject.assumptions);
+        ObjectType::Registers => {
+            let (registers, assumptions) = (RegisterVersions::new(&txns), subject.assumptions);
             if registers.is_numbered() {
                 return Err(
                     "a history with the database's version numbers has no certificate".into()
                 );
             }
-            let (open, _) = registers.open(assumptions);
-            let committed = (0..txns.len() as u32).filter(|txn| registers.committed(*txn));
+            let (partial, _) = registers.partial_graph(assumptions);
+            let committed = txns.ids().filter(|txn| registers.committed(*txn));
             let evidence = RegisterEvidence::new(&registers, assumptions);
-            run(open, committed.collect(), &evidence, &|| registers.flow(assumptions))
+            run(partial, committed.collect(), &evidence, &|| registers.reads_from(assumptions))
         }
     }
 }
 
 struct Prover<'p, 'h> {
-    subject: Subject<'p>,
+    subject: ProofSubject<'p>,
     history: &'h History,
     txns: &'p Txns<'h>,
-    open: Open,
+    partial: PartialGraph,
     /// The transactions that took effect.
-    committed: Vec<u32>,
+    committed: Vec<TxnId>,
     evidence: &'p dyn Evidence,
-    flow: &'p dyn Fn() -> Flow,
+    reads_from: &'p dyn Fn() -> ReadsFrom,
     limits: &'p Limits,
 }
 
@@ -88,18 +99,19 @@ impl Prover<'_, '_> {
         let mut enough =
             all.filter(|(snapshots, time)| self.subject.follows_from(*snapshots, *time));
         let (snapshots, time) = enough.next().ok_or("no order proves what is required")?;
-        let level = LEVELS[usize::from(snapshots)][time];
+        let level = PROVABLE_LEVELS[usize::from(snapshots)][time];
         let weaker = || {
             format!(
                 "what is required has a proof only in histories that satisfy {level}, and this one \
                  does not"
             )
         };
-        let class = if snapshots { Class::GNonadjacent } else { Class::G2Item };
-        let graph = match self.open.settle(Bound { class, order: ORDERS[time] }, self.limits) {
-            Ok(Settled::Avoidable(graph)) => graph,
-            Ok(Settled::Unavoidable(_)) => return Err(weaker()),
-            Err(why) => return Err(why.words().to_owned()),
+        let class = if snapshots { CycleClass::GNonadjacent } else { CycleClass::G2Item };
+        let graph = match self.partial.solve(CycleBound { class, order: ORDERS[time] }, self.limits)
+        {
+            Ok(Solution::Avoidable(graph)) => graph,
+            Ok(Solution::Unavoidable(_)) => return Err(weaker()),
+            Err(why) => return Err(why.into()),
         };
         let events = schedule(&graph, &self.committed, snapshots, ORDERS[time]);
         let events: Vec<OpId> =
@@ -121,10 +133,8 @@ impl Prover<'_, '_> {
     fn contradiction(&self, finding: &Finding) -> Result<TxnProof, String> {
         let mut reason = None;
         for anomaly in &finding.anomalies {
-            if self.limits.stop.is_tripped() {
-                return Err(LATE.to_owned());
-            }
-            let bound = Bound::all().find(|bound| anomaly.name == bound.name());
+            check_time(&self.limits.stop)?;
+            let bound = CycleBound::all().find(|bound| anomaly.name == bound.name());
             let view = VIEWS.into_iter().find(|view| anomaly.name == view.anomaly);
             let proof = match (bound, view) {
                 (Some(bound), _) => self.cycles(bound, anomaly).and_then(|c| self.proof(&c)),
@@ -140,9 +150,7 @@ impl Prover<'_, '_> {
                 Err(why) => _ = reason.get_or_insert((&anomaly.name, why)),
             }
         }
-        if self.limits.stop.is_tripped() {
-            return Err(LATE.to_owned());
-        }
+        check_time(&self.limits.stop)?;
         let (name, why) = reason.ok_or("the history has no anomaly")?;
         Err(format!("there is no proof of {name} yet: {why}"))
     }
@@ -163,50 +171,50 @@ impl Prover<'_, '_> {
         TxnProof::Anomaly { name, key, ops }
     }
 
-    /// Cycles of which each order of versions has one. The transactions of the anomaly have them on their
-    /// own, which saves a search of the whole history.
-    fn cycles(&self, bound: Bound, anomaly: &Anomaly) -> Result<Cases, String> {
+    /// Cycles of which each order of versions has one. The transactions of the anomaly have them on
+    /// their own, which saves a search of the whole history.
+    fn cycles(&self, bound: CycleBound, anomaly: &Anomaly) -> Result<CycleCases, String> {
         let named: FxHashSet<OpId> = anomaly.ops.iter().copied().collect();
-        let is_named = |txn: &u32| named.contains(&self.txns.op(*txn).id());
+        let is_named = |txn: &TxnId| named.contains(&self.txns.op(*txn).id());
         let named = self.committed.iter().copied().filter(is_named);
-        let named: Vec<(u32, u32)> = self.txns.processes(named).collect();
-        let words = |why: Undecided| why.words().to_owned();
-        if let Some(cycles) = self.open.refute_among(&named, bound, self.limits).map_err(words)? {
-            return Ok(self.open.cases(&cycles));
+        let named: Vec<_> = self.txns.processes(named).collect();
+        if let Some(cycles) = self.partial.refute_among(&named, bound, self.limits)? {
+            return Ok(self.partial.cases(&cycles));
         }
-        match self.open.settle(bound, self.limits).map_err(words)? {
-            Settled::Unavoidable(cycles) => Ok(self.open.cases(&cycles)),
-            Settled::Avoidable(_) => Err("some order has no such cycle".to_owned()),
+        match self.partial.solve(bound, self.limits)? {
+            Solution::Unavoidable(cycles) => Ok(self.partial.cases(&cycles)),
+            Solution::Avoidable(_) => Err("some order has no such cycle".to_owned()),
         }
     }
 
-    /// The same for a level that no class of cycles decides.
-    fn violation(&self, view: View) -> Result<Cases, String> {
-        let found = view.violation(&(self.flow)(), &self.limits.stop).map_err(|_| LATE)?;
+    /// Cycles that violate a level that no class of cycles decides.
+    fn violation(&self, view: ViewLevel) -> Result<CycleCases, String> {
+        let found = view.violation(&(self.reads_from)(), &self.limits.stop)?;
         found.ok_or_else(|| format!("the history satisfies {}", view.name))
     }
 
-    fn proof(&self, cases: &Cases) -> Result<TxnProof, String> {
-        let facts = Facts::new(self.history, self.subject).map_err(|why| why.to_string())?;
-        let Cases(cycles) = cases.reduced(self.evidence, &self.limits.stop);
-        let dependencies = |cycle: &Vec<Step>| {
+    fn proof(&self, cases: &CycleCases) -> Result<TxnProof, String> {
+        let facts = HistoryFacts::new(self.history, self.subject).map_err(|why| why.to_string())?;
+        let CycleCases(cycles) = cases.reduced(self.evidence, &self.limits.stop);
+        let dependencies = |cycle: &Vec<CycleStep>| {
             with_next(cycle).map(|(step, to)| self.dependency(&facts, step, to)).collect()
         };
         Ok(TxnProof::Cycles(cycles.iter().map(dependencies).collect()))
     }
 
-    fn dependency(&self, facts: &Facts<'_>, step: Step, to: u32) -> Dependency {
-        let id = |txn: u32| self.txns.op(txn).id();
+    fn dependency(&self, facts: &HistoryFacts<'_>, step: CycleStep, to: TxnId) -> Dependency {
+        let id = |txn: TxnId| self.txns.op(txn).id();
         let kind = match step.kind {
-            Kinds::WW => DependencyKind::Ww,
-            Kinds::WR => DependencyKind::Wr,
-            Kinds::RW => DependencyKind::Rw,
-            Kinds::PROCESS => DependencyKind::Process,
+            EdgeKinds::WW => DependencyKind::Ww,
+            EdgeKinds::WR => DependencyKind::Wr,
+            EdgeKinds::RW => DependencyKind::Rw,
+            EdgeKinds::PROCESS => DependencyKind::Process,
             _ => DependencyKind::RealTime,
         };
-        let has_version = kind == DependencyKind::Rw && self.subject.objects == Objects::Registers;
+        let has_version =
+            kind == DependencyKind::Rw && self.subject.objects == ObjectType::Registers;
         let version = step.earlier.filter(|_| has_version).map(id);
-        let on = |key: Option<u32>| {
+        let on = |key: Option<KeyId>| {
             let key = key.map(|key| self.txns.key(key).into_owned());
             Dependency { op: id(step.from), kind, key, version }
         };
@@ -214,7 +222,7 @@ impl Prover<'_, '_> {
         {
             return on(step.key);
         }
-        // The object on which the next one certainly depends on this one.
+        // The key on which the next one certainly depends on this one.
         let mut all = self.txns.mops(step.from).iter().map(|mop| on(Some(mop.key())));
         all.find(|found| facts.is_certain(found, id(to))).unwrap_or_else(|| on(None))
     }

@@ -1,4 +1,4 @@
-//! [`Registers`]: what transactions on registers read from each other.
+//! [`RegisterVersions`]: what transactions on registers read from each other.
 //!
 //! A transaction that took effect installs one version of each register that it writes: the last
 //! value. One of unknown outcome took effect if another transaction read from it; otherwise it is
@@ -7,7 +7,7 @@
 //! | source of the order of versions | applies |
 //! | --- | --- |
 //! | the initial version is the first one | always |
-//! | no cycle that the level forbids, see `open` | always |
+//! | no cycle that the level forbids, see `partial` | always |
 //! | the numbers that the database gave them | where it returned them |
 //! | the transactions of a process see versions in order | with `sequential-keys` |
 //! | transactions see versions in real-time order | with `linearizable-keys` |
@@ -22,52 +22,60 @@ mod schedule;
 mod tests;
 mod updates;
 
-use danso_checkers_common::rows::Rows;
+use danso_checkers_common::index::OptionIdx;
 use danso_vocab::Status;
+use index_vec::{IndexVec, index_vec};
 
-use super::faults::{Fault, FaultKind};
-use super::graph::Kinds;
-use super::open::Open;
-use super::txns::{Mop, NIL_VALUE, Txns};
-use super::weak::{Flow, INITIAL};
+use crate::assumptions::Assumptions;
+use crate::graph::EdgeKinds;
+use crate::ids::{KeyId, Rank, TxnId, ValueId, VersionId};
+use crate::index_rows::IndexRows;
+use crate::local_anomaly::{LocalAnomaly, LocalAnomalyKind};
+use crate::partial::PartialGraph;
+use crate::txns::{Mop, Txns};
+use crate::weak::ReadsFrom;
+
 pub(crate) use evidence::RegisterEvidence;
-pub(crate) use given::Assumptions;
-
-/// No transaction, no version.
-const NONE: u32 = u32::MAX;
 
 /// See the [module](self).
-pub(crate) struct Registers<'t, 'h> {
+pub(crate) struct RegisterVersions<'t, 'h> {
     txns: &'t Txns<'h>,
     /// Whether each transaction took effect.
-    committed: Vec<bool>,
-    versions: Vec<Version>,
+    committed: IndexVec<TxnId, bool>,
+    versions: IndexVec<VersionId, Version>,
     /// What each transaction reads from others, in order.
-    reads: Rows<Source>,
+    reads: IndexRows<TxnId, ExternalRead>,
     /// Anomalies that need no order of versions.
-    pub(crate) faults: Vec<Fault>,
-    /// A value that was read, and the two transactions that wrote it.
-    pub(crate) ambiguous: Option<(u32, u32, u32)>,
+    pub(crate) local_anomalies: Vec<LocalAnomaly>,
+    /// A value that was read of a key, and the two transactions that wrote it.
+    pub(crate) ambiguous: Option<(KeyId, ValueId, [TxnId; 2])>,
 }
 
 /// A version of a register.
 #[derive(Clone, Copy, Debug)]
 struct Version {
-    key: u32,
-    value: u32,
-    writer: u32,
+    key: KeyId,
+    value: ValueId,
+    writer: TxnId,
 }
 
 /// A read of another transaction's value.
 #[derive(Clone, Copy, Debug)]
-struct Source {
-    key: u32,
-    /// The writer, or [`INITIAL`].
-    from: u32,
-    /// The version, if it is one and not the initial one.
-    version: u32,
+struct ExternalRead {
+    key: KeyId,
+    /// The writer, or [`TxnId::INITIAL`].
+    from: TxnId,
+    /// The version, unless the value is the initial one, or one that its writer overwrote.
+    version: OptionIdx<VersionId>,
     /// Whether this is the first that the transaction sees of the register.
     first: bool,
+}
+
+impl ExternalRead {
+    /// Whether it shows a version, which may be the initial one.
+    fn shows_version(&self) -> bool {
+        self.from == TxnId::INITIAL || self.version.is_some()
+    }
 }
 
 /// Who wrote a value.
@@ -75,218 +83,259 @@ struct Source {
 enum Writer {
     Unknown,
     /// A transaction that failed.
-    Failed(u32),
+    Failed(TxnId),
     /// One transaction, and whether it was its last value.
-    One(u32, bool),
-    Several(u32, u32),
+    One(TxnId, bool),
+    Several(TxnId, TxnId),
 }
 
-impl<'t, 'h> Registers<'t, 'h> {
-    pub(crate) fn new(txns: &'t Txns<'h>) -> Registers<'t, 'h> {
-        let count = txns.len();
-        let is_ok = |txn| txns.status(txn) == Status::Ok;
-        let mut registers = Registers {
+impl<'t, 'h> RegisterVersions<'t, 'h> {
+    pub(crate) fn new(txns: &'t Txns<'h>) -> RegisterVersions<'t, 'h> {
+        let mut registers = RegisterVersions {
             txns,
-            committed: (0..count as u32).map(is_ok).collect(),
-            versions: Vec::new(),
-            reads: Rows::default(),
-            faults: Vec::new(),
+            committed: txns.ids().map(|txn| txns.status(txn) == Status::Ok).collect(),
+            versions: IndexVec::new(),
+            reads: IndexRows::default(),
+            local_anomalies: Vec::new(),
             ambiguous: None,
         };
         let writers = writers(txns);
-        registers.read(&writers);
-        registers.install(&writers);
+        let values = registers.read(&writers);
+        registers.install(&writers, &values);
         registers.lost_updates();
         registers
     }
 
-    /// Finds the writer of each value that was read.
-    fn read(&mut self, writers: &[Writer]) {
-        // By register: the transaction, and the value that it must read next.
-        let txns = self.txns;
-        let mut known = vec![(NONE, NIL_VALUE); txns.keys()];
-        // By register: the transaction that wrote it last, and the value.
+    /// Finds the writer of each value that was read. Returns the value of each item of `reads`.
+    fn read(&mut self, writers: &IndexVec<ValueId, Writer>) -> Vec<ValueId> {
+        let (txns, mut values) = (self.txns, Vec::new());
+        // The transaction that used each register last, and the value that it must read next.
+        let mut known: IndexVec<KeyId, (OptionIdx<TxnId>, ValueId)> =
+            index_vec![(OptionIdx::NONE, ValueId::INITIAL); txns.key_count()];
+        // The transaction that wrote each register last, and the value.
         let mut written = known.clone();
-        for txn in 0..txns.len() as u32 {
+        for txn in txns.ids() {
             let mops = if txns.status(txn) == Status::Ok { txns.mops(txn) } else { &[] };
             for (at, mop) in mops.iter().enumerate() {
                 match *mop {
                     Mop::Write { key, value } => {
-                        known[key as usize] = (txn, value);
-                        written[key as usize] = (txn, value);
+                        known[key] = (txn.into(), value);
+                        written[key] = (txn.into(), value);
                     }
                     Mop::Read { key, value } => {
-                        let (by, must) = known[key as usize];
+                        let (by, expected) = known[key];
                         let first = by != txn;
-                        if !first && must != value {
-                            let kind = FaultKind::Internal { must };
-                            self.faults.push(Fault { kind, txn, other: None, key, value });
+                        if !first && expected != value {
+                            let kind = LocalAnomalyKind::Internal { expected };
+                            self.local_anomalies.push(LocalAnomaly {
+                                kind,
+                                txn,
+                                other: None,
+                                key,
+                                value,
+                            });
                         }
-                        let (writer, own) = written[key as usize];
+                        let (writer, own) = written[key];
                         if writer == txn && own != value {
-                            let kind = FaultKind::MissedOwnWrite { own };
-                            self.faults.push(Fault { kind, txn, other: None, key, value });
+                            let kind = LocalAnomalyKind::MissedOwnWrite { own };
+                            self.local_anomalies.push(LocalAnomaly {
+                                kind,
+                                txn,
+                                other: None,
+                                key,
+                                value,
+                            });
                         }
                         if writer == txn && mops[..at].contains(&Mop::Write { key, value }) {
                             continue;
                         }
-                        known[key as usize] = (txn, value);
+                        known[key] = (txn.into(), value);
                         if let Some(from) = self.source(txn, key, value, writers) {
-                            self.reads.push(Source { key, from, version: value, first });
+                            self.reads.push(ExternalRead {
+                                key,
+                                from,
+                                version: OptionIdx::NONE,
+                                first,
+                            });
+                            values.push(value);
                         }
                     }
                     _ => {}
                 }
             }
-            self.reads.end();
+            self.reads.end_row();
         }
+        values
     }
 
     /// The transaction from which `txn` reads a value.
-    fn source(&mut self, txn: u32, key: u32, value: u32, writers: &[Writer]) -> Option<u32> {
-        if value == NIL_VALUE {
-            return Some(INITIAL);
+    fn source(
+        &mut self,
+        txn: TxnId,
+        key: KeyId,
+        value: ValueId,
+        writers: &IndexVec<ValueId, Writer>,
+    ) -> Option<TxnId> {
+        if value == ValueId::INITIAL {
+            return Some(TxnId::INITIAL);
         }
-        let (kind, other) = match writers[value as usize] {
+        let (kind, other) = match writers[value] {
             Writer::One(from, true) if from != txn => {
-                self.committed[from as usize] = true;
+                self.committed[from] = true;
                 return Some(from);
             }
-            Writer::One(from, _) if from == txn => (FaultKind::Future, None),
+            Writer::One(from, _) if from == txn => (LocalAnomalyKind::FutureRead, None),
             Writer::One(from, _) => {
-                self.committed[from as usize] = true;
-                (FaultKind::Replaced, Some(from))
+                self.committed[from] = true;
+                (LocalAnomalyKind::IntermediateValue, Some(from))
             }
-            Writer::Failed(writer) => (FaultKind::Aborted, Some(writer)),
-            Writer::Unknown => (FaultKind::Unwritten, None),
+            Writer::Failed(writer) => (LocalAnomalyKind::AbortedRead, Some(writer)),
+            Writer::Unknown => (LocalAnomalyKind::InventedValue, None),
             Writer::Several(one, two) => {
-                self.ambiguous.get_or_insert((value, one, two));
+                self.ambiguous.get_or_insert((key, value, [one, two]));
                 return None;
             }
         };
-        self.faults.push(Fault { kind, txn, other, key, value });
-        other.filter(|_| kind == FaultKind::Replaced)
+        self.local_anomalies.push(LocalAnomaly { kind, txn, other, key, value });
+        other.filter(|_| kind == LocalAnomalyKind::IntermediateValue)
     }
 
-    /// Numbers the versions, and replaces the values in `reads` by them.
-    fn install(&mut self, writers: &[Writer]) {
-        let mut number = vec![NONE; self.txns.values()];
+    /// Numbers the versions, and adds them to `reads`, which have these values.
+    fn install(&mut self, writers: &IndexVec<ValueId, Writer>, values: &[ValueId]) {
+        let mut versions: IndexVec<ValueId, _> =
+            index_vec![OptionIdx::NONE; self.txns.value_count()];
         each_write(self.txns, |writer, key, value, last| {
-            if last && self.committed[writer as usize] {
-                if matches!(writers[value as usize], Writer::One(..)) {
-                    number[value as usize] = self.versions.len() as u32;
+            if last && self.committed[writer] {
+                let version = self.versions.push(Version { key, value, writer });
+                if matches!(writers[value], Writer::One(..)) {
+                    versions[value] = version.into();
                 }
-                self.versions.push(Version { key, value, writer });
             }
         });
-        for read in self.reads.items_mut() {
-            read.version = number.get(read.version as usize).copied().unwrap_or(NONE);
+        for (read, value) in self.reads.items_mut().iter_mut().zip(values) {
+            read.version = versions.get(*value).copied().unwrap_or(OptionIdx::NONE);
         }
     }
 
     /// Reports transactions that read the same version of a register and both write it.
     fn lost_updates(&mut self) {
-        let mut updates = vec![NONE; self.versions.len()];
-        let mut first = vec![NONE; self.txns.keys()];
-        let mut faults = Vec::new();
+        // The first transaction that replaced each version, and the initial version of each key.
+        let mut updates: IndexVec<VersionId, OptionIdx<TxnId>> =
+            index_vec![OptionIdx::NONE; self.versions.len()];
+        let mut first: IndexVec<KeyId, _> = index_vec![OptionIdx::NONE; self.txns.key_count()];
+        let mut local_anomalies = Vec::new();
         self.each_update(|from, to| {
-            let Version { key, writer, .. } = self.versions[to as usize];
+            let Version { key, writer, .. } = self.versions[to];
             let slot = match from {
-                Some(from) => &mut updates[from as usize],
-                None => &mut first[key as usize],
+                Some(from) => &mut updates[from],
+                None => &mut first[key],
             };
-            if *slot == NONE {
-                *slot = writer;
+            if slot.is_none() {
+                *slot = writer.into();
                 return;
             }
-            let value = from.map_or(NIL_VALUE, |from| self.versions[from as usize].value);
-            let (kind, other) = (FaultKind::LostUpdate, Some(*slot));
-            faults.push(Fault { kind, txn: writer, other, key, value });
+            let (kind, other) = (LocalAnomalyKind::LostUpdate, slot.get());
+            local_anomalies.push(LocalAnomaly {
+                kind,
+                txn: writer,
+                other,
+                key,
+                value: self.value(from),
+            });
         });
-        self.faults.append(&mut faults);
+        self.local_anomalies.append(&mut local_anomalies);
     }
 
     /// Calls `update` with each version that a transaction read, or `None` if it was the initial one,
     /// and the version by which it replaced it.
-    fn each_update(&self, mut update: impl FnMut(Option<u32>, u32)) {
-        // By register: the transaction, and the version that it read first.
-        let mut seen = vec![(NONE, NONE); self.txns.keys()];
-        let mut txn = NONE;
-        for (number, version) in (0..).zip(&self.versions) {
-            if version.writer != txn {
-                txn = version.writer;
-                let known =
-                    |read: &&Source| read.first && (read.from == INITIAL || read.version != NONE);
-                for read in self.reads(txn).iter().filter(known) {
-                    seen[read.key as usize] = (txn, read.version);
+    fn each_update(&self, mut update: impl FnMut(Option<VersionId>, VersionId)) {
+        // The transaction that read each register last, and the version that it read first.
+        let mut seen: IndexVec<KeyId, (OptionIdx<TxnId>, OptionIdx<VersionId>)> =
+            index_vec![(OptionIdx::NONE, OptionIdx::NONE); self.txns.key_count()];
+        let mut previous = None;
+        for (id, version) in self.versions.iter_enumerated() {
+            let txn = version.writer;
+            if previous.replace(txn) != Some(txn) {
+                for read in self.reads(txn).iter().filter(|read| read.first && read.shows_version())
+                {
+                    seen[read.key] = (txn.into(), read.version);
                 }
             }
-            let (by, from) = seen[version.key as usize];
+            let (by, from) = seen[version.key];
             if by == txn {
-                update((from != NONE).then_some(from), number);
+                update(from.get(), id);
             }
         }
+    }
+
+    /// The value of a version; `None` is the initial one.
+    fn value(&self, version: Option<VersionId>) -> ValueId {
+        version.map_or(ValueId::INITIAL, |version| self.versions[version].value)
     }
 
     /// Whether the database returned numbers of versions.
     pub(crate) fn is_numbered(&self) -> bool {
-        let mut all = (0..self.txns.len() as u32).filter_map(|t| self.txns.op(t).ret_micro_ops());
+        let mut all = self.txns.ids().filter_map(|t| self.txns.op(t).ret_micro_ops());
         all.any(|mut mops| mops.any(|mop| mop.version.is_some()))
     }
 
     /// Whether a transaction took effect.
-    pub(crate) fn committed(&self, txn: u32) -> bool {
-        self.committed[txn as usize]
+    pub(crate) fn committed(&self, txn: TxnId) -> bool {
+        self.committed[txn]
     }
 
-    fn reads(&self, txn: u32) -> &[Source] {
-        self.reads.of(txn)
+    fn reads(&self, txn: TxnId) -> &[ExternalRead] {
+        &self.reads[txn]
     }
 
     /// The dependencies, where the order of versions is open except for what is assumed. What
     /// contradicts itself among the assumptions is reported and left out.
-    pub(crate) fn open(&self, assumptions: Assumptions) -> (Open, Vec<Fault>) {
+    pub(crate) fn partial_graph(
+        &self,
+        assumptions: Assumptions,
+    ) -> (PartialGraph, Vec<LocalAnomaly>) {
         self.dependencies(assumptions, &schedule::guess(self), |_, _| true)
     }
 
-    /// The same, with a guess of the place of each version. Of the reads, `counts` selects those that
-    /// precede the next version.
+    /// The dependencies with this guess of the position of each version. Of the reads, `counts` selects
+    /// those that precede the next version.
     fn dependencies(
         &self,
         assumptions: Assumptions,
-        guess: &[u64],
-        counts: impl Fn(u32, &Source) -> bool,
-    ) -> (Open, Vec<Fault>) {
+        guess: &IndexVec<VersionId, u64>,
+        counts: impl Fn(TxnId, &ExternalRead) -> bool,
+    ) -> (PartialGraph, Vec<LocalAnomaly>) {
         let txns = self.txns;
-        let mut open = Open::new(txns.spans(), txns.keys());
+        let mut partial = PartialGraph::new(txns.spans(), txns.key_count());
         for (version, guess) in self.versions.iter().zip(guess) {
-            open.version(version.key, version.writer, *guess);
+            partial.add_version(version.key, version.writer, *guess);
         }
-        let committed = (0..txns.len() as u32).filter(|txn| self.committed[*txn as usize]);
-        open.fixed.add_processes(txns.processes(committed.clone()));
+        let committed = txns.ids().filter(|txn| self.committed[*txn]);
+        partial.fixed.add_processes(txns.processes(committed.clone()));
         for txn in committed {
             for read in self.reads(txn) {
-                if read.from != INITIAL {
-                    open.fixed.add(read.from, txn, Kinds::WR);
+                if read.from != TxnId::INITIAL {
+                    partial.fixed.add(read.from, txn, EdgeKinds::WR);
                 }
-                if (read.from == INITIAL || read.version != NONE) && counts(txn, read) {
-                    open.read(txn, read.key, (read.version != NONE).then_some(read.version));
+                if read.shows_version() && counts(txn, read) {
+                    partial.add_read(txn, read.key, read.version.get());
                 }
             }
         }
-        let (given, faults) = given::orders(self, assumptions);
-        given.into_iter().for_each(|(before, after)| open.precede(before, after));
-        (open, faults)
+        let (given, local_anomalies) = given::orders(self, assumptions);
+        given.into_iter().for_each(|(before, after)| partial.add_order(before, after));
+        (partial, local_anomalies)
     }
 
     /// The first completion and the last invocation among the transactions that wrote or read each
     /// version.
-    fn spans(&self) -> Vec<(u32, u32)> {
+    fn spans(&self) -> IndexVec<VersionId, (Rank, Rank)> {
         let span = |txn| (self.txns.res(txn), self.txns.inv(txn));
-        let mut spans: Vec<_> = self.versions.iter().map(|v| span(v.writer)).collect();
-        for txn in 0..self.txns.len() as u32 {
-            for read in self.reads(txn).iter().filter(|read| read.version != NONE) {
-                let (end, begin) = &mut spans[read.version as usize];
+        let mut spans: IndexVec<VersionId, _> =
+            self.versions.iter().map(|v| span(v.writer)).collect();
+        for txn in self.txns.ids() {
+            for version in self.reads(txn).iter().filter_map(|read| read.version.get()) {
+                let (end, begin) = &mut spans[version];
                 *end = self.txns.res(txn).min(*end);
                 *begin = self.txns.inv(txn).max(*begin);
             }
@@ -295,30 +344,30 @@ impl<'t, 'h> Registers<'t, 'h> {
     }
 
     /// What transactions read from each other, for the levels that cycles do not decide.
-    pub(crate) fn flow(&self, assumptions: Assumptions) -> Flow {
-        let mut flow = Flow::new(self.txns.keys());
+    pub(crate) fn reads_from(&self, assumptions: Assumptions) -> ReadsFrom {
+        let mut reads_from = ReadsFrom::new(self.txns.key_count());
         let mut versions = self.versions.iter().peekable();
-        for txn in 0..self.txns.len() as u32 {
-            self.reads(txn).iter().for_each(|read| flow.read(read.key, read.from));
+        for txn in self.txns.ids() {
+            self.reads(txn).iter().for_each(|read| reads_from.read(read.key, read.from));
             while let Some(version) = versions.next_if(|version| version.writer == txn) {
-                flow.write(version.key);
+                reads_from.write(version.key);
             }
-            flow.next();
+            reads_from.end_txn();
         }
         for (before, after) in given::orders(self, assumptions).0 {
-            let (before, after) = (self.versions[before as usize], self.versions[after as usize]);
-            flow.precedes(before.key, before.writer, after.writer);
+            let (before, after) = (self.versions[before], self.versions[after]);
+            reads_from.precedes(before.key, before.writer, after.writer);
         }
-        flow.sessions(|txn| self.txns.process(txn));
-        flow
+        reads_from.set_sessions(|txn| self.txns.process(txn));
+        reads_from
     }
 }
 
 /// Who wrote each value.
-fn writers(txns: &Txns<'_>) -> Vec<Writer> {
-    let mut writers = vec![Writer::Unknown; txns.values()];
+fn writers(txns: &Txns<'_>) -> IndexVec<ValueId, Writer> {
+    let mut writers = index_vec![Writer::Unknown; txns.value_count()];
     each_write(txns, |txn, _, value, last| {
-        let writer = &mut writers[value as usize];
+        let writer = &mut writers[value];
         *writer = match *writer {
             known if txns.status(txn) == Status::Fail => match known {
                 Writer::Unknown => Writer::Failed(txn),
@@ -335,12 +384,13 @@ fn writers(txns: &Txns<'_>) -> Vec<Writer> {
 
 /// Calls `write` with each write of each transaction: the register, the value, and whether it is the
 /// last one of that register.
-fn each_write(txns: &Txns<'_>, mut write: impl FnMut(u32, u32, u32, bool)) {
-    let mut later = vec![NONE; txns.keys()];
-    for txn in 0..txns.len() as u32 {
+fn each_write(txns: &Txns<'_>, mut write: impl FnMut(TxnId, KeyId, ValueId, bool)) {
+    let mut later: IndexVec<KeyId, OptionIdx<TxnId>> =
+        index_vec![OptionIdx::NONE; txns.key_count()];
+    for txn in txns.ids() {
         for mop in txns.mops(txn).iter().rev() {
             if let Mop::Write { key, value } = *mop {
-                let last = std::mem::replace(&mut later[key as usize], txn) != txn;
+                let last = std::mem::replace(&mut later[key], txn.into()) != txn;
                 write(txn, key, value, last);
             }
         }

@@ -1,37 +1,36 @@
-//! `Report`: from anomalies and levels to a finding.
+//! `AnomalyCollector`: from anomalies and levels to a finding.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
+use danso_checkers_common::limits::CheckError;
 use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
 
-use super::faults::{Fault, FaultKind};
-use super::levels::{Requirement, Standing, reported, severity};
-use super::txns::Txns;
+use crate::levels::{LevelStatuses, Requirement, reported, severity};
+use crate::local_anomaly::{LocalAnomaly, LocalAnomalyKind};
+use crate::txns::Txns;
 
 /// Anomalies of each name that are shown; the finding has their number.
-const SHOWN: u64 = 10;
-
-/// Why something is undecided when the time is up.
-pub const LATE: &str = "out of time; raise --timeout";
+const MAX_SHOWN: u64 = 10;
 
 /// Collects the anomalies of a history. Those that the requirement does not prohibit are only
 /// counted.
-pub(crate) struct Report<'r> {
+pub(crate) struct AnomalyCollector<'r> {
     requirement: &'r Requirement,
     shown: Vec<Anomaly>,
     /// In a survey of all levels: one of each anomaly that is allowed.
     examples: Vec<Anomaly>,
     found: BTreeMap<&'static str, u64>,
     /// Anomalies that may or may not exist, and why that is not known.
-    undecided: Vec<(&'static str, &'static str)>,
+    undecided: Vec<(&'static str, String)>,
     stats: BTreeMap<Name, u64>,
 }
 
-impl<'r> Report<'r> {
-    pub(crate) fn new(requirement: &'r Requirement) -> Report<'r> {
+impl<'r> AnomalyCollector<'r> {
+    pub(crate) fn new(requirement: &'r Requirement) -> AnomalyCollector<'r> {
         let (shown, undecided) = (Vec::new(), Vec::new());
         let (found, stats) = (BTreeMap::new(), BTreeMap::new());
-        Report { requirement, shown, examples: Vec::new(), found, undecided, stats }
+        AnomalyCollector { requirement, shown, examples: Vec::new(), found, undecided, stats }
     }
 
     /// Adds an anomaly. `make` is called only if it is shown.
@@ -39,7 +38,7 @@ impl<'r> Report<'r> {
         let found = self.found.entry(name).or_default();
         *found += 1;
         let make = || Anomaly { name: reported(name).into(), ..make() };
-        if *found <= SHOWN && self.requirement.prohibits(name) {
+        if *found <= MAX_SHOWN && self.requirement.prohibits(name) {
             self.shown.push(make());
         } else if *found == 1 && self.requirement.is_survey() {
             self.examples.push(make());
@@ -47,28 +46,32 @@ impl<'r> Report<'r> {
     }
 
     /// Adds a line to the first anomaly of this name, if one is shown and there is something to add.
-    pub(crate) fn advise(&mut self, name: &str, advice: impl FnOnce() -> Option<String>) {
+    pub(crate) fn add_hint(&mut self, name: &str, hint: impl FnOnce() -> Option<String>) {
         if let Some(anomaly) = self.shown.iter_mut().find(|anomaly| anomaly.name == name) {
-            anomaly.explain.extend(advice());
+            anomaly.explain.extend(hint());
         }
     }
 
-    /// Adds the anomaly of a fault.
+    /// Adds an anomaly that is not a cycle.
     ///
     /// # Errors
     /// If the history does not show who wrote a value that was read.
-    pub(crate) fn fault(&mut self, txns: &Txns<'_>, fault: &Fault) -> Result<(), String> {
-        if fault.kind == FaultKind::Unwritten && !self.found.contains_key(fault.name()) {
-            let (key, value) = (txns.key(fault.key), txns.value(fault.value));
-            txns.find_source(txns.op(fault.txn), &key, &value)?;
+    pub(crate) fn local_anomaly(
+        &mut self,
+        txns: &Txns<'_>,
+        local: &LocalAnomaly,
+    ) -> Result<(), CheckError> {
+        if local.kind == LocalAnomalyKind::InventedValue && !self.found.contains_key(local.name()) {
+            let (key, value) = (txns.key(local.key), txns.value(local.value));
+            txns.find_source(txns.op(local.txn), &key, &value)?;
         }
-        self.anomaly(fault.name(), || fault.explain(txns));
+        self.anomaly(local.name(), || local.explain(txns));
         Ok(())
     }
 
     /// Adds that the history may have an anomaly of this name.
-    pub(crate) fn undecided(&mut self, name: &'static str, why: &'static str) {
-        self.undecided.push((name, why));
+    pub(crate) fn undecided(&mut self, name: &'static str, why: impl Display) {
+        self.undecided.push((name, why.to_string()));
     }
 
     pub(crate) fn requirement(&self) -> &'r Requirement {
@@ -89,12 +92,12 @@ impl<'r> Report<'r> {
         self.stats.insert(name.into(), value as u64);
     }
 
-    /// The finding, and the levels that allow the history. `standing` has the levels, or the reason
+    /// The finding, and the levels that allow the history. `statuses` has the levels, or the reason
     /// why none of them is known.
     pub(crate) fn finish(
         mut self,
         checker: &'static str,
-        standing: Result<Standing, String>,
+        statuses: Result<LevelStatuses, CheckError>,
     ) -> (Finding, Option<IsolationLevels>) {
         self.shown.sort_by_key(|anomaly| severity(&anomaly.name));
         let counts = self.found.iter().filter(|(name, _)| self.requirement.prohibits(name));
@@ -104,23 +107,23 @@ impl<'r> Report<'r> {
         let left_out = left_out.map(|(named, found)| {
             format!("whether there is also a {named} was not decided, because a {found} was found")
         });
-        let is_open = |(name, _): &&(&'static str, &'static str)| {
+        let is_open = |(name, _): &&(&'static str, String)| {
             self.requirement.names(name) && !self.found.contains_key(name)
         };
         let undecided = self.undecided.iter().find(is_open);
         let undecided = undecided
             .map(|(name, why)| format!("whether there is a {name} was not decided: {why}"));
-        let (levels, why) = match standing {
-            Ok(standing) => {
+        let (levels, why) = match statuses {
+            Ok(statuses) => {
                 let mut required = self.requirement.levels();
-                let open = required.find(|level| !standing.is_allowed(level));
+                let open = required.find(|level| !statuses.is_allowed(level));
                 let why = open.map(|level| {
-                    let why = standing.why_open(level);
+                    let why = statuses.why_undecided(level);
                     format!("no anomaly rules out {level}, but it is not proved either: {why}")
                 });
-                (Some(standing.finish(self.requirement)), why.or(undecided).or(left_out))
+                (Some(statuses.finish(self.requirement)), why.or(undecided).or(left_out))
             }
-            Err(why) => (None, Some(why)),
+            Err(why) => (None, Some(why.to_string())),
         };
         let mut finding = if !self.shown.is_empty() {
             let mut finding = Finding::invalid(checker, self.shown);

@@ -1,25 +1,27 @@
 //! [`RwRegister`]: which isolation levels allow transactions on registers.
 
 use danso_checkers_common::known::Known;
+use danso_checkers_common::limits::{CheckError, LimitExceeded};
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, ParamSpec};
 
-use super::cases::{Cases, Evidence};
-use super::checker::{Isolation, Model, Transactional};
-use super::classes::{Bound, Class, Order};
-use super::decide::Case;
-use super::explain::name_also;
-use super::faults::FaultKind;
-use super::graph::Kinds;
-use super::initial::{self, Initial};
-use super::levels::{self, Standing, level_prohibits};
-use super::list_append::fit;
-use super::open::{Open, Settled, Undecided, every};
-use super::reach::Stopped;
-use super::registers::{Assumptions, RegisterEvidence, Registers};
-use super::report::{LATE, Report};
-use super::txns::{Mop, NIL_VALUE, Objects, Txns};
-use super::views;
+use crate::assumptions::Assumptions;
+use crate::cases::{CycleCases, Evidence};
+use crate::checker::{Isolation, ObjectModel, Transactional};
+use crate::classes::{CycleBound, CycleClass, OrderKind};
+use crate::decide::LevelDecider;
+use crate::explain::add_ops;
+use crate::graph::EdgeKinds;
+use crate::ids::ValueId;
+use crate::initial::{self, InitialValues};
+use crate::levels::{self, LevelStatuses, level_prohibits};
+use crate::list_append::fit;
+use crate::local_anomaly::LocalAnomalyKind;
+use crate::partial::{PartialGraph, Solution, search_order};
+use crate::registers::{RegisterEvidence, RegisterVersions};
+use crate::report::AnomalyCollector;
+use crate::txns::{Mop, ObjectType, Txns};
+use crate::views;
 
 /// Decides which isolation levels allow a history of transactions that read and write registers:
 /// `txn [[w key value] [r key nil] …]`. No value that is read was
@@ -60,12 +62,12 @@ pub const RW_REGISTER: Spec<dyn Checker> = Spec {
             linearizable_keys: params.flag("linearizable-keys")?,
             wfr_keys: params.flag("wfr-keys")?,
         };
-        RwRegister::make(params, assumptions, Initial::from_params(params))
+        RwRegister::make(params, assumptions, InitialValues::from_params(params))
     },
 };
 
 impl Transactional for RegisterObjects {
-    const MODEL: Model = Model {
+    const MODEL: ObjectModel = ObjectModel {
         name: NAME,
         decides: "transactions on registers are isolated from each other, as the required level demands",
         anomalies: &levels::REGISTER_ANOMALIES,
@@ -76,63 +78,67 @@ impl Transactional for RegisterObjects {
             before: &["G1a", "G1b", "invented-value"],
         },
         fit,
-        examine,
-        proofs: Some(Objects::Registers),
+        analyze,
+        proofs: Some(ObjectType::Registers),
     };
 }
 
-fn examine(
+fn analyze(
     history: &History,
     assumptions: Assumptions,
-    initial: &Initial,
+    initial: &InitialValues,
     limits: &Limits,
-    report: &mut Report<'_>,
-) -> Result<Standing, String> {
-    let txns = Txns::with_initial(history, Objects::Registers, initial)?;
-    let registers = Registers::new(&txns);
-    let (open, contradictions) = registers.open(assumptions);
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let txns = Txns::with_initial(history, ObjectType::Registers, initial)?;
+    let registers = RegisterVersions::new(&txns);
+    let (partial, contradictions) = registers.partial_graph(assumptions);
     let evidence = RegisterEvidence::new(&registers, assumptions);
-    for fault in &registers.faults {
-        report.fault(&txns, fault)?;
+    for local in &registers.local_anomalies {
+        report.local_anomaly(&txns, local)?;
     }
     if initial.is_nil() {
-        report.advise("invented-value", || hint(&txns, &registers));
+        report.add_hint("invented-value", || hint(&txns, &registers));
     }
-    for fault in &contradictions {
-        report.anomaly(fault.name(), || {
-            let mut anomaly = fault.explain(&txns);
-            for reason in evidence.contradiction(fault.key) {
-                name_also(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
-                anomaly.explain.push(reason.words);
+    for local in &contradictions {
+        report.anomaly(local.name(), || {
+            let mut anomaly = local.explain(&txns);
+            for reason in evidence.contradiction(local.key) {
+                add_ops(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
+                anomaly.explain.push(reason.text);
             }
             anomaly
         });
     }
-    if let Some((value, one, two)) = registers.ambiguous {
-        return Err(format!(
-            "{} was written twice ({} and {}), so reads do not show which of the two they saw",
+    if let Some((key, value, [one, two])) = registers.ambiguous {
+        return Err(CheckError::Input(format!(
+            "value {} was written twice to key {} (by {} and {}), so reads do not show which of the \
+             two they saw",
             txns.value(value),
-            txns.op(one).id(),
-            txns.op(two).id()
-        ));
+            txns.key(key),
+            txns.name(one),
+            txns.name(two)
+        )));
     }
-    let flow = || registers.flow(assumptions);
-    let views = views::required(report.requirement(), &flow, &limits.stop);
-    let greatest = |level: &str| Bound::all().filter(|b| level_prohibits(level, b.name())).last();
+    let reads_from = || registers.reads_from(assumptions);
+    let views = views::required(report.requirement(), &reads_from, &limits.stop);
+    let greatest =
+        |level: &str| CycleBound::all().filter(|b| level_prohibits(level, b.name())).last();
     let required = report.requirement().levels().filter_map(greatest);
-    let wanted: Vec<Bound> = required.chain(every()).collect();
-    let judged = open.judge(&wanted, limits).map_err(|Stopped| LATE.to_owned())?;
+    let wanted: Vec<CycleBound> = required.chain(search_order()).collect();
+    let classification = partial.classify(&wanted, limits)?;
     report.stat("transactions", txns.len());
-    let mut nodes = 0..judged.graph.len() as u32;
+    let mut nodes = classification.graph.nodes();
     // The order of writes that no transaction read is only a guess.
-    let reads = Kinds::WR.and(Kinds::RW);
-    let is_tested = nodes.any(|node| judged.graph.next(node).any(|(_, kind)| kind.has(reads)));
-    let case = Case {
-        judged,
+    let reads = EdgeKinds::WR.union(EdgeKinds::RW);
+    let is_tested = nodes
+        .any(|node| classification.graph.successors(node).any(|(_, kind)| kind.intersects(reads)));
+    let case = LevelDecider {
+        classification,
         is_tested,
         evidence: &evidence,
         lost_update: &|order| lost_update(&registers.updates(assumptions), order, limits),
-        flow: &flow,
+        reads_from: &reads_from,
         views,
     };
     case.decide(report, limits)
@@ -141,19 +147,26 @@ fn examine(
 /// Cycles if every order of versions loses an update, given the dependencies where only those reads
 /// count whose transaction then writes the register. One with one `rw` means that another transaction
 /// wrote the register in between.
-fn lost_update(updates: &Open, order: Order, limits: &Limits) -> Result<Option<Cases>, Undecided> {
-    Ok(match updates.settle(Bound { class: Class::GSingle, order }, limits)? {
-        Settled::Unavoidable(cycles) => Some(updates.cases(&cycles)),
-        Settled::Avoidable(_) => None,
+fn lost_update(
+    updates: &PartialGraph,
+    order: OrderKind,
+    limits: &Limits,
+) -> Result<Option<CycleCases>, LimitExceeded> {
+    Ok(match updates.solve(CycleBound { class: CycleClass::GSingle, order }, limits)? {
+        Solution::Unavoidable(cycles) => Some(updates.cases(&cycles)),
+        Solution::Avoidable(_) => None,
     })
 }
 
 /// A hint at `--initial`, if the values that no transaction wrote can be those of the beginning.
-fn hint(txns: &Txns<'_>, registers: &Registers<'_, '_>) -> Option<String> {
-    let unwritten = registers.faults.iter().filter(|fault| fault.kind == FaultKind::Unwritten);
-    let mops = (0..txns.len() as u32).flat_map(|txn| txns.mops(txn));
-    let nil = mops.filter(|mop| matches!(mop, Mop::Read { value: NIL_VALUE, .. }));
-    let reads = unwritten.map(|fault| (fault.key, fault.value));
-    let reads = reads.chain(nil.map(|mop| (mop.key(), NIL_VALUE)));
+fn hint(txns: &Txns<'_>, registers: &RegisterVersions<'_, '_>) -> Option<String> {
+    let unwritten = registers
+        .local_anomalies
+        .iter()
+        .filter(|local| local.kind == LocalAnomalyKind::InventedValue);
+    let mops = txns.ids().flat_map(|txn| txns.mops(txn));
+    let nil = mops.filter(|mop| matches!(mop, Mop::Read { value: ValueId::INITIAL, .. }));
+    let reads = unwritten.map(|local| (local.key, local.value));
+    let reads = reads.chain(nil.map(|mop| (mop.key(), ValueId::INITIAL)));
     initial::hint(reads.map(|(key, value)| (key, txns.value(value).into_owned())))
 }

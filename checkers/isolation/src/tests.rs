@@ -8,6 +8,7 @@ mod strengths;
 
 use std::collections::BTreeMap;
 
+use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::testing::{cases, events_of, seed, show};
 use danso_checkers_common::truth;
 use danso_vocab::codec::history::{Options, read};
@@ -17,16 +18,16 @@ use danso_vocab::{
 };
 
 use super::classes::classify;
-use super::decide::Case;
-use super::levels::{Requirement, Standing};
-use super::list_append::judge_snapshots;
-use super::lists::Lists;
-use super::open::Judged;
-use super::oracle::stores::{Kind, random};
+use super::decide::LevelDecider;
+use super::levels::{LevelStatuses, Requirement};
+use super::list_append::check_snapshots;
+use super::lists::AppendOrder;
+use super::oracle::stores::{StoreConfig, random};
 use super::oracle::tests::{recorded, shape};
-use super::oracle::{DECIDED, Level, Order, Small, axioms};
-use super::report::{LATE, Report};
-use super::txns::{Objects, Txns};
+use super::oracle::{DECIDED, OracleLevel, SmallHistory, TimeOrder, axioms};
+use super::partial::Classification;
+use super::report::AnomalyCollector;
+use super::txns::{ObjectType, Txns};
 use super::{CLOSED_PREDICATE, LIST_APPEND, ListAppend, RW_REGISTER, RwRegister};
 
 /// Whether a status is ruled out, allowed or undecided, and whether the truth may be this.
@@ -81,7 +82,7 @@ fn levels_are_those_of_brute_force() {
     // By level: how often it is ruled out, allowed and undecided.
     let mut seen = BTreeMap::<&str, [u32; 3]>::new();
     for _ in 0..cases(60_000) {
-        let kind = Kind { repeats: rng.chance(1, 16), ..Kind::random(&mut rng) };
+        let kind = StoreConfig { repeats: rng.chance(1, 16), ..StoreConfig::random(&mut rng) };
         let shape = shape(&mut rng);
         let history = untied(&random(&mut rng, shape, kind));
         let (finding, levels) = survey(&history, Some(kind.lists));
@@ -92,8 +93,8 @@ fn levels_are_those_of_brute_force() {
             assert!(finding.verdict == Verdict::Unknown || kind.repeats, "{}", show(&history));
             continue;
         };
-        let small = Small::new(&history);
-        let strict = axioms::holds(&small, Level::Serializable, Order::RealTime);
+        let small = SmallHistory::new(&history);
+        let strict = axioms::holds(&small, OracleLevel::Serializable, TimeOrder::RealTime);
         let mut compare = |name: &'static str, truth: bool| {
             let found = status(levels, name);
             let (place, is_right) = judged(&found, truth);
@@ -103,9 +104,10 @@ fn levels_are_those_of_brute_force() {
         for (name, level, order) in DECIDED {
             compare(name, strict || axioms::holds(&small, level, order));
         }
-        for (name, order) in
-            [("cursor-stability", Order::Free), ("strong-session-cursor-stability", Order::Session)]
-        {
+        for (name, order) in [
+            ("cursor-stability", TimeOrder::Free),
+            ("strong-session-cursor-stability", TimeOrder::Session),
+        ] {
             compare(name, strict || axioms::keeps_updates(&small, order));
         }
     }
@@ -197,33 +199,37 @@ fn levels_without_a_search_say_so() {
 #[test]
 fn what_is_proved_remains_when_the_time_is_up() {
     let history = script(&FORK);
-    let (txns, limits) = (Txns::new(&history, Objects::Lists).unwrap(), Limits::default());
-    let lists = Lists::new(&txns).unwrap();
+    let (txns, limits) = (Txns::new(&history, ObjectType::Lists).unwrap(), Limits::default());
+    let lists = AppendOrder::new(&txns).unwrap();
     limits.stop.trip();
     for (required, verdict) in
         [("read-committed", Verdict::Valid), ("parallel-snapshot-isolation", Verdict::Unknown)]
     {
         let requirement = Requirement::new(&[required.to_owned()], &[]).unwrap();
-        let mut report = Report::new(&requirement);
-        let mut edges = lists.dependencies().known();
+        let mut report = AnomalyCollector::new(&requirement);
+        let mut edges = lists.dependencies().certain_edges();
         edges.add_processes(txns.processes(lists.all_committed()));
         let graph = edges.finish();
         let cycles = classify(&graph, &Stop::default()).unwrap();
         assert!(cycles.iter().any(|cycle| cycle.bound.name() == "G-nonadjacent"));
-        let mut judged = Judged { cycles, evidence: vec![], undecided: vec![], graph };
-        judge_snapshots(&lists, &mut judged, &limits);
-        let case = Case {
-            judged,
+        let mut classification =
+            Classification { cycles, evidence: vec![], undecided: vec![], graph };
+        check_snapshots(&lists, &mut classification, &limits);
+        let case = LevelDecider {
+            classification,
             is_tested: true,
             evidence: &lists,
             lost_update: &|order| Ok(lists.lost_update(order)),
             views: Vec::new(),
-            flow: &|| lists.flow(),
+            reads_from: &|| lists.reads_from(),
         };
-        let standing = case.decide(&mut report, &limits).unwrap();
-        let (finding, levels) = report.finish("list-append", Ok(standing));
+        let statuses = case.decide(&mut report, &limits).unwrap();
+        let (finding, levels) = report.finish("list-append", Ok(statuses));
         assert_eq!(finding.verdict, verdict, "{}", finding.reason);
-        assert_eq!(finding.reason.contains(LATE), verdict == Verdict::Unknown);
+        assert_eq!(
+            finding.reason.contains(&LimitExceeded::Time.to_string()),
+            verdict == Verdict::Unknown
+        );
         assert_eq!(level(&levels.unwrap(), "read-committed").status, LevelStatus::Allowed);
     }
 }
@@ -231,9 +237,9 @@ fn what_is_proved_remains_when_the_time_is_up() {
 #[test]
 fn an_anomaly_that_may_exist_is_not_excluded() {
     let requirement = Requirement::new(&[], &["G-single".to_owned()]).unwrap();
-    let mut report = Report::new(&requirement);
-    report.undecided("G-single", LATE);
-    let (finding, _) = report.finish("list-append", Ok(Standing::new([])));
+    let mut report = AnomalyCollector::new(&requirement);
+    report.undecided("G-single", LimitExceeded::Time);
+    let (finding, _) = report.finish("list-append", Ok(LevelStatuses::new([])));
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(finding.reason.contains("whether there is a G-single"), "{}", finding.reason);
 }

@@ -4,55 +4,56 @@
 //! element]`, `[w key value]`, `[r key nil]`. Its name does not matter. Its result is the same list
 //! with the values that were read, perhaps with versions: `[r key value version]`.
 //!
-//! Keys and values are dense ids. Values are numbered for all keys together, so that an id stands
-//! for a value *of its key*: tables can be indexed by it.
+//! Keys and values are dense ids. Values are numbered for all keys together, so that a [`ValueId`]
+//! identifies a value *of its key*: tables can be indexed by it.
 
-mod numbers;
-mod reader;
+mod builder;
 #[cfg(test)]
 mod tests;
+mod value_table;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::Row;
+use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::{misread, twin};
-use danso_checkers_common::rows::Rows;
 use danso_vocab::history::MicroOps;
-use danso_vocab::{History, Op, Status, Value};
+use danso_vocab::{History, Op, Process, Status, Value};
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
-use super::initial::Initial;
-use reader::Reader;
+use crate::ids::{Indices, KeyId, Rank, Span, TxnId, TxnName, ValueId, indices};
+use crate::index_rows::IndexRows;
+use crate::initial::InitialValues;
+use builder::TxnsBuilder;
 
 /// What transactions read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Objects {
+pub(crate) enum ObjectType {
     /// Lists, to which elements are appended.
     Lists,
     /// Registers.
     Registers,
 }
 
-/// The value of a register before the first write.
-pub(crate) const NIL_VALUE: u32 = u32::MAX;
-
 /// One micro-operation of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mop {
     /// Appends an element to a list.
-    Append { key: u32, value: u32 },
+    Append { key: KeyId, value: ValueId },
     /// Writes a register.
-    Write { key: u32, value: u32 },
+    Write { key: KeyId, value: ValueId },
     /// Reads a list.
-    ReadList { key: u32, list: List },
-    /// Reads a register; [`NIL_VALUE`] if it had its initial value.
-    Read { key: u32, value: u32 },
+    ReadList { key: KeyId, list: ListRef },
+    /// Reads a register; [`ValueId::INITIAL`] if it had its initial value.
+    Read { key: KeyId, value: ValueId },
     /// A read without a known result, as in transactions that failed or whose outcome is unknown.
-    Unread { key: u32 },
+    Unread { key: KeyId },
 }
 
 impl Mop {
     /// Its object.
-    pub(crate) fn key(self) -> u32 {
+    pub(crate) fn key(self) -> KeyId {
         match self {
             Mop::Append { key, .. }
             | Mop::Write { key, .. }
@@ -63,7 +64,7 @@ impl Mop {
     }
 
     /// The value that it writes or appends.
-    pub(crate) fn written(self) -> Option<u32> {
+    pub(crate) fn written(self) -> Option<ValueId> {
         match self {
             Mop::Append { value, .. } | Mop::Write { value, .. } => Some(value),
             _ => None,
@@ -71,41 +72,41 @@ impl Mop {
     }
 }
 
-/// A list that was read. Almost every list is the beginning of the longest one that was read of its
-/// key, and takes no memory of its own.
+/// A list that was read. Almost every list is a prefix of the longest one that was read of its key,
+/// and takes no memory of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct List(u32);
+pub(crate) struct ListRef(u32);
 
-impl List {
-    /// From here on, the number of a list that contradicts a longer one.
-    const OTHER: u32 = 1 << 31;
+impl ListRef {
+    /// Numbers from here on refer to lists that contradict a longer one.
+    const FIRST_DIVERGENT: u32 = 1 << 31;
 
-    /// Its length, if it is the beginning of the longest list of its key.
-    pub(crate) fn prefix(self) -> Option<u32> {
-        (self.0 < List::OTHER).then_some(self.0)
+    /// Its length, if it is a prefix of the longest list of its key.
+    pub(crate) fn prefix(self) -> Option<usize> {
+        (self.0 < ListRef::FIRST_DIVERGENT).then_some(self.0 as usize)
     }
 }
 
 /// The transactions of a history, in order of invocation; see the [module](self).
 pub(crate) struct Txns<'h> {
     history: &'h History,
-    objects: Objects,
-    /// The row of each transaction.
-    rows: Vec<u32>,
+    objects: ObjectType,
+    /// The row of each transaction in the history.
+    rows: IndexVec<TxnId, Row>,
     /// The micro-operations of each transaction.
-    mops: Rows<Mop>,
-    /// The id in the history of each value.
-    values: Vec<u32>,
+    mops: IndexRows<TxnId, Mop>,
+    /// The id in the history of each value, unless it is in `unwritten`.
+    values: IndexVec<ValueId, u32>,
     /// Values that are not in the history on their own: lists or nil that were read of a register to
     /// which no transaction had written them.
-    unwritten: FxHashMap<u32, Value>,
+    unwritten: FxHashMap<ValueId, Value>,
     /// The longest list of each key.
-    longest: Rows,
+    longest: IndexRows<KeyId, ValueId>,
     /// The lists that contradict the longest one of their key.
-    others: Vec<Vec<u32>>,
+    divergent: Vec<Vec<ValueId>>,
     /// A transaction that may have written anything.
-    vague: Option<Op<'h>>,
-    initial: Initial,
+    unrecorded: Option<Op<'h>>,
+    initial: InitialValues,
 }
 
 impl<'h> Txns<'h> {
@@ -113,57 +114,62 @@ impl<'h> Txns<'h> {
     ///
     /// # Errors
     /// If a transaction cannot be read: which one, and what was expected.
-    pub(crate) fn new(history: &'h History, objects: Objects) -> Result<Txns<'h>, String> {
-        Txns::with_initial(history, objects, &Initial::default())
+    pub(crate) fn new(history: &'h History, objects: ObjectType) -> Result<Txns<'h>, CheckError> {
+        Txns::with_initial(history, objects, &InitialValues::default())
     }
 
-    /// The same for registers that begin with these values.
+    /// Reads the transactions of a history whose registers begin with these values.
     ///
     /// # Errors
     /// Also if it is not clear whether a read shows the initial value or a write of the same value.
     pub(crate) fn with_initial(
         history: &'h History,
-        objects: Objects,
-        initial: &Initial,
-    ) -> Result<Txns<'h>, String> {
-        let mut reader = Reader::new(history, objects, initial.clone());
-        history.ops().try_for_each(|op| reader.add(op))?;
-        reader.finish()
+        objects: ObjectType,
+        initial: &InitialValues,
+    ) -> Result<Txns<'h>, CheckError> {
+        let mut builder = TxnsBuilder::new(history, objects, initial.clone());
+        history.ops().try_for_each(|op| builder.add(op))?;
+        builder.finish()
     }
 
     /// A transaction that may have taken effect although the history does not say what it wrote.
-    pub(crate) fn vague(&self) -> Option<Op<'h>> {
-        self.vague.or_else(|| self.history.unrecorded().next())
+    pub(crate) fn unrecorded(&self) -> Option<Op<'h>> {
+        self.unrecorded.or_else(|| self.history.unrecorded().next())
     }
 
-    /// Looks for a transaction that may have written a value after all: one that the history does not
-    /// describe, or a number that was recorded as text, or the reverse.
+    /// Searches for a transaction that may have written a value after all: one that the history
+    /// does not describe, or a number that was recorded as text, or the reverse.
     ///
     /// # Errors
     /// If there is one.
-    pub(crate) fn find_source(&self, op: Op<'h>, key: &Value, value: &Value) -> Result<(), String> {
-        if let Some(vague) = self.vague() {
-            return Err(format!(
-                "{} reads {value} of {key}, and the history does not say what {} wrote",
-                op.id(),
-                vague.id()
-            ));
+    pub(crate) fn find_source(
+        &self,
+        op: Op<'h>,
+        key: &Value,
+        value: &Value,
+    ) -> Result<(), CheckError> {
+        if let Some(unrecorded) = self.unrecorded() {
+            return Err(CheckError::Input(format!(
+                "{} read value {value} from key {key}, and the history does not say what {} wrote",
+                TxnName::from(op),
+                TxnName::from(unrecorded)
+            )));
         }
         let (other_key, other) = (twin(key), twin(value));
         for mop in self.mops.items() {
             let Some(written) = mop.written() else { continue };
             let (k, v) = (self.key(mop.key()), self.value(written));
             if *k == *key && Some(&*v) == other.as_ref() {
-                return Err(misread(op, value, &v));
+                return Err(CheckError::Input(misread(op, value, &v)));
             }
             if *v == *value && Some(&*k) == other_key.as_ref() {
-                return Err(misread(op, key, &k));
+                return Err(CheckError::Input(misread(op, key, &k)));
             }
         }
         Ok(())
     }
 
-    pub(crate) fn objects(&self) -> Objects {
+    pub(crate) fn objects(&self) -> ObjectType {
         self.objects
     }
 
@@ -172,106 +178,118 @@ impl<'h> Txns<'h> {
         self.rows.len()
     }
 
-    /// The number of keys.
-    pub(crate) fn keys(&self) -> usize {
+    /// All transactions, in order of invocation.
+    pub(crate) fn ids(&self) -> Indices<TxnId> {
+        indices(self.len())
+    }
+
+    pub(crate) fn key_count(&self) -> usize {
         self.history.txn_keys()
     }
 
+    pub(crate) fn keys(&self) -> Indices<KeyId> {
+        indices(self.key_count())
+    }
+
     /// The number of values of all keys.
-    pub(crate) fn values(&self) -> usize {
+    pub(crate) fn value_count(&self) -> usize {
         self.values.len()
     }
 
     /// What a transaction does.
-    pub(crate) fn mops(&self, txn: u32) -> &[Mop] {
-        self.mops.of(txn)
+    pub(crate) fn mops(&self, txn: TxnId) -> &[Mop] {
+        &self.mops[txn]
     }
 
-    pub(crate) fn status(&self, txn: u32) -> Status {
+    pub(crate) fn status(&self, txn: TxnId) -> Status {
         self.op(txn).status()
     }
 
-    pub(crate) fn process(&self, txn: u32) -> u32 {
-        self.op(txn).process().0
+    pub(crate) fn process(&self, txn: TxnId) -> Process {
+        self.op(txn).process()
     }
 
-    /// The ranks of the invocation and of the completion of each transaction.
-    pub(crate) fn spans(&self) -> Vec<(u32, u32)> {
-        (0..self.len() as u32).map(|txn| (self.inv(txn), self.res(txn))).collect()
+    /// The invocation and the completion of each transaction.
+    pub(crate) fn spans(&self) -> IndexVec<TxnId, Span> {
+        self.ids().map(|txn| self.op(txn).into()).collect()
     }
 
-    /// The process of each of these transactions, with its number.
+    /// Each of these transactions with its process.
     pub(crate) fn processes(
         &self,
-        txns: impl Iterator<Item = u32>,
-    ) -> impl Iterator<Item = (u32, u32)> {
+        txns: impl Iterator<Item = TxnId>,
+    ) -> impl Iterator<Item = (Process, TxnId)> {
         txns.map(|txn| (self.process(txn), txn))
     }
 
     /// The rank of its invocation.
-    pub(crate) fn inv(&self, txn: u32) -> u32 {
-        self.op(txn).inv_rank()
+    pub(crate) fn inv(&self, txn: TxnId) -> Rank {
+        Rank::from_raw(self.op(txn).inv_rank())
     }
 
-    /// The rank of its completion; [`History::NEVER`] if the outcome is unknown.
-    pub(crate) fn res(&self, txn: u32) -> u32 {
-        self.op(txn).res_rank()
+    /// The rank of its completion; [`Rank::NEVER`] if the outcome is unknown.
+    pub(crate) fn res(&self, txn: TxnId) -> Rank {
+        Rank::from_raw(self.op(txn).res_rank())
     }
 
-    pub(crate) fn op(&self, txn: u32) -> Op<'h> {
-        self.history.row(self.rows[txn as usize] as usize)
+    pub(crate) fn op(&self, txn: TxnId) -> Op<'h> {
+        self.rows[txn].op(self.history)
+    }
+
+    pub(crate) fn name(&self, txn: TxnId) -> TxnName {
+        self.op(txn).into()
     }
 
     /// The elements of a list that was read of this key.
-    pub(crate) fn elements(&self, key: u32, list: List) -> &[u32] {
+    pub(crate) fn elements(&self, key: KeyId, list: ListRef) -> &[ValueId] {
         match list.prefix() {
-            Some(length) => &self.longest(key)[..length as usize],
-            None => &self.others[(list.0 - List::OTHER) as usize],
+            Some(length) => &self.longest(key)[..length],
+            None => &self.divergent[(list.0 - ListRef::FIRST_DIVERGENT) as usize],
         }
     }
 
     /// The longest list that was read of this key, the first of them if there are several.
-    pub(crate) fn longest(&self, key: u32) -> &[u32] {
-        self.longest.of(key)
+    pub(crate) fn longest(&self, key: KeyId) -> &[ValueId] {
+        &self.longest[key]
     }
 
-    pub(crate) fn key(&self, key: u32) -> Cow<'h, Value> {
-        self.history.value(self.history.txn_key(key))
+    pub(crate) fn key(&self, key: KeyId) -> Cow<'h, Value> {
+        self.history.value(self.history.txn_key(key.raw()))
     }
 
     /// A transaction that writes a value: one that did not fail, if possible.
-    pub(crate) fn writer(&self, value: u32) -> Option<u32> {
-        let writes = |txn: &u32| self.mops(*txn).iter().any(|mop| mop.written() == Some(value));
-        (0..self.len() as u32).filter(writes).min_by_key(|txn| self.status(*txn) == Status::Fail)
+    pub(crate) fn writer(&self, value: ValueId) -> Option<TxnId> {
+        let writes = |txn: &TxnId| self.mops(*txn).iter().any(|mop| mop.written() == Some(value));
+        self.ids().filter(writes).min_by_key(|txn| self.status(*txn) == Status::Fail)
     }
 
     /// The first transaction that reads a list with this element.
-    pub(crate) fn reader(&self, key: u32, value: u32) -> Option<u32> {
-        let place = self.longest(key).iter().position(|element| *element == value);
+    pub(crate) fn reader(&self, key: KeyId, value: ValueId) -> Option<TxnId> {
+        let position = self.longest(key).iter().position(|element| *element == value);
         let shows = |mop: &Mop| match *mop {
             Mop::ReadList { key: read, list } if read == key => match list.prefix() {
-                Some(length) => place.is_some_and(|place| place < length as usize),
+                Some(length) => position.is_some_and(|position| position < length),
                 None => self.elements(key, list).contains(&value),
             },
             _ => false,
         };
-        (0..self.len() as u32).find(|txn| self.mops(*txn).iter().any(shows))
+        self.ids().find(|txn| self.mops(*txn).iter().any(shows))
     }
 
-    /// What this id of a value of a register stands for, which may be its initial value.
-    pub(crate) fn value_of(&self, key: u32, value: u32) -> Cow<'_, Value> {
+    /// The value of a register with this id, which may be its initial value.
+    pub(crate) fn value_of(&self, key: KeyId, value: ValueId) -> Cow<'_, Value> {
         match value {
-            NIL_VALUE => Cow::Borrowed(self.initial.of(&self.key(key))),
+            ValueId::INITIAL => Cow::Borrowed(self.initial.get(&self.key(key))),
             _ => self.value(value),
         }
     }
 
-    /// What this id of a value stands for.
-    pub(crate) fn value(&self, value: u32) -> Cow<'h, Value> {
+    /// The value with this id.
+    pub(crate) fn value(&self, value: ValueId) -> Cow<'h, Value> {
         match self.unwritten.get(&value) {
-            _ if value == NIL_VALUE => Cow::Owned(Value::Nil),
+            _ if value == ValueId::INITIAL => Cow::Owned(Value::Nil),
             Some(value) => Cow::Owned(value.clone()),
-            None => self.history.value(self.values[value as usize]),
+            None => self.history.value(self.values[value]),
         }
     }
 }

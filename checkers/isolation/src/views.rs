@@ -1,32 +1,37 @@
 //! The levels that classes of cycles do not decide: monotonic atomic view, read atomic and causal
 //! consistency, each with and without the order of processes.
 
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::{Anomaly, Stop};
 
-use super::cases::Cases;
-use super::levels::{Requirement, Standing};
-use super::reach::Stopped;
-use super::report::Report;
-use super::weak::{Flow, Level, breach};
+use crate::cases::CycleCases;
+use crate::levels::{LevelStatuses, Requirement};
+use crate::report::AnomalyCollector;
+use crate::weak::{ReadsFrom, WeakLevel, find_violation};
 
 /// One of these levels.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct View {
+pub(crate) struct ViewLevel {
     pub(crate) name: &'static str,
-    pub(crate) level: Level,
+    pub(crate) level: WeakLevel,
     /// Whether the order of each process counts.
     sessions: bool,
     /// The anomaly that violates it and no weaker level.
     pub(crate) anomaly: &'static str,
 }
 
-const fn view(name: &'static str, level: Level, sessions: bool, anomaly: &'static str) -> View {
-    View { name, level, sessions, anomaly }
+const fn view(
+    name: &'static str,
+    level: WeakLevel,
+    sessions: bool,
+    anomaly: &'static str,
+) -> ViewLevel {
+    ViewLevel { name, level, sessions, anomaly }
 }
 
 /// The levels, each after those that it implies.
-pub(crate) const VIEWS: [View; 6] = {
-    use Level::{Causal, MonotonicAtomicView, ReadAtomic};
+pub(crate) const VIEWS: [ViewLevel; 6] = {
+    use WeakLevel::{Causal, MonotonicAtomicView, ReadAtomic};
     [
         view("monotonic-atomic-view", MonotonicAtomicView, false, "observed-transaction-vanishes"),
         view("read-atomic", ReadAtomic, false, "fractured-read"),
@@ -43,13 +48,13 @@ pub(crate) const VIEWS: [View; 6] = {
 };
 
 /// Cycles that violate a level, if there are any.
-pub(crate) type Violation = Result<Option<Cases>, Stopped>;
+pub(crate) type ViewResult = Result<Option<CycleCases>, LimitExceeded>;
 
-impl View {
+impl ViewLevel {
     /// Decides the level for transactions that read only committed versions.
-    pub(crate) fn violation(self, flow: &Flow, stop: &Stop) -> Violation {
-        let found = breach(flow, self.level, self.sessions, stop)?;
-        Ok(found.map(|breach| flow.cases(&breach, self.sessions)))
+    pub(crate) fn violation(self, reads_from: &ReadsFrom, stop: &Stop) -> ViewResult {
+        let found = find_violation(reads_from, self.level, self.sessions, stop)?;
+        Ok(found.map(|violation| reads_from.cases(&violation, self.sessions)))
     }
 }
 
@@ -57,45 +62,45 @@ impl View {
 /// search for an order of versions, which may use up all time.
 pub(crate) fn required(
     requirement: &Requirement,
-    flow: &dyn Fn() -> Flow,
+    reads_from: &dyn Fn() -> ReadsFrom,
     stop: &Stop,
-) -> Vec<(View, Violation)> {
-    let is_required = |view: &View| requirement.levels().any(|level| level == view.name);
+) -> Vec<(ViewLevel, ViewResult)> {
+    let is_required = |view: &ViewLevel| requirement.levels().any(|level| level == view.name);
     let views = VIEWS.into_iter().filter(is_required);
-    views.map(|view| (view, view.violation(&flow(), stop))).collect()
+    views.map(|view| (view, view.violation(&reads_from(), stop))).collect()
 }
 
 /// Whether a level allows a history.
-pub(crate) enum Answer<'a> {
+pub(crate) enum LevelVerdict<'a> {
     Allowed,
     /// The name of the anomaly, and how to explain it.
     RuledOut(&'static str, Box<dyn FnOnce() -> Anomaly + 'a>),
     /// Why it is not known.
-    Undecided(&'static str),
+    Undecided(LimitExceeded),
 }
 
 /// Decides these levels, unless they are decided already.
-pub(crate) fn judge<'a>(
-    standing: &mut Standing,
-    report: &mut Report<'_>,
-    mut decide: impl FnMut(View) -> Answer<'a>,
+pub(crate) fn decide_all<'a>(
+    statuses: &mut LevelStatuses,
+    report: &mut AnomalyCollector<'_>,
+    mut decide: impl FnMut(ViewLevel) -> LevelVerdict<'a>,
 ) {
     for view in VIEWS {
-        if standing.is_allowed(view.name) {
+        if statuses.is_allowed(view.name) {
             continue;
         }
-        if !standing.is_open(view.name) {
+        if !statuses.is_undecided(view.name) {
             report.undecided(view.anomaly, "a more severe anomaly was found");
             continue;
         }
         match decide(view) {
-            Answer::Allowed => standing.allow(view.name),
-            Answer::RuledOut(name, explain) => {
+            LevelVerdict::Allowed => statuses.allow(view.name),
+            LevelVerdict::RuledOut(name, explain) => {
                 report.anomaly(name, explain);
-                standing.rule_out(name);
+                statuses.rule_out(name);
             }
-            Answer::Undecided(why) => {
-                standing.give_up(view.name, why);
+            LevelVerdict::Undecided(why) => {
+                statuses.give_up(view.name, why);
                 report.undecided(view.anomaly, why);
             }
         }

@@ -5,9 +5,9 @@
 //! [`weak`] has the algorithm and its cost.
 
 use danso_checkers_common::index::OptionIdx;
-use danso_checkers_common::limits::LimitExceeded;
-use danso_isolation::weak::{self, Breach, Flow, Level, Why};
-use danso_vocab::Limits;
+use danso_isolation::ids::{KeyId, TxnId};
+use danso_isolation::weak::{self, CommitReason, ReadsFrom, WeakLevel, WeakViolation};
+use danso_vocab::{Limits, Process};
 use index_vec::{IndexVec, index_vec};
 
 use super::execution::Execution;
@@ -19,28 +19,32 @@ use super::rule::SearchResult;
 /// # Errors
 /// If the time is up.
 pub(super) fn find_violation(execution: &Execution, limits: &Limits) -> SearchResult {
-    let mut flow = Flow::new(execution.keys);
+    let mut reads_from = ReadsFrom::new(execution.keys);
     for op in &execution.ops {
         if op.reads() {
-            flow.read(op.key.raw(), op.source().map_or(weak::INITIAL, OpIdx::raw));
+            reads_from.read(
+                KeyId::from_foreign(op.key),
+                op.source().map_or(TxnId::INITIAL, TxnId::from_foreign),
+            );
         }
         if op.writes {
-            flow.write(op.key.raw());
+            reads_from.write(KeyId::from_foreign(op.key));
         }
-        flow.next();
+        reads_from.end_txn();
     }
-    flow.sessions(|txn| execution.ops[OpIdx::from_raw(txn)].process.raw());
-    let found = weak::breach(&flow, Level::Causal, true, &limits.stop);
-    let path = |from, to| causal_path(execution, OpIdx::from_raw(from), OpIdx::from_raw(to));
-    Ok(match found.map_err(|_| LimitExceeded::Time)? {
+    reads_from.set_sessions(|txn| Process(execution.ops[OpIdx::from_foreign(txn)].process.raw()));
+    let found = weak::find_violation(&reads_from, WeakLevel::Causal, true, &limits.stop);
+    let path =
+        |from, to| causal_path(execution, OpIdx::from_foreign(from), OpIdx::from_foreign(to));
+    Ok(match found? {
         None => None,
-        Some(Breach::Initial { reader, seen, .. }) => Some(path(seen, reader)),
-        Some(Breach::Cycle(cycle)) => {
+        Some(WeakViolation::InitialRead { reader, seen, .. }) => Some(path(seen, reader)),
+        Some(WeakViolation::Cycle(cycle)) => {
             let mut ops = Vec::new();
             for (from, why) in cycle {
                 match why {
-                    Why::Seen { reader, .. } => ops.extend(path(from, reader)),
-                    _ => ops.push(OpIdx::from_raw(from)),
+                    CommitReason::Seen { reader, .. } => ops.extend(path(from, reader)),
+                    _ => ops.push(OpIdx::from_foreign(from)),
                 }
             }
             Some(ops)

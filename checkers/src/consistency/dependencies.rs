@@ -1,9 +1,8 @@
 //! [`Dependencies`]: the dependency graph of single operations, built on that of transactions.
 
 use danso_isolation::cycles;
-use danso_isolation::graph::Edges;
-pub(super) use danso_isolation::graph::Kinds;
-use danso_vocab::History;
+pub(super) use danso_isolation::graph::EdgeKinds as Kinds;
+use danso_isolation::graph::GraphBuilder;
 
 use super::ids::OpIdx;
 
@@ -12,30 +11,29 @@ use super::ids::OpIdx;
 pub(super) type Cycle = Vec<(OpIdx, Kinds)>;
 
 /// Which operations must precede which others. Real time does not count.
-pub(super) struct Dependencies(Edges);
+pub(super) struct Dependencies(GraphBuilder<OpIdx>);
 
 impl Dependencies {
     /// This many operations, without dependencies.
     pub(super) fn new(ops: usize) -> Dependencies {
-        Dependencies(Edges::new(vec![(0, History::NEVER); ops]))
+        Dependencies(GraphBuilder::untimed(ops))
     }
 
     pub(super) fn add(&mut self, from: OpIdx, to: OpIdx, kind: Kinds) {
-        self.0.add(from.raw(), to.raw(), kind);
+        self.0.add(from, to, kind);
     }
 
-    /// Adds a node that is not an operation and appears in no [`Cycle`]; see [`Edges::add_node`].
+    /// Adds a node that is not an operation and appears in no [`Cycle`]; see [`GraphBuilder::add_node`].
     pub(super) fn add_auxiliary_node(&mut self) -> OpIdx {
-        OpIdx::from_raw(self.0.add_node())
+        self.0.add_node()
     }
 
     pub(super) fn edge_count(&self) -> usize {
-        self.0.len()
+        self.0.edge_count()
     }
 
     /// A short cycle, if there is any.
     pub(super) fn find_cycle(self) -> Option<Cycle> {
-        let cycle = cycles::cycle(self.0)?;
-        Some(cycle.into_iter().map(|(node, kind)| (OpIdx::from_raw(node), kind)).collect())
+        cycles::cycle(self.0)
     }
 }

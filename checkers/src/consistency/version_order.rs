@@ -1,16 +1,16 @@
 //! The exact decision of sequential consistency, causal memory and PRAM for registers: whether one
 //! order of all operations explains the reads of all processes, or of one.
 //!
-//! That is serializability with session order, for transactions of one operation: [`Open`] searches
+//! That is serializability with session order, for transactions of one operation: [`PartialGraph`] searches
 //! for a version order of each register that leaves the dependency graph acyclic. The problem is
 //! NP-complete (Gibbons and Korach, *Testing Shared Memories*, 1997), so the search begins with the
 //! order that real time suggests, and the number of its states is limited.
 
 use danso_checkers_common::index::indices;
-use danso_checkers_common::limits::LimitExceeded;
-use danso_isolation::classes::{Bound, Class, Order};
-use danso_isolation::open::{Open, Settled, Undecided};
-use danso_vocab::Limits;
+use danso_isolation::classes::{CycleBound, CycleClass, OrderKind};
+use danso_isolation::ids::{KeyId, Span, TxnId};
+use danso_isolation::partial::{PartialGraph, Solution};
+use danso_vocab::{Limits, Process};
 use index_vec::{IndexVec, index_vec};
 
 use super::dependencies::Kinds;
@@ -63,35 +63,40 @@ pub(super) fn find_violation(
     guess: &IndexVec<OpIdx, u64>,
     limits: &Limits,
 ) -> SearchResult {
-    let spans = execution.ops.iter().map(|op| (op.inv, op.res)).collect();
-    let mut open = Open::new(spans, execution.keys);
+    let txn = TxnId::from_foreign::<OpIdx>;
+    let spans = execution.ops.iter().map(|op| Span::new(op.inv, op.res)).collect();
+    let mut graph = PartialGraph::new(spans, execution.keys);
     // Only writes have one.
     let mut version: IndexVec<OpIdx, _> = index_vec![Default::default(); execution.ops.len()];
     for (at, op) in execution.iter().filter(|(_, op)| op.writes) {
-        version[at] = open.version(op.key.raw(), at.raw(), guess[at]);
+        version[at] = graph.add_version(KeyId::from_foreign(op.key), txn(at), guess[at]);
     }
     let contained = execution.iter().filter(|(_, op)| view.contains(op));
-    open.fixed.add_processes(contained.clone().map(|(at, op)| (op.process.raw(), at.raw())));
+    graph
+        .fixed
+        .add_processes(contained.clone().map(|(at, op)| (Process(op.process.raw()), txn(at))));
     for (at, op) in contained {
         if let Some(write) = op.source() {
-            open.fixed.add(write.raw(), at.raw(), Kinds::WR);
+            graph.fixed.add(txn(write), txn(at), Kinds::WR);
         }
         if op.reads() && view.explains(op) {
-            open.read(at.raw(), op.key.raw(), op.source().map(|write| version[write]));
+            graph.add_read(
+                txn(at),
+                KeyId::from_foreign(op.key),
+                op.source().map(|write| version[write]),
+            );
         }
     }
-    let any = Bound { class: Class::G2Item, order: Order::Process };
-    match open.settle(any, limits) {
-        Ok(Settled::Avoidable(_)) => Ok(None),
-        Ok(Settled::Unavoidable(cycles)) => {
+    let any = CycleBound { class: CycleClass::G2Item, order: OrderKind::Process };
+    match graph.solve(any, limits)? {
+        Solution::Avoidable(_) => Ok(None),
+        Solution::Unavoidable(cycles) => {
             let links = cycles.iter().flatten();
-            let mut ops: Vec<OpIdx> = links.map(|link| OpIdx::from_raw(link.from)).collect();
+            let mut ops: Vec<OpIdx> = links.map(|link| OpIdx::from_foreign(link.from)).collect();
             ops.sort_unstable();
             ops.dedup();
             Ok(Some(ops))
         }
-        Err(Undecided::Stopped) => Err(LimitExceeded::Time),
-        Err(Undecided::States) => Err(LimitExceeded::States("versions")),
     }
 }
 

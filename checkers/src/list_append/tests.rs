@@ -77,7 +77,10 @@ fn lists_in_two_orders_are_a_cycle_of_appends() {
     let Some(Figure::Graph(graph)) = drawn(["[1,2]", "[2,1]"]) else { panic!("no graph") };
     let id = |at: u32| graph.vertices[at as usize].op.unwrap().0;
     let edges = graph.edges.iter().map(|e| (id(e.from), id(e.to), &*e.kind, e.words.as_str()));
-    let cycle = [(2, 0, "ww", "#6 reads 2 before 1"), (0, 2, "ww", "#4 reads 1 before 2")];
+    let cycle = [
+        (2, 0, "ww", "T6 read element 2 before element 1"),
+        (0, 2, "ww", "T4 read element 1 before element 2"),
+    ];
     assert_eq!(edges.collect::<Vec<_>>(), cycle);
     assert_eq!(drawn(["[1]", "[2]"]), None, "neither says which came first");
 }

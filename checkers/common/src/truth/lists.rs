@@ -78,7 +78,7 @@ fn is_cycle(s: &Said<'_>) -> bool {
 /// Explanations of anomalies of transactions on lists.
 pub const LISTS: &[Claim] = &[
     Claim {
-        words: "{a} reads {list} of {k}, but had {read}appended {own} itself before",
+        words: "{a} read key {k} as {list}, but had itself {earlier} before",
         holds: |s| !lists(&s.op("a"), s.text("k")).is_empty(),
     },
     Claim {
@@ -91,14 +91,14 @@ pub const LISTS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{a} reads {v} of {k} twice",
+        words: "{a} read element {v} of key {k} twice in one list",
         holds: |s| {
             let twice = |list: &Vec<String>| list.iter().filter(|e| *e == s.text("v")).count() > 1;
             lists(&s.op("a"), s.text("k")).iter().any(twice)
         },
     },
     Claim {
-        words: "{a} reads {v} of {k}, but {w}, which appends it, failed",
+        words: "{a} read element {v} of key {k}, but {w}, which appended that element, failed",
         holds: |s| {
             reads_element(s)
                 && !writers(s, s.text("k"), s.text("v")).iter().any(lives)
@@ -106,22 +106,22 @@ pub const LISTS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{a} reads {v} of {k}, which no transaction appended",
+        words: "{a} read element {v} of key {k}, but no transaction appended that element",
         holds: |s| reads_element(s) && writers(s, s.text("k"), s.text("v")).is_empty(),
     },
     Claim {
-        words: "{a} reads {v} of {k} before it appends it itself",
+        words: "{a} read element {v} of key {k} before it appended that element itself",
         holds: |s| reads_element(s) && appends(&s.op("a"), s.text("k"), s.text("v")),
     },
     Claim {
-        words: "{a} reads {v} of {k} without the element that {w} appends before it",
+        words: "{a} read element {v} of key {k} without the element that {w} had appended before it",
         holds: |s| {
             let own = appended(&s.op("w"), s.text("k"));
             reads_element(s) && own.iter().position(|v| v == s.text("v")) > Some(0)
         },
     },
     Claim {
-        words: "{a} reads {k} up to {v}, but {w}, which appends it, appends more",
+        words: "{a} read key {k} up to element {v}, but {w}, which appended that element, appended more before it committed",
         holds: |s| {
             let own = appended(&s.op("w"), s.text("k"));
             let is_end = |list: &Vec<String>| list.last().is_some_and(|v| v == s.text("v"));
@@ -131,7 +131,7 @@ pub const LISTS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{a} appends {v} to {k} after {x}, but {w}, which appends that, failed",
+        words: "{a} appended {v} to key {k} after element {x}, but {w}, which appended that element, failed",
         holds: |s| {
             appends(&s.op("a"), s.text("k"), s.text("v"))
                 && appends(&s.op("w"), s.text("k"), s.text("x"))
@@ -139,7 +139,7 @@ pub const LISTS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{a} reads {list} of {k}, without {x} of {w}, and then appends {v}",
+        words: "{a} read key {k} as {list} and then appended {v}, so it missed element {x}, which {w} appended",
         holds: |s| {
             let lacks = |list: &Vec<String>| !list.iter().any(|v| v == s.text("x"));
             lists(&s.op("a"), s.text("k")).iter().any(lacks)
@@ -148,7 +148,7 @@ pub const LISTS: &[Claim] = &[
         },
     },
     Claim {
-        words: "element {n} of {k} is {x} in {a} and {y} in {b}",
+        words: "at position {n} of key {k}, {a} read element {x}, but {b} read element {y}",
         holds: |s| {
             let at = |op: &str, v: &str| {
                 let place = s.int("n") as usize - 1;

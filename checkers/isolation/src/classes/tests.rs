@@ -5,11 +5,20 @@ use std::collections::BTreeMap;
 use danso_checkers_common::testing::cases;
 use danso_vocab::Rng;
 
-use super::super::graph::Edges;
 use super::*;
+use crate::graph::GraphBuilder;
+use crate::ids::{Span, indices};
+
+fn txn(number: u32) -> TxnId {
+    TxnId::from_raw(number)
+}
+
+fn builder(spans: impl IntoIterator<Item = (u32, u32)>) -> GraphBuilder {
+    GraphBuilder::with_spans(spans.into_iter().map(|(inv, res)| Span::new(inv, res)).collect())
+}
 
 /// A random graph. Nodes are numbered by invocation, and each process has one open at a time.
-fn random(rng: &mut Rng) -> Graph {
+fn random(rng: &mut Rng) -> DependencyGraph {
     let nodes = rng.between(2, 6) as u32;
     let processes = rng.between(1, 5) as u32;
     let mut free = vec![0; processes as usize];
@@ -28,69 +37,73 @@ fn random(rng: &mut Rng) -> Graph {
             sessions.push((before, node));
         }
     }
-    let mut edges = Edges::new(spans);
+    let mut edges = builder(spans);
     let with_sessions = rng.chance(1, 2);
     for (before, node) in sessions.into_iter().filter(|_| with_sessions) {
-        edges.add(before, node, Kinds::PROCESS);
+        edges.add(txn(before), txn(node), EdgeKinds::PROCESS);
     }
-    let kinds = [Kinds::WW, Kinds::WR, Kinds::RW];
+    let kinds = [EdgeKinds::WW, EdgeKinds::WR, EdgeKinds::RW];
     let some = rng.between(1, 3);
     for _ in 0..rng.between(1, u64::from(2 * nodes)) {
         let [from, to] = [(), ()].map(|()| rng.below(u64::from(nodes)) as u32);
-        edges.add(from, to, kinds[(3 - 1 - rng.below(some)) as usize]);
+        edges.add(txn(from), txn(to), kinds[(3 - 1 - rng.below(some)) as usize]);
     }
     edges.finish()
 }
 
 /// The class of a cycle with these edges.
-fn class_of(steps: &[Kinds]) -> Bound {
-    let count = |kind| steps.iter().filter(|step| step.has(kind)).count();
-    let both = |at: usize| steps[at].has(Kinds::RW) && steps[(at + 1) % steps.len()].has(Kinds::RW);
-    let class = match count(Kinds::RW) {
-        0 if count(Kinds::WR) == 0 => Class::G0,
-        0 => Class::G1c,
-        1 => Class::GSingle,
-        _ if (0..steps.len()).any(both) => Class::G2Item,
-        _ => Class::GNonadjacent,
+fn class_of(steps: &[EdgeKinds]) -> CycleBound {
+    let count = |kind| steps.iter().filter(|step| step.intersects(kind)).count();
+    let both = |at: usize| {
+        steps[at].intersects(EdgeKinds::RW)
+            && steps[(at + 1) % steps.len()].intersects(EdgeKinds::RW)
     };
-    let order = match (count(Kinds::REALTIME), count(Kinds::PROCESS)) {
-        (0, 0) => Order::Data,
-        (0, _) => Order::Process,
-        _ => Order::Realtime,
+    let class = match count(EdgeKinds::RW) {
+        0 if count(EdgeKinds::WR) == 0 => CycleClass::G0,
+        0 => CycleClass::G1c,
+        1 => CycleClass::GSingle,
+        _ if (0..steps.len()).any(both) => CycleClass::G2Item,
+        _ => CycleClass::GNonadjacent,
     };
-    Bound { class, order }
+    let order = match (count(EdgeKinds::REALTIME), count(EdgeKinds::PROCESS)) {
+        (0, 0) => OrderKind::Data,
+        (0, _) => OrderKind::Process,
+        _ => OrderKind::Realtime,
+    };
+    CycleBound { class, order }
 }
 
 /// All edges, those of real-time order and the whole order of processes included.
-fn all_edges(graph: &Graph) -> Vec<Vec<(u32, Kinds)>> {
-    let nodes = 0..graph.len() as u32;
-    let mut all: Vec<Vec<(u32, Kinds)>> = nodes.clone().map(|n| graph.next(n).collect()).collect();
-    for node in nodes.clone().rev() {
-        let later: Vec<u32> =
-            graph.next(node).filter(|e| e.1 == Kinds::PROCESS).map(|e| e.0).collect();
+fn all_edges(graph: &DependencyGraph) -> Vec<Vec<(TxnId, EdgeKinds)>> {
+    let nodes = graph.nodes();
+    let mut all: Vec<Vec<(TxnId, EdgeKinds)>> =
+        nodes.clone().map(|n| graph.successors(n).collect()).collect();
+    for node in (0..graph.len()).rev().map(TxnId::new) {
+        let later: Vec<TxnId> =
+            graph.successors(node).filter(|e| e.1 == EdgeKinds::PROCESS).map(|e| e.0).collect();
         for next in later {
             let more: Vec<_> =
-                all[next as usize].iter().filter(|e| e.1 == Kinds::PROCESS).copied().collect();
-            all[node as usize].extend(more);
+                all[next.index()].iter().filter(|e| e.1 == EdgeKinds::PROCESS).copied().collect();
+            all[node.index()].extend(more);
         }
     }
     for a in nodes.clone() {
         let after = nodes.clone().filter(|b| graph.precedes(a, *b));
-        all[a as usize].extend(after.map(|b| (b, Kinds::REALTIME)));
+        all[a.index()].extend(after.map(|b| (b, EdgeKinds::REALTIME)));
     }
     all
 }
 
 /// The classes of all cycles, each with the length of a shortest one.
-fn every_cycle(edges: &[Vec<(u32, Kinds)>]) -> BTreeMap<Bound, usize> {
+fn every_cycle(edges: &[Vec<(TxnId, EdgeKinds)>]) -> BTreeMap<CycleBound, usize> {
     fn extend(
-        edges: &[Vec<(u32, Kinds)>],
-        path: &mut Vec<u32>,
-        kinds: &mut Vec<Kinds>,
-        found: &mut BTreeMap<Bound, usize>,
+        edges: &[Vec<(TxnId, EdgeKinds)>],
+        path: &mut Vec<TxnId>,
+        kinds: &mut Vec<EdgeKinds>,
+        found: &mut BTreeMap<CycleBound, usize>,
     ) {
         let (first, last) = (path[0], path[path.len() - 1]);
-        for (to, kind) in &edges[last as usize] {
+        for (to, kind) in &edges[last.index()] {
             kinds.push(*kind);
             if *to == first {
                 let least = found.entry(class_of(kinds)).or_insert(usize::MAX);
@@ -104,7 +117,7 @@ fn every_cycle(edges: &[Vec<(u32, Kinds)>]) -> BTreeMap<Bound, usize> {
         }
     }
     let mut found = BTreeMap::new();
-    for first in 0..edges.len() as u32 {
+    for first in indices(edges.len()) {
         extend(edges, &mut vec![first], &mut Vec::new(), &mut found);
     }
     found
@@ -120,25 +133,25 @@ fn classes_are_those_of_all_cycles() {
         let found = classify(&graph, &Stop::default()).unwrap();
         let context = || format!("seed {seed}: {edges:?}\n{truth:?}\n{found:?}");
         let implied =
-            |bound: Bound| found.iter().any(|c| c.bound != bound && bound.covers(c.bound));
+            |bound: CycleBound| found.iter().any(|c| c.bound != bound && bound.covers(c.bound));
         for cycle in &found {
             *seen.entry(cycle.bound.name()).or_default() += 1;
-            let kinds: Vec<Kinds> = cycle.steps.iter().map(|(_, kind)| *kind).collect();
+            let kinds: Vec<EdgeKinds> = cycle.steps.iter().map(|(_, kind)| *kind).collect();
             assert_eq!(class_of(&kinds), cycle.bound, "{}", context());
             assert!(is_simple(&cycle.steps), "{}", context());
             for (at, (node, kind)) in cycle.steps.iter().enumerate() {
                 let next = cycle.steps[(at + 1) % cycle.steps.len()].0;
-                assert!(edges[*node as usize].contains(&(next, *kind)), "{}", context());
+                assert!(edges[node.index()].contains(&(next, *kind)), "{}", context());
             }
             // Steps of a process count one by one while the shortest cycle is looked for.
-            let sessions = kinds.iter().any(|kind| kind.has(Kinds::PROCESS));
+            let sessions = kinds.iter().any(|kind| kind.intersects(EdgeKinds::PROCESS));
             let exact = !sessions && !implied(cycle.bound);
             let least = truth[&cycle.bound];
             assert!(!exact || cycle.steps.len() == least, "{}", context());
         }
         for bound in truth.keys() {
             let is_found = found.iter().any(|c| c.bound == *bound);
-            let exact = bound.order == Order::Data && bound.class <= Class::GSingle;
+            let exact = bound.order == OrderKind::Data && bound.class <= CycleClass::GSingle;
             assert!(is_found || !exact && implied(*bound), "{}", context());
         }
     }
@@ -147,15 +160,15 @@ fn classes_are_those_of_all_cycles() {
 
 #[test]
 fn real_time_may_separate_two_reads_of_old_versions() {
-    let mut edges = Edges::new(vec![(8, 9), (0, 9), (0, 9), (0, 5)]);
-    edges.add(0, 1, Kinds::RW);
-    edges.add(1, 2, Kinds::WR);
-    edges.add(2, 3, Kinds::RW);
+    let mut edges = builder([(8, 9), (0, 9), (0, 9), (0, 5)]);
+    edges.add(txn(0), txn(1), EdgeKinds::RW);
+    edges.add(txn(1), txn(2), EdgeKinds::WR);
+    edges.add(txn(2), txn(3), EdgeKinds::RW);
     assert_eq!(lengths(edges), [("G-nonadjacent-realtime", 4)]);
 }
 
 /// The classes found, each with the length of its cycle.
-fn lengths(edges: Edges) -> Vec<(&'static str, usize)> {
+fn lengths(edges: GraphBuilder) -> Vec<(&'static str, usize)> {
     let found = classify(&edges.finish(), &Stop::default()).unwrap();
     found.iter().map(|cycle| (cycle.bound.name(), cycle.steps.len())).collect()
 }
@@ -163,29 +176,33 @@ fn lengths(edges: Edges) -> Vec<(&'static str, usize)> {
 #[test]
 fn long_cycles_in_a_large_component_are_classified() {
     let nodes = 6_000;
-    let empty = || Edges::new((0..nodes).map(|n| (2 * n, u32::MAX)).collect());
+    let empty = || builder((0..nodes).map(|n| (2 * n, u32::MAX)));
     // Of all `rw`, only the last one is on a cycle without another: it closes the long chain.
     let mut edges = empty();
     for node in 1..nodes {
-        edges.add(node - 1, node, Kinds::WW);
-        edges.add(node - 1, node, Kinds::RW);
+        edges.add(txn(node - 1), txn(node), EdgeKinds::WW);
+        edges.add(txn(node - 1), txn(node), EdgeKinds::RW);
     }
-    edges.add(nodes - 1, 0, Kinds::RW);
+    edges.add(txn(nodes - 1), txn(0), EdgeKinds::RW);
     assert_eq!(lengths(edges), [("G-single", nodes as usize)]);
     // Rings of 40 transactions, joined in a larger ring.
     let mut edges = empty();
     for node in 0..nodes {
-        edges.add(node, if node % 40 == 39 { node - 39 } else { node + 1 }, Kinds::RW);
-        edges.add(node, (node + 40) % nodes, Kinds::RW);
+        edges.add(
+            txn(node),
+            txn(if node % 40 == 39 { node - 39 } else { node + 1 }),
+            EdgeKinds::RW,
+        );
+        edges.add(txn(node), txn((node + 40) % nodes), EdgeKinds::RW);
     }
     assert_eq!(lengths(edges), [("G2-item", 40)]);
 }
 
 #[test]
 fn it_stops_when_asked() {
-    let mut edges = Edges::new(vec![(0, 1), (2, 3)]);
-    edges.add(0, 1, Kinds::WW);
-    edges.add(1, 0, Kinds::WW);
+    let mut edges = builder([(0, 1), (2, 3)]);
+    edges.add(txn(0), txn(1), EdgeKinds::WW);
+    edges.add(txn(1), txn(0), EdgeKinds::WW);
     let stop = Stop::default();
     stop.trip();
     assert!(classify(&edges.finish(), &stop).is_err());

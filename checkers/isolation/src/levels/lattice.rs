@@ -10,10 +10,10 @@
 pub(super) type Names = &'static [&'static str];
 
 /// Levels, as one bit for each number in [`LEVELS`].
-pub(super) type Set = u64;
+pub(super) type LevelSet = u64;
 
 /// An isolation level.
-pub(super) struct Level {
+pub(super) struct LevelSpec {
     pub(super) name: &'static str,
     /// Other names, in lower case.
     pub(super) aliases: Names,
@@ -23,12 +23,12 @@ pub(super) struct Level {
     pub(super) listed: bool,
 }
 
-const fn listed(name: &'static str, aliases: Names, implies: Names) -> Level {
-    Level { name, aliases, implies, listed: true }
+const fn listed(name: &'static str, aliases: Names, implies: Names) -> LevelSpec {
+    LevelSpec { name, aliases, implies, listed: true }
 }
 
-const fn rare(name: &'static str, aliases: Names, implies: Names) -> Level {
-    Level { name, aliases, implies, listed: false }
+const fn rare(name: &'static str, aliases: Names, implies: Names) -> LevelSpec {
+    LevelSpec { name, aliases, implies, listed: false }
 }
 
 /// The prefix of levels that include the order of each process.
@@ -36,7 +36,7 @@ pub(super) const SESSION: &str = "strong-session-";
 
 /// All levels, each after those that it implies.
 #[rustfmt::skip]
-pub(super) const LEVELS: &[Level] = &[
+pub(super) const LEVELS: &[LevelSpec] = &[
     listed("read-uncommitted", &["pl-1"], &[]),
     listed("strong-session-read-uncommitted", &[], &["read-uncommitted"]),
     listed("strong-read-uncommitted", &[], &["strong-session-read-uncommitted"]),
@@ -105,16 +105,16 @@ pub(super) const LEVELS: &[Level] = &[
 ];
 
 /// For each level those that it implies, itself included.
-pub(super) type Implied = [Set; LEVELS.len()];
+pub(super) type Implications = [LevelSet; LEVELS.len()];
 
 /// The implications if transactions read objects by their key.
-pub(super) const IMPLIED: Implied = closure(false);
+pub(super) const IMPLIED: Implications = closure(false);
 
 /// The implications if they also search for rows. Repeatable read lets a search miss a row of a
 /// transaction whose other rows were read, so it does not imply monotonic atomic view.
-pub(super) const IMPLIED_WITH_SEARCHES: Implied = closure(true);
+pub(super) const IMPLIED_WITH_SEARCHES: Implications = closure(true);
 
-const fn closure(searches: bool) -> Implied {
+const fn closure(searches: bool) -> Implications {
     let locking = set(&["repeatable-read", "strong-session-repeatable-read"]);
     let atomic = set(&["monotonic-atomic-view", "strong-session-monotonic-atomic-view"]);
     let (mut sets, mut level) = ([0; LEVELS.len()], 0);
@@ -122,12 +122,12 @@ const fn closure(searches: bool) -> Implied {
         let (next, mut weaker) = (set(LEVELS[level].implies), 0);
         sets[level] = 1 << level;
         while weaker < level {
-            if has(next, weaker) {
+            if contains(next, weaker) {
                 sets[level] |= sets[weaker];
             }
             weaker += 1;
         }
-        if searches && has(locking, level) {
+        if searches && contains(locking, level) {
             sets[level] &= !atomic;
         }
         level += 1;
@@ -135,22 +135,22 @@ const fn closure(searches: bool) -> Implied {
     sets
 }
 
-pub(super) const fn has(set: Set, level: usize) -> bool {
+pub(super) const fn contains(set: LevelSet, level: usize) -> bool {
     set >> level & 1 == 1
 }
 
 /// The levels with these names of the table.
-pub(super) const fn set(names: Names) -> Set {
+pub(super) const fn set(names: Names) -> LevelSet {
     let (mut set, mut at) = (0, 0);
     while at < names.len() {
-        set |= 1 << number(names[at]);
+        set |= 1 << level_index(names[at]);
         at += 1;
     }
     set
 }
 
 /// These levels and all that imply one of them.
-pub(super) const fn and_stronger(weakest: Set, implied: &Implied) -> Set {
+pub(super) const fn and_stronger(weakest: LevelSet, implied: &Implications) -> LevelSet {
     let (mut set, mut level) = (0, 0);
     while level < LEVELS.len() {
         if implied[level] & weakest != 0 {
@@ -162,7 +162,7 @@ pub(super) const fn and_stronger(weakest: Set, implied: &Implied) -> Set {
 }
 
 /// The number of the level with this name of the table.
-pub(super) const fn number(name: &str) -> usize {
+pub(super) const fn level_index(name: &str) -> usize {
     let mut level = 0;
     while level < LEVELS.len() {
         let known = LEVELS[level].name;
@@ -182,7 +182,7 @@ pub(super) fn find(name: &str) -> Option<usize> {
     // The weakest level of a form is implied by all that have this form already.
     let with = |prefix: &str, weakest: &str| {
         let base = exact(name.strip_prefix(prefix)?)?;
-        match has(IMPLIED[base], number(weakest)) {
+        match contains(IMPLIED[base], level_index(weakest)) {
             true => Some(base),
             false => exact(&format!("{prefix}{}", LEVELS[base].name)),
         }

@@ -10,13 +10,13 @@ fn requirement(levels: &[&str], anomalies: &[&str]) -> Result<Requirement, Strin
 #[test]
 fn levels_follow_those_that_they_imply() {
     for (at, level) in LEVELS.iter().enumerate() {
-        assert!(level.implies.iter().all(|name| number(name) < at), "{}", level.name);
+        assert!(level.implies.iter().all(|name| level_index(name) < at), "{}", level.name);
         let names = [level.name].into_iter().chain(level.aliases.iter().copied());
         for name in names {
             assert_eq!(requirement(&[name], &[]).unwrap().levels, [at], "{name}");
         }
     }
-    assert_eq!(IMPLIED[number("strict-serializable")].count_ones() as usize, LEVELS.len());
+    assert_eq!(IMPLIED[level_index("strict-serializable")].count_ones() as usize, LEVELS.len());
 }
 
 #[test]
@@ -83,15 +83,15 @@ fn named_anomalies_include_narrower_ones() {
 
 #[test]
 fn the_border_of_a_history_with_write_skew() {
-    let mut standing = Standing::new(["G2-item"]);
-    standing.allow("snapshot-isolation");
-    standing.allow("serializable");
+    let mut statuses = LevelStatuses::new(["G2-item"]);
+    statuses.allow("snapshot-isolation");
+    statuses.allow("serializable");
     assert!(
-        standing.is_allowed("causal-cerone")
-            && standing.is_open("causal")
-            && standing.is_open("strong-snapshot-isolation")
+        statuses.is_allowed("causal-cerone")
+            && statuses.is_undecided("causal")
+            && statuses.is_undecided("strong-snapshot-isolation")
     );
-    let levels = standing.finish(&Requirement::default());
+    let levels = statuses.finish(&Requirement::default());
     let names = |levels: Vec<&IsolationLevel>| {
         levels.into_iter().map(|level| level.name.to_string()).collect::<Vec<_>>()
     };
@@ -104,9 +104,9 @@ fn the_border_of_a_history_with_write_skew() {
 
 #[test]
 fn undecided_levels_have_their_own_reason() {
-    let mut standing = Standing::new(["G-nonadjacent"]);
-    standing.give_up("parallel-snapshot-isolation", "there are too many orders");
-    standing.give_up("snapshot-isolation", "it is ruled out, so this does not count");
+    let mut statuses = LevelStatuses::new(["G-nonadjacent"]);
+    statuses.give_up("parallel-snapshot-isolation", "there are too many orders");
+    statuses.give_up("snapshot-isolation", "it is ruled out, so this does not count");
     for (level, why) in [
         ("parallel-snapshot-isolation", "there are too many orders"),
         (
@@ -124,7 +124,7 @@ fn undecided_levels_have_their_own_reason() {
         ),
         ("update-serializable", "it is only proved by serializable, which G-nonadjacent rules out"),
     ] {
-        assert_eq!(standing.why_open(level), why, "{level}");
+        assert_eq!(statuses.why_undecided(level), why, "{level}");
     }
 }
 
@@ -154,15 +154,18 @@ fn parameters_name_levels_in_every_notation() {
 #[test]
 fn the_prefixes_work_before_every_name() {
     let find = |name: &str| LEVELS[level(name).unwrap_or_else(|| panic!("{name}"))].name;
-    let in_order = number("strong-session-read-uncommitted");
+    let in_order = level_index("strong-session-read-uncommitted");
     for (at, base) in LEVELS.iter().enumerate() {
         for name in [base.name].iter().chain(base.aliases) {
-            let session = number(find(&format!("strong-session-{name}")));
-            assert!(has(IMPLIED[session], at) && has(IMPLIED[session], in_order), "{name}");
+            let session = level_index(find(&format!("strong-session-{name}")));
+            assert!(
+                contains(IMPLIED[session], at) && contains(IMPLIED[session], in_order),
+                "{name}"
+            );
             // It implies the session forms of what the level implies, and no other level.
-            for weaker in (0..LEVELS.len()).filter(|weaker| has(IMPLIED[at], *weaker)) {
-                let form = number(find(&format!("strong-session-{}", LEVELS[weaker].name)));
-                assert!(has(IMPLIED[session], form), "{name} {}", LEVELS[weaker].name);
+            for weaker in (0..LEVELS.len()).filter(|weaker| contains(IMPLIED[at], *weaker)) {
+                let form = level_index(find(&format!("strong-session-{}", LEVELS[weaker].name)));
+                assert!(contains(IMPLIED[session], form), "{name} {}", LEVELS[weaker].name);
             }
         }
     }
@@ -193,9 +196,12 @@ fn snapshot_isolation_implies_causal_only_with_sessions() {
 /// A cycle is not reported if there is a more severe one.
 #[test]
 fn a_more_severe_cycle_rules_out_at_least_the_same_levels() {
-    for (mild, severe) in Bound::all().flat_map(|a| Bound::all().map(move |b| (a, b))) {
+    for (mild, severe) in CycleBound::all().flat_map(|a| CycleBound::all().map(move |b| (a, b))) {
         let (mild_name, severe_name) = (mild.name(), severe.name());
-        for (a, b) in [(mild_name, severe_name), (searched(mild_name), searched(severe_name))] {
+        for (a, b) in [
+            (mild_name, severe_name),
+            (predicate_variant(mild_name), predicate_variant(severe_name)),
+        ] {
             assert!(!mild.covers(severe) || prohibiting(a) & !prohibiting(b) == 0, "{a} {b}");
         }
     }

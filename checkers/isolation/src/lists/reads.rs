@@ -16,71 +16,85 @@
 //! Time: linear in the number of micro-operations and of different elements read, except for lists
 //! that contradict a longer one.
 
+use danso_checkers_common::brief::joined;
+use danso_checkers_common::index::OptionIdx;
+use danso_checkers_common::limits::CheckError;
 use danso_vocab::Status;
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::explain::{anomaly, few, name_also};
-use super::super::faults::{Fault, FaultKind};
-use super::super::report::Report;
-use super::super::txns::{List, Mop};
-use super::{Lists, NONE, appends};
+use super::{AppendOrder, appends};
+use crate::explain::{add_ops, anomaly, format_list};
+use crate::ids::{KeyId, TxnId, ValueId};
+use crate::local_anomaly::{LocalAnomaly, LocalAnomalyKind};
+use crate::report::AnomalyCollector;
+use crate::txns::{ListRef, Mop};
 
 /// Adds the anomalies of all reads.
 ///
 /// # Errors
 /// If the history does not show who appended an element.
-pub(crate) fn judge(lists: &Lists<'_, '_>, report: &mut Report<'_>) -> Result<(), String> {
-    let flaws = lists.flaws();
-    for (key, found) in &flaws {
-        for (_, place) in found.iter().filter(|(flaw, _)| *flaw == FaultKind::Aborted) {
-            lists.judge_update(*key, *place, report)?;
+pub(crate) fn check(
+    lists: &AppendOrder<'_, '_>,
+    report: &mut AnomalyCollector<'_>,
+) -> Result<(), CheckError> {
+    let defects = lists.defects();
+    for (key, found) in &defects {
+        for (_, position) in
+            found.iter().filter(|(defect, _)| *defect == LocalAnomalyKind::AbortedRead)
+        {
+            lists.check_dirty_update(*key, *position, report)?;
         }
     }
     let txns = lists.txns;
-    // By key: the transaction that used it last, and by which of its micro-operations.
-    let mut used = vec![(NONE, NONE); txns.keys()];
-    // By key: which of its micro-operations used it first.
-    let mut first = vec![NONE; txns.keys()];
+    // The transaction that used each key last, and by which of its micro-operations: the first and the
+    // last one.
+    let mut used: IndexVec<KeyId, (OptionIdx<TxnId>, usize, usize)> =
+        index_vec![(OptionIdx::NONE, 0, 0); txns.key_count()];
     // The micro-operation before each one of this transaction that used the same key.
     let mut before = Vec::new();
     // Transactions that read all known elements of a key, then appended one in no known order.
     let mut last = Vec::new();
-    for txn in (0..txns.len() as u32).filter(|txn| txns.status(*txn) == Status::Ok) {
+    for txn in txns.ids().filter(|txn| txns.status(*txn) == Status::Ok) {
         let mops = txns.mops(txn);
         before.clear();
-        for (at, mop) in (0..).zip(mops) {
-            let (by, place) = &mut used[mop.key() as usize];
+        for (at, mop) in mops.iter().enumerate() {
+            let (by, first, latest) = &mut used[mop.key()];
             if *by != txn {
-                first[mop.key() as usize] = at;
+                *first = at;
             }
-            before.push(if *by == txn { *place } else { NONE });
-            (*by, *place) = (txn, at);
+            before.push((*by == txn).then_some(*latest));
+            (*by, *latest) = (txn.into(), at);
         }
         for (at, mop) in mops.iter().enumerate() {
-            match *mop {
-                Mop::ReadList { key, list } => {
-                    let found = flaws.get(&key).map_or(&[][..], Vec::as_slice);
-                    lists.judge_read(txn, key, list, found, report)?;
-                    if before[at] != NONE {
-                        lists.judge_inside(txn, &before, at, report);
+            match (*mop, before[at]) {
+                (Mop::ReadList { key, list }, previous) => {
+                    let found = defects.get(&key).map_or(&[][..], Vec::as_slice);
+                    lists.check_read(txn, key, list, found, report)?;
+                    if previous.is_some() {
+                        lists.check_internal(txn, &before, at, report);
                     }
                 }
-                Mop::Append { key, value } if before[at] != NONE => {
-                    let Mop::ReadList { list, .. } = mops[before[at] as usize] else { continue };
+                (Mop::Append { key, value }, Some(previous)) => {
+                    let Mop::ReadList { list, .. } = mops[previous] else { continue };
                     if lists.shows(key, list, value) {
-                        let kind = FaultKind::Future;
-                        report.fault(txns, &Fault { kind, txn, other: None, key, value })?;
+                        let kind = LocalAnomalyKind::FutureRead;
+                        report.local_anomaly(
+                            txns,
+                            &LocalAnomaly { kind, txn, other: None, key, value },
+                        )?;
                         continue;
                     }
                     // The version that the update is based on is the first one that it saw.
-                    let Mop::ReadList { list, .. } = mops[first[key as usize] as usize] else {
-                        continue;
-                    };
+                    let (_, first, _) = used[key];
+                    let Mop::ReadList { list, .. } = mops[first] else { continue };
                     if let Some(length) = lists.length(key, list) {
                         let update = Update { key, txn, list, value };
                         match lists.writers(key, length).next() {
                             Some((by, _)) if by == txn => {}
-                            Some((by, missed)) => report.fault(txns, &update.lost(by, missed))?,
+                            Some((by, missed)) => {
+                                report.local_anomaly(txns, &update.lost(by, missed))?
+                            }
                             None => last.push(update),
                         }
                     }
@@ -93,165 +107,178 @@ pub(crate) fn judge(lists: &Lists<'_, '_>, report: &mut Report<'_>) -> Result<()
     last.sort_by_key(|update| (update.key, update.txn));
     for pair in last.windows(2) {
         if pair[0].key == pair[1].key && pair[0].txn != pair[1].txn {
-            report.fault(txns, &pair[1].lost(pair[0].txn, pair[0].value))?;
+            report.local_anomaly(txns, &pair[1].lost(pair[0].txn, pair[0].value))?;
         }
     }
     Ok(())
 }
 
 /// The last element of a list that takes the place of one of `own`, if it contains all of these.
-fn displacing<'l>(list: &'l [u32], own: &[u32]) -> Option<&'l u32> {
+fn displacing<'l>(list: &'l [ValueId], own: &[ValueId]) -> Option<&'l ValueId> {
     let (other, _) = list.iter().rev().zip(own.iter().rev()).find(|(read, own)| read != own)?;
     own.iter().all(|value| list.contains(value)).then_some(other)
 }
 
 /// A transaction reads a list and then appends to it.
 struct Update {
-    key: u32,
-    txn: u32,
-    list: List,
-    value: u32,
+    key: KeyId,
+    txn: TxnId,
+    list: ListRef,
+    value: ValueId,
 }
 
 impl Update {
     /// It does not show what `by` appended in between.
-    fn lost(&self, by: u32, missed: u32) -> Fault {
-        let kind = FaultKind::LostAppend { list: self.list, missed };
-        Fault { kind, txn: self.txn, other: Some(by), key: self.key, value: self.value }
+    fn lost(&self, by: TxnId, missed: ValueId) -> LocalAnomaly {
+        let kind = LocalAnomalyKind::LostAppend { list: self.list, missed };
+        LocalAnomaly { kind, txn: self.txn, other: Some(by), key: self.key, value: self.value }
     }
 }
 
-impl Lists<'_, '_> {
+impl AppendOrder<'_, '_> {
     /// Whether a list that was read of this key has this element.
-    pub(super) fn shows(&self, key: u32, list: List, value: u32) -> bool {
+    pub(super) fn shows(&self, key: KeyId, list: ListRef, value: ValueId) -> bool {
         match list.prefix() {
-            Some(length) => self.appends[value as usize].place < length,
+            Some(length) => self.appends[value].position < length,
             None => self.txns.elements(key, list).contains(&value),
         }
     }
 
-    /// By key: the first place of each flaw in its longest list.
-    fn flaws(&self) -> FxHashMap<u32, Vec<(FaultKind, u32)>> {
-        let mut flaws = FxHashMap::<u32, Vec<(FaultKind, u32)>>::default();
-        for key in 0..self.txns.keys() as u32 {
+    /// The first position of each kind of flaw in the longest list of each key.
+    fn defects(&self) -> FxHashMap<KeyId, Vec<(LocalAnomalyKind, usize)>> {
+        let mut defects = FxHashMap::<KeyId, Vec<(LocalAnomalyKind, usize)>>::default();
+        for key in self.txns.keys() {
             let list = self.txns.longest(key);
-            for (place, value) in list.iter().enumerate() {
-                let again = self.appends[*value as usize].place != place as u32;
-                let Some(flaw) = self.flaw(key, list, place, again) else { continue };
-                let found = flaws.entry(key).or_default();
-                if found.iter().all(|(other, _)| *other != flaw) {
-                    found.push((flaw, place as u32));
+            for (position, value) in list.iter().enumerate() {
+                let again = self.appends[*value].position != position;
+                let Some(defect) = self.defect(key, list, position, again) else { continue };
+                let found = defects.entry(key).or_default();
+                if found.iter().all(|(other, _)| *other != defect) {
+                    found.push((defect, position));
                 }
             }
         }
-        flaws
+        defects
     }
 
-    /// What is wrong with the element at this place; `again` if the list shows it before.
-    fn flaw(&self, key: u32, list: &[u32], place: usize, again: bool) -> Option<FaultKind> {
-        let append = self.appends[list[place] as usize];
+    /// What is wrong with the element at this position; `again` if the list shows it before.
+    fn defect(
+        &self,
+        key: KeyId,
+        list: &[ValueId],
+        position: usize,
+        again: bool,
+    ) -> Option<LocalAnomalyKind> {
+        let append = self.appends[list[position]];
         if again {
-            return Some(FaultKind::Twice);
+            return Some(LocalAnomalyKind::DuplicateElement);
         }
-        if append.txn == NONE {
-            return Some(FaultKind::Unwritten);
-        }
-        if self.txns.status(append.txn) == Status::Fail {
-            return Some(FaultKind::Aborted);
+        let Some(txn) = append.txn.get() else { return Some(LocalAnomalyKind::InventedValue) };
+        if self.txns.status(txn) == Status::Fail {
+            return Some(LocalAnomalyKind::AbortedRead);
         }
         let nth = append.count();
         if nth == 0 {
             return None;
         }
-        let earlier = &list[..place];
-        if let Some(previous) = earlier.last().map(|value| self.appends[*value as usize])
-            && previous.txn == append.txn
+        let earlier = &list[..position];
+        if let Some(previous) = earlier.last().map(|value| self.appends[*value])
+            && previous.txn == txn
             && previous.count() + 1 == nth
         {
             return None;
         }
-        let own = appends(self.txns, append.txn).filter(|(k, _)| *k == key).map(|(_, v)| v);
+        let own = appends(self.txns, txn).filter(|(k, _)| *k == key).map(|(_, v)| v);
         let previous = own.take(nth as usize).last();
         let shown = previous.is_some_and(|previous| earlier.contains(&previous));
-        (!shown).then_some(FaultKind::Disordered)
+        (!shown).then_some(LocalAnomalyKind::ReorderedAppends)
     }
 
-    /// Judges one read by the appends and reads of other transactions. `flaws` are those of the
+    /// Checks one read by the appends and reads of other transactions. `defects` are those of the
     /// longest list.
-    fn judge_read(
+    fn check_read(
         &self,
-        txn: u32,
-        key: u32,
-        list: List,
-        flaws: &[(FaultKind, u32)],
-        report: &mut Report<'_>,
-    ) -> Result<(), String> {
+        txn: TxnId,
+        key: KeyId,
+        list: ListRef,
+        defects: &[(LocalAnomalyKind, usize)],
+        report: &mut AnomalyCollector<'_>,
+    ) -> Result<(), CheckError> {
         let txns = self.txns;
         let elements = txns.elements(key, list);
-        let mut blame = |kind, place: usize| {
-            let value = elements[place];
-            let shows_other = matches!(kind, FaultKind::Aborted | FaultKind::Disordered);
-            let other = shows_other.then_some(self.appends[value as usize].txn);
-            report.fault(txns, &Fault { kind, txn, other, key, value })
+        let mut add = |kind, position: usize| {
+            let value = elements[position];
+            let shows_other =
+                matches!(kind, LocalAnomalyKind::AbortedRead | LocalAnomalyKind::ReorderedAppends);
+            let other = self.appends[value].txn.get().filter(|_| shows_other);
+            report.local_anomaly(txns, &LocalAnomaly { kind, txn, other, key, value })
         };
         if let Some(length) = list.prefix() {
-            for (flaw, place) in flaws.iter().filter(|(_, place)| *place < length) {
-                blame(*flaw, *place as usize)?;
+            for (defect, position) in defects.iter().filter(|(_, position)| *position < length) {
+                add(*defect, *position)?;
             }
         } else {
             let mut seen = FxHashSet::default();
-            for (place, value) in elements.iter().enumerate() {
-                if let Some(flaw) = self.flaw(key, elements, place, !seen.insert(value)) {
-                    blame(flaw, place)?;
+            for (position, value) in elements.iter().enumerate() {
+                if let Some(defect) = self.defect(key, elements, position, !seen.insert(value)) {
+                    add(defect, position)?;
                 }
             }
             report.anomaly("incompatible-order", || self.contradiction(txn, key, elements));
         }
         let Some(value) = elements.last().copied() else { return Ok(()) };
-        let append = self.appends[value as usize];
-        let counts = append.txn != NONE && append.txn != txn;
-        if counts && !append.is_last() && txns.status(append.txn) != Status::Fail {
-            let (kind, other) = (FaultKind::Partial, Some(append.txn));
-            report.fault(txns, &Fault { kind, txn, other, key, value })?;
+        let append = self.appends[value];
+        let other = append.txn.get().filter(|other| *other != txn);
+        if !append.is_last() && other.is_some_and(|other| txns.status(other) != Status::Fail) {
+            let kind = LocalAnomalyKind::IntermediateList;
+            report.local_anomaly(txns, &LocalAnomaly { kind, txn, other, key, value })?;
         }
         Ok(())
     }
 
-    /// Judges a read by what its own transaction had read and appended before: it must show the list
+    /// Checks a read by what its own transaction had read and appended before: it must show the list
     /// read last, followed by the elements appended since.
-    fn judge_inside(&self, txn: u32, before: &[u32], at: usize, report: &mut Report<'_>) {
+    fn check_internal(
+        &self,
+        txn: TxnId,
+        before: &[Option<usize>],
+        at: usize,
+        report: &mut AnomalyCollector<'_>,
+    ) {
         let (txns, mops) = (self.txns, self.txns.mops(txn));
         let Mop::ReadList { key, list } = mops[at] else { return };
-        let (mut own, mut read, mut place) = (Vec::new(), None, before[at]);
-        while place != NONE && read.is_none() {
-            match mops[place as usize] {
+        let (mut own, mut read, mut previous) = (Vec::new(), None, before[at]);
+        while let Some(position) = previous.filter(|_| read.is_none()) {
+            match mops[position] {
                 Mop::Append { value, .. } => own.push(value),
                 Mop::ReadList { list, .. } => read = Some(list),
                 _ => {}
             }
-            place = before[place as usize];
+            previous = before[position];
         }
         own.reverse();
         let elements = txns.elements(key, list);
         let head = elements.len().checked_sub(own.len()).filter(|head| elements[*head..] == own);
         let fits = head.is_some_and(|head| match (read, list.prefix()) {
             (None, _) => true,
-            (Some(read), Some(_)) if read.prefix().is_some() => read.prefix() == Some(head as u32),
+            (Some(read), Some(_)) if read.prefix().is_some() => read.prefix() == Some(head),
             (Some(read), _) => elements[..head] == *txns.elements(key, read),
         });
         if !fits {
             // The first read that misses an own element also contradicts the read before it.
-            self.judge_own(txn, at, report);
+            self.check_own_writes(txn, at, report);
             report.anomaly("internal", || {
                 let (op, k) = (txns.op(txn), txns.key(key));
-                let earlier = read.map_or_else(String::new, |read| {
-                    format!("read {} and ", few(txns, txns.elements(key, read)))
+                let earlier = read.map(|read| {
+                    format!("read it as {}", format_list(txns, txns.elements(key, read)))
                 });
+                let appended = (!own.is_empty())
+                    .then(|| format!("appended {} to it", format_list(txns, &own)));
                 let why = format!(
-                    "{} reads {} of {k}, but had {earlier}appended {} itself before",
-                    op.id(),
-                    few(txns, elements),
-                    few(txns, &own)
+                    "{} read key {k} as {}, but had itself {} before",
+                    txns.name(txn),
+                    format_list(txns, elements),
+                    joined(earlier.into_iter().chain(appended), "and")
                 );
                 let mut anomaly = anomaly("internal", Some(&k), &[op], why);
                 // The first elements in which the lists differ.
@@ -259,43 +286,48 @@ impl Lists<'_, '_> {
                 let same = earlier.iter().zip(elements).take_while(|(a, b)| a == b).count();
                 let differ = [earlier.get(same), elements.get(same)].into_iter();
                 let values = differ.filter(|_| read.is_some()).chain([displacing(elements, &own)]);
-                name_also(&mut anomaly, self.appenders(values.flatten()));
+                add_ops(&mut anomaly, self.appenders(values.flatten()));
                 anomaly
             });
         }
     }
 
-    /// Judges a read by the elements that its own transaction has appended: it must end with them.
-    fn judge_own(&self, txn: u32, at: usize, report: &mut Report<'_>) {
+    /// Checks a read by the elements that its own transaction has appended: it must end with them.
+    fn check_own_writes(&self, txn: TxnId, at: usize, report: &mut AnomalyCollector<'_>) {
         let (txns, mops) = (self.txns, self.txns.mops(txn));
         let Mop::ReadList { key, list } = mops[at] else { return };
         let earlier = mops[..at].iter().filter(|mop| mop.key() == key);
-        let own: &[u32] = &earlier.filter_map(|mop| mop.written()).collect::<Vec<_>>();
+        let own: &[ValueId] = &earlier.filter_map(|mop| mop.written()).collect::<Vec<_>>();
         let elements = txns.elements(key, list);
         if elements.ends_with(own) {
             return;
         }
         report.anomaly("missed-own-write", || {
             let (op, k) = (txns.op(txn), txns.key(key));
-            let (own_elements, read) = (few(txns, own), few(txns, elements));
+            let (own_elements, read) = (format_list(txns, own), format_list(txns, elements));
             let why = format!(
                 "{} appended {own_elements} to key {k}, but then read it as {read}, which does not \
                  end with these elements",
-                op.id()
+                txns.name(txn)
             );
             let mut anomaly = anomaly("missed-own-write", Some(&k), &[op], why);
-            name_also(&mut anomaly, self.appenders(displacing(elements, own)));
+            add_ops(&mut anomaly, self.appenders(displacing(elements, own)));
             anomaly
         });
     }
 
-    /// Adds that an element was appended after the aborted one at `place`, if one was.
-    fn judge_update(&self, key: u32, place: u32, report: &mut Report<'_>) -> Result<(), String> {
-        let list = &self.txns.longest(key)[place as usize..];
+    /// Adds that an element was appended after the aborted one at `position`, if one was.
+    fn check_dirty_update(
+        &self,
+        key: KeyId,
+        position: usize,
+        report: &mut AnomalyCollector<'_>,
+    ) -> Result<(), CheckError> {
+        let list = &self.txns.longest(key)[position..];
         let later = list.iter().find_map(|value| Some((self.writer(*value)?, *value)));
         let Some((txn, value)) = later else { return Ok(()) };
-        let other = Some(self.appends[list[0] as usize].txn);
-        let kind = FaultKind::DirtyUpdate { aborted: list[0] };
-        report.fault(self.txns, &Fault { kind, txn, other, key, value })
+        let other = self.appends[list[0]].txn.get();
+        let kind = LocalAnomalyKind::DirtyUpdate { aborted: list[0] };
+        report.local_anomaly(self.txns, &LocalAnomaly { kind, txn, other, key, value })
     }
 }

@@ -8,9 +8,9 @@ use danso_vocab::{
     Verdict,
 };
 
-use super::super::ListAppend;
-use super::super::oracle::tests::recorded;
-use super::super::tests::judged;
+use crate::ListAppend;
+use crate::oracle::tests::recorded;
+use crate::tests::judged;
 
 fn check(history: &History) -> (Finding, Option<IsolationLevels>) {
     ListAppend::default().check_levels(history, &Limits::default())
@@ -58,9 +58,9 @@ fn verdicts_are_those_recorded() {
                 continue;
             };
             let found = levels.levels.iter().find(|l| l.name == level).unwrap();
-            let (place, is_right) = judged(&found.status, truth);
+            let (position, is_right) = judged(&found.status, truth);
             assert!(is_right, "{level} {truth}\n{finding:#?}\n{}", show(&history));
-            counts[place] += 1;
+            counts[position] += 1;
         }
     }
     println!("{counts:?} are ruled out, allowed and undecided");

@@ -4,27 +4,27 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{Level, Order, Small, Step};
+use super::{OracleLevel, SmallHistory, SmallStep, TimeOrder};
 
 /// Whether some order of commits satisfies the level.
-pub(crate) fn holds(small: &Small, level: Level, order: Order) -> bool {
+pub(crate) fn holds(small: &SmallHistory, level: OracleLevel, order: TimeOrder) -> bool {
     search(small, level, order, false)
 }
 
 /// Whether some order of commits satisfies read committed and loses no update: if a transaction reads
 /// a key and then writes it, no other one writes it in between.
-pub(crate) fn keeps_updates(small: &Small, order: Order) -> bool {
-    search(small, Level::ReadCommitted, order, true)
+pub(crate) fn keeps_updates(small: &SmallHistory, order: TimeOrder) -> bool {
+    search(small, OracleLevel::ReadCommitted, order, true)
 }
 
-fn search(small: &Small, level: Level, order: Order, cursor: bool) -> bool {
+fn search(small: &SmallHistory, level: OracleLevel, order: TimeOrder, cursor: bool) -> bool {
     let views: Option<Vec<View>> = (0..small.txns.len()).map(|nth| view(small, nth)).collect();
     let Some(views) = views else { return false };
-    if level >= Level::ReadAtomic && views.iter().any(|view| view.inconsistent) {
+    if level >= OracleLevel::ReadAtomic && views.iter().any(|view| view.inconsistent) {
         return false;
     }
     let count = small.txns.len();
-    let written = small.txns.iter().map(super::Txn::written).collect();
+    let written = small.txns.iter().map(super::SmallTxn::written).collect();
     let (place, sees) = (vec![0; count], vec![0; count]);
     let earlier = small.earlier(order);
     Search { small, level, cursor, views, written, earlier, place, sees }.finds(0, &mut Vec::new())
@@ -53,7 +53,7 @@ struct ReadFrom {
 /// What a transaction read from others, or `None` if no order of whole transactions can explain it:
 /// values that were not written, or not committed, or overwritten by their own transaction; or a
 /// read that does not show what the transaction has written itself.
-fn view(small: &Small, nth: usize) -> Option<View> {
+fn view(small: &SmallHistory, nth: usize) -> Option<View> {
     let mut view = View::default();
     // By key: what the transaction must see if it reads again, and what it wrote itself.
     let mut known = FxHashMap::<usize, (Option<Vec<u32>>, Vec<u32>)>::default();
@@ -62,7 +62,7 @@ fn view(small: &Small, nth: usize) -> Option<View> {
     }
     for step in &small.txns[nth].steps {
         match step {
-            Step::Write(key, value) => {
+            SmallStep::Write(key, value) => {
                 let (state, own) = known.entry(*key).or_default();
                 own.push(*value);
                 match state {
@@ -71,7 +71,7 @@ fn view(small: &Small, nth: usize) -> Option<View> {
                     state => *state = Some(vec![*value]),
                 }
             }
-            Step::Read(key, seen) => {
+            SmallStep::Read(key, seen) => {
                 let (state, own) = known.entry(*key).or_default();
                 let first = state.is_none() && own.is_empty();
                 let visible = if small.lists { 0 } else { own.len().saturating_sub(1) };
@@ -104,12 +104,12 @@ fn view(small: &Small, nth: usize) -> Option<View> {
 
 /// The transactions that wrote these values of a key, if they are all that each of them wrote in
 /// the end.
-fn writers(small: &Small, key: usize, mut values: &[u32]) -> Option<Vec<usize>> {
+fn writers(small: &SmallHistory, key: usize, mut values: &[u32]) -> Option<Vec<usize>> {
     let mut writers = Vec::new();
     while let Some(value) = values.first() {
-        let wrote = |txn: &super::Txn| {
+        let wrote = |txn: &super::SmallTxn| {
             let writes = txn.steps.iter().filter_map(|step| match step {
-                Step::Write(k, v) if *k == key => Some(*v),
+                SmallStep::Write(k, v) if *k == key => Some(*v),
                 _ => None,
             });
             let all: Vec<u32> = writes.collect();
@@ -123,8 +123,8 @@ fn writers(small: &Small, key: usize, mut values: &[u32]) -> Option<Vec<usize>> 
 }
 
 struct Search<'a> {
-    small: &'a Small,
-    level: Level,
+    small: &'a SmallHistory,
+    level: OracleLevel,
     /// Whether updates must not be lost.
     cursor: bool,
     views: Vec<View>,
@@ -181,12 +181,12 @@ impl Search<'_> {
         if self.cursor && reads.iter().any(is_lost) {
             return false;
         }
-        if self.level < Level::ReadAtomic {
+        if self.level < OracleLevel::ReadAtomic {
             // Each read sees the transactions that were read from before it.
             let fits = |(so_far, read): (usize, &ReadFrom)| {
                 !reads[..so_far].iter().filter_map(|r| r.from).any(|seen| later(seen, read))
             };
-            return self.level == Level::ReadCommitted || reads.iter().enumerate().all(fits);
+            return self.level == OracleLevel::ReadCommitted || reads.iter().enumerate().all(fits);
         }
         let visible = self.visible(nth, placed, commits);
         let seen = || commits.iter().copied().filter(|by| visible >> by & 1 == 1);
@@ -199,18 +199,18 @@ impl Search<'_> {
     fn visible(&self, nth: usize, placed: u64, commits: &[usize]) -> u64 {
         let from = self.views[nth].reads.iter().filter_map(|read| read.from);
         let mut set = from.fold(self.earlier[nth] & placed, |set, from| set | 1 << from);
-        if self.level >= Level::ParallelSnapshot {
+        if self.level >= OracleLevel::ParallelSnapshot {
             let both = |by: &&usize| self.written[**by] & self.written[nth] != 0;
             set = commits.iter().filter(both).fold(set, |set, by| set | 1 << by);
         }
         let has = |set: u64, by: usize| set >> by & 1 == 1;
         match self.level {
-            Level::Serializable => placed,
-            Level::Snapshot => {
+            OracleLevel::Serializable => placed,
+            OracleLevel::Snapshot => {
                 let last = commits.iter().rposition(|by| has(set, *by)).map_or(0, |at| at + 1);
                 commits[..last].iter().fold(0, |set, by| set | 1 << by)
             }
-            Level::Causal | Level::ParallelSnapshot => {
+            OracleLevel::Causal | OracleLevel::ParallelSnapshot => {
                 let seen = commits.iter().filter(|by| has(set, **by));
                 seen.fold(set, |set, by| set | self.sees[*by])
             }

@@ -2,24 +2,24 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{Order, Small, Step};
+use super::{SmallHistory, SmallStep, TimeOrder};
 
 /// The values of all keys: a list, or the value of a register.
 type State = Vec<Vec<u32>>;
 
 /// Whether the transactions can have run one after the other.
-pub(crate) fn serializable(small: &Small, order: Order) -> bool {
+pub(crate) fn serializable(small: &SmallHistory, order: TimeOrder) -> bool {
     Search::new(small, order, false).finds(0, 0, &mut vec![Vec::new(); small.keys])
 }
 
 /// Whether each transaction can have run on the state at its start, with no commit between its
 /// start and its own commit that writes what it writes.
-pub(crate) fn snapshot(small: &Small, order: Order) -> bool {
+pub(crate) fn snapshot(small: &SmallHistory, order: TimeOrder) -> bool {
     Search::new(small, order, true).finds(0, 0, &mut vec![Vec::new(); small.keys])
 }
 
 struct Search<'a> {
-    small: &'a Small,
+    small: &'a SmallHistory,
     /// Whether a transaction may commit later than it starts.
     snapshots: bool,
     earlier: Vec<u64>,
@@ -30,14 +30,16 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    fn new(small: &'a Small, order: Order, snapshots: bool) -> Self {
+    fn new(small: &'a SmallHistory, order: TimeOrder, snapshots: bool) -> Self {
         let steps = || small.txns.iter().flat_map(|txn| &txn.steps);
         let read = |key: usize, value: u32| {
-            steps().any(|step| matches!(step, Step::Read(k, v) if *k == key && v.contains(&value)))
+            steps().any(
+                |step| matches!(step, SmallStep::Read(k, v) if *k == key && v.contains(&value)),
+            )
         };
         let mut useful = small.certain();
         for (nth, txn) in small.txns.iter().enumerate() {
-            let writes = |step: &Step| matches!(step, Step::Write(k, v) if read(*k, *v));
+            let writes = |step: &SmallStep| matches!(step, SmallStep::Write(k, v) if read(*k, *v));
             useful |= u64::from(txn.steps.iter().any(writes)) << nth;
         }
         let earlier = small.earlier(order);
@@ -74,7 +76,7 @@ impl<'a> Search<'a> {
                 }
             }
             // Only a transaction that reads and writes has a reason to start early.
-            let reads = txn.steps.iter().any(|step| matches!(step, Step::Read(..)));
+            let reads = txn.steps.iter().any(|step| matches!(step, SmallStep::Read(..)));
             let splits = self.snapshots && reads && txn.written() != 0 && started & set == 0;
             if splits && self.finds(started | set, committed, state) {
                 return true;
@@ -88,8 +90,8 @@ impl<'a> Search<'a> {
     fn runs(&self, nth: usize, state: &State) -> bool {
         let mut state = state.clone();
         self.small.txns[nth].steps.iter().all(|step| match step {
-            Step::Read(key, seen) => state[*key] == *seen,
-            Step::Write(key, value) => {
+            SmallStep::Read(key, seen) => state[*key] == *seen,
+            SmallStep::Write(key, value) => {
                 self.put(&mut state[*key], *value);
                 true
             }
@@ -98,7 +100,7 @@ impl<'a> Search<'a> {
 
     fn write(&self, nth: usize, state: &mut State) {
         for step in &self.small.txns[nth].steps {
-            if let Step::Write(key, value) = step {
+            if let SmallStep::Write(key, value) = step {
                 self.put(&mut state[*key], *value);
             }
         }

@@ -6,7 +6,7 @@
 use danso_checkers_common::testing::{Shape, events, history};
 use danso_vocab::{Call, History, Rng, Value};
 
-use super::stores::Kind;
+use super::stores::StoreConfig;
 
 const REPLICAS: usize = 3;
 
@@ -49,7 +49,12 @@ impl Replica {
 }
 
 /// A history of such a store. `kind` describes the transactions.
-pub(crate) fn simulate(rng: &mut Rng, shape: Shape, kind: Kind, protocol: Protocol) -> History {
+pub(crate) fn simulate(
+    rng: &mut Rng,
+    shape: Shape,
+    kind: StoreConfig,
+    protocol: Protocol,
+) -> History {
     let values = vec![((0, 0), Value::Nil); kind.keys];
     let mut replicas = vec![Replica { clock: 0, applied: Vec::new(), values }; REPLICAS];
     let (mut messages, mut written) = (Vec::<Message>::new(), vec![0; kind.keys]);

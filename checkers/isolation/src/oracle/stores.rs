@@ -3,14 +3,15 @@
 use danso_checkers_common::testing::{Shape, events, history, mutate};
 use danso_vocab::{Call, Event, History, Rng, Time, Value};
 
-use super::{Level, Order};
+use super::{OracleLevel, TimeOrder};
 
 /// What to simulate.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Kind {
-    pub(crate) level: Level,
-    /// The earlier transactions that a transaction sees at least. A serializable store is strict anyway.
-    pub(crate) order: Order,
+pub(crate) struct StoreConfig {
+    pub(crate) level: OracleLevel,
+    /// The earlier transactions that a transaction sees at least. A serializable store is strict
+    /// anyway.
+    pub(crate) order: TimeOrder,
     /// Whether a transaction reads the latest version of what it then writes.
     pub(crate) cursor: bool,
     /// Whether clients write some values again.
@@ -21,13 +22,13 @@ pub(crate) struct Kind {
     pub(crate) steps: u64,
 }
 
-impl Kind {
-    pub(crate) fn random(rng: &mut Rng) -> Kind {
-        let level = *rng.pick(&Level::ALL).expect("there are levels");
-        let order = if rng.chance(1, 2) { Order::Free } else { Order::Session };
+impl StoreConfig {
+    pub(crate) fn random(rng: &mut Rng) -> StoreConfig {
+        let level = *rng.pick(&OracleLevel::ALL).expect("there are levels");
+        let order = if rng.chance(1, 2) { TimeOrder::Free } else { TimeOrder::Session };
         let (lists, keys) = (rng.chance(1, 2), rng.between(1, 3) as usize);
         let steps = rng.between(1, 4);
-        Kind { level, order, cursor: false, repeats: false, lists, keys, steps }
+        StoreConfig { level, order, cursor: false, repeats: false, lists, keys, steps }
     }
 
     /// A transaction as requested. `written` has the last value of each key.
@@ -49,7 +50,7 @@ impl Kind {
 }
 
 /// The events of a store.
-pub(crate) fn simulate(rng: &mut Rng, shape: Shape, kind: Kind) -> Vec<(Time, Event)> {
+pub(crate) fn simulate(rng: &mut Rng, shape: Shape, kind: StoreConfig) -> Vec<(Time, Event)> {
     let mut written = vec![0; kind.keys];
     let mut store = Store::new(kind);
     let call = |rng: &mut Rng| Call::new("txn", kind.draw(rng, &mut written));
@@ -57,7 +58,7 @@ pub(crate) fn simulate(rng: &mut Rng, shape: Shape, kind: Kind) -> Vec<(Time, Ev
 }
 
 /// A random history, of which many have an anomaly that the store does not have.
-pub(crate) fn random(rng: &mut Rng, shape: Shape, kind: Kind) -> History {
+pub(crate) fn random(rng: &mut Rng, shape: Shape, kind: StoreConfig) -> History {
     let mut events = simulate(rng, shape, kind);
     if rng.chance(1, 4) {
         mutate(rng, &mut events, change);
@@ -87,7 +88,7 @@ fn change(rng: &mut Rng, ret: &mut Value) -> bool {
 
 /// A store, and what was committed to it.
 pub(crate) struct Store {
-    kind: Kind,
+    kind: StoreConfig,
     commits: Vec<Commit>,
 }
 
@@ -100,7 +101,7 @@ struct Commit {
 }
 
 impl Store {
-    pub(crate) fn new(kind: Kind) -> Store {
+    pub(crate) fn new(kind: StoreConfig) -> Store {
         Store { kind, commits: Vec::new() }
     }
 
@@ -116,7 +117,7 @@ impl Store {
             let own = steps[..at].iter().any(|other| !is_read(other) && key(other) == key(step));
             (self.kind.lists && is_read(step) && own).then(|| key(step))
         };
-        let complete: Vec<usize> = match self.kind.level >= Level::ParallelSnapshot {
+        let complete: Vec<usize> = match self.kind.level >= OracleLevel::ParallelSnapshot {
             true => written.clone(),
             false => steps.iter().enumerate().filter_map(shown).collect(),
         };
@@ -129,7 +130,7 @@ impl Store {
             let (key, parts) = (key(step), step.list().unwrap_or_default());
             let mut parts = parts.to_vec();
             if is_read(step) {
-                let from = if self.kind.level >= Level::ReadAtomic {
+                let from = if self.kind.level >= OracleLevel::ReadAtomic {
                     self.latest(key, |by| sees[by])
                 } else if !writes[key].is_empty() || self.kind.cursor && written.contains(&key) {
                     self.latest(key, |_| true)
@@ -153,23 +154,23 @@ impl Store {
         let (level, most) = (self.kind.level, rng.below(4));
         let must = |nth: usize, commit: &Commit| {
             let earlier = match self.kind.order {
-                Order::Free => false,
-                Order::Session => commit.process == process,
-                Order::RealTime => commit.process == process || nth < ended,
+                TimeOrder::Free => false,
+                TimeOrder::Session => commit.process == process,
+                TimeOrder::RealTime => commit.process == process || nth < ended,
             };
             earlier || complete.iter().any(|key| !commit.writes[*key].is_empty())
         };
         let commits = self.commits.iter().enumerate();
         let mut sees: Vec<bool> =
             commits.map(|(nth, commit)| must(nth, commit) || rng.chance(most, 4)).collect();
-        if level >= Level::Snapshot {
+        if level >= OracleLevel::Snapshot {
             let last = sees.iter().rposition(|sees| *sees).map_or(0, |last| last + 1);
             sees[..last].fill(true);
         }
-        if level == Level::Serializable {
+        if level == OracleLevel::Serializable {
             sees.fill(true);
         }
-        if level >= Level::Causal {
+        if level >= OracleLevel::Causal {
             for (by, commit) in self.commits.iter().enumerate().rev() {
                 if sees[by] {
                     commit.sees.iter().zip(&mut sees).for_each(|(saw, sees)| *sees |= *saw);
@@ -189,7 +190,7 @@ impl Store {
     /// the transaction has seen.
     fn any(&self, rng: &mut Rng, key: usize, seen: &[usize]) -> Option<usize> {
         let least = match self.kind.level {
-            Level::ReadCommitted => None,
+            OracleLevel::ReadCommitted => None,
             _ => self.latest(key, |by| seen.contains(&by)),
         };
         let upto = rng.below(self.commits.len() as u64 + 1) as usize;

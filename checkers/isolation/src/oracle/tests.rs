@@ -6,8 +6,8 @@ use danso_vocab::codec::{history, json};
 use danso_vocab::{History, Rng, Value};
 use ruzstd::decoding::StreamingDecoder;
 
-use super::stores::{Kind, random, simulate};
-use super::{Level, Order, Small, axioms, replay};
+use super::stores::{StoreConfig, random, simulate};
+use super::{OracleLevel, SmallHistory, TimeOrder, axioms, replay};
 
 /// A few transactions, some of unknown outcome.
 pub(crate) fn shape(rng: &mut Rng) -> Shape {
@@ -18,11 +18,11 @@ pub(crate) fn shape(rng: &mut Rng) -> Shape {
 fn both_oracles_agree() {
     let (mut rng, mut seen) = (Rng::new(1), [0; 2]);
     for _ in 0..cases(4_000) {
-        let (shape, kind) = (shape(&mut rng), Kind::random(&mut rng));
+        let (shape, kind) = (shape(&mut rng), StoreConfig::random(&mut rng));
         let history = random(&mut rng, shape, kind);
-        let small = Small::new(&history);
-        for order in Order::ALL {
-            let levels = Level::ALL.map(|level| axioms::holds(&small, level, order));
+        let small = SmallHistory::new(&history);
+        for order in TimeOrder::ALL {
+            let levels = OracleLevel::ALL.map(|level| axioms::holds(&small, level, order));
             let show = || format!("{order:?} {levels:?}\n{}", show(&history));
             assert!(levels.is_sorted_by(|weak, strong| weak >= strong), "{}", show());
             assert_eq!(levels[5], replay::snapshot(&small, order), "{}", show());
@@ -38,13 +38,14 @@ fn both_oracles_agree() {
 fn stores_keep_their_level() {
     let (mut rng, mut weaker) = (Rng::new(2), [0; 7]);
     for _ in 0..cases(4_000) / 4 {
-        let (shape, kind) = (shape(&mut rng), Kind::random(&mut rng));
+        let (shape, kind) = (shape(&mut rng), StoreConfig::random(&mut rng));
         let shape = Shape { ops: shape.ops + 2, ..shape };
         let history = danso_checkers_common::testing::history(simulate(&mut rng, shape, kind));
-        let small = Small::new(&history);
-        let order = if kind.level == Level::Serializable { Order::RealTime } else { kind.order };
+        let small = SmallHistory::new(&history);
+        let order =
+            if kind.level == OracleLevel::Serializable { TimeOrder::RealTime } else { kind.order };
         assert!(axioms::holds(&small, kind.level, order), "{kind:?}\n{}", show(&history));
-        let fails = !axioms::holds(&small, Level::Serializable, Order::Free);
+        let fails = !axioms::holds(&small, OracleLevel::Serializable, TimeOrder::Free);
         weaker[kind.level as usize] += u32::from(fails);
     }
     println!("{weaker:?} histories are not serializable");
@@ -72,15 +73,15 @@ fn replay_agrees_with_recorded_truth() {
     for name in ["random-list-append.jsonl.zst", "random-rw-register.jsonl.zst"] {
         let step = if danso_testing::is_nightly() { 1 } else { 10 };
         for (history, row) in recorded(name).into_iter().step_by(step) {
-            let small = Small::new(&history);
+            let small = SmallHistory::new(&history);
             let truth = |level: &str| row.get("truth").and_then(|t| t.get(level)?.bool());
             let show = || format!("{:?}\n{}", row.get("id"), show(&history));
-            let strict = replay::serializable(&small, Order::RealTime);
+            let strict = replay::serializable(&small, TimeOrder::RealTime);
             assert_eq!(truth("strict-serializable"), Some(strict), "{}", show());
-            let serializable = replay::serializable(&small, Order::Free);
+            let serializable = replay::serializable(&small, TimeOrder::Free);
             assert_eq!(truth("serializable"), Some(serializable), "{}", show());
             if let Some(snapshot) = truth("snapshot-isolation") {
-                assert_eq!(snapshot, replay::snapshot(&small, Order::Free), "{}", show());
+                assert_eq!(snapshot, replay::snapshot(&small, TimeOrder::Free), "{}", show());
             }
         }
     }

@@ -2,115 +2,134 @@
 
 use danso_vocab::Op;
 
-use super::super::cases::{Evidence, Reason, Step};
-use super::super::graph::Kinds;
-use super::reads::{Fault, Place, Read, Reads, Shows};
+use super::reads::{Observation, ReadAnomaly, RowRead, RowReads, SeenVersion};
+use crate::cases::{CycleStep, Evidence, Justification};
+use crate::graph::EdgeKinds;
+use crate::ids::{KeyId, TxnId, TxnName};
 
-impl Reads<'_, '_> {
-    /// What a transaction reads of a row: `#4 reads 5 from x`.
-    fn what(&self, txn: u32, key: u32, shows: Shows) -> String {
-        let (id, key) = (self.rows.txns[txn as usize].op.id(), self.rows.key(key));
+impl RowReads<'_, '_> {
+    /// What a transaction read of a row: `T4 read row x as 5`.
+    fn describe(&self, txn: TxnId, key: KeyId, shows: Observation) -> String {
+        let (name, key) = (TxnName::from(self.rows.txns[txn].op), self.rows.key(key));
         match shows {
-            Shows::Value(None) => format!("{id} finds no row {key}"),
-            Shows::Value(value) => format!("{id} reads {} from {key}", self.rows.shown(value)),
-            Shows::Not(predicate) => {
-                let sought = self.rows.sought(predicate);
-                format!("{id} searches for {sought} and does not find {key}")
+            Observation::Value(None) => format!("{name} read row {key} as absent"),
+            Observation::Value(value) => {
+                format!("{name} read row {key} as {}", self.rows.shown(value))
+            }
+            Observation::Not(predicate) => {
+                let sought = self.rows.describe_predicate(predicate);
+                format!("{name} searched for {sought} and did not find row {key}")
             }
         }
     }
 
-    pub(super) fn because(&self, fault: &Fault) -> String {
-        let what = self.what(fault.txn, fault.key, fault.shows);
-        let writer = fault.writer.map(|writer| self.rows.txns[writer as usize].op.id().to_string());
+    pub(super) fn because(&self, local: &ReadAnomaly) -> String {
+        let read = self.describe(local.txn, local.key, local.shows);
+        let writer =
+            local.writer.map(|writer| TxnName::from(self.rows.txns[writer].op).to_string());
         let writer = writer.unwrap_or_default();
-        match fault.name {
+        match local.name {
             "missed-own-write" => {
-                format!("{what}, which contradicts its own last write of that row")
+                format!("{read}, which contradicts its own last write of that row")
             }
-            "internal" => format!("{what}, although it has written another value itself"),
-            "G1a" => format!("{what}, as {writer} left it, which failed"),
-            "G1b" => format!("{what}, as {writer} left it only until its next write"),
-            "future-read" => format!("{what}, but writes that only later"),
+            "internal" => format!("{read}, although it had itself written another value"),
+            "G1a" => format!("{read}, but {writer}, which wrote that state, failed"),
+            "G1b" => {
+                format!(
+                    "{read}, but {writer}, which wrote that state, overwrote it before it committed"
+                )
+            }
+            "future-read" => format!("{read} before it wrote that state itself"),
             "predicate-read-miss" => {
-                format!("{what}, although it was there from the start and always satisfied this")
+                format!("{read}, although that row existed from the start and always matched")
             }
-            _ => format!("{what}, but no transaction left it so"),
+            _ => format!("{read}, but no transaction wrote that state"),
         }
     }
 }
 
-/// The transactions, if the reads that several versions explain see these places.
+/// The transactions, if the reads that several versions explain see these versions.
 #[derive(Clone, Copy)]
 pub(super) struct RowEvidence<'r> {
-    pub(super) reads: &'r Reads<'r, 'r>,
-    pub(super) places: &'r [Place],
+    pub(super) reads: &'r RowReads<'r, 'r>,
+    pub(super) versions: &'r [SeenVersion],
 }
 
 impl RowEvidence<'_> {
     /// The reads of a transaction, each with whether it is only assumed which version it shows.
-    fn reads_of(&self, txn: u32) -> impl Iterator<Item = (Read, bool)> {
+    fn reads_of(&self, txn: TxnId) -> impl Iterator<Item = (RowRead, bool)> {
         let exact = self.reads.all(&[]).count();
-        let all = self.reads.all(self.places).enumerate();
+        let all = self.reads.all(self.versions).enumerate();
         all.filter(move |(_, read)| read.txn == txn).map(move |(at, read)| (read, at >= exact))
     }
 
     /// The transaction that wrote the version of a read, unless it is the initial one.
-    fn source(&self, read: &Read) -> Option<u32> {
-        read.place.and_then(|_| self.reads.writer(read))
+    fn source(&self, read: &RowRead) -> Option<TxnId> {
+        read.seen.and_then(|_| self.reads.writer(read))
     }
 
-    fn words(&self, step: Step, to: u32) -> Option<String> {
-        let (reads, Step { from, kind, key, earlier }) = (self.reads, step);
-        let (a, b) = (self.op(from).id(), self.op(to).id());
-        if kind == Kinds::WW {
+    fn text(&self, step: CycleStep, to: TxnId) -> Option<String> {
+        let (reads, CycleStep { from, kind, key, earlier }) = (self.reads, step);
+        let (a, b) = (self.name(from), self.name(to));
+        if kind == EdgeKinds::WW {
             let key = self.key(key?);
             return Some(match earlier {
-                Some(_) => format!("{b} would write row {key} after {a}"),
-                None => format!("{b} writes row {key} after {a} has initialized it"),
+                Some(_) => {
+                    format!("{a} wrote row {key}, so it would precede {b}, which also wrote it")
+                }
+                None => format!("{a} initialized row {key}, so it precedes {b}, which wrote it"),
             });
         }
-        let fits = |(read, _): &(Read, bool)| match kind {
-            Kinds::WR => key.is_none_or(|key| key == read.key) && reads.writer(read) == Some(from),
+        let fits = |(read, _): &(RowRead, bool)| match kind {
+            EdgeKinds::WR => {
+                key.is_none_or(|key| key == read.key) && reads.writer(read) == Some(from)
+            }
             _ => key == Some(read.key) && self.source(read) == earlier,
         };
         let (read, is_assumed) =
-            self.reads_of(if kind == Kinds::WR { to } else { from }).find(fits)?;
-        let what = reads.what(read.txn, read.key, read.shows);
-        let assumed = if is_assumed { "assumed to be " } else { "" };
+            self.reads_of(if kind == EdgeKinds::WR { to } else { from }).find(fits)?;
+        let seen = reads.describe(read.txn, read.key, read.shows);
+        let key = self.key(read.key);
+        let saw = if is_assumed { "and is assumed to have seen" } else { "so it saw" };
+        let then = if is_assumed { ", so it" } else { " and" };
         Some(match (kind, earlier) {
-            (Kinds::WR, _) => format!("{what}, {assumed}as {a} left it"),
-            (_, None) => format!("{what}, {assumed}as it was at first, and {b} writes that row"),
+            (EdgeKinds::WR, _) => format!("{seen}, {saw} the write of {a}{then} follows {a}"),
+            (_, None) => {
+                format!("{seen}, {saw} the initial state{then} precedes {b}, which wrote row {key}")
+            }
             (_, Some(earlier)) => {
-                let earlier = self.op(earlier).id();
-                format!("{what}, {assumed}as {earlier} left it, which {b} would overwrite")
+                let earlier = self.name(earlier);
+                format!(
+                    "{seen}, {saw} the write of {earlier}{then} would precede {b}, which wrote row \
+                     {key}"
+                )
             }
         })
     }
 }
 
 impl Evidence for RowEvidence<'_> {
-    fn op(&self, txn: u32) -> Op<'_> {
-        self.reads.rows.txns[txn as usize].op
+    fn op(&self, txn: TxnId) -> Op<'_> {
+        self.reads.rows.txns[txn].op
     }
 
-    fn summary(&self, txn: u32) -> String {
+    fn summary(&self, txn: TxnId) -> String {
         self.reads.rows.summary(txn)
     }
 
-    fn key(&self, key: u32) -> String {
+    fn key(&self, key: KeyId) -> String {
         self.reads.rows.key(key).to_owned()
     }
 
-    fn is_ordered(&self, _: u32, _: u32, _: u32) -> bool {
+    fn is_ordered(&self, _: KeyId, _: TxnId, _: TxnId) -> bool {
         false
     }
 
-    fn why(&self, step: Step, to: u32) -> Reason {
-        let (a, b) = (self.op(step.from).id(), self.op(to).id());
-        let words = self.words(step, to);
-        debug_assert!(words.is_some(), "{a} {} {b}", step.kind.word());
-        let words = words.unwrap_or_else(|| format!("{b} depends on {a}"));
-        Reason { words, witnesses: step.earlier.into_iter().collect() }
+    fn why(&self, step: CycleStep, to: TxnId) -> Justification {
+        let (a, b) = (self.name(step.from), self.name(to));
+        let text = self.text(step, to);
+        debug_assert!(text.is_some(), "{a} {} {b}", step.kind.label());
+        let text = text.unwrap_or_else(|| format!("{b} depends on {a}"));
+        Justification { text, witnesses: step.earlier.into_iter().collect() }
     }
 }

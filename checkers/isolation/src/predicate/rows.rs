@@ -1,4 +1,4 @@
-//! [`Rows`]: transactions that write rows, read them by key, and search for them by value.
+//! [`RowTxns`]: transactions that write rows, read them by key, and search for them by value.
 //!
 //! | micro-operation | meaning |
 //! | --- | --- |
@@ -13,62 +13,71 @@
 use std::hash::Hash;
 
 use danso_checkers_common::brief::brief;
+use danso_checkers_common::index_types;
+use danso_checkers_common::limits::CheckError;
 use danso_vocab::{History, Op, Status, Value};
+use index_vec::{Idx, IndexVec};
 use rustc_hash::FxHashMap;
 
-use super::super::initial::Initial;
+use crate::explain::label;
+use crate::ids::{KeyId, TxnId, TxnName, ValueId, indices};
+use crate::initial::InitialValues;
 
 /// The micro-operations.
 const MOPS: [&str; 5] = ["w", "insert", "delete", "r", "rp"];
 
-/// See the [module](self).
-pub(super) struct Rows<'h> {
-    /// In order of invocation.
-    pub(super) txns: Vec<Txn<'h>>,
-    /// Keys are text, since the result of a search is a map.
-    keys: Numbers<String>,
-    values: Numbers<Value>,
-    predicates: Numbers<Value>,
-    /// Whether the first transaction is the initial state.
-    pub(super) has_initial: bool,
-    /// By key: the value before all transactions, also before that one.
-    pub(super) given: Vec<Option<u32>>,
+index_types! {
+    /// The predicate of a search.
+    pub(super) struct PredicateId;
 }
 
-pub(super) struct Txn<'h> {
+/// See the [module](self).
+pub(super) struct RowTxns<'h> {
+    /// In order of invocation.
+    pub(super) txns: IndexVec<TxnId, RowTxn<'h>>,
+    /// Keys are text, since the result of a search is a map.
+    keys: Interner<KeyId, String>,
+    values: Interner<ValueId, Value>,
+    predicates: Interner<PredicateId, Value>,
+    /// The first transaction, if it is the initial state.
+    pub(super) init: Option<TxnId>,
+    /// The value of each key before all transactions, also before that one.
+    pub(super) given: IndexVec<KeyId, Option<ValueId>>,
+}
+
+pub(super) struct RowTxn<'h> {
     pub(super) op: Op<'h>,
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<RowMop>,
 }
 
 /// What a transaction does. Reads without a known result are left out.
-pub(super) enum Step {
+pub(super) enum RowMop {
     /// Sets a row, or removes it.
-    Write { key: u32, value: Option<u32> },
+    Write { key: KeyId, value: Option<ValueId> },
     /// Reads a row.
-    Read { key: u32, value: Option<u32> },
+    Read { key: KeyId, value: Option<ValueId> },
     /// Searches for rows; what it found is sorted by key.
-    Search { predicate: u32, found: Vec<(u32, u32)> },
+    Search { predicate: PredicateId, found: Vec<(KeyId, ValueId)> },
 }
 
-/// Numbers for items, in order of appearance.
-struct Numbers<T> {
-    numbers: FxHashMap<T, u32>,
-    items: Vec<T>,
+/// Numbers items in order of appearance.
+struct Interner<I: Idx, T> {
+    ids: FxHashMap<T, I>,
+    items: IndexVec<I, T>,
 }
 
-impl<T: Clone + Eq + Hash> Numbers<T> {
+impl<I: Idx, T: Clone + Eq + Hash> Interner<I, T> {
     fn new() -> Self {
-        Numbers { numbers: FxHashMap::default(), items: Vec::new() }
+        Interner { ids: FxHashMap::default(), items: IndexVec::new() }
     }
 
-    fn of(&mut self, item: &T) -> u32 {
-        if let Some(number) = self.numbers.get(item) {
-            return *number;
+    fn intern(&mut self, item: &T) -> I {
+        if let Some(id) = self.ids.get(item) {
+            return *id;
         }
-        let number = self.items.len() as u32;
-        self.numbers.insert(item.clone(), number);
-        self.items.push(item.clone());
-        number
+        let id = self.items.push(item.clone());
+        self.ids.insert(item.clone(), id);
+        id
     }
 }
 
@@ -96,55 +105,64 @@ fn satisfies(predicate: &Value, value: &Value) -> Option<bool> {
     }
 }
 
-impl<'h> Rows<'h> {
+impl<'h> RowTxns<'h> {
     /// Reads the transactions of a history. Other operations are left out.
     ///
     /// # Errors
     /// If a transaction cannot be read: which one, and what was expected.
-    pub(super) fn new(history: &'h History, initial: &Initial) -> Result<Rows<'h>, String> {
+    pub(super) fn new(
+        history: &'h History,
+        initial: &InitialValues,
+    ) -> Result<RowTxns<'h>, CheckError> {
         if let Some(op) = history.unrecorded().next() {
-            return Err(format!("the history does not say what {} wrote", op.id()));
+            return Err(CheckError::Input(format!(
+                "the history does not say what {} wrote",
+                TxnName::from(op)
+            )));
         }
-        let mut rows = Rows {
-            txns: Vec::new(),
-            keys: Numbers::new(),
-            values: Numbers::new(),
-            predicates: Numbers::new(),
-            has_initial: false,
-            given: Vec::new(),
+        let mut rows = RowTxns {
+            txns: IndexVec::new(),
+            keys: Interner::new(),
+            values: Interner::new(),
+            predicates: Interner::new(),
+            init: None,
+            given: IndexVec::new(),
         };
         for op in history.ops().filter(|op| is_txn(*op)) {
             match rows.steps(op) {
-                Some(steps) => rows.txns.push(Txn { op, steps }),
+                Some(steps) => _ = rows.txns.push(RowTxn { op, steps }),
                 None if op.status() == Status::Fail => {}
                 None => {
-                    return Err(format!(
+                    return Err(CheckError::Input(format!(
                         "cannot read `{}`: expected [[insert key value] [r key nil] [rp [= value] \
                          nil] …], answered with the same list and the rows that were found",
                         brief(op)
-                    ));
+                    )));
                 }
             }
         }
         if let Some((first, rest)) = rows.txns.split_first() {
             let (op, end) = (first.op, first.op.res_rank());
-            rows.has_initial =
+            let is_initial =
                 op.f() == "init" && op.is_ok() && rest.iter().all(|txn| txn.op.inv_rank() > end);
+            rows.init = is_initial.then_some(TxnId::new(0));
         }
-        initial.0.map().into_iter().flatten().for_each(|(key, _)| _ = rows.keys.of(key));
-        for key in 0..rows.keys() as u32 {
-            let value = rows.value(initial.of(&rows.key(key).into()));
+        initial.0.map().into_iter().flatten().for_each(|(key, _)| _ = rows.keys.intern(key));
+        for key in indices(rows.key_count()) {
+            let value = rows.value(initial.get(&rows.key(key).into()));
             rows.given.push(value);
         }
         Ok(rows)
     }
 
     /// The steps of a transaction; `None` if it has another form.
-    fn steps(&mut self, op: Op<'h>) -> Option<Vec<Step>> {
+    fn steps(&mut self, op: Op<'h>) -> Option<Vec<RowMop>> {
         let arg = op.arg();
         if let (Value::Map(rows), "init") = (&*arg, op.f()) {
-            let set =
-                |(key, value)| Step::Write { key: self.keys.of(key), value: self.value(value) };
+            let set = |(key, value)| RowMop::Write {
+                key: self.keys.intern(key),
+                value: self.value(value),
+            };
             return Some(rows.iter().map(set).collect());
         }
         let asked = arg.list()?;
@@ -166,24 +184,24 @@ impl<'h> Rows<'h> {
             match (f.str()?, result) {
                 ("w" | "insert", _) => {
                     let [value] = rest else { return None };
-                    steps.push(Step::Write { key: self.row(object), value: self.value(value) });
+                    steps.push(RowMop::Write { key: self.row(object), value: self.value(value) });
                 }
-                ("delete", _) => steps.push(Step::Write { key: self.row(object), value: None }),
+                ("delete", _) => steps.push(RowMop::Write { key: self.row(object), value: None }),
                 ("r", Some(value)) => {
-                    steps.push(Step::Read { key: self.row(object), value: self.value(value) });
+                    steps.push(RowMop::Read { key: self.row(object), value: self.value(value) });
                 }
                 ("rp", Some(result)) => {
-                    let predicate = self.predicates.of(object);
+                    let predicate = self.predicates.intern(object);
                     satisfies(object, &Value::Nil)?;
                     let mut found = Vec::new();
                     for (key, value) in result.map()? {
                         if satisfies(object, value) != Some(true) {
                             return None;
                         }
-                        found.push((self.keys.of(key), self.values.of(value)));
+                        found.push((self.keys.intern(key), self.values.intern(value)));
                     }
                     found.sort_unstable();
-                    steps.push(Step::Search { predicate, found });
+                    steps.push(RowMop::Search { predicate, found });
                 }
                 ("r" | "rp", None) => {}
                 _ => return None,
@@ -192,67 +210,71 @@ impl<'h> Rows<'h> {
         Some(steps)
     }
 
-    fn row(&mut self, key: &Value) -> u32 {
+    fn row(&mut self, key: &Value) -> KeyId {
         match key {
-            Value::Str(text) => self.keys.of(text),
-            other => self.keys.of(&other.to_string()),
+            Value::Str(text) => self.keys.intern(text),
+            other => self.keys.intern(&other.to_string()),
         }
     }
 
-    fn value(&mut self, value: &Value) -> Option<u32> {
-        (!value.is_nil()).then(|| self.values.of(value))
+    fn value(&mut self, value: &Value) -> Option<ValueId> {
+        (!value.is_nil()).then(|| self.values.intern(value))
     }
 
-    /// The number of keys.
-    pub(super) fn keys(&self) -> usize {
+    pub(super) fn key_count(&self) -> usize {
         self.keys.items.len()
     }
 
-    pub(super) fn key(&self, key: u32) -> &str {
-        &self.keys.items[key as usize]
+    pub(super) fn key(&self, key: KeyId) -> &str {
+        &self.keys.items[key]
     }
 
-    /// The number of predicates.
-    pub(super) fn predicates(&self) -> usize {
+    pub(super) fn predicate_count(&self) -> usize {
         self.predicates.items.len()
     }
 
-    fn predicate(&self, predicate: u32) -> &Value {
-        &self.predicates.items[predicate as usize]
+    fn predicate(&self, predicate: PredicateId) -> &Value {
+        &self.predicates.items[predicate]
     }
 
-    /// What a search looks for: `rows with 5`.
-    pub(super) fn sought(&self, predicate: u32) -> String {
+    /// What a search looks for: `rows with value 5`.
+    pub(super) fn describe_predicate(&self, predicate: PredicateId) -> String {
         match self.predicate(predicate).list() {
-            Some([_, value]) => format!("rows with {value}"),
-            Some([_, divisor, rest]) => format!("rows with {rest} mod {divisor}"),
+            Some([_, value]) => format!("rows with value {value}"),
+            Some([_, divisor, rest]) => format!("rows with value {rest} mod {divisor}"),
             _ => "all rows".to_owned(),
         }
     }
 
-    /// What a number of a value stands for; nil if there is no row.
-    pub(super) fn shown(&self, value: Option<u32>) -> &Value {
-        value.map_or(&Value::Nil, |value| &self.values.items[value as usize])
+    /// The value with this id; nil if there is no row.
+    pub(super) fn shown(&self, value: Option<ValueId>) -> &Value {
+        value.map_or(&Value::Nil, |value| &self.values.items[value])
     }
 
     /// Whether a search shows a row that has this value.
-    pub(super) fn finds(&self, predicate: u32, value: Option<u32>) -> bool {
+    pub(super) fn finds(&self, predicate: PredicateId, value: Option<ValueId>) -> bool {
         value.is_some() && satisfies(self.predicate(predicate), self.shown(value)) == Some(true)
     }
 
-    /// A transaction in a few words.
-    pub(super) fn summary(&self, txn: u32) -> String {
-        const SHOWN: usize = 4;
-        let steps = &self.txns[txn as usize].steps;
-        let words = steps.iter().take(SHOWN).map(|step| match step {
-            Step::Write { key, value: None } => format!("delete {}", self.key(*key)),
-            Step::Write { key, value } => format!("set {} {}", self.key(*key), self.shown(*value)),
-            Step::Read { key, value } => format!("r {} {}", self.key(*key), self.shown(*value)),
-            Step::Search { predicate, found } => {
-                format!("find {}: {}", self.sought(*predicate), found.len())
+    /// The label of a transaction in a figure.
+    pub(super) fn summary(&self, txn: TxnId) -> String {
+        let RowTxn { op, steps } = &self.txns[txn];
+        let mops = steps.iter().map(|step| match step {
+            RowMop::Write { key, value: None } => format!("delete row {}", self.key(*key)),
+            RowMop::Write { key, value } => {
+                format!("set row {} to {}", self.key(*key), self.shown(*value))
+            }
+            RowMop::Read { key, value } => {
+                format!("read row {} as {}", self.key(*key), self.shown(*value))
+            }
+            RowMop::Search { predicate, found } => {
+                format!(
+                    "search for {} ({} found)",
+                    self.describe_predicate(*predicate),
+                    found.len()
+                )
             }
         });
-        let more = if steps.len() > SHOWN { ", …" } else { "" };
-        brief(words.collect::<Vec<_>>().join(", ") + more)
+        label((*op).into(), mops)
     }
 }

@@ -1,82 +1,85 @@
 //! Monotonic atomic view, read atomic and causal consistency, for every way to explain the reads.
 
-use danso_checkers_common::rows::Rows;
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::Stop;
 
-use super::super::levels::searched;
-use super::super::reach::Stopped;
-use super::super::report::LATE;
-use super::super::views::{Answer, View};
-use super::super::weak::{Flow, INITIAL, Level};
-use super::explained::{Explained, Refutation, TOO_MANY};
-use super::reads::{Place, Read, Reads};
+use super::interpretations::{Interpretations, Refutation, TOO_MANY_INTERPRETATIONS};
+use super::reads::{RowRead, RowReads, SeenVersion};
+use crate::ids::TxnId;
+use crate::index_rows::IndexRows;
+use crate::levels::predicate_variant;
+use crate::views::{LevelVerdict, ViewLevel};
+use crate::weak::{ReadsFrom, WeakLevel};
 
 /// Whether one of the explanations satisfies a level.
 pub(super) fn decide<'r>(
-    view: View,
-    reads: &'r Reads<'r, 'r>,
-    explained: &'r Explained,
+    view: ViewLevel,
+    reads: &'r RowReads<'r, 'r>,
+    interpretations: &'r Interpretations,
     stop: &'r Stop,
-) -> Answer<'r> {
-    search(view, reads, explained, stop).unwrap_or(Answer::Undecided(LATE))
+) -> LevelVerdict<'r> {
+    search(view, reads, interpretations, stop).unwrap_or_else(LevelVerdict::Undecided)
 }
 
 fn search<'r>(
-    view: View,
-    reads: &'r Reads<'r, 'r>,
-    explained: &'r Explained,
+    view: ViewLevel,
+    reads: &'r RowReads<'r, 'r>,
+    interpretations: &'r Interpretations,
     stop: &'r Stop,
-) -> Result<Answer<'r>, Stopped> {
+) -> Result<LevelVerdict<'r>, LimitExceeded> {
     let ruled_out = |refutation: Refutation<'r>| {
         let explain = move || refutation.explain(view.anomaly, reads, stop);
-        Answer::RuledOut(searched(view.anomaly), Box::new(explain))
+        LevelVerdict::RuledOut(predicate_variant(view.anomaly), Box::new(explain))
     };
-    let violation = |places, repeats| view.violation(&flow(reads, places, repeats), stop);
+    let violation = |versions, repeats| view.violation(&reads_from(reads, versions, repeats), stop);
     if let Some(cases) = violation(&[], false)? {
         return Ok(ruled_out(vec![(&[][..], cases)].into()));
     }
     if reads.choices.is_empty() {
-        return Ok(Answer::Allowed);
+        return Ok(LevelVerdict::Allowed);
     }
     // Only this level depends on when a read is made, so that a repetition may need another version.
-    let repeats = view.level == Level::MonotonicAtomicView
+    let repeats = view.level == WeakLevel::MonotonicAtomicView
         && reads.choices.iter().any(|choice| !choice.repeats.is_empty());
-    let (mut found, mut is_complete) = (Vec::new(), explained.is_complete());
-    for places in explained.places() {
-        match violation(places, false)? {
-            Some(cases) => found.push((places, cases)),
-            None if repeats && violation(places, true)?.is_some() => is_complete = false,
-            None => return Ok(Answer::Allowed),
+    let (mut found, mut is_complete) = (Vec::new(), interpretations.is_complete());
+    for versions in interpretations.versions() {
+        match violation(versions, false)? {
+            Some(cases) => found.push((versions, cases)),
+            None if repeats && violation(versions, true)?.is_some() => is_complete = false,
+            None => return Ok(LevelVerdict::Allowed),
         }
     }
-    Ok(if is_complete { ruled_out(found.into()) } else { Answer::Undecided(TOO_MANY) })
+    Ok(if is_complete {
+        ruled_out(found.into())
+    } else {
+        LevelVerdict::Undecided(TOO_MANY_INTERPRETATIONS)
+    })
 }
 
-/// What transactions read from each other if reads see these places. With `repeats`, reads that were
+/// What transactions read from each other if reads see these versions. With `repeats`, reads that were
 /// merged with an earlier one see the same as that one; otherwise they are left out.
-fn flow(reads: &Reads<'_, '_>, places: &[Place], repeats: bool) -> Flow {
+fn reads_from(reads: &RowReads<'_, '_>, versions: &[SeenVersion], repeats: bool) -> ReadsFrom {
     let rows = reads.rows;
-    let chosen = reads.choices.iter().zip(places).filter(|_| repeats);
-    let again = chosen.flat_map(|(choice, place)| {
-        choice.repeats.iter().map(|step| Read { step: *step, place: *place, ..choice.read })
+    let chosen = reads.choices.iter().zip(versions).filter(|_| repeats);
+    let again = chosen.flat_map(|(choice, seen)| {
+        choice.repeats.iter().map(|step| RowRead { step: *step, seen: *seen, ..choice.read })
     });
-    let mut all: Vec<Read> = reads.all(places).chain(again).collect();
+    let mut all: Vec<RowRead> = reads.all(versions).chain(again).collect();
     all.sort_by_key(|read| (read.txn, read.step));
-    let written = Rows::new(rows.txns.len(), reads.versions.iter().map(|v| (v.writer, v.key)));
-    let (mut flow, mut all) = (Flow::new(rows.keys()), all.into_iter().peekable());
-    for txn in 0..rows.txns.len() as u32 {
+    let written = IndexRows::new(rows.txns.len(), reads.versions.iter().map(|v| (v.writer, v.key)));
+    let (mut reads_from, mut all) = (ReadsFrom::new(rows.key_count()), all.into_iter().peekable());
+    for txn in rows.txns.indices() {
         while let Some(read) = all.next_if(|read| read.txn == txn) {
-            let from =
-                read.place.map_or(INITIAL, |version| reads.versions[version as usize].writer);
+            let from = read.seen.map_or(TxnId::INITIAL, |version| reads.versions[version].writer);
             // A search reads its rows in no known order.
             match all.peek().is_some_and(|next| (next.txn, next.step) == (txn, read.step)) {
-                true => flow.read_with_next(read.key, from),
-                false => flow.read(read.key, from),
+                true => reads_from.read_with_next(read.key, from),
+                false => reads_from.read(read.key, from),
             }
         }
-        written.of(txn).iter().for_each(|key| flow.write(*key));
-        flow.next();
+        written[txn].iter().for_each(|key| reads_from.write(*key));
+        reads_from.end_txn();
     }
-    flow.sessions(|txn| rows.txns[txn as usize].op.process().0);
-    flow
+    reads_from.set_sessions(|txn| rows.txns[txn].op.process());
+    reads_from
 }

@@ -1,21 +1,24 @@
 //! Derives the dependencies of cycles again.
 
+use std::hash::Hash;
+
+use danso_checkers_common::index::Row;
 use danso_vocab::certificate::{Dependency, DependencyKind, Rejected};
 use danso_vocab::{Op, OpId, Value};
 use rustc_hash::FxHashSet;
 
-use super::super::levels::Requirement;
-use super::facts::{Facts, Step};
-use super::holds;
+use super::ensure;
+use super::facts::{HistoryFacts, KeyAccess};
+use crate::ids::KeyId;
+use crate::levels::Requirement;
 
-/// `(key, a, b)`: of the versions of this object, the transaction in row `a` wrote an earlier one than
-/// that in row `b`.
-pub(crate) type Pair = (u32, u32, u32);
+/// `(key, a, b)`: of the versions of this key, the transaction `a` wrote an earlier one than `b`.
+pub(crate) type WriteOrder<T = Row> = (KeyId, T, T);
 
 /// Comparisons with cycles after which the verifier gives up.
-const MOST: u64 = 4_000_000;
+const MAX_COMPARISONS: u64 = 4_000_000;
 
-impl<'h> Facts<'h> {
+impl<'h> HistoryFacts<'h> {
     /// Checks that every order of versions has one of these cycles, and that a level prohibits all of
     /// them.
     pub(super) fn refute(
@@ -27,27 +30,27 @@ impl<'h> Facts<'h> {
         let real = cycles.iter().zip(&needs).filter(|(cycle, pairs)| !is_impossible(cycle, pairs));
         let names = |cycle: &[Dependency]| [vec![class(cycle)], self.missed_write(cycle)].concat();
         let anomalies: Vec<Vec<&str>> = real.map(|(cycle, _)| names(cycle)).collect();
-        holds(requirement.prohibits_each(&anomalies), || {
+        ensure(requirement.prohibits_each(&anomalies), || {
             let classes: Vec<&str> = anomalies.iter().map(|names| names[0]).collect();
             format!("what is required allows some of these cycles: {}", classes.join(", "))
         })?;
-        holds(is_certain(&needs)?, || {
+        ensure(is_certain(&needs)?, || {
             "some order of the versions has none of the cycles".to_owned()
         })
     }
 
     /// The pairs of versions whose order a cycle needs and no read shows.
-    fn needs(&self, cycle: &[Dependency]) -> Result<Vec<Pair>, Rejected> {
-        holds(cycle.len() > 1, || "a cycle needs two transactions".to_owned())?;
+    fn needs(&self, cycle: &[Dependency]) -> Result<Vec<WriteOrder>, Rejected> {
+        ensure(cycle.len() > 1, || "a cycle needs two transactions".to_owned())?;
         let mut pairs = Vec::new();
         for (step, next) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
             let (from, to) = (self.find(step.op)?, self.find(next.op)?);
-            holds(from.row() != to.row(), || format!("{} follows itself", from.id()))?;
-            holds(self.committed(from), || format!("{} may not have committed", from.id()))?;
+            ensure(from.row() != to.row(), || format!("{} follows itself", from.id()))?;
+            ensure(self.committed(from), || format!("{} may not have committed", from.id()))?;
             let pair = self.depends(from, to, step);
             let why = || {
                 let (key, word) = (step.key.as_ref().unwrap_or(&Value::Nil), step.kind.word());
-                format!("{} does not follow {} by {word} of {key}", to.id(), from.id())
+                format!("{} does not follow {} by {word} on key {key}", to.id(), from.id())
             };
             pairs.extend(pair.ok_or_else(|| Rejected::Wrong(why()))?);
         }
@@ -63,8 +66,8 @@ impl<'h> Facts<'h> {
 
     /// Whether `to` depends on `from` in this way, and if so, the pair of versions whose order that
     /// needs, unless it is certain.
-    fn depends(&self, from: Op<'h>, to: Op<'h>, by: &Dependency) -> Option<Vec<Pair>> {
-        let certain = |so: bool| so.then(Vec::new);
+    fn depends(&self, from: Op<'h>, to: Op<'h>, by: &Dependency) -> Option<Vec<WriteOrder>> {
+        let certain = |condition: bool| condition.then(Vec::new);
         let key = || self.key(from, by.key.as_ref()?);
         match by.kind {
             DependencyKind::Process => {
@@ -73,24 +76,26 @@ impl<'h> Facts<'h> {
             DependencyKind::RealTime => certain(from.res_rank() < to.inv_rank()),
             DependencyKind::Wr => {
                 let key = key()?;
-                let is_source = |value: &u32| self.writer(key, *value) == Some(from.row() as u32);
-                certain(self.on(to, key).iter().filter_map(Step::seen).flatten().any(is_source))
+                let is_source = |value: &u32| self.writer(key, *value) == Some(Row::from(from));
+                certain(
+                    self.on(to, key).iter().filter_map(KeyAccess::seen).flatten().any(is_source),
+                )
             }
             DependencyKind::Ww => self.overwrites(key()?, from, to),
             DependencyKind::Rw => self.anti_depends(key()?, from, to, by),
         }
     }
 
-    fn overwrites(&self, key: u32, from: Op<'h>, to: Op<'h>) -> Option<Vec<Pair>> {
+    fn overwrites(&self, key: KeyId, from: Op<'h>, to: Op<'h>) -> Option<Vec<WriteOrder>> {
         let (earlier, later) = (self.writes(from, key), self.writes(to, key));
         if !self.has_lists() {
             return (!earlier.is_empty() && !later.is_empty()).then(|| self.pair(key, from, to));
         }
         // Elements that no read shows come after those that one shows.
-        let places = |values: &[u32]| -> Vec<Option<u32>> {
-            values.iter().map(|value| self.place(key, *value)).collect()
+        let positions = |values: &[u32]| -> Vec<Option<u32>> {
+            values.iter().map(|value| self.position(key, *value)).collect()
         };
-        let (earlier, later) = (places(&earlier), places(&later));
+        let (earlier, later) = (positions(&earlier), positions(&later));
         let is_before =
             |a: &Option<u32>| a.is_some_and(|a| later.iter().any(|b| b.is_none_or(|b| a < b)));
         if earlier.iter().any(is_before) {
@@ -101,13 +106,13 @@ impl<'h> Facts<'h> {
 
     fn anti_depends(
         &self,
-        key: u32,
+        key: KeyId,
         from: Op<'h>,
         to: Op<'h>,
         by: &Dependency,
-    ) -> Option<Vec<Pair>> {
+    ) -> Option<Vec<WriteOrder>> {
         let (steps, written) = (self.on(from, key), self.writes(to, key));
-        let mut reads = steps.iter().filter_map(Step::seen);
+        let mut reads = steps.iter().filter_map(KeyAccess::seen);
         if self.has_lists() {
             let lacks = |list: &[u32]| written.iter().any(|value| !list.contains(value));
             return reads.any(lacks).then(Vec::new);
@@ -119,30 +124,30 @@ impl<'h> Facts<'h> {
             return reads.any(<[u32]>::is_empty).then(Vec::new);
         };
         let writer = self.history.op(version)?;
-        let is_source = |value: &u32| self.writer(key, *value) == Some(writer.row() as u32);
+        let is_source = |value: &u32| self.writer(key, *value) == Some(Row::from(writer));
         let reads = reads.flatten().any(is_source);
         (reads && writer.row() != to.row()).then(|| self.pair(key, writer, to))
     }
 
     /// The pair, unless it follows from what is assumed about registers.
-    fn pair(&self, key: u32, a: Op<'h>, b: Op<'h>) -> Vec<Pair> {
+    fn pair(&self, key: KeyId, a: Op<'h>, b: Op<'h>) -> Vec<WriteOrder> {
         if self.is_assumed(key, a, b) {
             return Vec::new();
         }
-        vec![(key, a.row() as u32, b.row() as u32)]
+        vec![(key, Row::from(a), Row::from(b))]
     }
 
     /// Whether the version of `a` precedes that of `b` by what is assumed about registers.
-    fn is_assumed(&self, key: u32, a: Op<'h>, b: Op<'h>) -> bool {
+    fn is_assumed(&self, key: KeyId, a: Op<'h>, b: Op<'h>) -> bool {
         let assumed = self.assumptions;
         if !assumed.linearizable_keys && !assumed.sequential_keys && !assumed.wfr_keys {
             return false;
         }
         // The transactions that write or read a version.
         let touch = |by: Op<'h>| -> Vec<Op<'h>> {
-            let is_source = |value: &u32| self.writer(key, *value) == Some(by.row() as u32);
+            let is_source = |value: &u32| self.writer(key, *value) == Some(Row::from(by));
             let reads = |op: &Op<'h>| {
-                self.on(*op, key).iter().filter_map(Step::seen).flatten().any(is_source)
+                self.on(*op, key).iter().filter_map(KeyAccess::seen).flatten().any(is_source)
             };
             self.history.ops().filter(|op| op.row() == by.row() || reads(op)).collect()
         };
@@ -161,7 +166,7 @@ impl<'h> Facts<'h> {
 }
 
 /// Whether a cycle only says that an order of versions contradicts itself.
-fn is_impossible(cycle: &[Dependency], pairs: &[Pair]) -> bool {
+fn is_impossible(cycle: &[Dependency], pairs: &[WriteOrder]) -> bool {
     let is_same = |step: &Dependency| step.kind == DependencyKind::Ww && step.key == cycle[0].key;
     !pairs.is_empty() && cycle.iter().all(is_same)
 }
@@ -187,31 +192,36 @@ fn class(cycle: &[Dependency]) -> &'static str {
 }
 
 /// Whether every order of the versions contains all pairs of one of these cycles.
-fn is_certain(cycles: &[Vec<Pair>]) -> Result<bool, Rejected> {
-    is_certain_within(cycles, &mut { MOST })
+fn is_certain(cycles: &[Vec<WriteOrder>]) -> Result<bool, Rejected> {
+    is_certain_within(cycles, &mut { MAX_COMPARISONS })
 }
 
-/// The same with this number of comparisons left.
-pub(crate) fn is_certain_within(cycles: &[Vec<Pair>], left: &mut u64) -> Result<bool, Rejected> {
+/// Whether every order of the versions contains all pairs of one of these cycles, given the number of
+/// comparisons that are left.
+pub(crate) fn is_certain_within<T: Copy + Eq + Hash>(
+    cycles: &[Vec<WriteOrder<T>>],
+    left: &mut u64,
+) -> Result<bool, Rejected> {
     search(cycles, FxHashSet::default(), left)
 }
 
-/// The same where the order of some pairs is given.
-fn search(
-    cycles: &[Vec<Pair>],
-    mut ordered: FxHashSet<Pair>,
+/// Whether every order that contains the `ordered` pairs has one of the cycles. This is DPLL on the
+/// pairs: it branches on a pair of the cycle that lacks the fewest.
+fn search<T: Copy + Eq + Hash>(
+    cycles: &[Vec<WriteOrder<T>>],
+    mut ordered: FxHashSet<WriteOrder<T>>,
     left: &mut u64,
 ) -> Result<bool, Rejected> {
     loop {
-        let mut shortest: Option<Vec<Pair>> = None;
+        let mut shortest: Option<Vec<WriteOrder<T>>> = None;
         for cycle in cycles {
-            let tired = || Rejected::TooLarge("it has too many orders of versions".to_owned());
-            *left = left.checked_sub(1).ok_or_else(tired)?;
+            let exhausted = || Rejected::TooLarge("it has too many orders of versions".to_owned());
+            *left = left.checked_sub(1).ok_or_else(exhausted)?;
             if cycle.iter().any(|(key, a, b)| ordered.contains(&(*key, *b, *a))) {
                 continue;
             }
             let open = cycle.iter().filter(|pair| !ordered.contains(pair)).copied();
-            let open: Vec<Pair> = open.collect();
+            let open: Vec<WriteOrder<T>> = open.collect();
             if open.is_empty() {
                 return Ok(true);
             }

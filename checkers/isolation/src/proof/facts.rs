@@ -1,19 +1,22 @@
-//! [`Facts`]: what a history says about its transactions, for verifying proofs.
+//! [`HistoryFacts`]: what a history says about its transactions, for verifying proofs.
 
 use danso_checkers_common::brief::brief;
+use danso_checkers_common::index::Row;
 use danso_vocab::certificate::Rejected;
 use danso_vocab::history::{MicroOp, MicroOpKind};
 use danso_vocab::{History, Op, OpId, Status, Value};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::initial::Initial;
-use super::super::registers::Assumptions;
-use super::super::txns::Objects;
-use super::{Subject, holds};
+use super::{ProofSubject, ensure};
+use crate::assumptions::Assumptions;
+use crate::ids::KeyId;
+use crate::initial::InitialValues;
+use crate::txns::ObjectType;
 
-/// What a transaction does with one object. Values have their ids in the history.
+/// What a transaction does with one key. Values have their ids in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step<'h> {
+pub(crate) enum KeyAccess<'h> {
     Write(u32),
     /// It reads a list.
     List(&'h [u32]),
@@ -21,79 +24,82 @@ pub(crate) enum Step<'h> {
     Value(Option<u32>),
 }
 
-impl Step<'_> {
+impl KeyAccess<'_> {
     /// The elements of the list, or the value of the register, if it is a read.
     pub(crate) fn seen(&self) -> Option<&[u32]> {
         match self {
-            Step::Write(_) => None,
-            Step::List(list) => Some(list),
-            Step::Value(value) => Some(value.as_slice()),
+            KeyAccess::Write(_) => None,
+            KeyAccess::List(list) => Some(list),
+            KeyAccess::Value(value) => Some(value.as_slice()),
         }
     }
 }
 
-/// What is known about a value of an object.
+/// What is known about a value of a key.
 #[derive(Clone, Copy, Default)]
-struct Known {
+struct ValueFacts {
     /// The row of a transaction that may have committed and writes it.
-    writer: Option<u32>,
+    writer: Option<Row>,
     /// Whether there are several.
     several: bool,
     /// Whether a failed transaction writes it.
     failed: bool,
     /// Whether a transaction read it.
     read: bool,
-    /// Its place in the list, if no read contradicts that.
-    place: Option<u32>,
+    /// Its position in the list, if no read contradicts that.
+    position: Option<u32>,
 }
 
 /// See the [module](self).
-pub(crate) struct Facts<'h> {
+pub(crate) struct HistoryFacts<'h> {
     pub(crate) history: &'h History,
     pub(crate) assumptions: Assumptions,
-    objects: Objects,
-    initial: Initial,
-    values: FxHashMap<(u32, u32), Known>,
-    /// By key: the longest list that was read, and up to where no read contradicts it.
-    longest: Vec<(&'h [u32], usize)>,
+    objects: ObjectType,
+    initial: InitialValues,
+    values: FxHashMap<(KeyId, u32), ValueFacts>,
+    /// The longest list that was read of each key, and up to where no read contradicts it.
+    longest: IndexVec<KeyId, (&'h [u32], usize)>,
 }
 
 /// A value that no transaction writes.
 const UNWRITTEN: u32 = u32::MAX;
 
-impl<'h> Facts<'h> {
+impl<'h> HistoryFacts<'h> {
     /// # Errors
     /// If an operation that may have happened is not such a transaction.
-    pub(crate) fn new(history: &'h History, subject: Subject<'_>) -> Result<Facts<'h>, Rejected> {
-        let Subject { objects, assumptions, .. } = subject;
+    pub(crate) fn new(
+        history: &'h History,
+        subject: ProofSubject<'_>,
+    ) -> Result<HistoryFacts<'h>, Rejected> {
+        let ProofSubject { objects, assumptions, .. } = subject;
         let initial = subject.initial.clone();
-        let longest = vec![(&[][..], usize::MAX); history.txn_keys()];
+        let longest = index_vec![(&[][..], usize::MAX); history.txn_keys()];
         let values = FxHashMap::default();
-        let mut facts = Facts { history, assumptions, objects, initial, values, longest };
-        holds(history.unrecorded().next().is_none(), || "some writes are unknown".to_owned())?;
+        let mut facts = HistoryFacts { history, assumptions, objects, initial, values, longest };
+        ensure(history.unrecorded().next().is_none(), || "some writes are unknown".to_owned())?;
         for op in history.ops() {
             if facts.is_txn(op) {
                 facts.add(op);
             } else {
                 let why = || format!("{} is not a transaction of this model", brief(op));
-                holds(op.status() == Status::Fail, why)?;
+                ensure(op.status() == Status::Fail, why)?;
             }
         }
-        for (key, (list, agreed)) in (0..).zip(&facts.longest) {
-            for (place, value) in (0..).zip(list.iter().take(*agreed)) {
+        for (key, (list, agreed)) in facts.longest.iter_enumerated() {
+            for (position, value) in (0..).zip(list.iter().take(*agreed)) {
                 let known = facts.values.entry((key, *value)).or_default();
-                known.place = known.place.or(Some(place));
+                known.position = known.position.or(Some(position));
             }
         }
-        holds(!facts.repeats_initial(), || {
+        ensure(!facts.repeats_initial(), || {
             "an initial value is written again and read".to_owned()
         })?;
         Ok(facts)
     }
 
     /// Whether this is the value of a register before the first write.
-    fn is_initial(&self, key: u32, value: &Value) -> bool {
-        value == self.initial.of(&self.history.value(self.history.txn_key(key)))
+    fn is_initial(&self, key: KeyId, value: &Value) -> bool {
+        value == self.initial.get(&self.history.value(self.history.txn_key(key.raw())))
     }
 
     /// Whether a read of the initial value of a register can also show a write of the same value.
@@ -102,15 +108,15 @@ impl<'h> Facts<'h> {
         let again = written.filter(|((key, id), _)| {
             !self.has_lists() && self.is_initial(*key, &self.history.value(*id))
         });
-        let keys: FxHashSet<u32> = again.map(|((key, _), _)| *key).collect();
+        let keys: FxHashSet<KeyId> = again.map(|((key, _), _)| *key).collect();
         let mut steps = self.history.ops().flat_map(|op| self.steps(op));
         !keys.is_empty()
-            && steps.any(|(key, step)| step == Step::Value(None) && keys.contains(&key))
+            && steps.any(|(key, step)| step == KeyAccess::Value(None) && keys.contains(&key))
     }
 
     /// Whether the objects are lists. Otherwise they are registers.
     pub(crate) fn has_lists(&self) -> bool {
-        self.objects == Objects::Lists
+        self.objects == ObjectType::Lists
     }
 
     /// Whether an operation is a transaction whose result fits what was requested.
@@ -119,8 +125,8 @@ impl<'h> Facts<'h> {
             return false;
         };
         let fits = |mop: MicroOp| match (mop.kind, self.objects) {
-            (MicroOpKind::Append(_), objects) => objects == Objects::Lists,
-            (MicroOpKind::Write(_), objects) => objects == Objects::Registers,
+            (MicroOpKind::Append(_), objects) => objects == ObjectType::Lists,
+            (MicroOpKind::Write(_), objects) => objects == ObjectType::Registers,
             _ => true,
         };
         let write = |mop: MicroOp| match mop.kind {
@@ -143,23 +149,23 @@ impl<'h> Facts<'h> {
     fn add(&mut self, op: Op<'h>) {
         for (key, step) in self.steps(op) {
             match step {
-                Step::Write(value) => {
+                KeyAccess::Write(value) => {
                     let known = self.values.entry((key, value)).or_default();
-                    let row = op.row() as u32;
+                    let row = Row::from(op);
                     if op.status() == Status::Fail {
                         known.failed = true;
                     } else {
-                        let again = self.objects == Objects::Lists;
+                        let again = self.objects == ObjectType::Lists;
                         known.several |= known.writer.is_some_and(|by| by != row || again);
                         known.writer = Some(row);
                     }
                 }
-                Step::Value(None) => {}
-                Step::Value(Some(value)) => {
+                KeyAccess::Value(None) => {}
+                KeyAccess::Value(Some(value)) => {
                     self.values.entry((key, value)).or_default().read = true;
                 }
-                Step::List(list) => {
-                    let (longest, agreed) = &mut self.longest[key as usize];
+                KeyAccess::List(list) => {
+                    let (longest, agreed) = &mut self.longest[key];
                     let common = if list.as_ptr() == longest.as_ptr() {
                         list.len().min(longest.len())
                     } else {
@@ -180,31 +186,32 @@ impl<'h> Facts<'h> {
 
     /// What a transaction does, by the number of the key. Only one that committed is known to have
     /// read something.
-    pub(crate) fn steps(&self, op: Op<'h>) -> Vec<(u32, Step<'h>)> {
+    pub(crate) fn steps(&self, op: Op<'h>) -> Vec<(KeyId, KeyAccess<'h>)> {
         let answered = op.ret_micro_ops();
         let is_known = answered.is_some();
         let mut steps = Vec::new();
         for MicroOp { key, kind, .. } in answered.or(op.arg_micro_ops()).into_iter().flatten() {
+            let key = KeyId::from_raw(key);
             // The id of what is read from a register, and whether that is its initial value.
             let with_id = |value: Value| {
                 (self.history.value_id(&value).unwrap_or(UNWRITTEN), self.is_initial(key, &value))
             };
             let read = |(id, is_initial): (u32, bool)| {
                 let is_initial = is_initial
-                    && (self.initial.is_nil() || !steps.contains(&(key, Step::Write(id))));
-                Step::Value((!is_initial).then_some(id))
+                    && (self.initial.is_nil() || !steps.contains(&(key, KeyAccess::Write(id))));
+                KeyAccess::Value((!is_initial).then_some(id))
             };
             let step = match kind {
-                MicroOpKind::Append(value) | MicroOpKind::Write(value) => Step::Write(value),
+                MicroOpKind::Append(value) | MicroOpKind::Write(value) => KeyAccess::Write(value),
                 _ if !is_known => continue,
-                MicroOpKind::ReadNil if self.has_lists() => Step::List(&[]),
+                MicroOpKind::ReadNil if self.has_lists() => KeyAccess::List(&[]),
                 MicroOpKind::ReadNil => read(with_id(Value::Nil)),
                 MicroOpKind::Read(id) => read((id, self.is_initial(key, &self.history.value(id)))),
                 MicroOpKind::ReadList(list) if self.has_lists() => {
-                    Step::List(self.history.txn_list(key, list))
+                    KeyAccess::List(self.history.txn_list(key.raw(), list))
                 }
                 MicroOpKind::ReadList(list) => {
-                    let ids = self.history.txn_list(key, list).iter();
+                    let ids = self.history.txn_list(key.raw(), list).iter();
                     let values = ids.map(|id| self.history.value(*id).into_owned());
                     read(with_id(Value::List(values.collect())))
                 }
@@ -214,25 +221,25 @@ impl<'h> Facts<'h> {
         steps
     }
 
-    /// What a transaction does with one object.
-    pub(crate) fn on(&self, op: Op<'h>, key: u32) -> Vec<Step<'h>> {
+    /// What a transaction does with one key.
+    pub(crate) fn on(&self, op: Op<'h>, key: KeyId) -> Vec<KeyAccess<'h>> {
         self.steps(op).into_iter().filter(|(k, _)| *k == key).map(|(_, step)| step).collect()
     }
 
-    /// What it writes to one object, as far as it alone writes that.
-    pub(crate) fn writes(&self, op: Op<'h>, key: u32) -> Vec<u32> {
-        let row = Some(op.row() as u32);
+    /// What it writes to one key, as far as it alone writes that.
+    pub(crate) fn writes(&self, op: Op<'h>, key: KeyId) -> Vec<u32> {
+        let row = Some(Row::from(op));
         let steps = self.on(op, key).into_iter().filter_map(|step| match step {
-            Step::Write(value) => Some(value),
+            KeyAccess::Write(value) => Some(value),
             _ => None,
         });
         steps.filter(|value| self.writer(key, *value) == row).collect()
     }
 
     /// The number of a key that a transaction uses.
-    pub(crate) fn key(&self, op: Op<'h>, key: &Value) -> Option<u32> {
+    pub(crate) fn key(&self, op: Op<'h>, key: &Value) -> Option<KeyId> {
         let mut keys = self.steps(op).into_iter().map(|(key, _)| key);
-        keys.find(|number| *self.history.value(self.history.txn_key(*number)) == *key)
+        keys.find(|id| *self.history.value(self.history.txn_key(id.raw())) == *key)
     }
 
     /// A transaction that may have committed.
@@ -243,38 +250,38 @@ impl<'h> Facts<'h> {
         })
     }
 
-    fn known(&self, key: u32, value: u32) -> Known {
+    fn known(&self, key: KeyId, value: u32) -> ValueFacts {
         self.values.get(&(key, value)).copied().unwrap_or_default()
     }
 
     /// The row of the only transaction that writes a value and may have committed.
-    pub(crate) fn writer(&self, key: u32, value: u32) -> Option<u32> {
+    pub(crate) fn writer(&self, key: KeyId, value: u32) -> Option<Row> {
         let known = self.known(key, value);
         known.writer.filter(|_| !known.several)
     }
 
     /// Whether only failed transactions write a value.
-    pub(crate) fn is_aborted(&self, key: u32, value: u32) -> bool {
+    pub(crate) fn is_aborted(&self, key: KeyId, value: u32) -> bool {
         let known = self.known(key, value);
         known.writer.is_none() && known.failed
     }
 
     /// Whether no transaction writes a value.
-    pub(crate) fn is_invented(&self, key: u32, value: u32) -> bool {
+    pub(crate) fn is_invented(&self, key: KeyId, value: u32) -> bool {
         let known = self.known(key, value);
         known.writer.is_none() && !known.failed
     }
 
-    /// The place of an element in its list.
-    pub(crate) fn place(&self, key: u32, value: u32) -> Option<u32> {
-        self.known(key, value).place
+    /// The position of an element in its list.
+    pub(crate) fn position(&self, key: KeyId, value: u32) -> Option<u32> {
+        self.known(key, value).position
     }
 
     /// Whether a transaction certainly committed: it says so, or another one read from it.
     pub(crate) fn committed(&self, op: Op<'h>) -> bool {
-        let read = |(key, step): &(u32, Step<'_>)| match step {
-            Step::Write(value) => {
-                self.writer(*key, *value) == Some(op.row() as u32) && self.known(*key, *value).read
+        let read = |(key, step): &(KeyId, KeyAccess<'_>)| match step {
+            KeyAccess::Write(value) => {
+                self.writer(*key, *value) == Some(Row::from(op)) && self.known(*key, *value).read
             }
             _ => false,
         };

@@ -1,15 +1,16 @@
-//! The definitions of anomalies that one or two transactions show on one object.
+//! The definitions of anomalies that one or two transactions show on one key.
 
 use danso_vocab::{Op, Value};
 
-use super::facts::{Facts, Step};
+use super::facts::{HistoryFacts, KeyAccess};
+use crate::ids::KeyId;
 
 /// Whether the first transaction, with the second one if there is one, has this anomaly.
-pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h>]) -> bool {
+pub(super) fn shows<'h>(facts: &HistoryFacts<'h>, name: &str, key: &Value, ops: &[Op<'h>]) -> bool {
     let Some(op) = ops.first().copied().filter(|op| op.is_ok()) else { return false };
     let Some(key) = facts.key(op, key) else { return false };
     let steps = facts.on(op, key);
-    let reads = || steps.iter().filter_map(Step::seen);
+    let reads = || steps.iter().filter_map(KeyAccess::seen);
     let mut values = reads().flatten().copied();
     let other = ops.get(1).copied().filter(|other| other.row() != op.row());
     match (name, other) {
@@ -21,7 +22,7 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
             reads().any(|list| (1..list.len()).any(|at| list[..at].contains(&list[at])))
         }
         ("future-read", _) => (0..steps.len()).any(|at| {
-            let written = |steps: &[Step<'_>], value| steps.contains(&Step::Write(value));
+            let written = |steps: &[KeyAccess<'_>], value| steps.contains(&KeyAccess::Write(value));
             let mut seen = steps[at].seen().into_iter().flatten();
             seen.any(|value| written(&steps[at..], *value) && !written(&steps[..at], *value))
         }),
@@ -35,15 +36,15 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
             let other = other.unwrap_or(op);
             let disagrees = |list: &[u32]| {
                 let steps = facts.on(other, key);
-                let mut others = steps.iter().filter_map(Step::seen);
+                let mut others = steps.iter().filter_map(KeyAccess::seen);
                 others.any(|other| !list.starts_with(other) && !other.starts_with(list))
             };
             let written = facts.writes(other, key);
             // It shows an element of the other one without an earlier one before it.
             let lacks = |list: &[u32]| {
-                let place = |value: &u32| list.iter().position(|seen| seen == value);
-                let places: Vec<_> = written.iter().map(place).collect();
-                places
+                let position = |value: &u32| list.iter().position(|seen| seen == value);
+                let positions: Vec<_> = written.iter().map(position).collect();
+                positions
                     .windows(2)
                     .any(|pair| pair[1].is_some() && (pair[0].is_none() || pair[0] > pair[1]))
             };
@@ -56,43 +57,43 @@ pub(super) fn shows<'h>(facts: &Facts<'h>, name: &str, key: &Value, ops: &[Op<'h
 
 /// Whether a read does not show the last write of its own transaction, or does not end with all
 /// elements that it has appended.
-fn misses_own_write(steps: &[Step<'_>]) -> bool {
+fn misses_own_write(steps: &[KeyAccess<'_>]) -> bool {
     let mut own = Vec::new();
     steps.iter().any(|step| match *step {
-        Step::Write(value) => {
+        KeyAccess::Write(value) => {
             own.push(value);
             false
         }
-        Step::List(list) => !list.ends_with(&own),
-        Step::Value(value) => !own.is_empty() && value != own.last().copied(),
+        KeyAccess::List(list) => !list.ends_with(&own),
+        KeyAccess::Value(value) => !own.is_empty() && value != own.last().copied(),
     })
 }
 
 /// Whether a transaction reads something else than its own earlier reads and writes imply.
-fn contradicts_itself(steps: &[Step<'_>]) -> bool {
+fn contradicts_itself(steps: &[KeyAccess<'_>]) -> bool {
     let (mut own, mut before) = (Vec::new(), None);
     let mut last = None;
     steps.iter().any(|step| match *step {
-        Step::Write(value) => {
+        KeyAccess::Write(value) => {
             own.push(value);
             last = Some(Some(value));
             false
         }
-        Step::List(list) => {
+        KeyAccess::List(list) => {
             let rest = list.strip_suffix(own.as_slice());
             rest.is_none() || before.replace(rest).is_some_and(|before| before != rest)
         }
-        Step::Value(value) => last.replace(value).is_some_and(|last| last != value),
+        KeyAccess::Value(value) => last.replace(value).is_some_and(|last| last != value),
     })
 }
 
-/// Whether both transactions read an object and then write it, and neither sees the other's write.
-fn is_lost<'h>(facts: &Facts<'h>, key: u32, one: Op<'h>, two: Op<'h>) -> bool {
+/// Whether both transactions read a key and then write it, and neither sees the other's write.
+fn is_lost<'h>(facts: &HistoryFacts<'h>, key: KeyId, one: Op<'h>, two: Op<'h>) -> bool {
     // What it read before its first write, and what it wrote.
     let update = |op: Op<'h>| {
         let steps = facts.on(op, key);
-        let first = steps.iter().position(|step| matches!(step, Step::Write(_)))?;
-        let read = steps[..first].iter().rev().find_map(Step::seen).map(<[u32]>::to_vec);
+        let first = steps.iter().position(|step| matches!(step, KeyAccess::Write(_)))?;
+        let read = steps[..first].iter().rev().find_map(KeyAccess::seen).map(<[u32]>::to_vec);
         Some((read, facts.writes(op, key)))
     };
     let (Some((Some(seen), own)), Some((other_seen, others))) = (update(one), update(two)) else {
@@ -103,8 +104,9 @@ fn is_lost<'h>(facts: &Facts<'h>, key: u32, one: Op<'h>, two: Op<'h>) -> bool {
     }
     let lacks = |seen: &[u32], written: &[u32]| written.iter().any(|value| !seen.contains(value));
     // The other one came first, or did not see this one, either.
-    let place = |values: &[u32]| values.iter().filter_map(|value| facts.place(key, *value)).min();
-    let earlier = match (place(&others), place(&own)) {
+    let position =
+        |values: &[u32]| values.iter().filter_map(|value| facts.position(key, *value)).min();
+    let earlier = match (position(&others), position(&own)) {
         (Some(other), Some(own)) => other < own,
         (other, None) => other.is_some(),
         (None, _) => false,

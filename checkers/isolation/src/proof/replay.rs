@@ -3,25 +3,28 @@
 use danso_checkers_common::brief::brief;
 use danso_vocab::certificate::Rejected;
 use danso_vocab::{Op, OpId};
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
 
-use super::facts::{Facts, Step};
-use super::holds;
+use super::ensure;
+use super::facts::{HistoryFacts, KeyAccess};
+use crate::ids::KeyId;
 
-/// The committed values of all objects: the elements of a list, or the value of a register.
+/// The committed values of all keys: the elements of a list, or the value of a register.
 struct Store<'f, 'h> {
-    facts: &'f Facts<'h>,
-    state: Vec<Vec<u32>>,
-    /// By object: the number of the event that changed it last.
-    changed: Vec<usize>,
+    facts: &'f HistoryFacts<'h>,
+    state: IndexVec<KeyId, Vec<u32>>,
+    /// The number of the event that changed each key last.
+    changed: IndexVec<KeyId, usize>,
 }
 
 /// Runs each transaction on what had been committed at its start. Each is there twice: its start and
 /// its commit. Returns what the order keeps of time: 0 for nothing, 1 for the order of each process,
 /// 2 also for real-time order.
-pub(super) fn replay(facts: &Facts<'_>, events: &[OpId]) -> Result<usize, Rejected> {
+pub(super) fn replay(facts: &HistoryFacts<'_>, events: &[OpId]) -> Result<usize, Rejected> {
     let (history, keys) = (facts.history, facts.history.txn_keys());
-    let mut store = Store { facts, state: vec![Vec::new(); keys], changed: vec![0; keys] };
+    let mut store =
+        Store { facts, state: index_vec![Vec::new(); keys], changed: index_vec![0; keys] };
     // By row: when it started, and whether it committed.
     let mut begun = vec![(0, false); history.len()];
     // The latest invocations among those that started: of all, and of each process.
@@ -38,7 +41,7 @@ pub(super) fn replay(facts: &Facts<'_>, events: &[OpId]) -> Result<usize, Reject
             *last = op.inv_rank().max(*last);
             continue;
         }
-        holds(!*committed, || format!("{} is in it too often", brief(op)))?;
+        ensure(!*committed, || format!("{} is in it too often", brief(op)))?;
         *committed = true;
         store.commit(op, *start, now)?;
         // Whatever was invoked after it had ended must not have started before.
@@ -48,9 +51,9 @@ pub(super) fn replay(facts: &Facts<'_>, events: &[OpId]) -> Result<usize, Reject
     for op in history.ops() {
         let (start, committed) = begun[op.row()];
         let missing = if op.is_ok() { !committed } else { start > 0 && !committed };
-        holds(!missing, || format!("the commit of {} is not in it", brief(op)))?;
+        ensure(!missing, || format!("the commit of {} is not in it", brief(op)))?;
     }
-    holds(!events.is_empty(), || "there is no transaction, so nothing is proved".to_owned())?;
+    ensure(!events.is_empty(), || "there is no transaction, so nothing is proved".to_owned())?;
     Ok(match (sessions, real_time) {
         (false, _) => 0,
         (true, false) => 1,
@@ -61,29 +64,30 @@ pub(super) fn replay(facts: &Facts<'_>, events: &[OpId]) -> Result<usize, Reject
 impl<'h> Store<'_, 'h> {
     /// Checks that a transaction that starts now reads what it read.
     fn run(&self, op: Op<'h>) -> Result<(), Rejected> {
-        let mut own = FxHashMap::<u32, Vec<u32>>::default();
+        let mut own = FxHashMap::<KeyId, Vec<u32>>::default();
         for (key, step) in self.facts.steps(op) {
-            let before = &self.state[key as usize];
+            let before = &self.state[key];
             let mine = own.entry(key).or_default();
             let fits = match step {
-                Step::Write(value) => {
+                KeyAccess::Write(value) => {
                     mine.push(value);
                     true
                 }
-                Step::List(seen) => seen.strip_prefix(before.as_slice()) == Some(mine.as_slice()),
-                Step::Value(seen) => seen == mine.last().or(before.last()).copied(),
+                KeyAccess::List(seen) => {
+                    seen.strip_prefix(before.as_slice()) == Some(mine.as_slice())
+                }
+                KeyAccess::Value(seen) => seen == mine.last().or(before.last()).copied(),
             };
-            holds(fits, || format!("{} cannot have read that in this order", brief(op)))?;
+            ensure(fits, || format!("{} cannot have read that in this order", brief(op)))?;
         }
         Ok(())
     }
 
     fn commit(&mut self, op: Op<'h>, start: usize, now: usize) -> Result<(), Rejected> {
         for (key, step) in self.facts.steps(op) {
-            let Step::Write(value) = step else { continue };
-            let (object, changed) =
-                (&mut self.state[key as usize], &mut self.changed[key as usize]);
-            holds(*changed < start || *changed == now, || {
+            let KeyAccess::Write(value) = step else { continue };
+            let (object, changed) = (&mut self.state[key], &mut self.changed[key]);
+            ensure(*changed < start || *changed == now, || {
                 format!("{} overwrites what was committed after its start", brief(op))
             })?;
             *changed = now;

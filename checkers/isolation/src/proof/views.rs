@@ -9,12 +9,14 @@
 //! | `causality-violation` | a chain of reads leads from the writer to it |
 //! | `causality-violation-process` | a chain of reads and of orders of processes does |
 
+use danso_checkers_common::index::Row;
 use danso_vocab::Op;
 use danso_vocab::certificate::{Dependency, DependencyKind};
 
-use super::facts::{Facts, Step};
+use super::facts::{HistoryFacts, KeyAccess};
+use crate::ids::KeyId;
 
-impl<'h> Facts<'h> {
+impl<'h> HistoryFacts<'h> {
     /// The anomalies of the table of which a cycle is an instance. Its dependencies must hold.
     pub(super) fn missed_write(&self, cycle: &[Dependency]) -> Vec<&'static str> {
         self.anomalies(cycle).unwrap_or_default()
@@ -47,36 +49,38 @@ impl<'h> Facts<'h> {
         })
     }
 
-    /// The row of the transaction whose version a step of `reader` shows: that of the last element which
-    /// the reader did not write itself.
-    fn source(&self, reader: Op<'h>, key: u32, step: &Step<'_>) -> Option<u32> {
+    /// The row of the transaction whose version a step of `reader` shows: that of the last element
+    /// which the reader did not write itself.
+    fn source(&self, reader: Op<'h>, key: KeyId, step: &KeyAccess<'_>) -> Option<Row> {
         let mut writers = step.seen()?.iter().rev().map(|value| self.writer(key, *value));
-        writers.find(|row| *row != Some(reader.row() as u32))?
+        writers.find(|row| *row != Some(Row::from(reader)))?
     }
 
-    /// The place of the first step of `reader` that shows a version of `writer`.
+    /// The position of the first step of `reader` that shows a version of `writer`.
     fn first_read(&self, writer: Op<'h>, reader: Op<'h>) -> Option<usize> {
-        let row = Some(writer.row() as u32);
+        let row = Some(Row::from(writer));
         self.steps(reader).iter().position(|(key, step)| self.source(reader, *key, step) == row)
     }
 
-    /// Whether a read that causes this rw dependency on `writer` comes after a place.
+    /// Whether a read that causes this rw dependency on `writer` comes after a position.
     fn misses_after(
         &self,
         reader: Op<'h>,
-        place: usize,
+        position: usize,
         writer: Op<'h>,
         by: &Dependency,
     ) -> Option<bool> {
         let key = self.key(reader, by.key.as_ref()?)?;
         let written = self.writes(writer, key);
-        let version = by.version.and_then(|id| self.history.op(id)).map(|op| op.row() as u32);
-        let misses = |step: &Step<'_>| match *step {
-            Step::Write(_) => false,
-            Step::List(list) => written.iter().any(|value| !list.contains(value)),
-            Step::Value(None) => version.is_none(),
-            Step::Value(Some(value)) => version.is_some() && self.writer(key, value) == version,
+        let version = by.version.and_then(|id| self.history.op(id)).map(Row::from);
+        let misses = |step: &KeyAccess<'_>| match *step {
+            KeyAccess::Write(_) => false,
+            KeyAccess::List(list) => written.iter().any(|value| !list.contains(value)),
+            KeyAccess::Value(None) => version.is_none(),
+            KeyAccess::Value(Some(value)) => {
+                version.is_some() && self.writer(key, value) == version
+            }
         };
-        Some(self.steps(reader)[place + 1..].iter().any(|(of, step)| *of == key && misses(step)))
+        Some(self.steps(reader)[position + 1..].iter().any(|(of, step)| *of == key && misses(step)))
     }
 }

@@ -5,9 +5,9 @@ use danso_vocab::certificate::{Claim, DependencyKind, Rejected, TxnProof};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, OpId, Rng, Time, Verdict};
 
-use super::super::oracle::stores::{Kind, random};
-use super::super::oracle::tests::shape;
-use super::super::oracle::{DECIDED, Level, Small, axioms};
+use crate::oracle::stores::{StoreConfig, random};
+use crate::oracle::tests::shape;
+use crate::oracle::{DECIDED, OracleLevel, SmallHistory, axioms};
 use crate::{LIST_APPEND, RW_REGISTER};
 
 fn checker(lists: bool, level: &str) -> Box<dyn Checker> {
@@ -23,16 +23,16 @@ fn verify(checker: &dyn Checker, history: &History, proof: &TxnProof) -> Result<
 fn proofs_say_what_brute_force_says() {
     let (mut rng, mut seen, mut changes) = (Rng::new(5), [[0; 3]; 2], [0; 2]);
     for _ in 0..cases(6_000) {
-        let (shape, kind) = (shape(&mut rng), Kind::random(&mut rng));
+        let (shape, kind) = (shape(&mut rng), StoreConfig::random(&mut rng));
         // Events with the same timestamp would be concurrent even within a process.
         let events = events_of(&random(&mut rng, shape, kind));
         let history =
             History::from_events((0..).map(Time).zip(events.into_iter().map(|(_, event)| event)));
         let history = history.unwrap();
-        let small = Small::new(&history);
+        let small = SmallHistory::new(&history);
         let (name, level, order) = *rng.pick(&DECIDED).unwrap();
         // A history that satisfies a weaker level has a proof only if it satisfies one of these.
-        let is_strong = level >= Level::Snapshot;
+        let is_strong = level >= OracleLevel::Snapshot;
         let truth = axioms::holds(&small, level, order);
         let checker = checker(kind.lists, name);
         let proof = checker.txn_certifier().unwrap().prove(&history, &Limits::default());

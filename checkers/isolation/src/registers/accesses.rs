@@ -1,69 +1,76 @@
-//! [`Accesses`]: which transactions read and write each version of a register.
+//! [`VersionAccesses`]: which transactions read and write each version of a register.
 
-use super::super::weak::INITIAL;
-use super::{NONE, Registers};
-use danso_checkers_common::rows::Rows;
+use danso_checkers_common::index::OptionIdx;
+
+use super::RegisterVersions;
+use crate::ids::{Indices, KeyId, TxnId, VersionId};
+use crate::index_rows::IndexRows;
 
 /// The initial version of each register has a number after those of all other versions.
-pub(super) struct Accesses<'r> {
-    pub(super) registers: &'r Registers<'r, 'r>,
-    /// The transactions that read each version. One is [`NONE`] if it cannot have read it at the
-    /// instant at which it took effect.
-    pub(super) readers: Rows,
+pub(super) struct VersionAccesses<'r> {
+    pub(super) registers: &'r RegisterVersions<'r, 'r>,
+    /// The transactions that read each version. One is removed if it cannot have read it at the instant
+    /// at which it took effect.
+    readers: IndexRows<VersionId, OptionIdx<TxnId>>,
     /// The versions of each register, without the initial one.
-    pub(super) of_key: Rows,
+    pub(super) of_key: IndexRows<KeyId, VersionId>,
 }
 
-impl<'r> Accesses<'r> {
-    pub(super) fn new(registers: &'r Registers<'_, '_>) -> Accesses<'r> {
+impl<'r> VersionAccesses<'r> {
+    pub(super) fn new(registers: &'r RegisterVersions<'_, '_>) -> VersionAccesses<'r> {
         let (txns, versions) = (registers.txns, &registers.versions);
-        let initial = versions.len() as u32;
-        let reads = (0..txns.len() as u32).flat_map(|txn| {
+        let initial = versions.next_idx();
+        let reads = txns.ids().flat_map(|txn| {
             // What it reads later contradicts that, or is the same.
-            let reads = registers.reads(txn).iter().filter(|read| read.first);
-            reads.filter_map(move |read| match read.version {
-                NONE if read.from == INITIAL => Some((initial + read.key, txn)),
-                NONE => None,
-                version => Some((version, txn)),
+            let reads =
+                registers.reads(txn).iter().filter(|read| read.first && read.shows_version());
+            reads.map(move |read| {
+                (read.version.get().unwrap_or(initial + read.key.index()), txn.into())
             })
         });
-        let readers = Rows::new(versions.len() + txns.keys(), reads);
-        let keys = (0..).zip(versions).map(|(number, version)| (version.key, number));
-        Accesses { registers, readers, of_key: Rows::new(txns.keys(), keys) }
+        let readers = IndexRows::new(versions.len() + txns.key_count(), reads);
+        let keys = versions.iter_enumerated().map(|(id, version)| (version.key, id));
+        VersionAccesses { registers, readers, of_key: IndexRows::new(txns.key_count(), keys) }
     }
 
-    /// The transaction that wrote a version; [`NONE`] for an initial one.
-    pub(super) fn writer(&self, version: u32) -> u32 {
-        self.registers.versions.get(version as usize).map_or(NONE, |version| version.writer)
+    /// All versions, the initial ones included.
+    pub(super) fn versions(&self) -> Indices<VersionId> {
+        self.readers.indices()
     }
 
-    pub(super) fn key(&self, version: u32) -> u32 {
+    /// The transaction that wrote a version, which must not be an initial one.
+    pub(super) fn writer(&self, version: VersionId) -> TxnId {
+        self.registers.versions[version].writer
+    }
+
+    pub(super) fn key(&self, version: VersionId) -> KeyId {
         let versions = &self.registers.versions;
-        match versions.get(version as usize) {
+        match versions.get(version) {
             Some(version) => version.key,
-            None => version - versions.len() as u32,
+            None => KeyId::new(version.index() - versions.len()),
         }
     }
 
     /// The initial version of a register.
-    pub(super) fn initial(&self, key: u32) -> u32 {
-        self.registers.versions.len() as u32 + key
+    pub(super) fn initial(&self, key: KeyId) -> VersionId {
+        self.registers.versions.next_idx() + key.index()
     }
 
-    pub(super) fn readers(&self, version: u32) -> impl Iterator<Item = u32> + Clone + '_ {
-        self.readers.of(version).iter().copied().filter(|txn| *txn != NONE)
+    pub(super) fn readers(&self, version: VersionId) -> impl Iterator<Item = TxnId> + Clone + '_ {
+        self.readers[version].iter().filter_map(|txn| txn.get())
     }
 
     /// Forgets that a transaction read a version.
-    pub(super) fn forget(&mut self, version: u32, txn: u32) {
-        let readers = self.readers.of_mut(version).iter_mut();
-        readers.filter(|reader| **reader == txn).for_each(|reader| *reader = NONE);
+    pub(super) fn forget(&mut self, version: VersionId, txn: TxnId) {
+        let readers = self.readers[version].iter_mut();
+        readers.filter(|reader| **reader == txn).for_each(|reader| *reader = OptionIdx::NONE);
     }
 
     /// The versions that each transaction read.
-    pub(super) fn reads(&self) -> Rows {
-        let all = 0..self.initial(self.registers.txns.keys() as u32);
-        let pairs = all.flat_map(|version| self.readers(version).map(move |txn| (txn, version)));
-        Rows::new(self.registers.txns.len(), pairs)
+    pub(super) fn reads(&self) -> IndexRows<TxnId, VersionId> {
+        let pairs = self
+            .versions()
+            .flat_map(|version| self.readers(version).map(move |txn| (txn, version)));
+        IndexRows::new(self.registers.txns.len(), pairs)
     }
 }

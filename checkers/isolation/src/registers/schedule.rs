@@ -6,156 +6,160 @@
 //! those whose versions are replaced first run first. If no transaction can run, the last choices are
 //! changed. On histories of a strictly serializable store this finds such an order with few wrong
 //! choices; on others it continues where there is none. The order is verified later.
+//!
+//! This is a backtracking search in the manner of Wing and Gong, with a cache of dead ends. Invariant:
+//! `state` is the result of running `ran`. It backtracks only so often, so its cost is linear in the
+//! number of transactions.
 
-use danso_checkers_common::rows::Rows;
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 
-use super::accesses::Accesses;
+use super::RegisterVersions;
+use super::accesses::VersionAccesses;
 use super::precedence::Precedence;
-use super::{NONE, Registers};
+use crate::ids::{KeyId, Position, Rank, TxnId, VersionId};
+use crate::index_rows::IndexRows;
 
 /// Wrong choices after which a transaction runs although it cannot.
-const TRIES: usize = 1_000;
+const MAX_BACKTRACKS: usize = 1_000;
 
-/// Open transactions that are looked at, for each one that runs, before the rest is ordered by time.
-const LOOKS: usize = 1_000;
+/// Open transactions that are examined, for each one that runs, before the rest is ordered by time.
+const VISITS_PER_TXN: usize = 1_000;
 
-/// The places of the versions in the order in which their transactions ran.
-pub(super) fn guess(registers: &Registers<'_, '_>) -> Vec<u64> {
-    let mut accesses = Accesses::new(registers);
+/// The positions of the versions in the order in which their transactions ran.
+pub(super) fn guess(registers: &RegisterVersions<'_, '_>) -> IndexVec<VersionId, u64> {
+    let mut accesses = VersionAccesses::new(registers);
     let precedence = Precedence::new(registers, &mut accesses);
-    let place = Schedule::new(&accesses, &precedence).run();
-    registers.versions.iter().map(|version| place[version.writer as usize].into()).collect()
+    let position = Scheduler::new(&accesses, &precedence).run();
+    registers.versions.iter().map(|version| position[version.writer].raw().into()).collect()
 }
 
-struct Schedule<'r> {
-    accesses: &'r Accesses<'r>,
+struct Scheduler<'r> {
+    accesses: &'r VersionAccesses<'r>,
     precedence: &'r Precedence,
-    /// By transaction: the versions that it reads and writes, and its known successors.
-    reads: Rows,
-    writes: Rows,
-    after: Rows,
+    /// The versions that each transaction reads and writes, and its known successors.
+    reads: IndexRows<TxnId, VersionId>,
+    writes: IndexRows<TxnId, VersionId>,
+    after: IndexRows<TxnId, TxnId>,
     /// Which transaction runs first if several can: the one with the lowest number.
-    rank: Vec<u64>,
+    priority: IndexVec<TxnId, u64>,
     /// The known predecessors of each transaction that have not run.
-    waits: Vec<u32>,
+    waits: IndexVec<TxnId, u32>,
     /// The readers of each version that have not run, and whether it was replaced nevertheless.
-    unread: Vec<u32>,
-    gone: Vec<bool>,
+    unread: IndexVec<VersionId, u32>,
+    gone: IndexVec<VersionId, bool>,
     /// The current version of each register, and those that were replaced.
-    state: Vec<u32>,
-    replaced: Vec<u32>,
+    state: IndexVec<KeyId, VersionId>,
+    replaced: Vec<VersionId>,
     /// The transactions in the order in which they begin, and those that began and have not run.
-    queue: Vec<u32>,
+    queue: Vec<TxnId>,
     begun: usize,
-    open: Vec<u32>,
+    open: Vec<TxnId>,
     /// Those that ran, and whether there was no other choice.
-    ran: Vec<(u32, bool)>,
-    /// The set of those that ran, and such sets after which the rest cannot run.
+    ran: Vec<(TxnId, bool)>,
+    /// The Zobrist hash of the set of those that ran, and those of sets after which the rest cannot
+    /// run.
     hash: u64,
-    dead: FxHashSet<u64>,
-    /// Choices before this one are final. Up to the next one, none is changed.
+    dead_ends: FxHashSet<u64>,
+    /// Choices before this one are final.
     fixed: usize,
-    hurry: usize,
+    /// The search does not backtrack before this many have run.
+    greedy_until: usize,
     deepest: usize,
     /// Wrong choices since the last final one, and those that are left in all.
-    tries: usize,
-    left: usize,
-    /// The open transactions that may still be looked at.
-    looks: usize,
+    backtracks: usize,
+    backtracks_left: usize,
+    /// The open transactions that may still be examined.
+    visits_left: usize,
 }
 
-impl<'r> Schedule<'r> {
-    fn new(accesses: &'r Accesses<'_>, precedence: &'r Precedence) -> Schedule<'r> {
+impl<'r> Scheduler<'r> {
+    fn new(accesses: &'r VersionAccesses<'_>, precedence: &'r Precedence) -> Scheduler<'r> {
         let registers = accesses.registers;
-        let (count, keys) = (registers.txns.len(), registers.txns.keys() as u32);
-        let spans = &precedence.spans;
-        let writes = (0..).zip(&registers.versions).map(|(number, v)| (v.writer, number));
-        let mut waits = vec![0; count];
-        precedence.pairs.iter().for_each(|(_, after)| waits[*after as usize] += 1);
-        let unread = (0..accesses.initial(keys)).map(|v| accesses.readers(v).count() as u32);
-        let unread: Vec<u32> = unread.collect();
+        let (txns, spans) = (registers.txns, &precedence.spans);
+        let writes = registers.versions.iter_enumerated().map(|(id, version)| (version.writer, id));
+        let mut waits = index_vec![0; txns.len()];
+        precedence.pairs.iter().for_each(|(_, after)| waits[*after] += 1);
+        let unread = accesses.versions().map(|version| accesses.readers(version).count() as u32);
+        let unread: IndexVec<VersionId, u32> = unread.collect();
         // The latest invocation of those that read what a transaction writes.
-        let mut last: Vec<u32> = spans.iter().map(|(begin, _)| *begin).collect();
-        for (number, version) in (0..).zip(&registers.versions) {
-            let last = &mut last[version.writer as usize];
-            let readers = accesses.readers(number).map(|reader| spans[reader as usize].0);
-            *last = readers.max().unwrap_or(0).max(*last);
+        let mut last: IndexVec<TxnId, Rank> = spans.iter().map(|span| span.inv).collect();
+        for (id, version) in registers.versions.iter_enumerated() {
+            let readers = accesses.readers(id).map(|reader| spans[reader].inv);
+            last[version.writer] = readers.fold(last[version.writer], Rank::max);
         }
-        let rank = (0..).zip(spans).zip(last);
-        let rank = rank.map(|((txn, (_, end)), last)| (u64::from(*end) + u64::from(last), txn));
-        let rank = rank.map(|(time, txn): (u64, u32)| time << 31 | u64::from(txn));
-        let mut queue: Vec<u32> =
-            (0..count as u32).filter(|txn| registers.committed[*txn as usize]).collect();
-        queue.sort_by_key(|txn| spans[*txn as usize].0);
-        Schedule {
+        let priority = txns.ids().map(|txn| {
+            let time = u64::from(spans[txn].res.raw()) + u64::from(last[txn].raw());
+            time << 31 | u64::from(txn.raw())
+        });
+        let mut queue: Vec<TxnId> = txns.ids().filter(|txn| registers.committed[*txn]).collect();
+        queue.sort_by_key(|txn| spans[*txn].inv);
+        Scheduler {
             accesses,
             precedence,
             reads: accesses.reads(),
-            writes: Rows::new(count, writes),
-            after: Rows::new(count, precedence.pairs.iter().copied()),
-            rank: rank.collect(),
+            writes: IndexRows::new(txns.len(), writes),
+            after: IndexRows::new(txns.len(), precedence.pairs.iter().copied()),
+            priority: priority.collect(),
             waits,
-            gone: vec![false; unread.len()],
+            gone: index_vec![false; unread.len()],
             unread,
-            state: (0..keys).map(|key| accesses.initial(key)).collect(),
+            state: txns.keys().map(|key| accesses.initial(key)).collect(),
             replaced: Vec::new(),
             begun: 0,
             open: Vec::new(),
             ran: Vec::with_capacity(queue.len()),
             hash: 0,
-            dead: FxHashSet::default(),
+            dead_ends: FxHashSet::default(),
             fixed: 0,
-            hurry: 0,
+            greedy_until: 0,
             deepest: 0,
-            tries: 0,
-            left: queue.len() / 4 + 10 * TRIES,
-            looks: (queue.len() + LOOKS) * LOOKS,
+            backtracks: 0,
+            backtracks_left: queue.len() / 4 + 10 * MAX_BACKTRACKS,
+            visits_left: (queue.len() + VISITS_PER_TXN) * VISITS_PER_TXN,
             queue,
         }
     }
 
-    /// The place of each transaction in the order in which they run.
-    fn run(mut self) -> Vec<u32> {
+    /// The position of each transaction in the order in which they run.
+    fn run(mut self) -> IndexVec<TxnId, Position> {
         // The choice that was wrong.
         let mut wrong = None;
-        while self.ran.len() < self.queue.len() && self.looks > self.open.len() {
-            self.looks -= self.open.len();
+        while self.ran.len() < self.queue.len() && self.visits_left > self.open.len() {
+            self.visits_left -= self.open.len();
             match self.choose(wrong.take()) {
                 Some((txn, only)) => self.step(txn, only),
-                None => wrong = self.back(),
+                None => wrong = self.backtrack(),
             }
         }
-        let mut place = vec![NONE; self.waits.len()];
-        (0..).zip(&self.ran).for_each(|(at, (txn, _))| place[*txn as usize] = at);
-        self.queue.retain(|txn| place[*txn as usize] == NONE);
-        self.queue.sort_by_key(|txn| self.precedence.spans[*txn as usize].1);
-        let rest = (self.ran.len() as u32..).zip(&self.queue);
-        rest.for_each(|(at, txn)| place[*txn as usize] = at);
-        place
+        let mut position = index_vec![Position::ABSENT; self.waits.len()];
+        self.ran.iter().enumerate().for_each(|(at, (txn, _))| position[*txn] = at.into());
+        self.queue.retain(|txn| position[*txn] == Position::ABSENT);
+        self.queue.sort_by_key(|txn| self.precedence.spans[*txn].res);
+        (self.ran.len()..).zip(&self.queue).for_each(|(at, txn)| position[*txn] = at.into());
+        position
     }
 
     /// The next transaction, and whether there is no other choice. With `wrong`, the one after that.
-    fn choose(&mut self, wrong: Option<u64>) -> Option<(u32, bool)> {
+    fn choose(&mut self, wrong: Option<u64>) -> Option<(TxnId, bool)> {
         let spans = &self.precedence.spans;
-        let ends = self.open.iter().map(|txn| spans[*txn as usize].1);
-        let mut end = ends.min().unwrap_or(u32::MAX);
-        while let Some(txn) = self.queue.get(self.begun).filter(|t| spans[**t as usize].0 < end) {
-            end = end.min(spans[*txn as usize].1);
+        let mut end = self.open.iter().map(|txn| spans[*txn].res).fold(Rank::NEVER, Rank::min);
+        while let Some(txn) = self.queue.get(self.begun).filter(|txn| spans[**txn].inv < end) {
+            end = end.min(spans[*txn].res);
             self.open.push(*txn);
             self.begun += 1;
         }
-        if wrong.is_none() && !self.dead.is_empty() && self.dead.contains(&self.hash) {
+        if wrong.is_none() && !self.dead_ends.is_empty() && self.dead_ends.contains(&self.hash) {
             return None;
         }
         let mut best = None;
         for txn in &self.open {
-            let (at, rank) = (*txn as usize, self.rank[*txn as usize]);
+            let rank = self.priority[*txn];
             let is_next = best.is_none_or(|(other, _)| rank < other) && Some(rank) > wrong;
-            let only_reads = self.writes.of(*txn).is_empty();
+            let only_reads = self.writes[*txn].is_empty();
             if (is_next || only_reads)
-                && self.waits[at] == 0
-                && spans[at].0 < end
+                && self.waits[*txn] == 0
+                && spans[*txn].inv < end
                 && self.can_run(*txn)
             {
                 if only_reads {
@@ -169,78 +173,78 @@ impl<'r> Schedule<'r> {
 
     /// Whether a transaction reads what the registers contain, and replaces nothing that another one
     /// has yet to read.
-    fn can_run(&self, txn: u32) -> bool {
-        let reads = self.reads.of(txn);
-        let current = |version: u32| self.state[self.accesses.key(version) as usize];
-        reads.iter().all(|read| current(*read) == *read || self.gone[*read as usize])
-            && self.writes.of(txn).iter().all(|version| {
+    fn can_run(&self, txn: TxnId) -> bool {
+        let reads = &self.reads[txn];
+        let current = |version: VersionId| self.state[self.accesses.key(version)];
+        reads.iter().all(|read| current(*read) == *read || self.gone[*read])
+            && self.writes[txn].iter().all(|version| {
                 let current = current(*version);
-                self.unread[current as usize] == u32::from(reads.contains(&current))
+                self.unread[current] == u32::from(reads.contains(&current))
             })
     }
 
-    fn step(&mut self, txn: u32, only: bool) {
+    fn step(&mut self, txn: TxnId, only: bool) {
         self.open.retain(|other| *other != txn);
-        for version in self.reads.of(txn) {
-            self.unread[*version as usize] -= 1;
+        for version in &self.reads[txn] {
+            self.unread[*version] -= 1;
         }
-        for version in self.writes.of(txn) {
-            let state = &mut self.state[self.accesses.key(*version) as usize];
-            self.gone[*state as usize] = self.unread[*state as usize] > 0;
+        for version in &self.writes[txn] {
+            let state = &mut self.state[self.accesses.key(*version)];
+            self.gone[*state] = self.unread[*state] > 0;
             self.replaced.push(std::mem::replace(state, *version));
         }
-        for next in self.after.of(txn) {
-            self.waits[*next as usize] -= 1;
+        for next in &self.after[txn] {
+            self.waits[*next] -= 1;
         }
         self.hash ^= mix(txn);
         self.ran.push((txn, only));
     }
 
-    /// Takes back the last choice that can be changed, and returns it.
-    fn back(&mut self) -> Option<u64> {
+    /// Reverts the last choice that can be changed, and returns its priority.
+    fn backtrack(&mut self) -> Option<u64> {
         self.deepest = self.deepest.max(self.ran.len());
-        self.tries += 1;
-        if self.ran.len() < self.hurry || self.left == 0 {
+        self.backtracks += 1;
+        if self.ran.len() < self.greedy_until || self.backtracks_left == 0 {
             return self.force();
         }
-        self.left -= 1;
-        while self.tries <= TRIES && self.ran.len() > self.fixed {
-            self.dead.insert(self.hash);
+        self.backtracks_left -= 1;
+        while self.backtracks <= MAX_BACKTRACKS && self.ran.len() > self.fixed {
+            self.dead_ends.insert(self.hash);
             let (txn, only) = self.ran.pop()?;
             self.hash ^= mix(txn);
-            for next in self.after.of(txn) {
-                self.waits[*next as usize] += 1;
+            for next in &self.after[txn] {
+                self.waits[*next] += 1;
             }
-            for version in self.writes.of(txn).iter().rev() {
-                let state = &mut self.state[self.accesses.key(*version) as usize];
+            for version in self.writes[txn].iter().rev() {
+                let state = &mut self.state[self.accesses.key(*version)];
                 *state = self.replaced.pop().unwrap_or(*state);
             }
-            for version in self.reads.of(txn) {
-                self.unread[*version as usize] += 1;
+            for version in &self.reads[txn] {
+                self.unread[*version] += 1;
             }
             self.open.push(txn);
             if !only {
-                return Some(self.rank[txn as usize]);
+                return Some(self.priority[txn]);
             }
         }
-        self.hurry = self.deepest + 1;
+        self.greedy_until = self.deepest + 1;
         self.force()
     }
 
     /// Runs the transaction that ends first, although it cannot run.
     fn force(&mut self) -> Option<u64> {
-        let end = |txn: &u32| self.precedence.spans[*txn as usize].1;
+        let end = |txn: &TxnId| self.precedence.spans[*txn].res;
         if let Some(txn) = self.open.iter().copied().min_by_key(end) {
             self.step(txn, true);
         }
-        (self.fixed, self.tries) = (self.ran.len(), 0);
-        self.dead.clear();
+        (self.fixed, self.backtracks) = (self.ran.len(), 0);
+        self.dead_ends.clear();
         None
     }
 }
 
-/// A number for a transaction, such that sets have different sums.
-fn mix(txn: u32) -> u64 {
-    let mixed = (u64::from(txn) + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+/// A pseudo-random number for a transaction, such that different sets have different hashes.
+fn mix(txn: TxnId) -> u64 {
+    let mixed = (u64::from(txn.raw()) + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     (mixed ^ mixed >> 29).wrapping_mul(0xBF58_476D_1CE4_E5B9)
 }

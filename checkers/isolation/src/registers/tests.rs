@@ -7,79 +7,87 @@ use danso_vocab::{
     Call, Event, History, Limits, Outcome, Process, Rng, Stop, Time, Value, Verdict,
 };
 
-use super::super::classes::{Bound, Class, Cycle, Order};
-use super::super::open::{Judged, every};
-use super::super::oracle::stores::{Kind, random};
-use super::super::oracle::tests::{recorded, shape};
-use super::super::oracle::{self, Small, axioms};
-use super::super::txns::Objects;
-use super::super::weak;
 use super::*;
+use crate::classes::{Cycle, CycleBound, CycleClass, OrderKind};
+use crate::oracle::stores::{StoreConfig, random};
+use crate::oracle::tests::{recorded, shape};
+use crate::oracle::{self, SmallHistory, axioms};
+use crate::partial::{Classification, search_order};
+use crate::txns::ObjectType;
+use crate::weak;
 
 /// What the checker says about all levels of a history.
 struct Levels<'t, 'h> {
-    registers: &'t Registers<'t, 'h>,
-    judged: Judged,
-    flow: Flow,
+    registers: &'t RegisterVersions<'t, 'h>,
+    classification: Classification,
+    reads_from: ReadsFrom,
 }
 
 impl<'t, 'h> Levels<'t, 'h> {
-    fn new(registers: &'t Registers<'t, 'h>) -> Self {
-        let (open, faults) = registers.open(Assumptions::default());
-        assert!(faults.is_empty());
-        let judged = open.judge(&every().collect::<Vec<_>>(), &Limits::default()).unwrap();
-        assert!(judged.undecided.is_empty());
-        Levels { registers, judged, flow: registers.flow(Assumptions::default()) }
+    fn new(registers: &'t RegisterVersions<'t, 'h>) -> Self {
+        let (partial, local_anomalies) = registers.partial_graph(Assumptions::default());
+        assert!(local_anomalies.is_empty());
+        let classification =
+            partial.classify(&search_order().collect::<Vec<_>>(), &Limits::default()).unwrap();
+        assert!(classification.undecided.is_empty());
+        Levels {
+            registers,
+            classification,
+            reads_from: registers.reads_from(Assumptions::default()),
+        }
     }
 
-    fn holds(&self, level: oracle::Level, order: oracle::Order) -> bool {
-        use oracle::Level as L;
-        let rules_out = |fault: &Fault| match fault.kind {
-            FaultKind::Internal { .. } => level >= L::ReadAtomic,
-            FaultKind::LostUpdate => level >= L::ParallelSnapshot,
+    fn holds(&self, level: oracle::OracleLevel, order: oracle::TimeOrder) -> bool {
+        use oracle::OracleLevel as L;
+        let rules_out = |local: &LocalAnomaly| match local.kind {
+            LocalAnomalyKind::Internal { .. } => level >= L::ReadAtomic,
+            LocalAnomalyKind::LostUpdate => level >= L::ParallelSnapshot,
             _ => true,
         };
-        if self.registers.faults.iter().any(rules_out) {
+        if self.registers.local_anomalies.iter().any(rules_out) {
             return false;
         }
-        let sessions = order == oracle::Order::Session;
-        let weak = |level| weak::breach(&self.flow, level, sessions, &Stop::default()).unwrap();
+        let sessions = order == oracle::TimeOrder::Session;
+        let weak = |level| {
+            weak::find_violation(&self.reads_from, level, sessions, &Stop::default()).unwrap()
+        };
         let class = match level {
-            L::ReadCommitted => Class::G1c,
-            L::MonotonicAtomicView => return weak(weak::Level::MonotonicAtomicView).is_none(),
-            L::ReadAtomic => return weak(weak::Level::ReadAtomic).is_none(),
-            L::Causal => return weak(weak::Level::Causal).is_none(),
-            L::ParallelSnapshot => Class::GSingle,
-            L::Snapshot => Class::GNonadjacent,
-            L::Serializable => Class::G2Item,
+            L::ReadCommitted => CycleClass::G1c,
+            L::MonotonicAtomicView => return weak(weak::WeakLevel::MonotonicAtomicView).is_none(),
+            L::ReadAtomic => return weak(weak::WeakLevel::ReadAtomic).is_none(),
+            L::Causal => return weak(weak::WeakLevel::Causal).is_none(),
+            L::ParallelSnapshot => CycleClass::GSingle,
+            L::Snapshot => CycleClass::GNonadjacent,
+            L::Serializable => CycleClass::G2Item,
         };
         let order = match order {
-            oracle::Order::Free => Order::Data,
-            oracle::Order::Session => Order::Process,
-            oracle::Order::RealTime => Order::Realtime,
+            oracle::TimeOrder::Free => OrderKind::Data,
+            oracle::TimeOrder::Session => OrderKind::Process,
+            oracle::TimeOrder::RealTime => OrderKind::Realtime,
         };
-        let covers = |cycle: &Cycle| Bound { class, order }.covers(cycle.bound);
-        let holds = !self.judged.cycles.iter().any(covers);
-        if level == L::ReadCommitted && order <= Order::Process {
-            assert_eq!(weak(weak::Level::ReadCommitted).is_none(), holds);
+        let covers = |cycle: &Cycle| CycleBound { class, order }.covers(cycle.bound);
+        let holds = !self.classification.cycles.iter().any(covers);
+        if level == L::ReadCommitted && order <= OrderKind::Process {
+            assert_eq!(weak(weak::WeakLevel::ReadCommitted).is_none(), holds);
         }
         holds
     }
 }
 
 fn agrees(history: &History, seen: &mut [u64; 2]) {
-    let txns = Txns::new(history, Objects::Registers).unwrap();
-    let registers = Registers::new(&txns);
-    let (levels, small) = (Levels::new(&registers), Small::new(history));
-    for order in oracle::Order::ALL {
-        for level in oracle::Level::ALL {
-            use oracle::Level as L;
+    let txns = Txns::new(history, ObjectType::Registers).unwrap();
+    let registers = RegisterVersions::new(&txns);
+    let (levels, small) = (Levels::new(&registers), SmallHistory::new(history));
+    for order in oracle::TimeOrder::ALL {
+        for level in oracle::OracleLevel::ALL {
+            use oracle::OracleLevel as L;
             let weak = [L::MonotonicAtomicView, L::ReadAtomic, L::Causal].contains(&level);
-            if weak && order == oracle::Order::RealTime {
+            if weak && order == oracle::TimeOrder::RealTime {
                 continue;
             }
             let (got, want) = (levels.holds(level, order), axioms::holds(&small, level, order));
-            let why = || format!("{:?}\n{:?}", levels.judged.cycles, registers.faults);
+            let why =
+                || format!("{:?}\n{:?}", levels.classification.cycles, registers.local_anomalies);
             assert_eq!(got, want, "{level:?} {order:?}\n{}{}", show(history), why());
             seen[usize::from(want)] += 1;
         }
@@ -90,8 +98,8 @@ fn agrees(history: &History, seen: &mut [u64; 2]) {
 fn all_levels_agree_with_brute_force() {
     let (mut rng, mut seen) = (Rng::new(11), [0; 2]);
     for _ in 0..cases(4_000) / 4 {
-        let (shape, kind) = (shape(&mut rng), Kind::random(&mut rng));
-        agrees(&random(&mut rng, shape, Kind { lists: false, ..kind }), &mut seen);
+        let (shape, kind) = (shape(&mut rng), StoreConfig::random(&mut rng));
+        agrees(&random(&mut rng, shape, StoreConfig { lists: false, ..kind }), &mut seen);
     }
     println!("{seen:?} levels ruled out and allowed");
     assert!(seen.iter().all(|count| *count > 200));
@@ -100,13 +108,13 @@ fn all_levels_agree_with_brute_force() {
 #[test]
 fn recorded_histories_have_the_recorded_truth() {
     for (history, row) in recorded("random-rw-register.jsonl.zst") {
-        let txns = Txns::new(&history, Objects::Registers).unwrap();
-        let registers = Registers::new(&txns);
+        let txns = Txns::new(&history, ObjectType::Registers).unwrap();
+        let registers = RegisterVersions::new(&txns);
         let levels = Levels::new(&registers);
         for (name, level, order) in [
-            ("strict-serializable", oracle::Level::Serializable, oracle::Order::RealTime),
-            ("serializable", oracle::Level::Serializable, oracle::Order::Free),
-            ("snapshot-isolation", oracle::Level::Snapshot, oracle::Order::Free),
+            ("strict-serializable", oracle::OracleLevel::Serializable, oracle::TimeOrder::RealTime),
+            ("serializable", oracle::OracleLevel::Serializable, oracle::TimeOrder::Free),
+            ("snapshot-isolation", oracle::OracleLevel::Snapshot, oracle::TimeOrder::Free),
         ] {
             let truth = row.get("truth").and_then(|truth| truth.get(name)?.bool());
             let got = levels.holds(level, order);
@@ -165,22 +173,23 @@ fn verdicts_are_those_of_elle_or_of_brute_force() {
         ];
         let assumes = params[2..].iter().any(|(_, value)| *value == Value::Bool(true));
         let params = params.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-        let checker = super::super::RW_REGISTER.checker(&params).unwrap();
+        let checker = crate::RW_REGISTER.checker(&params).unwrap();
         let finding = checker.check(&history, &Limits::default());
         if finding.verdict.word() == if expected == "true" { "valid" } else { "invalid" } {
             equal += 1;
             continue;
         }
         let level = match levels.str().unwrap_or_default() {
-            "serializable" => Some((oracle::Level::Serializable, oracle::Order::Free)),
-            "snapshot-isolation" => Some((oracle::Level::Snapshot, oracle::Order::Free)),
-            "read-committed" => Some((oracle::Level::ReadCommitted, oracle::Order::Free)),
+            "serializable" => Some((oracle::OracleLevel::Serializable, oracle::TimeOrder::Free)),
+            "snapshot-isolation" => Some((oracle::OracleLevel::Snapshot, oracle::TimeOrder::Free)),
+            "read-committed" => Some((oracle::OracleLevel::ReadCommitted, oracle::TimeOrder::Free)),
             "" | "strict-serializable" | "strong-serializable" => {
-                Some((oracle::Level::Serializable, oracle::Order::RealTime))
+                Some((oracle::OracleLevel::Serializable, oracle::TimeOrder::RealTime))
             }
             _ => None,
         };
-        let truth = level.map(|(level, order)| axioms::holds(&Small::new(&history), level, order));
+        let truth =
+            level.map(|(level, order)| axioms::holds(&SmallHistory::new(&history), level, order));
         match (truth, finding.verdict) {
             (Some(false), Verdict::Invalid) => proved += 1,
             (Some(true), Verdict::Valid) if !assumes => proved += 1,
@@ -210,7 +219,7 @@ fn numbers_of_the_database_order_versions() {
         read(text.as_bytes(), &Options::default()).unwrap().history
     };
     let check = |history: &History| {
-        let checker = super::super::RW_REGISTER.checker(&Default::default()).unwrap();
+        let checker = crate::RW_REGISTER.checker(&Default::default()).unwrap();
         checker.check(history, &Limits::default())
     };
     assert_eq!(check(&history(19)).verdict, Verdict::Valid);
@@ -239,7 +248,7 @@ fn any_number_of_transactions_may_be_open() {
     });
     let events = (0..).map(Time).zip(begin.chain(end));
     let history = History::from_events(events).unwrap();
-    let checker = super::super::RW_REGISTER.checker(&Default::default()).unwrap();
+    let checker = crate::RW_REGISTER.checker(&Default::default()).unwrap();
     let finding = checker.check(&history, &Limits::default());
     assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
 }

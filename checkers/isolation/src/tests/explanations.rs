@@ -2,7 +2,7 @@
 
 use danso_checkers_common::testing::Shape;
 use danso_vocab::certificate::TxnProof;
-use danso_vocab::{Anomaly, Event, Op, OpId, Outcome};
+use danso_vocab::{Anomaly, Event, Figure, Op, OpId, Outcome};
 
 use super::*;
 
@@ -41,7 +41,7 @@ fn only(history: &History, ids: &[OpId]) -> History {
 }
 
 /// A random history without equal timestamps, with more transactions than one anomaly needs.
-fn longer(rng: &mut Rng, kind: Kind) -> History {
+fn longer(rng: &mut Rng, kind: StoreConfig) -> History {
     let shape = Shape { ops: rng.between(4, 14) as u32, processes: 4, ..shape(rng) };
     untied(&random(rng, shape, kind))
 }
@@ -55,7 +55,7 @@ fn the_named_transactions_violate_the_level_by_brute_force() {
     let (mut rng, mut seen) = (Rng::new(seed(14)), BTreeMap::<String, u32>::new());
     let mut with_cases = 0;
     for _ in 0..cases(6_000) {
-        let kind = Kind { keys: 3, steps: 4, ..Kind::random(&mut rng) };
+        let kind = StoreConfig { keys: 3, steps: 4, ..StoreConfig::random(&mut rng) };
         let history = longer(&mut rng, kind);
         let (name, level, order) = *rng.pick(&DECIDED).unwrap();
         let checker = checker(Some(kind.lists), &[("consistency", name.into())]);
@@ -65,7 +65,7 @@ fn the_named_transactions_violate_the_level_by_brute_force() {
         }
         for anomaly in finding.anomalies.iter().filter(|anomaly| anomaly.ops.len() <= 8) {
             let part = only(&history, &anomaly.ops);
-            let mut small = Small::new(&part);
+            let mut small = SmallHistory::new(&part);
             small.lists = kind.lists;
             let holds = axioms::holds(&small, level, order);
             assert!(!holds, "{name} {anomaly:#?}\n{}\n{}", show(&history), show(&part));
@@ -89,7 +89,7 @@ fn the_named_transactions_violate_the_level_by_brute_force() {
 fn with_assumptions_and_for_lost_updates_the_named_transactions_are_invalid_too() {
     let (mut rng, mut seen) = (Rng::new(seed(15)), BTreeMap::<String, u32>::new());
     for _ in 0..cases(4_000) {
-        let kind = Kind { keys: 2, steps: 3, ..Kind::random(&mut rng) };
+        let kind = StoreConfig { keys: 2, steps: 3, ..StoreConfig::random(&mut rng) };
         let history = longer(&mut rng, kind);
         let levels = ["strong-session-cursor-stability", "causal", "serializable"];
         let mut params = vec![("consistency", Value::from(*rng.pick(&levels).unwrap()))];
@@ -111,6 +111,52 @@ fn with_assumptions_and_for_lost_updates_the_named_transactions_are_invalid_too(
 }
 
 #[test]
+fn explanations_label_transactions_and_keys() {
+    let explained = |lists: Option<bool>, txns: [&str; 2]| {
+        let history = script(&txns.map(|txn| ("ok", txn)));
+        checker(lists, &[]).check(&history, &Limits::default()).anomalies.remove(0)
+    };
+    let stale = explained(Some(true), ["[[:append 5 7]]", "[[:r 5 []]]"]);
+    let read = "T2 read key 5 as [], so it precedes T0, which appended 7 to key 5";
+    let time = "T0 completed before T2 was invoked";
+    assert_eq!(stale.because, format!("T2 and T0 must each precede the other: {read}; {time}"));
+    assert_eq!(stale.explain, [format!("T2 → T0 (rw): {read}"), format!("T0 → T2 (rt): {time}")]);
+    let Some(Figure::Graph(graph)) = stale.figure else { panic!("no graph") };
+    let labels: Vec<_> = graph.vertices.iter().map(|v| (v.words.as_str(), v.op)).collect();
+    let wanted = [("T2: read key 5 as []", 2), ("T0: append 7 to key 5", 0)];
+    assert_eq!(labels, wanted.map(|(label, id)| (label, Some(OpId(id)))));
+    for (lists, txns, step) in [
+        (
+            Some(false),
+            ["[[:w 5 7]]", "[[:r 5 nil]]"],
+            "T2 read key 5 as nil, its initial value, so it precedes T0, which set key 5 to 7",
+        ),
+        (
+            Some(false),
+            ["[[:r 5 7]]", "[[:w 5 7]]"],
+            "T2 set key 5 to 7, so it precedes T0, which read that value",
+        ),
+        (
+            None,
+            ["[[:insert 5 7]]", "[[:rp [:= 7] {}]]"],
+            "T2 searched for rows with value 7 and did not find row 5, so it saw the initial state \
+             and precedes T0, which wrote row 5",
+        ),
+    ] {
+        let because = explained(lists, txns).because;
+        assert!(because.contains(step), "{because}");
+    }
+}
+
+#[test]
+fn a_transaction_is_listed_once() {
+    let history = script(&[("ok", "[[:w :x 1]]"), ("ok", "[[:r :x nil]]")]);
+    let checker = checker(Some(false), &[("linearizable-keys", true.into())]);
+    let anomaly = checker.check(&history, &Limits::default()).anomalies.remove(0);
+    assert_eq!((&*anomaly.name, anomaly.ops), ("cyclic-versions", vec![OpId(0), OpId(2)]));
+}
+
+#[test]
 fn each_order_of_versions_is_a_case() {
     // The operations on x alone are serializable.
     let history = script(&[
@@ -123,7 +169,7 @@ fn each_order_of_versions_is_a_case() {
     let finding = checker.check(&history, &Limits::default());
     let anomaly = &finding.anomalies[0];
     let text = anomaly.explain.join("\n");
-    for part in ["case 1: if #", "case 2: if #", "read key y as nil", "read key z as nil", "would"]
+    for part in ["case 1: if T", "case 2: if T", "read key y as nil", "read key z as nil", "would"]
     {
         assert!(text.contains(part), "{part}\n{text}");
     }

@@ -27,7 +27,8 @@ fn initial_values_take_the_place_of_nil() {
     let (mut rng, mut proofs) = (Rng::new(seed(16)), [0; 2]);
     let by_key = codec::json::from_str(r#"{"0": "a", "1": [7]}"#).unwrap();
     for _ in 0..cases(1_500) {
-        let (shape, kind) = (shape(&mut rng), Kind { lists: false, ..Kind::random(&mut rng) });
+        let (shape, kind) =
+            (shape(&mut rng), StoreConfig { lists: false, ..StoreConfig::random(&mut rng) });
         let plain = untied(&random(&mut rng, shape, kind));
         let initial = if rng.chance(1, 2) { Value::Int(0) } else { by_key.clone() };
         let history = beginning_with(&plain, |key| match initial.map() {

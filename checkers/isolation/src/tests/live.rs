@@ -2,8 +2,8 @@
 
 use danso_checkers_common::testing::{events_of, violations_remain};
 
-use super::super::oracle::stores::{Kind, random};
-use super::super::oracle::tests::shape;
+use crate::oracle::stores::{StoreConfig, random};
+use crate::oracle::tests::shape;
 use crate::{LIST_APPEND, RW_REGISTER};
 
 #[test]
@@ -11,7 +11,7 @@ fn a_violation_of_the_beginning_is_one_of_the_whole() {
     for (spec, lists) in [(LIST_APPEND, true), (RW_REGISTER, false)] {
         let checker = spec.checker(&Default::default()).unwrap();
         violations_remain(spec.name, &*checker, |rng| {
-            let (shape, kind) = (shape(rng), Kind { lists, ..Kind::random(rng) });
+            let (shape, kind) = (shape(rng), StoreConfig { lists, ..StoreConfig::random(rng) });
             events_of(&random(rng, shape, kind)).into_iter().map(|(_, event)| event).collect()
         });
     }

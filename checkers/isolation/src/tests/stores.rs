@@ -2,34 +2,45 @@
 
 use danso_checkers_common::testing::{Shape, history};
 
-use super::super::oracle::replicas::{self, Protocol};
-use super::super::oracle::stores::simulate;
 use super::*;
+use crate::oracle::replicas::{self, Protocol};
+use crate::oracle::stores::simulate;
 
 fn long(rng: &mut Rng) -> Shape {
     Shape { processes: 4, ops: rng.between(10, 40) as u32, nodes: 0, ..Shape::small(rng) }
 }
 
 /// Whether a store of one level and order is also one of the other.
-fn provides((level, order): (Level, Order), (other, other_order): (Level, Order)) -> bool {
+fn provides(
+    (level, order): (OracleLevel, TimeOrder),
+    (other, other_order): (OracleLevel, TimeOrder),
+) -> bool {
     // These stores commit in real-time order, which is all that the weakest levels ask of time.
-    let is_ordered = other < Level::ReadAtomic || level == Level::Serializable;
+    let is_ordered = other < OracleLevel::ReadAtomic || level == OracleLevel::Serializable;
     other <= level && (other_order <= order || is_ordered)
 }
 
 #[test]
 fn each_store_satisfies_its_levels_and_is_caught_at_the_others() {
     let mut rng = Rng::new(seed(12));
-    let stores = Level::ALL.into_iter().flat_map(|l| [(l, Order::Free), (l, Order::Session)]);
+    let stores =
+        OracleLevel::ALL.into_iter().flat_map(|l| [(l, TimeOrder::Free), (l, TimeOrder::Session)]);
     for ((level, order), lists) in stores.flat_map(|store| [(store, true), (store, false)]) {
-        let (mut own, mut others): (Vec<(&str, Level, Order)>, Vec<_>) =
+        let (mut own, mut others): (Vec<(&str, OracleLevel, TimeOrder)>, Vec<_>) =
             DECIDED.iter().partition(|(_, l, o)| provides((level, order), (*l, *o)));
-        own.retain(|(.., order)| *order != Order::RealTime);
+        own.retain(|(.., order)| *order != TimeOrder::RealTime);
         let mut rounds = 0;
         while rounds < 20 || !others.is_empty() {
             rounds += 1;
             assert!(rounds < 2_000, "{level:?} {order:?} lists {lists} passes as {others:?}");
-            let kind = Kind { level, order, lists, keys: 4, steps: 4, ..Kind::random(&mut rng) };
+            let kind = StoreConfig {
+                level,
+                order,
+                lists,
+                keys: 4,
+                steps: 4,
+                ..StoreConfig::random(&mut rng)
+            };
             let shape = long(&mut rng);
             let history = history(simulate(&mut rng, shape, kind));
             let (_, Some(levels)) = survey(&history, Some(lists)) else { continue };
@@ -62,7 +73,12 @@ fn replicated_stores_have_the_levels_of_their_protocols() {
             while rounds < 40 || !uncaught.is_empty() {
                 rounds += 1;
                 assert!(rounds < 2_000, "{protocol:?} passes as {uncaught:?}");
-                let kind = Kind { lists: false, keys: 3, steps: 3, ..Kind::random(&mut rng) };
+                let kind = StoreConfig {
+                    lists: false,
+                    keys: 3,
+                    steps: 3,
+                    ..StoreConfig::random(&mut rng)
+                };
                 let shape = long(&mut rng);
                 let history = replicas::simulate(&mut rng, shape, kind, protocol);
                 let (_, Some(levels)) = survey(&history, lists) else { continue };

@@ -2,9 +2,9 @@
 
 use danso_vocab::{Call, Event, LevelStatus, Outcome, Process, Rng, Time};
 
-use super::super::oracle::stores::{Kind, Store};
-use super::super::oracle::{Level, Order};
 use super::*;
+use crate::oracle::stores::{Store, StoreConfig};
+use crate::oracle::{OracleLevel, TimeOrder};
 
 const PROCESSES: usize = 5;
 const TXNS: usize = 200;
@@ -13,57 +13,62 @@ const TXNS: usize = 200;
 struct Strength {
     /// The strongest level.
     name: &'static str,
-    level: Level,
+    level: OracleLevel,
     /// The earlier transactions that each transaction sees at least.
-    sees: Order,
+    sees: TimeOrder,
     /// What clients know of time: the whole order, that of each process, or nothing.
-    time: Order,
+    time: TimeOrder,
     cursor: bool,
     /// Whether transactions also read from those that fail.
     dirty: bool,
 }
 
-const fn of(name: &'static str, level: Level, sees: Order, time: Order) -> Strength {
+const fn strength(
+    name: &'static str,
+    level: OracleLevel,
+    sees: TimeOrder,
+    time: TimeOrder,
+) -> Strength {
     Strength { name, level, sees, time, cursor: false, dirty: false }
 }
 
-const fn dirty(name: &'static str, time: Order) -> Strength {
-    Strength { dirty: true, ..of(name, Level::ReadCommitted, Order::Free, time) }
+const fn dirty(name: &'static str, time: TimeOrder) -> Strength {
+    Strength { dirty: true, ..strength(name, OracleLevel::ReadCommitted, TimeOrder::Free, time) }
 }
 
 const STRENGTHS: &[Strength] = &{
-    use Level::{
+    use OracleLevel::{
         Causal, MonotonicAtomicView, ParallelSnapshot, ReadAtomic, ReadCommitted, Serializable,
         Snapshot,
     };
-    use Order::{Free, RealTime, Session};
+    use TimeOrder::{Free, RealTime, Session};
     [
         dirty("read-uncommitted", Free),
         dirty("strong-session-read-uncommitted", Session),
         dirty("strong-read-uncommitted", RealTime),
-        of("read-committed", ReadCommitted, Free, Free),
-        of("strong-session-read-committed", ReadCommitted, Free, Session),
-        of("strong-read-committed", ReadCommitted, Free, RealTime),
-        of("monotonic-atomic-view", MonotonicAtomicView, Free, Free),
-        Strength { cursor: true, ..of("cursor-stability", ReadCommitted, Free, Free) },
-        of("read-atomic", ReadAtomic, Free, Free),
-        of("strong-session-read-atomic", ReadAtomic, Session, Session),
-        of("causal-cerone", Causal, Free, Free),
-        of("causal", Causal, Session, Session),
-        of("parallel-snapshot-isolation", ParallelSnapshot, Free, Free),
-        of("snapshot-isolation", Snapshot, Free, Free),
-        of("strong-session-snapshot-isolation", Snapshot, Session, Session),
-        of("strong-snapshot-isolation", Snapshot, RealTime, RealTime),
-        of("serializable", Serializable, Free, Free),
-        of("strong-session-serializable", Serializable, Free, Session),
-        of("strict-serializable", Serializable, Free, RealTime),
+        strength("read-committed", ReadCommitted, Free, Free),
+        strength("strong-session-read-committed", ReadCommitted, Free, Session),
+        strength("strong-read-committed", ReadCommitted, Free, RealTime),
+        strength("monotonic-atomic-view", MonotonicAtomicView, Free, Free),
+        Strength { cursor: true, ..strength("cursor-stability", ReadCommitted, Free, Free) },
+        strength("read-atomic", ReadAtomic, Free, Free),
+        strength("strong-session-read-atomic", ReadAtomic, Session, Session),
+        strength("causal-cerone", Causal, Free, Free),
+        strength("causal", Causal, Session, Session),
+        strength("parallel-snapshot-isolation", ParallelSnapshot, Free, Free),
+        strength("snapshot-isolation", Snapshot, Free, Free),
+        strength("strong-session-snapshot-isolation", Snapshot, Session, Session),
+        strength("strong-snapshot-isolation", Snapshot, RealTime, RealTime),
+        strength("serializable", Serializable, Free, Free),
+        strength("strong-session-serializable", Serializable, Free, Session),
+        strength("strict-serializable", Serializable, Free, RealTime),
     ]
 };
 
 /// Each process always has a transaction open. They commit in the order in which they begin.
 fn history(rng: &mut Rng, lists: bool, strength: &Strength) -> History {
     let (level, order, cursor) = (strength.level, strength.sees, strength.cursor);
-    let kind = Kind { level, order, cursor, repeats: false, lists, keys: 8, steps: 6 };
+    let kind = StoreConfig { level, order, cursor, repeats: false, lists, keys: 8, steps: 6 };
     let (mut store, mut written) = (Store::new(kind), vec![0; kind.keys]);
     let txns = (0..TXNS).map(|nth| {
         let asked = kind.draw(rng, &mut written);
@@ -77,14 +82,14 @@ fn history(rng: &mut Rng, lists: bool, strength: &Strength) -> History {
     // The transactions in the order in which they begin for their clients.
     let mut slots: Vec<Option<usize>> = (0..TXNS).map(Some).collect();
     match strength.time {
-        Order::RealTime => {}
+        TimeOrder::RealTime => {}
         // Each process is later than the one before it.
-        Order::Session => {
+        TimeOrder::Session => {
             let begin = |slot: usize| slot.checked_sub(slot % PROCESSES * PROCESSES);
             let last = TXNS + PROCESSES * PROCESSES;
             slots = (0..last).map(|slot| begin(slot).filter(|nth| *nth < TXNS)).collect();
         }
-        Order::Free => slots.chunks_mut(4 * PROCESSES).for_each(|slots| rng.shuffle(slots)),
+        TimeOrder::Free => slots.chunks_mut(4 * PROCESSES).for_each(|slots| rng.shuffle(slots)),
     }
     slots.extend([None; PROCESSES]);
     let mut events = Vec::new();
@@ -131,7 +136,8 @@ fn stores_are_classified_as_what_they_are() {
 /// clients send them, so that these know almost nothing of time.
 fn delayed(rng: &mut Rng, strength: &Strength, txns: usize, delay: u64) -> History {
     let (level, order, cursor) = (strength.level, strength.sees, strength.cursor);
-    let kind = Kind { level, order, cursor, repeats: false, lists: false, keys: 8, steps: 6 };
+    let kind =
+        StoreConfig { level, order, cursor, repeats: false, lists: false, keys: 8, steps: 6 };
     let (mut store, mut written) = (Store::new(kind), vec![0; kind.keys]);
     let txns = (0..txns).map(|nth| {
         let asked = kind.draw(rng, &mut written);

@@ -18,17 +18,18 @@ fn lists_share_the_longest_one_of_their_key() {
          {:type :invoke, :process 0, :f :read, :value nil}
          {:type :ok, :process 0, :f :read, :value [1]}",
     );
-    let txns = Txns::new(&history, Objects::Lists).unwrap();
-    assert_eq!((txns.len(), txns.keys(), txns.values()), (3, 2, 4));
-    let [Mop::Append { key: x, value: one }, Mop::Append { value: other, .. }, read] = txns.mops(0)
+    let txns = Txns::new(&history, ObjectType::Lists).unwrap();
+    assert_eq!((txns.len(), txns.key_count(), txns.value_count()), (3, 2, 4));
+    let [Mop::Append { key: x, value: one }, Mop::Append { value: other, .. }, read] =
+        txns.mops(TxnId::new(0))
     else {
-        panic!("{:?}", txns.mops(0))
+        panic!("{:?}", txns.mops(TxnId::new(0)))
     };
     assert_ne!(one, other, "values of different keys");
-    assert_eq!(*read, Mop::ReadList { key: *x, list: List(1) });
-    assert_eq!(txns.status(1), Status::Fail);
-    let lists: Vec<(Vec<i64>, Option<u32>)> = txns
-        .mops(2)
+    assert_eq!(*read, Mop::ReadList { key: *x, list: ListRef(1) });
+    assert_eq!(txns.status(TxnId::new(1)), Status::Fail);
+    let lists: Vec<(Vec<i64>, Option<usize>)> = txns
+        .mops(TxnId::new(2))
         .iter()
         .map(|mop| {
             let Mop::ReadList { key, list } = *mop else { panic!("{mop:?}") };
@@ -48,14 +49,16 @@ fn registers_start_with_nil() {
          {:type :invoke, :process 1, :f :txn, :value [[:r :x nil]]}
          {:type :info, :process 1, :f :txn, :value [[:r :x nil]]}",
     );
-    let txns = Txns::new(&history, Objects::Registers).unwrap();
-    let [Mop::Write { key: x, value }, Mop::Read { value: NIL_VALUE, .. }] = *txns.mops(0) else {
-        panic!("{:?}", txns.mops(0))
+    let txns = Txns::new(&history, ObjectType::Registers).unwrap();
+    let [Mop::Write { key: x, value }, Mop::Read { value: ValueId::INITIAL, .. }] =
+        *txns.mops(TxnId::new(0))
+    else {
+        panic!("{:?}", txns.mops(TxnId::new(0)))
     };
     assert_eq!(txns.value(value).to_string(), "a");
-    assert_eq!(txns.mops(1), [Mop::Unread { key: x }]);
-    assert_eq!((txns.inv(0), txns.res(1)), (0, History::NEVER));
-    let lists = Txns::new(&history, Objects::Lists).err().unwrap();
+    assert_eq!(txns.mops(TxnId::new(1)), [Mop::Unread { key: x }]);
+    assert_eq!((txns.inv(TxnId::new(0)), txns.res(TxnId::new(1))), (Rank::FIRST, Rank::NEVER));
+    let lists = Txns::new(&history, ObjectType::Lists).err().unwrap().to_string();
     assert!(lists.ends_with("use --model rw-register"), "{lists}");
 }
 
@@ -72,6 +75,6 @@ fn transactions_of_another_form_are_refused() {
             "{{:type :invoke, :process 0, :f :txn, :value {asked}}}
              {{:type :ok, :process 0, :f :txn, :value {answered}}}",
         ));
-        assert!(Txns::new(&history, Objects::Lists).is_err(), "{answered}");
+        assert!(Txns::new(&history, ObjectType::Lists).is_err(), "{answered}");
     }
 }

@@ -1,88 +1,74 @@
-//! Whether all orders together have a cycle.
+//! Whether all orders together have a cycle: a topological sort, in O(transactions + orders).
 
-use super::super::cycles::{Rule, Walks};
-use super::super::graph::{Edges, Kinds};
-use super::{Breach, Flow, INITIAL, Why};
-use danso_checkers_common::rows::Rows;
+use super::{CommitReason, ReadsFrom, WeakViolation};
+use crate::cycles::cycle;
+use crate::graph::{EdgeKinds, GraphBuilder};
+use crate::ids::{KeyId, TxnId, positions};
+use crate::topological::{postorder, predecessors};
 
 /// `from` must commit before `to`, since `reader` sees `from` and reads `key` from `to`.
 #[derive(Clone, Copy)]
-pub(super) struct Forced {
-    pub(super) from: u32,
-    pub(super) to: u32,
-    pub(super) reader: u32,
-    pub(super) key: u32,
+pub(super) struct InferredOrder {
+    pub(super) from: TxnId,
+    pub(super) to: TxnId,
+    pub(super) reader: TxnId,
+    pub(super) key: KeyId,
 }
 
-/// The transactions in an order that satisfies all others.
+/// The transactions in an order of commits that satisfies all known and inferred orders.
 ///
 /// # Errors
 /// With a short cycle of orders, if there is any.
-pub(super) fn arrange(flow: &Flow, sessions: bool, forced: &[Forced]) -> Result<Vec<u32>, Breach> {
-    let mut orders = Vec::with_capacity(flow.reads.items().len() + flow.len() + flow.known.len());
-    for reader in 0..flow.len() as u32 {
-        let reads = flow.reads.of(reader).iter().filter(|read| read.from != INITIAL);
+pub(super) fn commit_order(
+    reads_from: &ReadsFrom,
+    sessions: bool,
+    inferred: &[InferredOrder],
+) -> Result<Vec<TxnId>, WeakViolation> {
+    let mut orders = Vec::with_capacity(
+        reads_from.reads.items().len() + reads_from.len() + reads_from.known.len(),
+    );
+    for reader in reads_from.reads.indices() {
+        let reads = reads_from.reads[reader].iter().filter(|read| read.from != TxnId::INITIAL);
         orders.extend(reads.map(|read| (read.from, reader)));
     }
-    for session in flow.by_session().filter(|_| sessions) {
+    for session in reads_from.by_session().filter(|_| sessions) {
         orders.extend(session.windows(2).map(|pair| (pair[0], pair[1])));
     }
-    orders.extend(flow.known.iter().map(|(before, after, _)| (*before, *after)));
-    orders.extend(forced.iter().map(|order| (order.from, order.to)));
-    // Most histories have no cycle, and this takes half the time of looking for one.
-    if let Some(order) = topological(flow.len(), &orders) {
-        return Ok(order);
+    orders.extend(reads_from.known.iter().map(|(before, after, _)| (*before, *after)));
+    orders.extend(inferred.iter().map(|order| (order.from, order.to)));
+    // Most histories have no cycle, and sorting takes less time than searching for one.
+    let sorted = postorder(&predecessors(reads_from.len(), &orders));
+    let position = positions(&sorted);
+    if orders.iter().all(|(from, to)| position[*from] <= position[*to]) {
+        return Ok(sorted);
     }
-    let mut edges = Edges::new(vec![(0, u32::MAX); flow.len()]);
-    orders.iter().for_each(|(from, to)| edges.add(*from, *to, Kinds::WW));
-    let graph = edges.finish();
-    let walks = Walks::new(&graph, Kinds::WW, Rule::Any);
-    let mut components = walks.components();
-    let Some(cycle) = walks.cycle(&components) else {
-        components.order.reverse();
-        return Ok(components.order);
-    };
+    let mut edges = GraphBuilder::untimed(reads_from.len());
+    orders.iter().for_each(|(from, to)| edges.add(*from, *to, EdgeKinds::WW));
+    let cycle = cycle(edges).expect("a postorder contradicts only edges on cycles");
     let next = cycle.iter().cycle().skip(1);
-    let why = |((from, _), (to, _)): (&(u32, Kinds), &(u32, Kinds))| {
-        (*from, reason(flow, forced, *from, *to))
-    };
-    Err(Breach::Cycle(cycle.iter().zip(next).map(why).collect()))
-}
-
-/// The transactions in an order that satisfies these; `None` if there is none.
-fn topological(count: usize, orders: &[(u32, u32)]) -> Option<Vec<u32>> {
-    let (next, mut before) = (Rows::new(count, orders.iter().copied()), vec![0_u32; count]);
-    orders.iter().for_each(|(_, to)| before[*to as usize] += 1);
-    // Depth first from each transaction in order of invocation keeps neighbours together.
-    let (mut order, mut ready) = (Vec::with_capacity(count), Vec::new());
-    for root in 0..count as u32 {
-        if before[root as usize] == 0 {
-            ready.push(root);
-        }
-        while let Some(txn) = ready.pop() {
-            before[txn as usize] = u32::MAX;
-            order.push(txn);
-            for to in next.of(txn) {
-                let left = &mut before[*to as usize];
-                *left -= 1;
-                // Those that come later are roots of their own.
-                if *left == 0 && *to <= root {
-                    ready.push(*to);
-                }
-            }
-        }
-    }
-    (order.len() == count).then_some(order)
+    let steps = cycle
+        .iter()
+        .zip(next)
+        .map(|((from, _), (to, _))| (*from, reason(reads_from, inferred, *from, *to)));
+    Err(WeakViolation::Cycle(steps.collect()))
 }
 
 /// Why a transaction precedes another one: the simplest of the reasons.
-fn reason(flow: &Flow, forced: &[Forced], from: u32, to: u32) -> Why {
-    if let Some(read) = flow.reads.of(to).iter().find(|read| read.from == from) {
-        return Why::Reads(read.key);
+fn reason(
+    reads_from: &ReadsFrom,
+    inferred: &[InferredOrder],
+    from: TxnId,
+    to: TxnId,
+) -> CommitReason {
+    if let Some(read) = reads_from.reads[to].iter().find(|read| read.from == from) {
+        return CommitReason::Reads(read.key);
     }
-    if flow.ordered_key(from, to).is_some() {
-        return Why::Version;
+    if reads_from.ordered_key(from, to).is_some() {
+        return CommitReason::Version;
     }
-    let order = forced.iter().find(|order| (order.from, order.to) == (from, to));
-    order.map_or(Why::Session, |order| Why::Seen { reader: order.reader, key: order.key })
+    let order = inferred.iter().find(|order| (order.from, order.to) == (from, to));
+    order.map_or(CommitReason::Session, |order| CommitReason::Seen {
+        reader: order.reader,
+        key: order.key,
+    })
 }

@@ -1,165 +1,169 @@
-//! Looks for an order of commits that satisfies a level.
+//! Searches for an order of commits that satisfies a level. This is our own lazy form of the saturation
+//! of Biswas and Enea: it infers only those orders that a candidate contradicts.
 //!
 //! An order is assumed that satisfies what is known. Only those versions can contradict it that come
 //! after the one that a transaction reads, and before that transaction: it must not see them. Those
 //! that it sees must come first, which gives the next order, until nothing contradicts it or there is
-//! none. Each round takes time for the transactions that each reader sees and that are newer than what
-//! it reads. With fresh reads these are few.
+//! none. Invariant: every inferred order holds in every order of commits that satisfies the level.
+//!
+//! Each round costs a topological sort, and time for the transactions that each reader sees and that
+//! are newer than what it reads. With fresh reads these are few.
 
-use danso_checkers_common::rows::Rows;
+use std::ops::Range;
+
+use danso_checkers_common::index::OptionIdx;
+use danso_checkers_common::limits::{LimitExceeded, check_time};
 use danso_vocab::Stop;
+use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 
-use super::super::reach::Stopped;
-use super::order::{Forced, arrange};
-use super::{Breach, Flow, INITIAL, Level, Read};
-
-/// No transaction.
-const NONE: u32 = u32::MAX;
+use super::order::{InferredOrder, commit_order};
+use super::{ReadEdge, ReadsFrom, WeakLevel, WeakViolation};
+use crate::ids::{Position, TxnId, positions};
+use crate::index_rows::IndexRows;
 
 /// Why a history does not satisfy a level; `None` if it does. Reads of values that were not
-/// committed must have been judged before. With `sessions`, the order of each process counts.
+/// committed must have been checked before. With `sessions`, the order of each process counts.
 ///
 /// # Errors
 /// If `stop` was tripped.
-pub fn breach(
-    flow: &Flow,
-    level: Level,
+pub fn find_violation(
+    reads_from: &ReadsFrom,
+    level: WeakLevel,
     sessions: bool,
     stop: &Stop,
-) -> Result<Option<Breach>, Stopped> {
-    Search::new(flow, sessions).breach(level, stop)
+) -> Result<Option<WeakViolation>, LimitExceeded> {
+    Search::new(reads_from, sessions).find_violation(level, stop)
 }
 
 /// Decides one level.
 struct Search<'f> {
-    flow: &'f Flow,
+    reads_from: &'f ReadsFrom,
     sessions: bool,
     /// The transaction before each one in its session, if sessions count.
-    before: Vec<u32>,
-    /// The place of each transaction in the assumed order.
-    place: Vec<u32>,
+    before: IndexVec<TxnId, OptionIdx<TxnId>>,
+    /// The position of each transaction in the assumed order.
+    position: IndexVec<TxnId, Position>,
     /// The last reader that was found to see each transaction.
-    seen: Vec<u32>,
-    stack: Vec<u32>,
-    /// The pairs that are in `forced`.
-    known: FxHashSet<(u32, u32)>,
-    forced: Vec<Forced>,
+    seen: IndexVec<TxnId, OptionIdx<TxnId>>,
+    stack: Vec<TxnId>,
+    /// The pairs that are in `inferred`.
+    known: FxHashSet<(TxnId, TxnId)>,
+    inferred: Vec<InferredOrder>,
 }
 
 impl<'f> Search<'f> {
-    fn new(flow: &'f Flow, sessions: bool) -> Search<'f> {
+    fn new(reads_from: &'f ReadsFrom, sessions: bool) -> Search<'f> {
         Search {
-            flow,
+            reads_from,
             sessions,
-            before: flow.predecessors(sessions),
-            place: vec![0; flow.len()],
-            seen: vec![NONE; flow.len()],
+            before: reads_from.predecessors(sessions),
+            position: IndexVec::new(),
+            seen: index_vec![OptionIdx::NONE; reads_from.len()],
             stack: Vec::new(),
             known: FxHashSet::default(),
-            forced: Vec::new(),
+            inferred: Vec::new(),
         }
     }
 
-    /// See [`breach`].
-    fn breach(&mut self, level: Level, stop: &Stop) -> Result<Option<Breach>, Stopped> {
+    /// See [`find_violation`].
+    fn find_violation(
+        &mut self,
+        level: WeakLevel,
+        stop: &Stop,
+    ) -> Result<Option<WeakViolation>, LimitExceeded> {
         loop {
-            if stop.is_tripped() {
-                return Err(Stopped);
-            }
-            let order = match arrange(self.flow, self.sessions, &self.forced) {
+            check_time(stop)?;
+            let order = match commit_order(self.reads_from, self.sessions, &self.inferred) {
                 Ok(order) => order,
                 Err(cycle) => return Ok(Some(cycle)),
             };
-            let known = self.forced.len();
-            if level > Level::ReadCommitted
+            let known = self.inferred.len();
+            if level > WeakLevel::ReadCommitted
                 && let Some(initial) = self.contradict(level, &order, stop)?
             {
                 return Ok(Some(initial));
             }
-            if self.forced.len() == known {
+            if self.inferred.len() == known {
                 return Ok(None);
             }
         }
     }
-}
 
-impl Search<'_> {
     /// Adds the orders that the assumed one contradicts. Returns a transaction that reads the initial
-    /// version of an object although it sees another one.
+    /// version of a key although it sees another one.
     fn contradict(
         &mut self,
-        level: Level,
-        order: &[u32],
+        level: WeakLevel,
+        order: &[TxnId],
         stop: &Stop,
-    ) -> Result<Option<Breach>, Stopped> {
-        let flow = self.flow;
-        (0..).zip(order).for_each(|(place, txn)| self.place[*txn as usize] = place);
-        self.seen.fill(NONE);
+    ) -> Result<Option<WeakViolation>, LimitExceeded> {
+        let reads_from = self.reads_from;
+        self.position = positions(order);
+        self.seen.raw.fill(OptionIdx::NONE);
         let writes =
-            order.iter().flat_map(|txn| flow.writes.of(*txn).iter().map(|key| (*key, *txn)));
-        let writers = Rows::new(flow.keys, writes);
-        for (nth, reader) in order.iter().enumerate() {
+            order.iter().flat_map(|txn| reads_from.writes[*txn].iter().map(|key| (*key, *txn)));
+        let writers = IndexRows::new(reads_from.key_count, writes);
+        for (nth, reader) in order.iter().copied().enumerate() {
             if nth % 256 == 0 && stop.is_tripped() {
-                return Err(Stopped);
+                return Err(LimitExceeded::Time);
             }
-            let reads = flow.reads.of(*reader);
-            let newer = |places: &[u32], read: &Read| {
-                let first = places.get(read.from as usize).map_or(0, |place| place + 1);
-                between(places, writers.of(read.key), first, nth as u32)
+            let reads = &reads_from.reads[reader];
+            let newer = |position: &IndexVec<TxnId, Position>, read: &ReadEdge| {
+                let first = position.get(read.from).map_or(0, |position| position.index() + 1);
+                between(position, &writers[read.key], first..nth)
             };
-            let oldest = reads.iter().filter_map(|read| newer(&self.place, read).first());
-            let Some(oldest) = oldest.map(|txn| self.place[*txn as usize]).min() else { continue };
-            if level > Level::MonotonicAtomicView {
-                self.see(level, *reader, oldest);
+            let oldest = reads.iter().filter_map(|read| newer(&self.position, read).first());
+            let Some(oldest) = oldest.map(|txn| self.position[*txn]).min() else { continue };
+            if level > WeakLevel::MonotonicAtomicView {
+                self.mark_visible(level, reader, oldest);
             }
             for step in reads.split_inclusive(|read| !read.with_next) {
-                for (read, seen) in step
-                    .iter()
-                    .flat_map(|read| newer(&self.place, read).iter().map(move |seen| (read, seen)))
-                {
-                    if self.seen[*seen as usize] != *reader
-                        || !self.known.insert((*seen, read.from))
-                    {
+                for (read, seen) in step.iter().flat_map(|read| {
+                    newer(&self.position, read).iter().map(move |seen| (read, *seen))
+                }) {
+                    if self.seen[seen] != reader || !self.known.insert((seen, read.from)) {
                         continue;
                     }
-                    let (reader, seen, key) = (*reader, *seen, read.key);
-                    if read.from == INITIAL {
-                        return Ok(Some(Breach::Initial { reader, seen, key }));
+                    let key = read.key;
+                    if read.from == TxnId::INITIAL {
+                        return Ok(Some(WeakViolation::InitialRead { reader, seen, key }));
                     }
-                    self.forced.push(Forced { from: seen, to: read.from, reader, key });
+                    self.inferred.push(InferredOrder { from: seen, to: read.from, reader, key });
                 }
-                for read in step.iter().filter(|read| read.from != INITIAL) {
-                    self.seen[read.from as usize] = *reader;
+                for read in step.iter().filter(|read| read.from != TxnId::INITIAL) {
+                    self.seen[read.from] = reader.into();
                 }
             }
         }
         Ok(None)
     }
 
-    /// Marks what a transaction sees from its beginning, as far back as a place in the order.
-    fn see(&mut self, level: Level, reader: u32, oldest: u32) {
-        if level == Level::ReadAtomic {
-            let mut txn = self.before[reader as usize];
-            while txn != NONE && self.place[txn as usize] >= oldest {
-                self.seen[txn as usize] = reader;
-                txn = self.before[txn as usize];
+    /// Marks what a transaction sees from its beginning, as far back as a position in the order.
+    fn mark_visible(&mut self, level: WeakLevel, reader: TxnId, oldest: Position) {
+        if level == WeakLevel::ReadAtomic {
+            let mut txn = reader;
+            while let Some(before) =
+                self.before[txn].get().filter(|txn| self.position[*txn] >= oldest)
+            {
+                self.seen[before] = reader.into();
+                txn = before;
             }
-            for read in self.flow.reads.of(reader).iter().filter(|read| read.from != INITIAL) {
-                self.seen[read.from as usize] = reader;
+            for read in
+                self.reads_from.reads[reader].iter().filter(|read| read.from != TxnId::INITIAL)
+            {
+                self.seen[read.from] = reader.into();
             }
             return;
         }
         self.stack.push(reader);
         while let Some(txn) = self.stack.pop() {
-            let reads = self.flow.reads.of(txn).iter().map(|read| read.from);
-            for other in reads.chain([self.before[txn as usize]]) {
-                // The writer of initial versions has the same number as none.
-                if other != INITIAL
-                    && self.seen[other as usize] != reader
-                    && self.place[other as usize] >= oldest
-                {
-                    self.seen[other as usize] = reader;
+            let writers = self.reads_from.reads[txn].iter().map(|read| read.from);
+            for other in
+                writers.filter(|from| *from != TxnId::INITIAL).chain(self.before[txn].get())
+            {
+                if self.seen[other] != reader && self.position[other] >= oldest {
+                    self.seen[other] = reader.into();
                     self.stack.push(other);
                 }
             }
@@ -167,9 +171,13 @@ impl Search<'_> {
     }
 }
 
-/// Those of the transactions, in the assumed order, from one place to before another one.
-fn between<'t>(place: &[u32], txns: &'t [u32], first: u32, end: u32) -> &'t [u32] {
-    let from = txns.partition_point(|txn| place[*txn as usize] < first);
+/// Those of the transactions, which are in the assumed order, whose positions are in a range.
+fn between<'t>(
+    position: &IndexVec<TxnId, Position>,
+    txns: &'t [TxnId],
+    range: Range<usize>,
+) -> &'t [TxnId] {
+    let from = txns.partition_point(|txn| position[*txn] < range.start);
     let rest = &txns[from..];
-    &rest[..rest.partition_point(|txn| place[*txn as usize] < end)]
+    &rest[..rest.partition_point(|txn| position[*txn] < range.end)]
 }

@@ -4,7 +4,7 @@ use danso_testing::histories;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, Verdict};
 
-use super::super::super::ListAppend;
+use crate::ListAppend;
 
 /// Files with other answers than Elle's, and why.
 const EXCEPTIONS: &[(&str, &str)] = &[

@@ -1,7 +1,7 @@
 //! Monotonic atomic view, read atomic and causal consistency, compared with their definitions.
 
-use super::super::super::tests::{checker, script, status, survey};
 use super::*;
+use crate::tests::{checker, script, status, survey};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Visibility {

@@ -59,7 +59,7 @@ fn registers_may_begin_with_a_value() {
     verify(&[]).exits(1).says("cannot have read that");
 
     history(dir, &txns);
-    certify().exits(1).says("#4 read key x as 0, its initial value");
+    certify().exits(1).says("T4 read key x as 0, its initial value");
     verify(&[]).exits(0).says("verified: invalid");
     danso(dir, &["shrink", "h.edn", "--model", "rw-register", "--initial", "0"])
         .exits(1)

@@ -1,12 +1,17 @@
-//! [`Standing`]: which levels allow a history, and why others are undecided.
+//! [`LevelStatuses`]: which levels allow a history, and why others are undecided.
 
+use std::fmt::Display;
+
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 
-use super::lattice::{IMPLIED, IMPLIED_WITH_SEARCHES, Implied, LEVELS, Level, has, number};
+use super::lattice::{
+    IMPLIED, IMPLIED_WITH_SEARCHES, Implications, LEVELS, LevelSpec, contains, level_index,
+};
 use super::{Requirement, prohibiting, reported, severity};
 
 /// Levels that allow a history without the cycles that they prohibit.
-const BY_CYCLES: [&str; 18] = [
+const DECIDED_BY_CYCLES: [&str; 18] = [
     "strict-serializable",
     "strong-session-serializable",
     "serializable",
@@ -28,57 +33,59 @@ const BY_CYCLES: [&str; 18] = [
 ];
 
 /// Which levels allow a history, as far as it is known.
-pub(crate) struct Standing {
+pub(crate) struct LevelStatuses {
     levels: Vec<LevelStatus>,
     /// The levels whose search ended without a result, and why.
-    given_up: Vec<(usize, &'static str)>,
-    implied: &'static Implied,
+    given_up: Vec<(usize, String)>,
+    implied: &'static Implications,
 }
 
-impl Standing {
+impl LevelStatuses {
     /// After these anomalies were found.
-    pub(crate) fn new(anomalies: impl IntoIterator<Item = &'static str>) -> Standing {
+    pub(crate) fn new(anomalies: impl IntoIterator<Item = &'static str>) -> LevelStatuses {
         let levels = vec![LevelStatus::Undecided; LEVELS.len()];
-        let mut standing = Standing { levels, given_up: Vec::new(), implied: &IMPLIED };
+        let mut statuses = LevelStatuses { levels, given_up: Vec::new(), implied: &IMPLIED };
         let mut anomalies: Vec<&str> = anomalies.into_iter().collect();
         anomalies.sort_by_key(|name| severity(name));
-        anomalies.into_iter().for_each(|anomaly| standing.rule_out(anomaly));
-        standing
+        anomalies.into_iter().for_each(|anomaly| statuses.rule_out(anomaly));
+        statuses
     }
 
-    /// The same for transactions that search for rows.
-    pub(crate) fn with_searches(anomalies: impl IntoIterator<Item = &'static str>) -> Standing {
-        Standing { implied: &IMPLIED_WITH_SEARCHES, ..Standing::new(anomalies) }
+    /// After these anomalies were found in transactions that search for rows.
+    pub(crate) fn with_searches(
+        anomalies: impl IntoIterator<Item = &'static str>,
+    ) -> LevelStatuses {
+        LevelStatuses { implied: &IMPLIED_WITH_SEARCHES, ..LevelStatuses::new(anomalies) }
     }
 
     /// Rules out all levels that prohibit an anomaly.
     pub(crate) fn rule_out(&mut self, anomaly: &'static str) {
         let set = prohibiting(anomaly);
         for (at, status) in self.levels.iter_mut().enumerate() {
-            if has(set, at) && !matches!(status, LevelStatus::RuledOut { .. }) {
+            if contains(set, at) && !matches!(status, LevelStatus::RuledOut { .. }) {
                 *status = LevelStatus::RuledOut { anomaly: reported(anomaly).into() };
             }
         }
     }
 
     /// Whether neither an anomaly nor a proof decides a level.
-    pub(crate) fn is_open(&self, level: &str) -> bool {
-        self.levels[number(level)] == LevelStatus::Undecided
+    pub(crate) fn is_undecided(&self, level: &str) -> bool {
+        self.levels[level_index(level)] == LevelStatus::Undecided
     }
 
     pub(crate) fn is_allowed(&self, level: &str) -> bool {
-        self.levels[number(level)] == LevelStatus::Allowed
+        self.levels[level_index(level)] == LevelStatus::Allowed
     }
 
     /// Adds the proof that a level allows the history, unless it is ruled out. Weaker levels then
     /// allow it, too.
     pub(crate) fn allow(&mut self, level: &str) {
-        if !self.is_open(level) {
+        if !self.is_undecided(level) {
             return;
         }
-        let set = self.implied[number(level)];
+        let set = self.implied[level_index(level)];
         for (at, status) in self.levels.iter_mut().enumerate() {
-            if has(set, at) {
+            if contains(set, at) {
                 debug_assert!(
                     !matches!(status, LevelStatus::RuledOut { .. }),
                     "{level} allows it, so {} does",
@@ -91,8 +98,8 @@ impl Standing {
 
     /// Allows the levels that cycles of dependencies decide, except where `why` says why one is not
     /// decided.
-    pub(crate) fn allow_by_cycles(&mut self, why: impl Fn(&str) -> Option<&'static str>) {
-        for level in BY_CYCLES {
+    pub(crate) fn allow_by_cycles(&mut self, why: impl Fn(&str) -> Option<LimitExceeded>) {
+        for level in DECIDED_BY_CYCLES {
             match why(level) {
                 Some(why) => self.give_up(level, why),
                 None => self.allow(level),
@@ -101,27 +108,27 @@ impl Standing {
     }
 
     /// Adds why a level could not be decided.
-    pub(crate) fn give_up(&mut self, level: &str, why: &'static str) {
-        if self.is_open(level) {
-            self.given_up.push((number(level), why));
+    pub(crate) fn give_up(&mut self, level: &str, why: impl Display) {
+        if self.is_undecided(level) {
+            self.given_up.push((level_index(level), why.to_string()));
         }
     }
 
     /// Why a level is undecided.
-    pub(crate) fn why_open(&self, level: &str) -> String {
-        let (level, sets) = (number(level), self.implied);
-        let proves = |other: usize| has(sets[other], level);
+    pub(crate) fn why_undecided(&self, level: &str) -> String {
+        let (level, sets) = (level_index(level), self.implied);
+        let proves = |other: usize| contains(sets[other], level);
         let open = |other: usize| self.levels[other] == LevelStatus::Undecided;
         if let Some((_, why)) = self.given_up.iter().find(|(other, _)| *other == level) {
-            return (*why).to_owned();
+            return why.clone();
         }
         if let Some((other, why)) = self.given_up.iter().find(|(o, _)| proves(*o) && open(*o)) {
             return format!("{} would prove it, but {why}", LEVELS[*other].name);
         }
         // Some levels have no search of their own.
         let mut stronger = (level + 1..LEVELS.len()).filter(|other| {
-            let Level { name, listed, .. } = LEVELS[*other];
-            proves(*other) && (listed || BY_CYCLES.contains(&name))
+            let LevelSpec { name, listed, .. } = LEVELS[*other];
+            proves(*other) && (listed || DECIDED_BY_CYCLES.contains(&name))
         });
         let ruled_out = stronger.find_map(|other| match &self.levels[other] {
             LevelStatus::RuledOut { anomaly } => Some((LEVELS[other].name, anomaly)),
@@ -146,10 +153,10 @@ impl Standing {
         let name = |at: &usize| LEVELS[*at].name.into();
         let below = |at: usize| self.implied[at] & !(1 << at);
         let level = |at: &usize| {
-            let weaker = || shown.iter().filter(|other| has(below(*at), **other));
+            let weaker = || shown.iter().filter(|other| contains(below(*at), **other));
             // Levels that are not shown are bridged.
             let indirect = weaker().fold(0, |set, other| set | below(*other));
-            let implies = weaker().filter(|other| !has(indirect, **other)).map(name).collect();
+            let implies = weaker().filter(|other| !contains(indirect, **other)).map(name).collect();
             IsolationLevel { name: name(at), implies, status: self.levels[*at].clone() }
         };
         IsolationLevels {
