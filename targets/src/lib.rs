@@ -4,6 +4,7 @@
 //! the engine a client. The nodes of bundled targets are part of the one binary and run as `danso
 //! node NAME …`.
 
+mod aliases;
 mod batch;
 mod cache;
 mod crdt;
@@ -57,7 +58,7 @@ pub type Wanted = (&'static str, &'static str, fn() -> Value);
 pub struct TargetSpec {
     /// The name of the target.
     pub name: &'static str,
-    /// A description in one line.
+    /// What it is, in at most 55 columns.
     pub about: &'static str,
     /// The supported numbers of nodes; the first is the default.
     pub nodes: &'static [u16],
@@ -76,6 +77,24 @@ pub struct TargetSpec {
     pub build: Build,
     /// What `danso node NAME ARGS…` runs, if the target has a node in this binary.
     pub node: Option<RunNode>,
+}
+
+impl TargetSpec {
+    /// The name to show for one of [`TargetSpec::options`], which has the names that plans store.
+    pub fn standard_name<'n>(&self, option: &'n str) -> &'n str {
+        aliases::standard_name(self.name, option)
+    }
+
+    /// The options that a user has given, by the names that plans store.
+    ///
+    /// # Errors
+    /// If an option is given under both of its names.
+    pub fn stored_options(
+        &self,
+        given: &BTreeMap<String, Value>,
+    ) -> Result<BTreeMap<String, Value>, String> {
+        aliases::resolve(self.name, given)
+    }
 }
 
 /// All bundled targets.
@@ -119,6 +138,7 @@ mod tests {
         for (i, target) in TARGETS.iter().enumerate() {
             assert!(TARGETS[..i].iter().all(|t| t.name != target.name), "{}", target.name);
             assert!(!target.about.is_empty() && !target.nodes.is_empty(), "{}", target.name);
+            assert!(target.about.chars().count() <= 55, "{}", target.about);
             assert!(!target.workloads.is_empty(), "{}", target.name);
             for (workload, param, _) in target.params {
                 assert!(target.workloads.contains(workload), "{}: {workload}.{param}", target.name);

@@ -16,7 +16,7 @@ use crate::mode::Mode;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "noop",
-    about: "no processes; registers and lists in danso's own memory, to measure danso itself",
+    about: "in-memory store without nodes, to measure danso itself",
     nodes: &[1, 2, 3, 5, 7],
     workloads: &["register", "append"],
     params: &[],

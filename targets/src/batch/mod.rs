@@ -25,7 +25,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Job::NAME,
-    about: "a batch job: tasks for workers that may crash or be slow, each record processed once",
+    about: "batch job scheduler on Raft, with leased tasks",
     nodes: &[3, 5, 7],
     workloads: &["batch"],
     params: &[],

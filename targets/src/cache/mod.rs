@@ -26,7 +26,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Store::NAME,
-    about: "a sharded cache in front of a store on Raft; no value is older than a bound",
+    about: "sharded TTL cache in front of a Raft store",
     nodes: &[3, 5, 7],
     workloads: &["cache"],
     params: &[],

@@ -11,7 +11,7 @@ use super::codec::CacheCodec;
 use super::proxy::Proxy;
 use crate::kit::client::Reply;
 use crate::kit::http::Method;
-use crate::kit::sim::{Load, Setup, all_valid, is_found, run};
+use crate::kit::sim::{SimConfig, SimWorkload, all_valid, is_found, run};
 use crate::kit::{Boot, Input, Node, Now, Request, Response, Ticket};
 use crate::raft::simulated;
 
@@ -133,7 +133,7 @@ fn lists_have_the_keys_that_exist() {
 /// The clients of the workload `cache`.
 struct Clients(Vec<Box<dyn Generator>>);
 
-impl Load for Clients {
+impl SimWorkload for Clients {
     fn call(&mut self, client: usize, rng: &mut Rng) -> Call {
         match self.0[client].next(rng) {
             Step::Invoke(call) => call,
@@ -157,12 +157,12 @@ impl Load for Clients {
 fn world(seed: u64, bug: Option<&str>) -> Result<(Finding, u64), String> {
     let bug = bug.map(|bug| ("bug".to_owned(), bug.into()));
     let settings = Proxy::settings(&bug.into_iter().collect()).unwrap();
-    let setup = Setup { seed, nodes: 3, settings, clients: 5, trouble: 5_000_000_000 };
+    let sim_config = SimConfig { seed, nodes: 3, settings, clients: 5, fault_time: 5_000_000_000 };
     let params = Params::complete(WORKLOAD.params, &BTreeMap::new()).unwrap();
     let client = |worker| {
         (WORKLOAD.generator)(&params, WorkerInfo { worker, workers: 5, nodes: 3 }).unwrap()
     };
-    let (history, succeeded) = run::<Proxy, _>(setup, Clients((0..5).map(client).collect()))?;
+    let (history, succeeded) = run::<Proxy, _>(sim_config, Clients((0..5).map(client).collect()))?;
     Ok(((WORKLOAD.checkers)(&params)[0].check(&history, &Limits::default()), succeeded))
 }
 

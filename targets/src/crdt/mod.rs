@@ -27,7 +27,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "crdt",
-    about: "counters and or-sets replicated by gossip; always available, strongly eventual",
+    about: "CRDT counters and sets, replicated by gossip",
     nodes: &[3, 5, 7],
     workloads: &["crdt-set", "crdt-counter"],
     params: &[],

@@ -28,7 +28,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Names::NAME,
-    about: "a file system with replicated blocks; a closed file is complete and the same for all",
+    about: "file system with replicated blocks, metadata on Raft",
     nodes: &[3, 5, 7],
     workloads: &["files"],
     params: &[],

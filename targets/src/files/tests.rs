@@ -8,7 +8,7 @@ use super::names::{Names, Reply};
 use super::node::FileNode;
 use crate::kit::client::Reply as Answer;
 use crate::kit::http::Method;
-use crate::kit::sim::{Load, Setup, all_valid, is_found, run};
+use crate::kit::sim::{SimConfig, SimWorkload, all_valid, is_found, run};
 use crate::kit::{Node, Request};
 use crate::raft::{Machine, Moment, Service, Wish, simulated};
 
@@ -47,7 +47,7 @@ struct Files {
     written: i64,
 }
 
-impl Load for Files {
+impl SimWorkload for Files {
     fn call(&mut self, _: usize, rng: &mut Rng) -> Call {
         let file = format!("f{}", rng.below(2));
         if rng.chance(1, 2) {
@@ -74,8 +74,8 @@ impl Load for Files {
 fn world(seed: u64, bug: Option<&str>) -> Result<(Finding, u64), String> {
     let bug = bug.map(|bug| ("bug".to_owned(), bug.into()));
     let settings = FileNode::settings(&bug.into_iter().collect()).unwrap();
-    let setup = Setup { seed, nodes: 3, settings, clients: 4, trouble: 5_000_000_000 };
-    let (history, succeeded) = run::<FileNode, _>(setup, Files { written: 0 })?;
+    let sim_config = SimConfig { seed, nodes: 3, settings, clients: 4, fault_time: 5_000_000_000 };
+    let (history, succeeded) = run::<FileNode, _>(sim_config, Files { written: 0 })?;
     Ok((cas_register(Value::Nil).check(&history, &Limits::default()), succeeded))
 }
 

@@ -6,7 +6,7 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
-use super::args::NodeArgs;
+use super::args::{self, NodeArgs};
 use super::driver::{Clocks, Driver, say};
 use super::encoded::{Encoded, Typed};
 use super::journal::Journal;
@@ -19,7 +19,7 @@ const INBOUND: usize = 8_192;
 /// Runs a node until it is asked to stop or its disk fails. It prints `restored records=N start=N`
 /// and `listening on ADDRESS` to stderr, and the lines of the node itself.
 pub(crate) fn run<N: Node + Send + 'static>(args: Vec<String>) -> Result<(), NodeError> {
-    run_alone(NodeArgs::parse(N::NAME, args).map_err(NodeError::Usage)?, open::<N>)
+    args::run(N::NAME, args, |args| run_alone(args, open::<N>))
 }
 
 /// Runs the node inside an existing runtime; it also ends when the future is dropped.
@@ -35,7 +35,8 @@ fn open<N: Node + Send + 'static>(
     args: &NodeArgs,
     clocks: Clocks,
 ) -> Result<(Box<dyn Encoded>, Journal), NodeError> {
-    let settings = N::settings(&args.options).map_err(NodeError::Usage)?;
+    let options = args.options(N::NAME).map_err(NodeError::Usage)?;
+    let settings = N::settings(&options).map_err(NodeError::Usage)?;
     let (journal, records) =
         Journal::open(&args.data, N::fsync(&settings)).map_err(|e| e.to_string())?;
     say(&format!("restored records={} start={}", records.len(), journal.starts()));
@@ -71,7 +72,7 @@ async fn serve_opened(args: NodeArgs, open: Open) -> Result<(), NodeError> {
     let clocks = Clocks::start();
     let (node, journal) = open(&args, clocks)?;
     let (sender, inbound) = mpsc::channel(INBOUND);
-    let outbox = Outbox::start(args.id, &args.peers, &sender)?;
+    let outbox = Outbox::start(args.id, &args.peers(), &sender)?;
     let driver = Driver::new(node, journal, outbox, inbound, clocks);
     say(&format!("listening on {}", args.listen));
     let route = move |request| server::route(sender.clone(), request);

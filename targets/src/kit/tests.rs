@@ -181,7 +181,7 @@ async fn a_node_serves_and_remembers() {
         let line = format!("--id 1 --listen {listen} --seed 1 --data {}", dir.path().display());
         let mut words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         words.extend(["--peers".to_owned(), String::new()]);
-        let args = super::args::NodeArgs::parse("adder", words).unwrap();
+        let args = super::args::parse("adder", words).unwrap();
         let ask = async {
             loop {
                 let reply = nodes.ask(0, Method::Get, "/health", None, patience).await;

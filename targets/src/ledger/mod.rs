@@ -43,7 +43,7 @@ use crate::kit::target::Recipe;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "ledger",
-    about: "a chain of blocks of spent coins, by Byzantine fault tolerant consensus",
+    about: "Byzantine fault tolerant ledger (Tendermint)",
     nodes: &[4, 7],
     workloads: &["ledger"],
     params: &[],

@@ -12,7 +12,7 @@ use super::node::LedgerNode;
 use super::settings::Settings;
 use crate::kit::client::Reply;
 use crate::kit::http::Method;
-use crate::kit::sim::{Load, Setup, is_found, run, seeds_or, some_valid};
+use crate::kit::sim::{SimConfig, SimWorkload, is_found, run, seeds_or, some_valid};
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Ticket};
 
 #[test]
@@ -107,7 +107,7 @@ struct Coins {
     ended: usize,
 }
 
-impl Load for Coins {
+impl SimWorkload for Coins {
     fn call(&mut self, client: usize, rng: &mut Rng) -> Call {
         if rng.chance(1, 20) {
             return Call::new("read", ());
@@ -153,9 +153,14 @@ impl Load for Coins {
 fn world(seed: u64, bug: Option<&str>, act: &'static str) -> Result<(Finding, u64), String> {
     let bug = bug.map(|bug| ("bug".to_owned(), bug.into()));
     let settings = LedgerNode::settings(&bug.into_iter().collect()).unwrap();
-    let setup =
-        Setup { seed, nodes: 4, settings: (settings, act), clients: 4, trouble: 4_000_000_000 };
-    let (history, succeeded) = run::<Member, _>(setup, Coins::default())?;
+    let sim_config = SimConfig {
+        seed,
+        nodes: 4,
+        settings: (settings, act),
+        clients: 4,
+        fault_time: 4_000_000_000,
+    };
+    let (history, succeeded) = run::<Member, _>(sim_config, Coins::default())?;
     let checker = danso_checkers::find("hash-chain").unwrap().checker(&BTreeMap::new()).unwrap();
     Ok((checker.check(&history, &Limits::default()), succeeded))
 }

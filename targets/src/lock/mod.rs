@@ -24,7 +24,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Locks::NAME,
-    about: "lease locks with fencing tokens and leader election, replicated by Raft",
+    about: "lock service on Raft, with leases and fencing tokens",
     nodes: &[3, 5, 7],
     workloads: &["lock", "leader"],
     params: &[],

@@ -38,7 +38,7 @@ use crate::kit::target::Recipe;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "paxos-register",
-    about: "registers agreed on by CASPaxos, without log or leader; linearizable",
+    about: "leaderless linearizable registers (CASPaxos)",
     nodes: &[3, 5, 7],
     workloads: &["register"],
     params: &[],

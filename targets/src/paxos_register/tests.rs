@@ -4,14 +4,15 @@ use danso_vocab::Finding;
 
 use super::node::Paxos;
 use super::settings::{Bug, Settings};
-use crate::kit::sim::{Setup, all_valid, is_found, registers};
+use crate::kit::sim::{SimConfig, all_valid, is_found, registers};
 
 fn world(seed: u64, bug: Option<Bug>) -> Result<(Finding, u64), String> {
     let (settings, _) = Settings::new(&Default::default())?;
     let nodes = [3, 3, 5][seed as usize % 3];
-    let trouble = 10_000_000_000;
-    let setup = Setup { seed, nodes, settings: Settings { bug, ..settings }, clients: 5, trouble };
-    registers::judge::<Paxos>(setup).map(|(_, finding, succeeded)| (finding, succeeded))
+    let fault_time = 10_000_000_000;
+    let sim_config =
+        SimConfig { seed, nodes, settings: Settings { bug, ..settings }, clients: 5, fault_time };
+    registers::judge::<Paxos>(sim_config).map(|(_, finding, succeeded)| (finding, succeeded))
 }
 
 #[test]

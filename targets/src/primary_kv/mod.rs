@@ -45,7 +45,7 @@ use crate::kit::target::Recipe;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "primary-kv",
-    about: "a primary with replicas, and a view service (n1) for failover; linearizable if `sync`",
+    about: "primary-backup key-value store with failover",
     nodes: &[4, 3, 5, 6, 7],
     workloads: &["register"],
     params: &[],

@@ -7,15 +7,15 @@ use super::node::Member;
 use super::replica::Replica;
 use super::settings::{Bug, Replication, Settings};
 use crate::kit::register::Action;
-use crate::kit::sim::{Setup, all_valid, is_found, registers};
+use crate::kit::sim::{SimConfig, all_valid, is_found, registers};
 use crate::kit::{Boot, Ticket};
 
 fn world(seed: u64, tune: impl Fn(&mut Settings)) -> Result<(Finding, u64), String> {
     let (mut settings, _) = Settings::new(&Default::default())?;
     tune(&mut settings);
     let nodes = [4, 4, 3, 5][seed as usize % 4];
-    let setup = Setup { seed, nodes, settings, clients: 5, trouble: 10_000_000_000 };
-    registers::judge::<Member>(setup).map(|(_, finding, succeeded)| (finding, succeeded))
+    let sim_config = SimConfig { seed, nodes, settings, clients: 5, fault_time: 10_000_000_000 };
+    registers::judge::<Member>(sim_config).map(|(_, finding, succeeded)| (finding, succeeded))
 }
 
 #[test]
@@ -47,14 +47,14 @@ fn stale_replica_read_is_found() {
 /// client.
 #[test]
 fn local_reads_are_of_an_earlier_state() {
-    let world = |replication, trouble| {
+    let world = |replication, fault_time| {
         move |seed| {
             let (settings, _) = Settings::new(&Default::default())?;
             let settings = Settings { replication, local_reads: true, ..settings };
-            let setup = Setup { seed, nodes: 4, settings, clients: 6, trouble };
+            let sim_config = SimConfig { seed, nodes: 4, settings, clients: 6, fault_time };
             // n1 is the view service.
             let home = |client, call: &Call| (call.f == "read").then_some(1 + client % 3);
-            registers::record::<Member>(setup, home)
+            registers::record::<Member>(sim_config, home)
         }
     };
     let prefix = ["monotonic-reads", "monotonic-writes", "writes-follow-reads"];

@@ -30,7 +30,7 @@ use crate::{TargetSpec, names};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "probe",
-    about: "nodes that print the state of their clocks, peers and disk; each has its own registers",
+    about: "nodes that report their clocks, network and disk",
     nodes: &[3, 1, 2, 5, 7],
     workloads: &["register"],
     params: &[],

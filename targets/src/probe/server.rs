@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use clap::{ArgAction, Parser};
 use danso_engine::target::NodeError;
 use danso_engine::task;
 use danso_vocab::codec::json;
@@ -25,6 +26,7 @@ use hyper::{Request, StatusCode};
 use super::echo::{self, Echoes};
 use super::readings;
 use super::store::Store;
+use crate::kit::args::{self, Peers};
 use crate::kit::http;
 use crate::kit::listen::{self, Reply, reply};
 
@@ -47,46 +49,38 @@ impl Node {
     }
 }
 
-/// The options of a node.
+/// The flags of a node.
+#[derive(Parser)]
 struct Options {
+    /// The number of this node: 1 or n1
+    #[arg(long, value_parser = args::node_id)]
     id: NodeId,
+    /// The address to listen on for HTTP
+    #[arg(long, value_name = "IP:PORT")]
     listen: SocketAddr,
+    /// The address to listen on for echo requests, over TCP and UDP
+    #[arg(long, value_name = "IP:PORT")]
     echo: SocketAddr,
-    peers: Vec<(NodeId, SocketAddr)>,
+    /// The echo addresses of the other nodes; '' for none
+    #[arg(long, value_name = "ID=IP:PORT,...", value_parser = args::peers)]
+    peers: Peers,
+    /// The directory for the registers
+    #[arg(long, value_name = "DIR", allow_hyphen_values = true)]
     data: PathBuf,
+    /// Whether to sync to disk before acknowledging
+    #[arg(long, required = true, action = ArgAction::Set)]
     fsync: bool,
-    tick: Duration,
-}
-
-impl Options {
-    fn parse(args: &[String]) -> Result<Options, String> {
-        let get = |name: &str| {
-            let at = args.iter().position(|a| *a == format!("--{name}"));
-            at.and_then(|i| args.get(i + 1)).ok_or_else(|| format!("probe: --{name} is missing"))
-        };
-        fn parsed<T: std::str::FromStr>(name: &str, text: &str) -> Result<T, String> {
-            text.parse().map_err(|_| format!("probe: invalid --{name} {text}"))
-        }
-        let mut peers = Vec::new();
-        for peer in get("peers")?.split(',').filter(|p| !p.is_empty()) {
-            let (id, at) = peer.split_once('=').ok_or("probe: --peers needs n2=ADDRESS,…")?;
-            peers.push((id.parse()?, parsed("peers", at)?));
-        }
-        Ok(Options {
-            id: get("id")?.parse()?,
-            listen: parsed("listen", get("listen")?)?,
-            echo: parsed("echo", get("echo")?)?,
-            peers,
-            data: PathBuf::from(get("data")?),
-            fsync: parsed("fsync", get("fsync")?)?,
-            tick: Duration::from_millis(parsed("tick-ms", get("tick-ms")?)?),
-        })
-    }
+    /// The time between two lines of readings
+    #[arg(long, value_name = "MS")]
+    tick_ms: u64,
 }
 
 /// Runs a node until it is asked to stop.
-pub(super) fn run(args: Vec<String>) -> Result<(), NodeError> {
-    let options = Options::parse(&args).map_err(NodeError::Usage)?;
+pub(super) fn run(flags: Vec<String>) -> Result<(), NodeError> {
+    args::run(super::SPEC.name, flags, run_node)
+}
+
+fn run_node(options: Options) -> Result<(), NodeError> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -96,11 +90,13 @@ pub(super) fn run(args: Vec<String>) -> Result<(), NodeError> {
 }
 
 async fn serve(options: Options) -> Result<(), String> {
+    let peers: Vec<_> = options.peers.into_iter().collect();
+    let tick = Duration::from_millis(options.tick_ms);
     let node = Arc::new(Node {
         name: options.id.to_string(),
         started: readings::uptime(),
         store: Mutex::new(Store::open(&options.data, options.fsync)?),
-        echoes: echo::start(options.echo, &options.peers, options.tick).await?,
+        echoes: echo::start(options.echo, &peers, tick).await?,
         left: AtomicBool::new(false),
     });
     let listener = tokio::net::TcpListener::bind(options.listen)
@@ -110,7 +106,7 @@ async fn serve(options: Options) -> Result<(), String> {
     task::spawn(async move {
         loop {
             println!("{}", reader.readings());
-            tokio::time::sleep(options.tick).await;
+            tokio::time::sleep(tick).await;
         }
     });
     let route = move |request| std::future::ready(route(&node, &request));

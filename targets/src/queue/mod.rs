@@ -57,7 +57,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Broker::NAME,
-    about: "a message broker replicated by Raft; at-least-once, in order within a partition",
+    about: "message broker on Raft, with at-least-once delivery",
     nodes: &[3, 1, 5],
     workloads: &["queue"],
     params: &[],

@@ -6,7 +6,6 @@ use std::time::Duration;
 use reqwest::Method;
 
 use super::broker::Broker;
-use crate::kit::args::NodeArgs;
 use crate::kit::shell::serve;
 use crate::raft::Host;
 
@@ -16,7 +15,7 @@ async fn curl_can_use_a_node_alone() {
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let (listen, data) = (address.to_string(), dir.path().display().to_string());
     let args = ["--id", "1", "--listen", &listen, "--peers", "", "--data", &data, "--seed", "1"];
-    let args = NodeArgs::parse("queue", args.map(str::to_owned).into()).unwrap();
+    let args = crate::kit::args::parse("queue", args.map(str::to_owned).into()).unwrap();
     tokio::spawn(serve::<Host<Broker>>(args));
     let http = crate::kit::http_client::builder().build().unwrap();
     let ask = async |method: Method, path: &str, body: &str| {

@@ -49,7 +49,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "quorum-kv",
-    about: "a Dynamo-style store with tunable quorums: linearizable registers (ABD), last-write-wins, or siblings",
+    about: "Dynamo-style key-value store with tunable quorums",
     nodes: &[3, 5, 7],
     workloads: &["register", "set"],
     params: &[

@@ -2,7 +2,7 @@
 //! replicates only this, so the protocol is compiled once and not for each target.
 
 use std::fmt::Debug;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -15,19 +15,19 @@ use super::machine::{Machine, Moment};
 pub(crate) struct Json(Arc<str>);
 
 impl Json {
-    pub(super) fn of(content: &impl Serialize) -> Json {
+    pub(crate) fn of(content: &impl Serialize) -> Json {
         Json(serde_json::to_string(content).expect("all types of a machine are JSON").into())
     }
 
-    pub(super) fn read<T: DeserializeOwned>(&self) -> serde_json::Result<T> {
+    pub(crate) fn read<T: DeserializeOwned>(&self) -> serde_json::Result<T> {
         serde_json::from_slice(self.0.as_bytes())
     }
 }
 
 /// A [`Machine`] with its rules and without its types.
 trait State: Debug + Send + Sync {
-    fn apply(&mut self, at: Moment, command: &Json) -> Json;
-    fn query(&self, time: u64, query: &Json) -> Json;
+    fn apply(&mut self, at: Moment, command: &Json) -> serde_json::Result<Json>;
+    fn query(&self, time: u64, query: &Json) -> serde_json::Result<Json>;
     fn json(&self) -> Json;
     fn copy(&self) -> Box<dyn State>;
     /// The same machine in the state that this JSON describes.
@@ -47,19 +47,12 @@ struct Typed<M: Machine> {
 }
 
 impl<M: Machine> State for Typed<M> {
-    fn apply(&mut self, at: Moment, command: &Json) -> Json {
-        match command.read() {
-            Ok(command) => Json::of(&self.machine.apply(&self.rules, at, &command)),
-            // No node of this cluster sent it. It changes nothing, and null is not a reply.
-            Err(_) => Json::of(&()),
-        }
+    fn apply(&mut self, at: Moment, command: &Json) -> serde_json::Result<Json> {
+        Ok(Json::of(&self.machine.apply(&self.rules, at, &command.read()?)))
     }
 
-    fn query(&self, time: u64, query: &Json) -> Json {
-        match query.read() {
-            Ok(query) => Json::of(&self.machine.query(&self.rules, time, &query)),
-            Err(_) => Json::of(&()),
-        }
+    fn query(&self, time: u64, query: &Json) -> serde_json::Result<Json> {
+        Ok(Json::of(&self.machine.query(&self.rules, time, &query.read()?)))
     }
 
     fn json(&self) -> Json {
@@ -76,17 +69,44 @@ impl<M: Machine> State for Typed<M> {
     }
 }
 
+/// Log lines that the node has yet to print. They are not part of the replicated state.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Warnings(Arc<Mutex<Vec<String>>>);
+
+impl Warnings {
+    /// Records a request that cannot be parsed, and returns null, which is not a reply of any
+    /// machine: the client gets an indefinite error.
+    fn skip(&self, line: String) -> Json {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(line);
+        Json::of(&())
+    }
+
+    /// Removes and returns all lines.
+    pub(super) fn take(&self) -> Vec<String> {
+        std::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
 /// A machine before its first command.
 #[derive(Clone, Debug)]
-pub(crate) struct Start(Box<dyn State>);
+pub(crate) struct Start {
+    state: Box<dyn State>,
+    warnings: Warnings,
+}
 
 impl Start {
-    pub(super) fn new<M: Machine>(rules: M::Rules) -> Start {
-        Start(Box::new(Typed { machine: M::default(), rules }))
+    pub(crate) fn new<M: Machine>(rules: M::Rules) -> Start {
+        let state = Box::new(Typed { machine: M::default(), rules });
+        Start { state, warnings: Warnings::default() }
+    }
+
+    /// The warnings of this machine.
+    pub(super) fn warnings(&self) -> Warnings {
+        self.warnings.clone()
     }
 
     fn restored(&self, json: Option<&Json>) -> Box<dyn State> {
-        json.map_or_else(|| self.0.copy(), |json| self.0.restored(json))
+        json.map_or_else(|| self.state.copy(), |json| self.state.restored(json))
     }
 }
 
@@ -134,11 +154,20 @@ impl Machine for Encoded {
         let mut state = self.state.take().unwrap_or_else(|| start.restored(json.as_ref()));
         let reply = state.apply(at, command);
         self.state = state.into();
-        reply
+        // A fault that corrupts a forwarded request can put such a command into every log. Stopping
+        // would then stop all nodes for good, at every start; skipping it keeps them consistent.
+        reply.unwrap_or_else(|error| {
+            let index = at.index;
+            start
+                .warnings
+                .skip(format!("skipped committed entry index={index}: invalid command: {error}"))
+        })
     }
 
     fn query(&self, start: &Start, time: u64, query: &Json) -> Json {
-        self.state.get_or_init(|| start.restored(self.json.as_ref())).query(time, query)
+        let state = self.state.get_or_init(|| start.restored(self.json.as_ref()));
+        let reply = state.query(time, query);
+        reply.unwrap_or_else(|error| start.warnings.skip(format!("skipped invalid query: {error}")))
     }
 }
 
@@ -159,5 +188,20 @@ mod tests {
         assert_eq!(restored.apply(&start, at, &Json::of(&4)), Json::of(&7));
         assert_eq!(restored.apply(&start, at, &Json::of(&"four")), Json::of(&()));
         assert_eq!(restored.query(&start, 0, &Json::of(&())), Json::of(&7));
+    }
+
+    #[test]
+    fn a_command_that_cannot_be_parsed_is_skipped_with_a_warning() {
+        let (start, mut machine) = (Start::new::<Sum>(()), Encoded::default());
+        let mut apply = |index, command| machine.apply(&start, Moment { index, time: 0 }, &command);
+        assert_eq!(apply(6, Json::of(&2)), Json::of(&2));
+        assert!(start.warnings().take().is_empty());
+        assert!(apply(7, Json::of(&"x")).read::<i64>().is_err());
+        assert_eq!(apply(8, Json::of(&3)), Json::of(&5));
+        let [warning] = &start.warnings().take()[..] else { panic!("one warning") };
+        assert!(
+            warning.starts_with("skipped committed entry index=7: invalid command"),
+            "{warning}"
+        );
     }
 }

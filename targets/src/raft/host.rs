@@ -10,6 +10,7 @@
 //! | `voted for n2 term=5` | when the vote is persisted and has been sent |
 //! | `first commit index=121 term=5` | by a leader whose commit index has advanced in its term, after the waiting requests have been answered |
 //! | `installed snapshot index=100` | before it is persisted |
+//! | `skipped committed entry index=7: …` | when it applies an entry whose command it cannot parse |
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -19,7 +20,7 @@ use danso_vocab::{NodeId, Value};
 
 use super::answer::Answer;
 use super::core::{Change, Event, Restored};
-use super::encoded::{Encoded, Json, Start};
+use super::encoded::{Encoded, Json, Start, Warnings};
 use super::machine::{Service, Wish};
 use super::node::{Input, Node, Parcel, RecordOf, Request, Status};
 use super::replica::Session;
@@ -29,7 +30,9 @@ use crate::kit::{self, Boot, Now, Response, Ticket};
 
 /// A node in the shell, which replicates `M` as JSON.
 pub(crate) struct Host<M> {
-    node: Node<Encoded>,
+    pub(crate) node: Node<Encoded>,
+    /// The entries and queries that its machine could not parse.
+    warnings: Warnings,
     /// Responses that do not involve the node.
     refused: Vec<(Ticket, Response)>,
     machine: PhantomData<fn() -> M>,
@@ -53,8 +56,10 @@ impl<M: Service> kit::Node for Host<M> {
     fn new(boot: Boot<Self::Settings>, records: Vec<Self::Record>, now: Now) -> Host<M> {
         let Boot { id, all, settings: (settings, rules), rng, start } = boot;
         let boot = Boot { id, all, settings, rng, start };
-        let node = begin(boot, Start::new::<M>(rules), records, now);
-        Host { node, refused: Vec::new(), machine: PhantomData }
+        let machine = Start::new::<M>(rules);
+        let warnings = machine.warnings();
+        let node = begin(boot, machine, records, now);
+        Host { node, warnings, refused: Vec::new(), machine: PhantomData }
     }
 
     fn step(&mut self, now: Now, input: kit::Input<Self::Message>) {
@@ -68,7 +73,9 @@ impl<M: Service> kit::Node for Host<M> {
     }
 
     fn ready(&mut self, now: Now) -> kit::Ready<Self::Message, Self::Record> {
-        ready(&mut self.node, now, std::mem::take(&mut self.refused), result::<M>)
+        let mut ready = ready(&mut self.node, now, std::mem::take(&mut self.refused), result::<M>);
+        ready.lines.extend(self.warnings.take());
+        ready
     }
 
     fn due(&self) -> u64 {

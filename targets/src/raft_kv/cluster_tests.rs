@@ -15,7 +15,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::SPEC;
 use super::kv::Kv;
-use crate::kit::args::NodeArgs;
+use crate::kit::args;
 use crate::kit::shell::serve;
 use crate::raft::Host;
 
@@ -92,7 +92,7 @@ impl Cluster {
     fn start_node(&mut self, id: NodeId) {
         let command = self.target.command(&self.members[id.index()]).unwrap().unwrap();
         assert_eq!(command.args[..2], ["node", "raft-kv"]);
-        let args = NodeArgs::parse("raft-kv", command.args[2..].to_vec()).unwrap();
+        let args = args::parse("raft-kv", command.args[2..].to_vec()).unwrap();
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         runtime.spawn(async { serve::<Host<Kv>>(args).await.unwrap() });
         self.nodes.insert(id, runtime);

@@ -5,7 +5,7 @@
 //! | `kv` | the state machine and its HTTP interface |
 //! | `settings` | its options and bugs |
 //! | `speech` | the engine's side: calls as requests |
-//! | `sim` | simulates whole clusters in one thread under virtual time |
+//! | `tests/` | Raft's safety properties, checked in the simulator of the kit |
 
 mod kv;
 mod settings;
@@ -16,7 +16,7 @@ mod client_tests;
 #[cfg(test)]
 mod cluster_tests;
 #[cfg(test)]
-mod sim;
+mod tests;
 
 pub(crate) use self::kv::Kv;
 pub(crate) use self::settings::Rules;
@@ -28,7 +28,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Kv::NAME,
-    about: "a key-value store replicated by Raft; linearizable, with exactly-once retries",
+    about: "linearizable key-value store on Raft",
     nodes: &[3, 5, 7],
     workloads: &["register", "txn-list-append", "txn-rw-register", "write-skew", "long-fork"],
     params: &[],

@@ -34,7 +34,7 @@ use crate::kit;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "saga",
-    about: "orders over three services, each completed or compensated as a whole; orchestrated or choreographed",
+    about: "sagas over three services, with compensation",
     nodes: &[4],
     workloads: &["saga-orders"],
     params: &[],

@@ -54,7 +54,7 @@ use crate::kit::target::Recipe;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "shard-kv",
-    about: "transactions over several Raft groups: serializable, snapshot isolation or read committed",
+    about: "sharded transactional store on Raft (Percolator)",
     nodes: &[3, 5, 7],
     workloads: &["txn-list-append", "txn-rw-register", "write-skew", "long-fork"],
     // A transaction in conflict with others fails before its client gives up.

@@ -11,7 +11,7 @@ use super::settings::{Bug, Level, Settings};
 use crate::kit::client::Reply;
 use crate::kit::http::Request;
 use crate::kit::register;
-use crate::kit::sim::{Load, Setup, run, seeds, seeds_or};
+use crate::kit::sim::{SimConfig, SimWorkload, run, seeds, seeds_or};
 use crate::raft;
 
 const KEYS: u64 = 8;
@@ -21,7 +21,7 @@ struct Lists {
     appended: i64,
 }
 
-impl Load for Lists {
+impl SimWorkload for Lists {
     fn call(&mut self, _: usize, rng: &mut Rng) -> Call {
         let (reads, length) = (rng.chance(1, 4), rng.between(1, 4));
         let op = |_| {
@@ -69,8 +69,8 @@ fn record(seed: u64, level: Level, bug: Option<Bug>) -> Result<(History, u64), S
     let raft = raft::Settings { snapshot_every, ..settings.raft };
     let settings = Settings { raft, level, bug, shards, split_after: 30, ..settings };
     let nodes = [3, 3, 5][seed as usize % 3];
-    let setup = Setup { seed, nodes, settings, clients: 5, trouble: 6_000_000_000 };
-    run::<ShardKv, _>(setup, Lists { appended: 0 })
+    let sim_config = SimConfig { seed, nodes, settings, clients: 5, fault_time: 6_000_000_000 };
+    run::<ShardKv, _>(sim_config, Lists { appended: 0 })
 }
 
 #[test]
@@ -128,8 +128,9 @@ fn weaker_levels_are_weaker() {
         let found = (0..100).any(|seed| {
             let (settings, _) = Settings::new(&Default::default()).unwrap();
             let settings = Settings { level, ..settings };
-            let setup = Setup { seed, nodes: 3, settings, clients: 5, trouble: 2_000_000_000 };
-            let history = run::<ShardKv, _>(setup, Lists { appended: 0 });
+            let sim_config =
+                SimConfig { seed, nodes: 3, settings, clients: 5, fault_time: 2_000_000_000 };
+            let history = run::<ShardKv, _>(sim_config, Lists { appended: 0 });
             history.is_ok_and(|(history, _)| judge(&history, judged_as).is_err())
         });
         assert!(found, "{level:?} is never weaker than {judged_as:?}");

@@ -25,7 +25,7 @@ use crate::{TargetSpec, kit};
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Shop::NAME,
-    about: "orders in an event log, and a read model that lags and is rebuilt; clients see their own",
+    about: "event-sourced shop with a lagging read model (CQRS)",
     nodes: &[3, 5, 7],
     workloads: &["shop"],
     params: &[],

@@ -43,7 +43,7 @@ use crate::kit::target::Recipe;
 /// The entry in the registry.
 pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "two-phase",
-    about: "bank accounts on several nodes, transfers by two-phase commit (n1 coordinates)",
+    about: "bank with transfers by two-phase commit",
     nodes: &[4, 3, 5, 6, 7],
     workloads: &["bank"],
     params: &[],

@@ -8,7 +8,7 @@ use super::node::Member;
 use super::settings::{Bug, Settings};
 use crate::kit::client::Reply;
 use crate::kit::http::Request;
-use crate::kit::sim::{Load, Setup, all_valid, is_found, run};
+use crate::kit::sim::{SimConfig, SimWorkload, all_valid, is_found, run};
 
 const ACCOUNTS: u64 = 6;
 const TOTAL: u64 = 60;
@@ -16,7 +16,7 @@ const TOTAL: u64 = 60;
 /// Transfers, and reads of all accounts.
 struct Transfers;
 
-impl Load for Transfers {
+impl SimWorkload for Transfers {
     fn call(&mut self, _: usize, rng: &mut Rng) -> Call {
         if rng.chance(1, 3) {
             return Call::new("read", ());
@@ -48,8 +48,8 @@ fn world(seed: u64, bug: Option<Bug>) -> Result<(Finding, u64), String> {
     let (settings, _) = Settings::new(&Default::default())?;
     let settings = Settings { bug, accounts: ACCOUNTS, total: TOTAL, ..settings };
     let nodes = [4, 3, 5][seed as usize % 3];
-    let setup = Setup { seed, nodes, settings, clients: 5, trouble: 10_000_000_000 };
-    let (history, succeeded) = run::<Member, _>(setup, Transfers)?;
+    let sim_config = SimConfig { seed, nodes, settings, clients: 5, fault_time: 10_000_000_000 };
+    let (history, succeeded) = run::<Member, _>(sim_config, Transfers)?;
     let opening = (0..ACCOUNTS).map(|n| (n.to_string(), ((TOTAL / ACCOUNTS) as i64).into()));
     let bank = Bank::starting(&Value::Map(opening.collect()));
     Ok((bank.check(&history, &Limits::default()), succeeded))

@@ -3,19 +3,32 @@
 //! faults. Everything is drawn from one seed. The operations of the clients form a history, which
 //! is judged by the same checkers as those of real clusters.
 //!
-//! Messages and records are encoded as JSON, so that their encoding is tested, too.
+//! Messages and records are encoded as JSON, so that their encoding is tested, too. A [`Scenario`]
+//! replaces the random faults, and checks the invariants of a protocol inside the nodes.
 
 mod clients;
+mod disk;
+pub(crate) mod faults;
+mod network;
 pub(crate) mod registers;
-mod trouble;
+mod scenario;
 mod world;
 
 use std::ops::Range;
 
 use danso_vocab::{Finding, Verdict};
 
-pub(crate) use self::clients::Load;
-pub(crate) use self::world::{Setup, run};
+pub(crate) use self::clients::SimWorkload;
+pub(crate) use self::network::Network;
+pub(crate) use self::scenario::{Conditions, Output, Scenario};
+pub(crate) use self::world::{SimConfig, run, run_scenario};
+
+/// A millisecond of virtual time, in ns.
+pub(crate) const MS: u64 = 1_000_000;
+
+fn to_json(value: &impl serde::Serialize) -> String {
+    serde_json::to_string(value).expect("messages and records are JSON")
+}
 
 fn given(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()

@@ -6,7 +6,7 @@ use danso_vocab::{Call, Finding, History, Limits, Outcome, Rng, Value, Verdict};
 use super::super::client::Reply;
 use super::super::http::Request;
 use super::super::{Node, register};
-use super::{Load, Setup, run};
+use super::{SimConfig, SimWorkload, run};
 
 /// The anomalies of a cluster that loses acknowledged writes: which one is found depends on which
 /// client reads first.
@@ -16,7 +16,7 @@ pub(crate) const LOSSES: &[&str] =
 /// The number of registers.
 const KEYS: u64 = 2;
 
-/// The node that a client sends a call to, and no other; see [`Load::home`].
+/// The node that a client sends a call to, and no other; see [`SimWorkload::home`].
 pub(crate) type Home = fn(usize, &Call) -> Option<usize>;
 
 /// Reads, writes and compare-and-sets on a few registers; no value is written twice.
@@ -26,7 +26,7 @@ struct Registers {
     home: Home,
 }
 
-impl Load for Registers {
+impl SimWorkload for Registers {
     fn call(&mut self, client: usize, rng: &mut Rng) -> Call {
         let key = Value::from(format!("k{}", rng.below(KEYS)));
         self.written += 1;
@@ -69,11 +69,13 @@ impl Load for Registers {
 ///
 /// # Errors
 /// If the cluster does not serve its clients in the end.
-pub(crate) fn judge<N: Node>(setup: Setup<N::Settings>) -> Result<(History, Finding, u64), String>
+pub(crate) fn judge<N: Node>(
+    config: SimConfig<N::Settings>,
+) -> Result<(History, Finding, u64), String>
 where
     N::Settings: Clone,
 {
-    let (history, succeeded) = record::<N>(setup, |_, _| None)?;
+    let (history, succeeded) = record::<N>(config, |_, _| None)?;
     let finding = cas_register(Value::Nil).check(&history, &Limits::default());
     Ok((history, finding, succeeded))
 }
@@ -83,14 +85,14 @@ where
 /// # Errors
 /// If the cluster does not serve its clients in the end.
 pub(crate) fn record<N: Node>(
-    setup: Setup<N::Settings>,
+    config: SimConfig<N::Settings>,
     home: Home,
 ) -> Result<(History, u64), String>
 where
     N::Settings: Clone,
 {
-    let load = Registers { written: 0, seen: vec![None; setup.clients], home };
-    run::<N, _>(setup, load)
+    let load = Registers { written: 0, seen: vec![None; config.clients], home };
+    run::<N, _>(config, load)
 }
 
 /// Whether the registers have a consistency level.

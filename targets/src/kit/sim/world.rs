@@ -1,28 +1,32 @@
 //! The simulated world and its event loop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{History, NodeId, Rng};
 
 use super::super::http::{Request, Response};
-use super::super::{Boot, Input, Node, Now, Ready, Ticket};
-use super::clients::{Client, Load, Record};
-use super::trouble::{self, Trouble};
+use super::super::{Boot, Input, Node, Now, Ticket};
+use super::clients::{Client, Recorder, SimWorkload};
+use super::disk::Disk;
+use super::faults::Fault;
+use super::scenario::{Conditions, Output, RandomFaults, Scenario};
+use super::{MS, to_json};
 
-const MS: u64 = 1_000_000;
+/// The number of events between two checks of the whole cluster.
+const CHECK_INTERVAL: u64 = 64;
 
 /// The parameters of a world.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Setup<S> {
+pub(crate) struct SimConfig<S> {
     pub(crate) seed: u64,
     pub(crate) nodes: u16,
     pub(crate) settings: S,
     pub(crate) clients: usize,
     /// How long faults are injected, in ns. Then everything is healed. 0 for none at all.
-    pub(crate) trouble: u64,
+    pub(crate) fault_time: u64,
 }
 
-enum What {
+enum Event {
     Message {
         from: usize,
         to: usize,
@@ -38,113 +42,135 @@ enum What {
         ticket: u64,
         response: Option<Response>,
     },
-    /// A node processes the inputs it has received.
-    Act(usize, u32),
-    Turn(usize),
-    Trouble,
-    Heal(u64),
+    /// A node processes the inputs it has received since its start with this number.
+    Flush(usize, u32),
+    ClientTurn(usize),
+    DrawFault,
+    Inject(Fault),
+    HealPartition(u64),
     Start(usize),
-    Close,
+    EndFaults,
+    EndLoad,
 }
 
 struct Server<N> {
     node: Option<N>,
-    disk: Vec<String>,
+    disk: Disk,
     starts: u32,
     started_at: u64,
     paused_until: u64,
     /// When it next processes its inputs.
-    acts_at: u64,
+    flush_at: u64,
     /// The offset of its wall clock.
     skew: u64,
-    /// The clients' tickets by the node's own tickets.
-    tickets: BTreeMap<Ticket, u64>,
+    /// The requests that it has not answered yet.
+    tickets: BTreeSet<Ticket>,
 }
 
-struct World<N: Node, L> {
-    setup: Setup<N::Settings>,
-    load: L,
+struct World<'s, N: Node, W> {
+    config: SimConfig<N::Settings>,
+    scenario: &'s mut dyn Scenario<N>,
+    conditions: Conditions,
+    workload: W,
     rng: Rng,
     now: u64,
-    queue: BTreeMap<(u64, u64), What>,
+    queue: BTreeMap<(u64, u64), Event>,
     queued: u64,
     servers: Vec<Server<N>>,
     clients: Vec<Client>,
-    record: Record,
+    recorder: Recorder,
+    /// The client that waits for each ticket.
     waiting: BTreeMap<u64, usize>,
+    /// The links that are cut, by the number of their partition.
     cuts: BTreeMap<u64, Vec<(usize, usize)>>,
-    troubles: u64,
+    partitions: u64,
     healed: bool,
 }
 
-/// Runs a world to its end and returns the history of its clients, and how many calls succeeded.
+/// Runs a world with random faults to its end and returns the history of its clients, and how many
+/// calls succeeded.
 ///
 /// # Errors
 /// If the cluster does not serve its clients again when everything is healed.
-pub(crate) fn run<N: Node, L: Load>(
-    setup: Setup<N::Settings>,
-    load: L,
-) -> Result<(History, u64), String>
-where
-    N::Settings: Clone,
-{
-    let mut rng = Rng::new(setup.seed);
-    let nodes = usize::from(setup.nodes);
+pub(crate) fn run<N: Node<Settings: Clone>, W: SimWorkload>(
+    config: SimConfig<N::Settings>,
+    workload: W,
+) -> Result<(History, u64), String> {
+    run_scenario::<N, W>(config, workload, &mut RandomFaults)
+}
+
+/// Runs a world like [`run`], with the faults and invariants of `scenario`.
+///
+/// # Errors
+/// As for [`run`], and if an invariant is violated.
+pub(crate) fn run_scenario<N: Node<Settings: Clone>, W: SimWorkload>(
+    config: SimConfig<N::Settings>,
+    workload: W,
+    scenario: &mut dyn Scenario<N>,
+) -> Result<(History, u64), String> {
+    let mut rng = Rng::new(config.seed);
+    let conditions = scenario.conditions(&mut rng);
+    let nodes = usize::from(config.nodes);
     let servers = (0..nodes).map(|_| Server {
         node: None,
-        disk: Vec::new(),
+        disk: Disk::new(conditions.real_disks),
         starts: 0,
         started_at: 0,
         paused_until: 0,
-        acts_at: 0,
+        flush_at: 0,
         skew: rng.below(2_000 * MS),
-        tickets: BTreeMap::new(),
+        tickets: BTreeSet::new(),
     });
     let servers = servers.collect();
-    let mut world = World::<N, L> {
-        load,
+    let mut world = World::<N, W> {
+        scenario,
+        conditions,
+        workload,
         rng,
         now: 0,
         queue: BTreeMap::new(),
         queued: 0,
         servers,
-        clients: (0..setup.clients).map(|c| Client::new(c, nodes)).collect(),
-        record: Record::new(setup.clients),
+        clients: (0..config.clients).map(|c| Client::new(c, nodes)).collect(),
+        recorder: Recorder::new(config.clients),
         waiting: BTreeMap::new(),
         cuts: BTreeMap::new(),
-        troubles: 0,
-        healed: setup.trouble == 0,
-        setup,
+        partitions: 0,
+        healed: config.fault_time == 0,
+        config,
     };
-    world.live()?;
-    Ok((world.record.history.finish(), world.record.succeeded))
+    world.run()?;
+    Ok((world.recorder.history.finish(), world.recorder.succeeded))
 }
 
-impl<N: Node, L: Load> World<N, L>
-where
-    N::Settings: Clone,
-{
-    fn live(&mut self) -> Result<(), String> {
+impl<N: Node<Settings: Clone>, W: SimWorkload> World<'_, N, W> {
+    fn run(&mut self) -> Result<(), String> {
         (0..self.servers.len()).for_each(|i| self.start(i));
         for client in 0..self.clients.len() {
-            self.at(self.clients[client].turn_at, What::Turn(client));
+            self.schedule(self.clients[client].turn_at, Event::ClientTurn(client));
         }
-        self.at(300 * MS, What::Trouble);
-        let end = self.setup.trouble;
-        self.at(end + 4_000 * MS, What::Close);
-        let mut are_final = false;
-        while let Some(((at, _), what)) = self.queue.pop_first() {
+        self.schedule(300 * MS, Event::DrawFault);
+        let end = self.config.fault_time;
+        self.schedule(end, Event::EndFaults);
+        self.schedule(end + self.conditions.recovery, Event::EndLoad);
+        let (mut is_closing, mut handled) = (false, 0_u64);
+        while let Some(((at, _), event)) = self.queue.pop_first() {
             self.now = at;
-            self.happen(what);
+            self.handle(event)?;
+            handled += 1;
+            if handled.is_multiple_of(CHECK_INTERVAL) {
+                let nodes: Vec<&N> = self.servers.iter().filter_map(|s| s.node.as_ref()).collect();
+                self.scenario.check_cluster(&nodes)?;
+            }
             if self.clients.iter().all(Client::is_done) {
-                if are_final {
+                if is_closing {
                     return Ok(());
                 }
                 // The final calls read the results of all others.
-                are_final = true;
-                self.clients[0].close(self.load.closing());
+                is_closing = true;
+                self.clients[0].close(self.workload.closing());
                 self.clients[0].turn_at = at;
-                self.at(at, What::Turn(0));
+                self.schedule(at, Event::ClientTurn(0));
             }
             if self.now > end + 60_000 * MS {
                 break;
@@ -158,72 +184,57 @@ where
         Err(format!("no client is served although everything is healed: {}", status.join("\n  ")))
     }
 
-    fn at(&mut self, at: u64, what: What) {
+    fn schedule(&mut self, at: u64, event: Event) {
         self.queued += 1;
-        self.queue.insert((at.max(self.now), self.queued), what);
+        self.queue.insert((at.max(self.now), self.queued), event);
     }
 
-    fn happen(&mut self, what: What) {
-        match what {
-            What::Message { from, to, json } => {
-                if self.is_cut(from, to)
-                    || self.postponed(to, || What::Message { from, to, json: json.clone() })
-                {
-                    return;
-                }
-                // From bytes as in real nodes, so that the code for it is compiled once.
-                let message = serde_json::from_slice(json.as_bytes()).expect("a message is JSON");
+    fn handle(&mut self, event: Event) -> Result<(), String> {
+        match event {
+            Event::Message { from, to, .. } if self.is_cut(from, to) => {}
+            Event::Flush(i, start)
+                if self.servers[i].starts != start || self.servers[i].flush_at != self.now => {}
+            Event::Message { to, .. } | Event::Request { to, .. } | Event::Flush(to, _)
+                if self.servers[to].paused_until > self.now =>
+            {
+                self.postpone(to, event);
+            }
+            Event::Message { from, to, json } => {
+                let message = serde_json::from_str(&json).expect("a message is JSON");
                 self.step(to, Input::Message(NodeId(from as u16 + 1), message));
             }
-            What::Request { to, ticket, request } => {
-                if self.postponed(to, || What::Request { to, ticket, request: request.clone() }) {
-                    return;
-                }
-                if self.servers[to].node.is_none() {
-                    return self.at(self.now + MS, What::Answer { ticket, response: None });
-                }
-                self.servers[to].tickets.insert(Ticket(ticket), ticket);
+            Event::Request { to, ticket, .. } if self.servers[to].node.is_none() => {
+                self.schedule(self.now + MS, Event::Answer { ticket, response: None });
+            }
+            Event::Request { to, ticket, request } => {
+                self.servers[to].tickets.insert(Ticket(ticket));
                 self.step(to, Input::Request(Ticket(ticket), request));
             }
-            What::Answer { ticket, response } => {
-                let Some(client) = self.waiting.remove(&ticket) else { return };
-                let (rng, load, record) = (&mut self.rng, &mut self.load, &mut self.record);
-                self.clients[client].answered(self.now, ticket, response, rng, load, record);
-                self.at(self.clients[client].turn_at, What::Turn(client));
-            }
-            What::Act(i, start) => {
-                let server = &self.servers[i];
-                if server.starts != start
-                    || server.acts_at != self.now
-                    || self.postponed(i, || What::Act(i, start))
-                {
-                    return;
-                }
-                self.act(i);
-            }
-            What::Turn(client) => self.turn(client),
-            What::Trouble => self.trouble(),
-            What::Heal(number) => drop(self.cuts.remove(&number)),
-            What::Start(i) => self.start(i),
-            What::Close => self.close(),
+            Event::Answer { ticket, response } => self.answer(ticket, response),
+            Event::Flush(i, _) => self.flush(i)?,
+            Event::ClientTurn(client) => self.client_turn(client),
+            Event::DrawFault => self.draw_fault(),
+            Event::Inject(fault) => self.inject(fault),
+            Event::HealPartition(number) => drop(self.cuts.remove(&number)),
+            Event::Start(i) => self.start(i),
+            Event::EndFaults => self.end_faults(),
+            Event::EndLoad => self.end_load(),
         }
+        Ok(())
     }
 
     fn is_cut(&self, from: usize, to: usize) -> bool {
         self.cuts.values().flatten().any(|link| *link == (from, to))
     }
 
-    /// Postpones an event of a paused node; returns whether the node is paused.
-    fn postponed(&mut self, node: usize, what: impl FnOnce() -> What) -> bool {
-        let until = self.servers[node].paused_until;
-        if until <= self.now {
-            return false;
+    /// Postpones an event of a paused node until it resumes.
+    fn postpone(&mut self, node: usize, event: Event) {
+        let server = &mut self.servers[node];
+        let until = server.paused_until;
+        if server.flush_at == self.now && matches!(event, Event::Flush(..)) {
+            server.flush_at = until;
         }
-        if self.servers[node].acts_at == self.now {
-            self.servers[node].acts_at = until;
-        }
-        self.at(until, what());
-        true
+        self.schedule(until, event);
     }
 
     fn clocks(&self, i: usize) -> Now {
@@ -235,156 +246,190 @@ where
         if self.servers[i].node.is_some() {
             return;
         }
-        let all = NodeId::all(self.setup.nodes);
         let now = self.now;
         let server = &mut self.servers[i];
         server.starts += 1;
         server.started_at = now;
         server.tickets.clear();
-        let records = server
-            .disk
-            .iter()
-            .map(|r| serde_json::from_slice(r.as_bytes()).expect("a record is JSON"));
+        let records = server.disk.open(server.starts);
         let boot = Boot {
             id: NodeId(i as u16 + 1),
-            all,
-            settings: self.setup.settings.clone(),
-            rng: Rng::new(self.setup.seed).split(&format!("n{i}-{}", server.starts)),
+            all: NodeId::all(self.config.nodes),
+            settings: self.config.settings.clone(),
+            rng: Rng::new(self.config.seed).split(&format!("n{i}-{}", server.starts)),
             start: server.starts,
         };
-        server.node =
-            Some(N::new(boot, records.collect(), Now { mono: 0, wall: now + server.skew }));
-        self.act_at(i, now);
+        server.node = Some(N::new(boot, records, Now { mono: 0, wall: now + server.skew }));
+        self.flush_at(i, now);
     }
 
-    fn act_at(&mut self, i: usize, at: u64) {
+    fn flush_at(&mut self, i: usize, at: u64) {
         let server = &mut self.servers[i];
-        server.acts_at = at;
+        server.flush_at = at;
         let start = server.starts;
-        self.at(at, What::Act(i, start));
+        self.schedule(at, Event::Flush(i, start));
     }
 
     fn step(&mut self, i: usize, input: Input<N::Message>) {
         let now = self.clocks(i);
         let Some(node) = &mut self.servers[i].node else { return };
         node.step(now, input);
-        // The inputs that arrive before the node acts form its batch.
+        // The inputs that arrive before the next flush form one batch.
         let soon = self.now + self.rng.below(2 * MS);
-        if self.servers[i].acts_at > soon || self.servers[i].acts_at < self.now {
-            self.act_at(i, soon);
+        if self.servers[i].flush_at > soon || self.servers[i].flush_at < self.now {
+            self.flush_at(i, soon);
         }
     }
 
-    fn act(&mut self, i: usize) {
+    /// Collects the output of a node, persists it and sends it. The node may crash before, during or
+    /// after that.
+    fn flush(&mut self, i: usize) -> Result<(), String> {
         let now = self.clocks(i);
-        let Some(node) = &mut self.servers[i].node else { return };
-        let ready = node.ready(now);
+        let Some(node) = &mut self.servers[i].node else { return Ok(()) };
+        let mut output = node.ready(now);
         let due = node.due();
-        let provoked = !ready.lines.is_empty() || !ready.notices.is_empty();
-        // A crash before, during or after carrying out the output.
-        let crash = !self.healed && self.rng.chance(1, if provoked { 12 } else { 4_000 });
-        let whole = !crash || self.rng.chance(1, 2);
-        self.carry_out(i, ready, whole);
-        if crash {
-            self.crash(i, 20 * MS, 600 * MS);
-        } else if due != u64::MAX {
-            let at = self.servers[i].started_at + due;
-            self.act_at(i, at.max(self.now + MS / 10));
-        }
-        if !crash && self.rng.chance(1, 200) {
-            let records = self.servers[i].node.as_ref().map(Node::compact).unwrap_or_default();
-            self.servers[i].disk = records.iter().map(json).collect();
-        }
-    }
-
-    fn carry_out(&mut self, i: usize, ready: Ready<N::Message, N::Record>, whole: bool) {
-        let kept = if whole {
-            ready.records.len()
+        self.scenario.check_node(i, node, &output)?;
+        let odds = self.scenario.crash_odds(i, &output).filter(|_| !self.healed);
+        let crashes = odds.is_some_and(|odds| self.rng.chance(1, odds));
+        if crashes && !self.rng.chance(1, 2) {
+            let persisted = self.rng.below(output.records.len() as u64 + 1) as usize;
+            output.records.truncate(persisted);
+            self.servers[i].disk.append(output.records);
         } else {
-            self.rng.below(ready.records.len() as u64 + 1) as usize
-        };
-        let records: Vec<String> = ready.records.iter().take(kept).map(json).collect();
-        self.servers[i].disk.extend(records);
-        if !whole {
-            return;
+            if self.now < self.config.fault_time
+                && let Some((delay, fault)) = self.scenario.react(i, &output, &mut self.rng)
+            {
+                self.schedule(self.now + delay, Event::Inject(fault));
+            }
+            self.servers[i].disk.append(std::mem::take(&mut output.records));
+            self.send(i, output);
         }
-        for (to, message) in ready.messages {
-            let (to, json) = (to.index(), json(&message));
-            let copies = match self.rng.below(100) {
-                0..4 if !self.healed => 0,
-                4..10 => 2,
-                _ => 1,
-            };
-            for _ in 0..copies {
-                let late = if self.rng.chance(1, 20) { 200 } else { 5 };
-                let at = self.now + MS / 10 + self.rng.below(late * MS);
-                self.at(at, What::Message { from: i, to, json: json.clone() });
+        if crashes {
+            self.crash(i, (20 * MS, 600 * MS));
+            return Ok(());
+        }
+        if due != u64::MAX {
+            let at = self.servers[i].started_at + due;
+            self.flush_at(i, at.max(self.now + MS / 10));
+        }
+        if self.rng.chance(1, 200) {
+            let records = self.servers[i].node.as_ref().map(Node::compact).unwrap_or_default();
+            self.servers[i].disk.replace(records);
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, from: usize, output: Output<N>) {
+        let network = self.conditions.network;
+        for (to, message) in output.messages {
+            let (to, json) = (to.index(), to_json(&message));
+            for _ in 0..network.copies(self.healed, &mut self.rng) {
+                let at = self.now + network.peer_latency(&mut self.rng);
+                self.schedule(at, Event::Message { from, to, json: json.clone() });
             }
         }
-        for (ticket, response) in ready.answers {
-            let ticket =
-                self.servers[i].tickets.remove(&ticket).expect("a request is answered once");
-            if self.rng.chance(1, 100) && !self.healed {
-                continue;
+        for (ticket, response) in output.answers {
+            assert!(self.servers[from].tickets.remove(&ticket), "a request is answered once");
+            if !network.loses_answer(&mut self.rng) || self.healed {
+                let at = self.now + network.client_latency(&mut self.rng);
+                self.schedule(at, Event::Answer { ticket: ticket.0, response: Some(response) });
             }
-            let at = self.now + MS / 10 + self.rng.below(3 * MS);
-            self.at(at, What::Answer { ticket, response: Some(response) });
         }
     }
 
-    fn turn(&mut self, i: usize) {
+    fn answer(&mut self, ticket: u64, response: Option<Response>) {
+        let Some(client) = self.waiting.remove(&ticket) else { return };
+        let (rng, workload, recorder) = (&mut self.rng, &mut self.workload, &mut self.recorder);
+        self.clients[client].answered(self.now, ticket, response, rng, workload, recorder);
+        self.schedule(self.clients[client].turn_at, Event::ClientTurn(client));
+    }
+
+    fn client_turn(&mut self, i: usize) {
         if self.clients[i].turn_at > self.now || self.clients[i].is_done() {
             return;
         }
-        let (rng, load, record) = (&mut self.rng, &mut self.load, &mut self.record);
-        if let Some((to, ticket, request)) = self.clients[i].turn(self.now, rng, load, record) {
+        let (rng, workload, recorder) = (&mut self.rng, &mut self.workload, &mut self.recorder);
+        if let Some((to, ticket, request)) = self.clients[i].turn(self.now, rng, workload, recorder)
+        {
             self.waiting.insert(ticket, i);
-            let at = self.now + MS / 10 + self.rng.below(3 * MS);
-            self.at(at, What::Request { to, ticket, request });
+            let network = self.conditions.network;
+            if !network.loses_request(&mut self.rng) || self.healed {
+                let at = self.now + network.client_latency(&mut self.rng);
+                self.schedule(at, Event::Request { to, ticket, request });
+            }
         }
         if !self.clients[i].is_done() {
-            let at = self.clients[i].turn_at;
-            self.at(at, What::Turn(i));
+            self.schedule(self.clients[i].turn_at, Event::ClientTurn(i));
         }
     }
 
-    fn trouble(&mut self) {
-        if self.now >= self.setup.trouble {
+    fn draw_fault(&mut self) {
+        if self.now >= self.config.fault_time {
             return;
         }
-        let next = self.now + 50 * MS + self.rng.below(1_500 * MS);
-        self.at(next, What::Trouble);
-        let until = self.now + 50 * MS + self.rng.below(2_000 * MS);
-        match trouble::draw(self.servers.len(), &mut self.rng) {
-            Trouble::Cut(links) => {
-                self.troubles += 1;
-                self.cuts.insert(self.troubles, links);
-                self.at(until, What::Heal(self.troubles));
+        let next = self.now + 50 * MS + self.rng.below(self.conditions.fault_interval);
+        self.schedule(next, Event::DrawFault);
+        let until = self.draw_end();
+        if let Some(fault) = self.scenario.draw_fault(self.servers.len(), &mut self.rng) {
+            self.inject_until(fault, until);
+        }
+    }
+
+    /// When a partition or a pause that begins now ends.
+    fn draw_end(&mut self) -> u64 {
+        self.now + 50 * MS + self.rng.below(self.conditions.fault_duration)
+    }
+
+    fn inject(&mut self, fault: Fault) {
+        let until = self.draw_end();
+        self.inject_until(fault, until);
+    }
+
+    fn inject_until(&mut self, fault: Fault, until: u64) {
+        match fault {
+            Fault::Partition(links) => {
+                self.partitions += 1;
+                self.cuts.insert(self.partitions, links);
+                self.schedule(until, Event::HealPartition(self.partitions));
             }
-            Trouble::Crash(nodes) => {
-                nodes.into_iter().for_each(|i| self.crash(i, 20 * MS, 1_500 * MS))
+            Fault::Crash(nodes) => {
+                nodes.into_iter().for_each(|i| self.crash(i, self.conditions.downtime));
             }
-            Trouble::Pause(nodes) => {
+            Fault::Pause(nodes) => {
                 nodes.into_iter().for_each(|i| self.servers[i].paused_until = until);
+            }
+            Fault::Request(to, request) => {
+                let ticket = self.recorder.next_ticket();
+                self.schedule(self.now, Event::Request { to, ticket, request });
             }
         }
     }
 
-    fn crash(&mut self, i: usize, least: u64, most: u64) {
+    fn crash(&mut self, i: usize, (min_downtime, max_downtime): (u64, u64)) {
         self.servers[i].node = None;
-        let at = self.now + least + self.rng.below(most - least);
-        self.at(at, What::Start(i));
+        self.scenario.crashed(i);
+        let at = self.now + min_downtime + self.rng.below(max_downtime - min_downtime);
+        self.schedule(at, Event::Start(i));
+    }
+
+    fn end_faults(&mut self) {
+        if self.conditions.heals_at_once {
+            self.heal();
+        }
+        for (delay, request) in self.scenario.repair() {
+            self.schedule(self.now + delay, Event::Inject(request));
+        }
     }
 
     /// Heals all faults: clients finish their calls, and one makes the final ones.
-    fn close(&mut self) {
+    fn end_load(&mut self) {
+        self.heal();
+        self.clients.iter_mut().for_each(|client| client.close(Vec::new()));
+    }
+
+    fn heal(&mut self) {
         self.healed = true;
         self.cuts.clear();
         self.servers.iter_mut().for_each(|s| s.paused_until = 0);
-        self.clients.iter_mut().for_each(|client| client.close(Vec::new()));
     }
-}
-
-fn json(of: &impl serde::Serialize) -> String {
-    serde_json::to_string(of).expect("it has JSON")
 }

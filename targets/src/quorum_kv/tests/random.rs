@@ -9,26 +9,28 @@ use danso_vocab::{Call, Finding, Outcome, Rng, Value};
 use crate::kit::Request;
 use crate::kit::client::Reply;
 use crate::kit::http::Method;
-use crate::kit::sim::{Load, Setup, all_valid, healthy, is_found, registers, run, seeds};
+use crate::kit::sim::{
+    SimConfig, SimWorkload, all_valid, healthy, is_found, registers, run, seeds,
+};
 use crate::quorum_kv::node::QuorumKv;
 use crate::quorum_kv::settings::Settings;
 
-const TROUBLE: u64 = 10_000_000_000;
+const FAULT_TIME: u64 = 10_000_000_000;
 
 /// The anomalies of a write that is visible to one read but not to a later one: which one is found
 /// depends on the next read.
 const TAKEN_BACK: [&str; 4] =
     ["stale-read", "lost-write", "non-monotonic-read", "resurrected-value"];
 
-pub(super) fn setup(seed: u64, options: &[(&str, Value)]) -> Setup<Settings> {
+pub(super) fn sim_config(seed: u64, options: &[(&str, Value)]) -> SimConfig<Settings> {
     let options = options.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
     let settings = Settings::new(&options.collect()).unwrap();
     let nodes = [3, 3, 5][seed as usize % 3];
-    Setup { seed, nodes, settings, clients: 5, trouble: TROUBLE }
+    SimConfig { seed, nodes, settings, clients: 5, fault_time: FAULT_TIME }
 }
 
 fn registers(seed: u64, options: &[(&str, Value)]) -> Result<(Finding, u64), String> {
-    let judged = registers::judge::<QuorumKv>(setup(seed, options));
+    let judged = registers::judge::<QuorumKv>(sim_config(seed, options));
     judged.map(|(_, finding, succeeded)| (finding, succeeded))
 }
 
@@ -88,7 +90,7 @@ fn cart(call: &Call) -> i64 {
     if call.f == "read" { number } else { number / SIZE }
 }
 
-impl Load for Carts {
+impl SimWorkload for Carts {
     fn call(&mut self, _: usize, rng: &mut Rng) -> Call {
         if rng.chance(1, 2) {
             return Call::new("read", self.added / SIZE);
@@ -142,7 +144,8 @@ fn carts(seed: u64, options: &[(&str, Value)]) -> (usize, Vec<Value>) {
     let mut all = vec![("mode", Value::from("siblings"))];
     all.extend(options.iter().cloned());
     let load = Carts { added: 0, seen: Mutex::default() };
-    let (history, _) = run::<QuorumKv, _>(setup(seed, &all), load).expect("it serves in the end");
+    let (history, _) =
+        run::<QuorumKv, _>(sim_config(seed, &all), load).expect("it serves in the end");
     let mut last = BTreeMap::new();
     for read in history.ops().filter(|op| op.f() == "read" && op.is_ok()) {
         last.insert(read.arg().int(), (read.inv_rank(), union(&read.ret().unwrap())));

@@ -4,11 +4,11 @@ use danso_vocab::{Call, Event, History, NodeId, Outcome, Process, Rng};
 use danso_vocab::{Time, Verdict};
 
 use super::net::Net;
-use super::random::setup;
+use super::random::sim_config;
 use crate::kit::Request;
 use crate::kit::client::Reply;
 use crate::kit::sim::registers::{check, levels_are, record};
-use crate::kit::sim::{Load, Setup, healthy, run, seeds};
+use crate::kit::sim::{SimConfig, SimWorkload, healthy, run, seeds};
 use crate::quorum_kv::node::QuorumKv;
 use crate::quorum_kv::session::Session;
 use crate::quorum_kv::settings::{Bug, SESSION_GUARANTEES};
@@ -116,7 +116,7 @@ struct Registers {
 
 const KEYS: u64 = 3;
 
-impl Load for Registers {
+impl SimWorkload for Registers {
     fn call(&mut self, _: usize, rng: &mut Rng) -> Call {
         let key = format!("k{}", rng.below(KEYS));
         if rng.chance(3, 5) {
@@ -142,9 +142,9 @@ impl Load for Registers {
 
 /// The history of a cluster under random faults, and how many calls succeeded.
 fn world(seed: u64, bug: Option<Bug>) -> (History, u64) {
-    let setup = setup(seed, &ALONE.map(|(name, value)| (name, value())));
-    let load = Registers { written: 0, sessions: vec![Session::new(bug); setup.clients] };
-    run::<QuorumKv, _>(setup, load).unwrap_or_else(|e| panic!("seed {seed}: {e}"))
+    let sim_config = sim_config(seed, &ALONE.map(|(name, value)| (name, value())));
+    let load = Registers { written: 0, sessions: vec![Session::new(bug); sim_config.clients] };
+    run::<QuorumKv, _>(sim_config, load).unwrap_or_else(|e| panic!("seed {seed}: {e}"))
 }
 
 #[test]
@@ -190,8 +190,8 @@ fn clients_that_stay_with_a_node_see_what_quorums_allow() {
         move |seed| {
             let quorums = [("read-quorum", quorum.into()), ("write-quorum", quorum.into())];
             let options = [&[("mode", "lww".into())][..], &quorums[..]].concat();
-            let setup = Setup { nodes: 3, ..setup(seed, &options) };
-            record::<QuorumKv>(setup, |client, _| Some(client % 3))
+            let sim_config = SimConfig { nodes: 3, ..sim_config(seed, &options) };
+            record::<QuorumKv>(sim_config, |client, _| Some(client % 3))
         }
     };
     levels_are(
