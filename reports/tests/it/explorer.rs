@@ -271,7 +271,9 @@ fn of_a_long_run_it_says_what_is_missing_and_hands_out_only_what_is_whole() {
     assert_eq!(state["shown"], 200_000);
     let rule = it.page.eval("document.querySelector('#explorer .warning').innerText");
     assert!(rule.as_str().unwrap().contains("operations are in this page"), "{rule}");
-    it.page.wait_for("document.querySelector('.downloads').innerText.includes('leaves out some of its operations')");
+    it.page.wait_for(
+        "document.querySelector('.downloads').innerText.includes('omits some of these operations')",
+    );
     let button = "document.querySelector('button[name=slice-view]').disabled";
     assert_eq!(it.page.eval(button), true);
     let read = sample.history.op(first_anomaly(&sample).ops[0]).unwrap();
@@ -349,7 +351,7 @@ fn an_address_leads_to_an_operation() {
     it.wait(&format!("s => s.selected === {id}"));
     it.page.eval("location.hash = '#op-4000000000'");
     it.page.wait_for(
-        "document.querySelector('.hint').textContent.includes('not among those in this page')",
+        "document.querySelector('.hint').textContent.includes('not included in this page')",
     );
     assert_eq!(it.selected(), Some(id.into()));
     it.quiet();

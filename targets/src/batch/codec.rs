@@ -8,15 +8,15 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workload `batch`.
 #[derive(Default)]
 pub(crate) struct BatchCodec;
 
 impl RequestCodec for BatchCodec {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
-        let change = |method, path, body| Asked { method, path, body: Some(body), writes: true };
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
+        let change = |method, path, body| HttpCall { method, path, body: Some(body), writes: true };
         Ok(match call.f.as_ref() {
             "add" => {
                 let body = Value::from_entries([("record", call.arg.clone())]);
@@ -27,9 +27,12 @@ impl RequestCodec for BatchCodec {
                 let task = call.arg.get("task").ok_or("bad-value")?;
                 change(Method::Put, format!("/tasks/{}", part(task)), call.arg.clone())
             }
-            "read" => {
-                Asked { method: Method::Get, path: "/result".to_owned(), body: None, writes: false }
-            }
+            "read" => HttpCall {
+                method: Method::Get,
+                path: "/result".to_owned(),
+                body: None,
+                writes: false,
+            },
             _ => return Err("unsupported".into()),
         })
     }

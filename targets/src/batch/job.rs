@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
-use crate::raft::{Machine, Moment};
+use crate::raft::{LogTime, Machine};
 
 /// The maximum number of records in a task.
-const TASK: usize = 20;
+const MAX_TASK_RECORDS: usize = 20;
 
 /// The state machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -74,7 +74,7 @@ pub(crate) enum Reply {
 
 impl Job {
     /// The next task without a worker.
-    fn claim(&mut self, bug: Option<Bug>, at: Moment, ttl: u64) -> Reply {
+    fn claim(&mut self, bug: Option<Bug>, at: LogTime, ttl: u64) -> Reply {
         let over = at.time.saturating_add(ttl);
         if let Some((number, task)) = self.tasks.iter_mut().find(|(_, task)| task.over <= at.time) {
             (task.attempt, task.over) = (at.index, over);
@@ -84,7 +84,8 @@ impl Job {
         if self.waiting.is_empty() {
             return Reply::Nothing { unfinished: self.tasks.len() as u64 };
         }
-        let records: Vec<i64> = self.waiting.drain(..self.waiting.len().min(TASK)).collect();
+        let records: Vec<i64> =
+            self.waiting.drain(..self.waiting.len().min(MAX_TASK_RECORDS)).collect();
         // The bug: a task counts as done as soon as a worker has it.
         if bug != Some(Bug::AckEarly) {
             let task = Task { records: records.clone(), attempt: at.index, over };
@@ -100,7 +101,7 @@ impl Machine for Job {
     type Query = Query;
     type Reply = Reply;
 
-    fn apply(&mut self, bug: &Option<Bug>, at: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, bug: &Option<Bug>, at: LogTime, command: &Command) -> Reply {
         match command {
             Command::Add(record) => {
                 self.waiting.push(*record);

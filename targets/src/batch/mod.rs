@@ -1,6 +1,9 @@
 //! `batch`: a job that processes records in tasks, on [Raft](crate::raft). Workers claim tasks, may
 //! be slow or crash, and every record is in the result once.
 //!
+//! The design is our own; tasks are re-executed as in MapReduce (Dean and Ghemawat 2004).
+//! **Invariant:** only the latest attempt at a task can add its records to the result.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `job` | the state machine: records, tasks, attempts, the result |

@@ -14,45 +14,47 @@ use std::collections::BTreeMap;
 use danso_vocab::{ParamSpec, Value};
 
 use super::job::{Command, Job, Query, Reply};
-use super::settings::{Bug, KNOWN, OPTIONS};
+use super::settings::{Bug, OPTIONS, PLANTED_BUGS};
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Service, Settings, Wish};
+use crate::raft::{ClientRequest, Service, Settings};
 
 /// The longest time for a task, in ms: a day.
-const LONGEST: u64 = 86_400_000;
+const MAX_TASK_MS: u64 = 86_400_000;
 
 impl Service for Job {
     const NAME: &'static str = "batch";
     const OPTIONS: &'static [ParamSpec] = OPTIONS;
 
     fn settings(given: &BTreeMap<String, Value>) -> Result<(Settings, Option<Bug>), String> {
-        Settings::with_bug(OPTIONS, &KNOWN, given)
+        Settings::with_bug(OPTIONS, &PLANTED_BUGS, given)
     }
 
-    fn understand(request: &Request) -> Result<Wish<Command, Query>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Command, Query>, Response> {
         let route = request.route();
         Ok(match (route.0, route.1.as_slice()) {
-            (Method::Post, ["records"]) => Wish::Command(Command::Add(int(request, "record")?)),
+            (Method::Post, ["records"]) => {
+                ClientRequest::Command(Command::Add(int(request, "record")?))
+            }
             (Method::Post, ["tasks"]) => {
                 let ttl = number(request, "ttl-ms")?;
-                if ttl > LONGEST {
-                    return Err(Response::bad(format!("ttl-ms is at most {LONGEST}")));
+                if ttl > MAX_TASK_MS {
+                    return Err(Response::bad(format!("ttl-ms is at most {MAX_TASK_MS}")));
                 }
-                Wish::Command(Command::Claim { ttl: ttl * 1_000_000 })
+                ClientRequest::Command(Command::Claim { ttl: ttl * 1_000_000 })
             }
             (Method::Put, ["tasks", task]) => {
                 let task = task.parse().map_err(|_| Response::bad("a task is a number"))?;
                 let records = request.field("records")?.list().unwrap_or_default();
                 let records: Option<Vec<i64>> = records.iter().map(Value::int).collect();
                 let records = records.ok_or_else(|| Response::bad("records are integers"))?;
-                Wish::Command(Command::Finish {
+                ClientRequest::Command(Command::Finish {
                     task,
                     attempt: number(request, "attempt")?,
                     records,
                 })
             }
-            (Method::Get, ["result"]) => Wish::Query(Query::Result),
+            (Method::Get, ["result"]) => ClientRequest::Query(Query::Result),
             _ => return Err(Response::no_route()),
         })
     }

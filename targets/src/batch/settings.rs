@@ -23,7 +23,7 @@ pub(crate) enum Bug {
 }
 
 /// The bugs, as `danso list targets` shows them.
-pub(crate) const KNOWN: [(BugSpec, Bug); 2] = [
+pub(crate) const PLANTED_BUGS: [(BugSpec, Bug); 2] = [
     BugSpec {
         name: "late-result",
         about: "the result of a slow worker counts even if another one has got its task since",
@@ -39,4 +39,4 @@ pub(crate) const KNOWN: [(BugSpec, Bug); 2] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);

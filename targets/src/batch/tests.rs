@@ -6,14 +6,14 @@ use super::job::{Command, Job, Query, Reply};
 use super::settings::Bug;
 use crate::kit::Request;
 use crate::kit::http::Method;
-use crate::raft::{Machine, Moment, Service, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service};
 
 /// Applies this command at that index and time.
 fn at(job: &mut Job, bug: Option<Bug>, index: u64, time: u64, command: Command) -> Reply {
     let json = serde_json::to_string(job).unwrap();
     // The complete state must be part of its JSON.
     *job = serde_json::from_str(&json).unwrap();
-    job.apply(&bug, Moment { index, time }, &command)
+    job.apply(&bug, LogTime { index, time }, &command)
 }
 
 fn finish(attempt: u64) -> Command {
@@ -63,15 +63,15 @@ fn the_task_of_a_crashed_worker_is_given_away_unless_it_has_the_bug() {
 #[test]
 fn requests_are_understood() {
     let ask = |method, path: &str, body: Value| {
-        Job::understand(&Request::new(method, path, body)).map_err(|refused| refused.status)
+        Job::parse_request(&Request::new(method, path, body)).map_err(|refused| refused.status)
     };
     let list = Value::List(vec![1.into(), 2.into()]);
     let done = |records: Value| Value::from_entries([("attempt", 5.into()), ("records", records)]);
     let ttl = |ms: i64| Value::from_entries([("ttl-ms", ms.into())]);
     let claim = Command::Claim { ttl: 5_000_000 };
-    assert_eq!(ask(Method::Post, "/tasks", ttl(5)), Ok(Wish::Command(claim)));
-    assert_eq!(ask(Method::Put, "/tasks/3", done(list)), Ok(Wish::Command(finish(5))));
-    assert_eq!(ask(Method::Get, "/result", Value::Nil), Ok(Wish::Query(Query::Result)));
+    assert_eq!(ask(Method::Post, "/tasks", ttl(5)), Ok(ClientRequest::Command(claim)));
+    assert_eq!(ask(Method::Put, "/tasks/3", done(list)), Ok(ClientRequest::Command(finish(5))));
+    assert_eq!(ask(Method::Get, "/result", Value::Nil), Ok(ClientRequest::Query(Query::Result)));
     for (method, path, body) in [
         (Method::Post, "/tasks", ttl(-1)),
         (Method::Post, "/tasks", ttl(i64::MAX)),

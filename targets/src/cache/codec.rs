@@ -4,26 +4,31 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::Method;
-use crate::raft::client::{Asked, RequestCodec};
-use crate::raft_kv::KvSpeech;
+use crate::raft::client::{HttpCall, RequestCodec};
+use crate::raft_kv::KvCodec;
 
 /// The operations of the workload `cache`.
 #[derive(Default)]
-pub(crate) struct CacheCodec(KvSpeech);
+pub(crate) struct CacheCodec(KvCodec);
 
 impl RequestCodec for CacheCodec {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         if call.f == "list" {
             let what = if call.arg.str().is_some() { "prefix" } else { "keys" };
             let body = Some(Value::from_entries([(what, call.arg.clone())]));
-            return Ok(Asked { method: Method::Post, path: "/cache".into(), body, writes: false });
+            return Ok(HttpCall {
+                method: Method::Post,
+                path: "/cache".into(),
+                body,
+                writes: false,
+            });
         }
-        let asked = self.0.ask(call)?;
+        let asked = self.0.encode(call)?;
         let path = match call.f.as_ref() {
             "read" => asked.path.replacen("/kv/", "/cache/", 1),
             _ => asked.path,
         };
-        Ok(Asked { path, ..asked })
+        Ok(HttpCall { path, ..asked })
     }
 
     fn result(&mut self, call: &Call, status: u16, body: &Value) -> Option<Outcome> {

@@ -1,6 +1,9 @@
 //! `cache`: a cache in front of a key-value store that is replicated by [Raft](crate::raft). Keys are
 //! sharded over the caches of all nodes, and each node passes requests on to the right one.
 //!
+//! It is a read-through cache with a time to live. **Invariant:** a returned value was current in
+//! the store at most `ttl-ms` before.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `proxy` | a node: its part of the cache, requests of and to other nodes |

@@ -23,20 +23,20 @@ use super::store::{Query, Store};
 use crate::kit::http::Method;
 use crate::kit::{self, Boot, Input, Now, Ready, Response, Ticket, json};
 use crate::raft::encoded::Encoded;
-use crate::raft::node::{Parcel, RecordOf};
+use crate::raft::node::{Envelope, RecordOf};
 use crate::raft::{Host, Service, Settings};
 
 /// How long a node waits for another one, in ns.
-const PATIENCE: u64 = 100_000_000;
+const PEER_TIMEOUT: u64 = 100_000_000;
 /// The first ticket of a node's own reads of the store. The shell counts from 0.
-const OWN: u64 = 1 << 63;
+const FIRST_INTERNAL_TICKET: u64 = 1 << 63;
 
 /// A message between nodes.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Message {
     /// From replica to replica.
-    Store(Parcel<Encoded>),
+    Store(Envelope<Encoded>),
     /// A client reads what the receiver caches.
     Read { number: u64, query: Query },
     /// The response for that client.
@@ -57,9 +57,9 @@ struct Entry {
 /// What waits for a response.
 enum Reader {
     /// A client of this node.
-    Here(Ticket),
+    Local(Ticket),
     /// A client of another one.
-    There(NodeId, u64),
+    Remote(NodeId, u64),
     /// A list for a client of this node.
     List(u64),
 }
@@ -72,7 +72,7 @@ struct Fetch {
 }
 
 /// A read that another node was asked for, until the deadline.
-struct Asked {
+struct RemoteRead {
     query: Query,
     reader: Reader,
     until: u64,
@@ -101,7 +101,7 @@ pub(crate) struct Proxy {
     store: Host<Store>,
     entries: BTreeMap<Query, Entry>,
     fetches: BTreeMap<Ticket, Fetch>,
-    asked: BTreeMap<u64, Asked>,
+    asked: BTreeMap<u64, RemoteRead>,
     lists: BTreeMap<u64, List>,
     next: u64,
     messages: Vec<(NodeId, Message)>,
@@ -153,7 +153,7 @@ impl Proxy {
         }
         let number = self.number();
         self.messages.push((node, Message::Read { number, query: query.clone() }));
-        self.asked.insert(number, Asked { query, reader, until: now.mono + PATIENCE });
+        self.asked.insert(number, RemoteRead { query, reader, until: now.mono + PEER_TIMEOUT });
     }
 
     /// Reads what this node caches.
@@ -174,7 +174,7 @@ impl Proxy {
 
     /// Reads the store.
     fn fetch(&mut self, now: Now, query: Query, reader: Reader) {
-        let ticket = Ticket(OWN + self.number());
+        let ticket = Ticket(FIRST_INTERNAL_TICKET + self.number());
         let request = query.request();
         self.fetches.insert(ticket, Fetch { query, since: now.mono, reader });
         kit::Node::step(&mut self.store, now, Input::Request(ticket, request));
@@ -182,8 +182,8 @@ impl Proxy {
 
     fn answer(&mut self, reader: Reader, query: &Query, response: Response) {
         match reader {
-            Reader::Here(ticket) => self.answers.push((ticket, response)),
-            Reader::There(node, number) => {
+            Reader::Local(ticket) => self.answers.push((ticket, response)),
+            Reader::Remote(node, number) => {
                 let Response { status, body } = response;
                 self.messages.push((node, Message::Found { number, status, body }));
             }
@@ -218,9 +218,9 @@ impl Proxy {
     }
 
     /// Ends the reads that other nodes have not answered in time.
-    fn take_over(&mut self, now: Now) {
+    fn expire_remote_reads(&mut self, now: Now) {
         while let Some(due) = self.asked.first_entry().filter(|it| it.get().until <= now.mono) {
-            let Asked { query, reader, .. } = due.remove();
+            let RemoteRead { query, reader, .. } = due.remove();
             match reader {
                 Reader::List(_) => {
                     let response = Response::error(503, "incomplete", true);
@@ -272,7 +272,7 @@ impl kit::Node for Proxy {
             Input::Request(ticket, request) => match request.route() {
                 (Method::Get, path) if path.len() == 2 && path[0] == "cache" => {
                     let (node, query) = (self.shard(path[1]), Query::Key(path[1].to_owned()));
-                    self.read(now, node, query, Reader::Here(ticket));
+                    self.read(now, node, query, Reader::Local(ticket));
                 }
                 (Method::Post, path) if path == ["cache"] => {
                     if let Err(refused) = self.list(now, ticket, &request.body) {
@@ -281,15 +281,15 @@ impl kit::Node for Proxy {
                 }
                 _ => self.store.step(now, Input::Request(ticket, request)),
             },
-            Input::Message(from, Message::Store(parcel)) => {
-                self.store.step(now, Input::Message(from, parcel));
+            Input::Message(from, Message::Store(envelope)) => {
+                self.store.step(now, Input::Message(from, envelope));
             }
             Input::Message(from, Message::Read { number, query }) => {
-                self.look_up(now, query, Reader::There(from, number));
+                self.look_up(now, query, Reader::Remote(from, number));
             }
             Input::Message(_, Message::Found { number, status, body }) => {
                 // Otherwise it is too late.
-                if let Some(Asked { query, reader, .. }) = self.asked.remove(&number) {
+                if let Some(RemoteRead { query, reader, .. }) = self.asked.remove(&number) {
                     self.answer(reader, &query, Response { status, body });
                 }
             }
@@ -297,7 +297,7 @@ impl kit::Node for Proxy {
     }
 
     fn ready(&mut self, now: Now) -> Ready<Message, Self::Record> {
-        self.take_over(now);
+        self.expire_remote_reads(now);
         let ready = self.store.ready(now);
         for (ticket, response) in ready.answers {
             self.fetched(ticket, response);
@@ -307,7 +307,7 @@ impl kit::Node for Proxy {
         self.answers.extend(done.map(|(_, list)| (list.ticket, response(list))));
         let mut messages = std::mem::take(&mut self.messages);
         let of_store = ready.messages.into_iter();
-        messages.extend(of_store.map(|(to, parcel)| (to, Message::Store(parcel))));
+        messages.extend(of_store.map(|(to, envelope)| (to, Message::Store(envelope))));
         Ready {
             lines: ready.lines,
             records: ready.records,

@@ -31,7 +31,7 @@ pub(crate) enum Bug {
 }
 
 /// The bugs, as `danso list targets` shows them.
-const KNOWN: [(BugSpec, Bug); 3] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 3] = [
     BugSpec {
         name: "sliding-ttl",
         about: "every read extends the time for which a value is cached, so a popular one never expires",
@@ -53,7 +53,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// How values are cached.
 #[derive(Clone, Copy, Debug)]
@@ -66,7 +66,7 @@ pub(crate) struct Policy {
 /// The settings for Raft, and for the cache.
 pub(crate) fn checked(given: &BTreeMap<String, Value>) -> Result<(Settings, Policy), String> {
     let options = Options::new(OPTIONS, given)?;
-    let bug = options.bug(&KNOWN)?;
+    let bug = options.bug(&PLANTED_BUGS)?;
     let ttl = options.ms("ttl-ms", 0, 600_000)?;
     Ok((Settings::new(&options)?, Policy { ttl, bug }))
 }

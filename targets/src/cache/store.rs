@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::settings;
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Machine, Moment, Service, Settings, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service, Settings};
 use crate::raft_kv::{Kv, Rules};
 
 /// What can be read from the store, and cached.
@@ -37,7 +37,7 @@ impl Machine for Store {
     type Query = Query;
     type Reply = <Kv as Machine>::Reply;
 
-    fn apply(&mut self, rules: &Rules, at: Moment, command: &Self::Command) -> Self::Reply {
+    fn apply(&mut self, rules: &Rules, at: LogTime, command: &Self::Command) -> Self::Reply {
         self.0.apply(rules, at, command)
     }
 
@@ -57,15 +57,15 @@ impl Service for Store {
         settings::checked(given).map(|(settings, _)| (settings, Rules::default()))
     }
 
-    fn understand(request: &Request) -> Result<Wish<Self::Command, Query>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Self::Command, Query>, Response> {
         if let ((Method::Get, path), Some(prefix)) = (request.route(), request.query.get("prefix"))
             && path == ["kv"]
         {
-            return Ok(Wish::Query(Query::Prefix(prefix.clone())));
+            return Ok(ClientRequest::Query(Query::Prefix(prefix.clone())));
         }
-        Ok(match Kv::understand(request)? {
-            Wish::Command(command) => Wish::Command(command),
-            Wish::Query(key) => Wish::Query(Query::Key(key)),
+        Ok(match Kv::parse_request(request)? {
+            ClientRequest::Command(command) => ClientRequest::Command(command),
+            ClientRequest::Query(key) => ClientRequest::Query(Query::Key(key)),
         })
     }
 

@@ -21,7 +21,7 @@ use crate::kit::http::{self, Method};
 use crate::kit::target;
 
 /// The timeout of a request.
-const PATIENCE: Duration = Duration::from_millis(2_500);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(2_500);
 
 /// The recipe.
 pub(super) struct Recipe {
@@ -60,7 +60,7 @@ impl Client for CrdtClient {
                 Err(why) => return Outcome::Fail(why),
             };
             let home = self.nodes.home;
-            let reply = self.nodes.ask(home, method, &path, body.as_ref(), PATIENCE).await;
+            let reply = self.nodes.ask(home, method, &path, body.as_ref(), REQUEST_TIMEOUT).await;
             match (reply.done(), &*call.f) {
                 (Some(body), _) => result(call, body),
                 (None, "read") => Outcome::Fail(reply.error()),

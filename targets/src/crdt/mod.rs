@@ -10,6 +10,9 @@
 //! A change is durable and acknowledged at one replica before any other replica receives it (strong
 //! eventual consistency: Shapiro, Preguiça, Baquero, Zawirski, *Conflict-free replicated data
 //! types*, 2011).
+//!
+//! **Invariant:** states form a join-semilattice, so replicas that have received the same changes, in
+//! any order and any number of times, have the same state.
 
 mod client;
 mod counter;

@@ -64,11 +64,11 @@ pub(crate) struct Replica {
     /// The number of tags assigned so far: no tag is assigned twice.
     tags: u64,
     /// When the last message from each peer arrived, in ns.
-    heard: BTreeMap<NodeId, u64>,
+    last_heard: BTreeMap<NodeId, u64>,
     unreachable: BTreeSet<NodeId>,
     next_gossip: u64,
     /// Removals, and when this replica received them.
-    buried: VecDeque<(u64, Key, BTreeSet<Tag>)>,
+    tombstones: VecDeque<(u64, Key, BTreeSet<Tag>)>,
     ready: Ready<Message, Record>,
 }
 
@@ -90,7 +90,7 @@ impl Node for Replica {
         let peers: Vec<NodeId> = boot.all.into_iter().filter(|n| *n != boot.id).collect();
         let mut replica = Replica {
             id: boot.id,
-            heard: peers.iter().map(|peer| (*peer, now.mono)).collect(),
+            last_heard: peers.iter().map(|peer| (*peer, now.mono)).collect(),
             peers,
             settings: boot.settings,
             rng: boot.rng,
@@ -98,7 +98,7 @@ impl Node for Replica {
             tags: 0,
             unreachable: BTreeSet::new(),
             next_gossip: now.mono,
-            buried: VecDeque::new(),
+            tombstones: VecDeque::new(),
             ready: Ready::default(),
         };
         for record in records {
@@ -239,16 +239,16 @@ impl Replica {
         if let Object::Set(set) = state {
             self.tags = self.tags.max(set.last_of(self.id));
             if changed && !set.removed().is_empty() {
-                self.buried.push_back((now.mono, key.to_owned(), set.removed().clone()));
+                self.tombstones.push_back((now.mono, key.to_owned(), set.removed().clone()));
             }
         }
         changed
     }
 
     fn message(&mut self, now: Now, from: NodeId, message: Message) {
-        self.heard.insert(from, now.mono);
+        self.last_heard.insert(from, now.mono);
         match message {
-            Message::Delta(key, state) => self.learn(now, key, state),
+            Message::Delta(key, state) => self.merge_remote(now, key, state),
             Message::Offer(digests) => {
                 let states = self.differing(&digests);
                 self.ready.messages.push((from, Message::States(states, true)));
@@ -257,7 +257,7 @@ impl Replica {
                 let offered: Vec<(Key, u64)> =
                     states.iter().map(|(key, state)| (key.clone(), state.0.digest())).collect();
                 for (key, state) in states {
-                    self.learn(now, key, state);
+                    self.merge_remote(now, key, state);
                 }
                 let still = self.objects.iter().filter(|(key, object)| {
                     offered.iter().any(|(k, digest)| k == *key && *digest != object.digest())
@@ -271,7 +271,7 @@ impl Replica {
     }
 
     /// Joins a state from another replica; durable before it is visible to clients here.
-    fn learn(&mut self, now: Now, key: Key, State(state): State) {
+    fn merge_remote(&mut self, now: Now, key: Key, State(state): State) {
         if self.join(now, &key, &state) {
             self.ready.records.push(Record::Join(key, State(state)));
         }
@@ -291,8 +291,8 @@ impl Replica {
 
     /// Marks peers as unreachable if no message has arrived from them for too long.
     fn suspect(&mut self, now: Now) {
-        for (peer, heard) in &self.heard {
-            let silent = now.mono.saturating_sub(*heard) >= self.settings.suspect;
+        for (peer, last_heard) in &self.last_heard {
+            let silent = now.mono.saturating_sub(*last_heard) >= self.settings.suspect;
             if silent && self.unreachable.insert(*peer) {
                 self.ready.lines.push(format!("peer {peer} is unreachable"));
             } else if !silent && self.settings.bug != Some(Bug::NoGossipAfterHeal) {
@@ -326,9 +326,9 @@ impl Replica {
 
     /// Drops old removals, although they are still needed.
     fn forget_old(&mut self, now: Now) {
-        while let Some((heard, _, _)) = self.buried.front()
-            && now.mono.saturating_sub(*heard) >= self.settings.tombstone
-            && let Some((_, key, tags)) = self.buried.pop_front()
+        while let Some((last_heard, _, _)) = self.tombstones.front()
+            && now.mono.saturating_sub(*last_heard) >= self.settings.tombstone
+            && let Some((_, key, tags)) = self.tombstones.pop_front()
         {
             self.forget(&key, &tags);
             let tags = tags.into_iter().map(|Tag(node, number)| (node, number)).collect();

@@ -3,6 +3,7 @@
 use std::hash::{Hash, Hasher};
 
 use danso_vocab::Value;
+use fnv::FnvHasher;
 use serde::{Deserialize, Serialize};
 
 use super::counter::Counter;
@@ -47,24 +48,10 @@ impl Object {
 
     /// A digest of the updates this state consists of: equal for equal states.
     pub(super) fn digest(&self) -> u64 {
-        let mut hasher = Fnv(0xcbf2_9ce4_8422_2325);
+        // FNV-1a returns the same digest in every process of a cluster, which is all it must do.
+        let mut hasher = FnvHasher::default();
         self.hash(&mut hasher);
         hasher.finish()
-    }
-}
-
-/// FNV-1a: it returns the same digest in every process of a cluster, which is the only requirement.
-struct Fnv(u64);
-
-impl Hasher for Fnv {
-    fn finish(&self) -> u64 {
-        self.0
-    }
-
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        }
     }
 }
 

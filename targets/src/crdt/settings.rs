@@ -23,7 +23,7 @@ pub(crate) enum Bug {
     NoGossipAfterHeal,
 }
 
-const KNOWN: [(BugSpec, Bug); 3] = [BugSpec {
+const PLANTED_BUGS: [(BugSpec, Bug); 3] = [BugSpec {
     name: "merge-drops",
     about: "a merge takes the other replica's entries instead of joining both, which drops later ones",
     mode: Mode { params: &[("keys", || 4.into())], ..COUNTERS },
@@ -45,7 +45,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [BugSpec {
 }.means(Bug::NoGossipAfterHeal)];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// Its options.
 pub(crate) const OPTIONS: &[ParamSpec] = &[
@@ -86,7 +86,7 @@ impl Settings {
     pub(crate) fn new(given: &BTreeMap<String, Value>) -> Result<Settings, String> {
         let options = Options::new(OPTIONS, given)?;
         Ok(Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
             gossip: options.ms("gossip-ms", 1, 60_000)?,
             suspect: options.ms("suspect-ms", 1, 600_000)?,

@@ -8,20 +8,20 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workload `files`.
 #[derive(Default)]
 pub(crate) struct FilesCodec;
 
 impl RequestCodec for FilesCodec {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         let path = format!("/files/{}", part(call.key.as_ref().ok_or("bad-key")?));
         match call.f.as_ref() {
-            "read" => Ok(Asked { method: Method::Get, path, body: None, writes: false }),
+            "read" => Ok(HttpCall { method: Method::Get, path, body: None, writes: false }),
             "write" => {
                 let body = Some(Value::from_entries([("records", call.arg.clone())]));
-                Ok(Asked { method: Method::Put, path, body, writes: true })
+                Ok(HttpCall { method: Method::Put, path, body, writes: true })
             }
             _ => Err("unsupported".into()),
         }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::raft::encoded::Encoded;
-use crate::raft::node::{Parcel, RecordOf};
+use crate::raft::node::{Envelope, RecordOf};
 
 /// Identifies a block: its file, the generation of the write, and its place in the file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -14,7 +14,7 @@ pub(crate) struct BlockId(pub(super) String, pub(super) u64, pub(super) usize);
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Message {
     /// From replica to replica of the name table.
-    Names(Parcel<Encoded>),
+    Names(Envelope<Encoded>),
     /// Stores a block, for the write with this number.
     Store { number: u64, block: BlockId, records: Vec<i64> },
     /// The block is on disk.

@@ -1,6 +1,10 @@
 //! `files`: a file system whose files are divided into blocks. A name table on [Raft](crate::raft)
 //! lists the blocks of each file, and every block is on several nodes.
 //!
+//! The design is our own, after the Google File System (Ghemawat, Gobioff and Leung 2003).
+//! **Invariant:** a file is closed only when enough nodes have each of its blocks, and a read returns
+//! the blocks of one write.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `names` | the name table: closed files, and who may write |

@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
-use super::settings::{KNOWN, OPTIONS};
+use super::settings::{OPTIONS, PLANTED_BUGS};
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Machine, Moment, Service, Settings, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service, Settings};
 
 /// How long a node may write a file, in ns.
 const LEASE: u64 = 500_000_000;
@@ -81,7 +81,7 @@ impl Machine for Names {
     type Query = String;
     type Reply = Reply;
 
-    fn apply(&mut self, (): &(), at: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, (): &(), at: LogTime, command: &Command) -> Reply {
         match command {
             Command::Open(file) => {
                 let file = self.0.entry(file.clone()).or_default();
@@ -112,10 +112,10 @@ impl Service for Names {
     const OPTIONS: &'static [ParamSpec] = OPTIONS;
 
     fn settings(given: &BTreeMap<String, Value>) -> Result<(Settings, ()), String> {
-        Settings::with_bug(OPTIONS, &KNOWN, given).map(|(settings, _)| (settings, ()))
+        Settings::with_bug(OPTIONS, &PLANTED_BUGS, given).map(|(settings, _)| (settings, ()))
     }
 
-    fn understand(request: &Request) -> Result<Wish<Command, String>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Command, String>, Response> {
         let number = |name: &str| {
             let value = request.field(name)?;
             let number = value.int().and_then(|n| u64::try_from(n).ok());
@@ -123,14 +123,14 @@ impl Service for Names {
         };
         match (request.method, request.route().1.as_slice()) {
             (Method::Post, ["names", file, "open"]) => {
-                Ok(Wish::Command(Command::Open((*file).to_owned())))
+                Ok(ClientRequest::Command(Command::Open((*file).to_owned())))
             }
             (Method::Post, ["names", file, "close"]) => {
                 let content =
                     Content { generation: number("generation")?, blocks: number("blocks")? };
-                Ok(Wish::Command(Command::Close { file: (*file).to_owned(), content }))
+                Ok(ClientRequest::Command(Command::Close { file: (*file).to_owned(), content }))
             }
-            (Method::Get, ["names", file]) => Ok(Wish::Query((*file).to_owned())),
+            (Method::Get, ["names", file]) => Ok(ClientRequest::Query((*file).to_owned())),
             _ => Err(Response::no_route()),
         }
     }

@@ -14,30 +14,30 @@ use danso_vocab::{NodeId, Value};
 
 use super::message::{BlockId, Message, Record};
 use super::names::Names;
-use super::settings::{Bug, KNOWN, OPTIONS};
+use super::settings::{Bug, OPTIONS, PLANTED_BUGS};
 use crate::kit::http::Method;
 use crate::kit::{self, Boot, Input, Now, Ready, Request, Response, Ticket};
 use crate::raft::{Host, Service, Settings};
 
 /// The number of records in a block.
-const BLOCK: usize = 4;
+const BLOCK_RECORDS: usize = 4;
 /// The number of nodes that must have a block before its file is closed.
-const COPIES: usize = 2;
+const REPLICATION_FACTOR: usize = 2;
 /// How long a node waits for others, in ns.
-const PATIENCE: u64 = 400_000_000;
-/// The same with the bug [`Bug::CloseEarly`].
-const IMPATIENCE: u64 = 20_000_000;
+const PEER_TIMEOUT: u64 = 400_000_000;
+/// How long a write waits for copies with the bug [`Bug::CloseEarly`], in ns.
+const EARLY_CLOSE_TIMEOUT: u64 = 20_000_000;
 /// The first ticket of a node's own requests to the name table. The shell counts from 0.
-const OWN: u64 = 1 << 63;
+const FIRST_INTERNAL_TICKET: u64 = 1 << 63;
 
 /// A client's request that waits for the name table.
-enum Step {
+enum MetadataRequest {
     /// To open the file of a write: the request.
     Open(Ticket, Request),
     /// To close it.
     Close(Ticket),
     /// To look up the blocks of a file.
-    Look(Ticket, String),
+    Lookup(Ticket, String),
 }
 
 /// A write, which stores one block after the other.
@@ -68,7 +68,7 @@ pub(crate) struct FileNode {
     bug: Option<Bug>,
     names: Host<Names>,
     blocks: BTreeMap<BlockId, Vec<i64>>,
-    steps: BTreeMap<Ticket, Step>,
+    steps: BTreeMap<Ticket, MetadataRequest>,
     writes: BTreeMap<u64, Write>,
     reads: BTreeMap<u64, Read>,
     next: u64,
@@ -93,8 +93,8 @@ impl FileNode {
     }
 
     /// Sends a request to the name table.
-    fn ask(&mut self, now: Now, step: Step, request: Request) {
-        let ticket = Ticket(OWN + self.number());
+    fn request_metadata(&mut self, now: Now, step: MetadataRequest, request: Request) {
+        let ticket = Ticket(FIRST_INTERNAL_TICKET + self.number());
         self.steps.insert(ticket, step);
         kit::Node::step(&mut self.names, now, Input::Request(ticket, request));
     }
@@ -111,14 +111,18 @@ impl FileNode {
         };
         if request.method == Method::Get {
             let ask = names(Method::Get, None);
-            return self.ask(now, Step::Look(ticket, file(&request)), ask);
+            return self.request_metadata(
+                now,
+                MetadataRequest::Lookup(ticket, file(&request)),
+                ask,
+            );
         }
         if records(&request.body).is_none() {
             let wrong = Response::bad("the body needs integers, as in {\"records\":[1,2]}");
             return self.answers.push((ticket, wrong));
         }
         let open = names(Method::Post, Some("open"));
-        self.ask(now, Step::Open(ticket, request), open);
+        self.request_metadata(now, MetadataRequest::Open(ticket, request), open);
     }
 
     /// The name table has answered.
@@ -126,8 +130,8 @@ impl FileNode {
         let number = |name| response.body.get(name).and_then(Value::int).map(i64::unsigned_abs);
         match self.steps.remove(&ticket) {
             None => self.answers.push((ticket, response)),
-            Some(Step::Close(ticket)) => self.answers.push((ticket, response)),
-            Some(Step::Open(ticket, request)) => match number("generation") {
+            Some(MetadataRequest::Close(ticket)) => self.answers.push((ticket, response)),
+            Some(MetadataRequest::Open(ticket, request)) => match number("generation") {
                 Some(generation) => self.store(now, ticket, request, generation),
                 // Whatever became of it, nothing was written.
                 None => {
@@ -135,12 +139,14 @@ impl FileNode {
                     self.answers.push((ticket, Response::error(503, error, true)));
                 }
             },
-            Some(Step::Look(ticket, file)) => match (number("generation"), number("blocks")) {
-                (Some(generation), Some(blocks)) => {
-                    self.collect(now, ticket, &file, generation, blocks as usize);
+            Some(MetadataRequest::Lookup(ticket, file)) => {
+                match (number("generation"), number("blocks")) {
+                    (Some(generation), Some(blocks)) => {
+                        self.collect(now, ticket, &file, generation, blocks as usize);
+                    }
+                    _ => self.answers.push((ticket, response)),
                 }
-                _ => self.answers.push((ticket, response)),
-            },
+            }
         }
     }
 
@@ -148,9 +154,10 @@ impl FileNode {
     fn store(&mut self, now: Now, ticket: Ticket, request: Request, generation: u64) {
         let number = self.number();
         let content = records(&request.body).unwrap_or_default();
-        let blocks = content.chunks(BLOCK).map(<[i64]>::to_vec).collect();
-        let patience = if self.bug == Some(Bug::CloseEarly) { IMPATIENCE } else { PATIENCE };
-        let (until, copies) = (now.mono + patience, BTreeSet::new());
+        let blocks = content.chunks(BLOCK_RECORDS).map(<[i64]>::to_vec).collect();
+        let timeout =
+            if self.bug == Some(Bug::CloseEarly) { EARLY_CLOSE_TIMEOUT } else { PEER_TIMEOUT };
+        let (until, copies) = (now.mono + timeout, BTreeSet::new());
         let write = Write { ticket, request, generation, blocks, stored: 0, copies, until };
         self.writes.insert(number, write);
         self.store_next(now, number);
@@ -179,7 +186,7 @@ impl FileNode {
 
     /// A node has a block of a write.
     fn stored(&mut self, now: Now, number: u64, place: usize, node: NodeId) {
-        let needed = COPIES.min(self.others.len() + 1);
+        let needed = REPLICATION_FACTOR.min(self.others.len() + 1);
         let Some(write) = self.writes.get_mut(&number).filter(|write| write.stored == place) else {
             return;
         };
@@ -204,7 +211,7 @@ impl FileNode {
                 ("blocks", int(stored as u64)),
             ]),
         };
-        self.ask(now, Step::Close(ticket), close);
+        self.request_metadata(now, MetadataRequest::Close(ticket), close);
     }
 
     /// Collects the blocks of a file.
@@ -219,7 +226,7 @@ impl FileNode {
             }
             blocks.push(found);
         }
-        self.reads.insert(number, Read { ticket, blocks, until: now.mono + PATIENCE });
+        self.reads.insert(number, Read { ticket, blocks, until: now.mono + PEER_TIMEOUT });
         self.answer_if_complete(number);
     }
 
@@ -244,7 +251,7 @@ impl FileNode {
     }
 
     /// Ends the reads and writes for which other nodes have not answered in time.
-    fn give_up(&mut self, now: Now) {
+    fn expire(&mut self, now: Now) {
         for (_, read) in self.reads.extract_if(.., |_, read| read.until <= now.mono) {
             self.answers.push((read.ticket, Response::error(503, "no-replica", true)));
         }
@@ -265,8 +272,8 @@ impl FileNode {
 
     fn message(&mut self, now: Now, from: NodeId, message: Message) {
         match message {
-            Message::Names(parcel) => {
-                kit::Node::step(&mut self.names, now, Input::Message(from, parcel));
+            Message::Names(envelope) => {
+                kit::Node::step(&mut self.names, now, Input::Message(from, envelope));
             }
             Message::Store { number, block, records } => {
                 let place = block.2;
@@ -305,7 +312,7 @@ impl kit::Node for FileNode {
     const NAME: &'static str = Names::NAME;
 
     fn settings(options: &BTreeMap<String, Value>) -> Result<Self::Settings, String> {
-        Settings::with_bug(OPTIONS, &KNOWN, options)
+        Settings::with_bug(OPTIONS, &PLANTED_BUGS, options)
     }
 
     fn fsync((settings, _): &Self::Settings) -> bool {
@@ -353,7 +360,7 @@ impl kit::Node for FileNode {
     }
 
     fn ready(&mut self, now: Now) -> Ready<Message, Record> {
-        self.give_up(now);
+        self.expire(now);
         let mut all = Ready::default();
         loop {
             let ready = self.names.ready(now);
@@ -361,7 +368,7 @@ impl kit::Node for FileNode {
             all.notices.extend(ready.notices);
             all.records.extend(ready.records.into_iter().map(Record::Names));
             let messages = ready.messages.into_iter();
-            all.messages.extend(messages.map(|(to, parcel)| (to, Message::Names(parcel))));
+            all.messages.extend(messages.map(|(to, envelope)| (to, Message::Names(envelope))));
             if ready.answers.is_empty() {
                 break;
             }

@@ -23,7 +23,7 @@ pub(crate) enum Bug {
 }
 
 /// The bugs, as `danso list targets` shows them.
-pub(crate) const KNOWN: [(BugSpec, Bug); 2] = [
+pub(crate) const PLANTED_BUGS: [(BugSpec, Bug); 2] = [
     BugSpec {
         name: "close-early",
         about: "a file is closed without the blocks that are slow to reach other nodes",
@@ -39,4 +39,4 @@ pub(crate) const KNOWN: [(BugSpec, Bug); 2] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);

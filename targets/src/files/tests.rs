@@ -10,16 +10,18 @@ use crate::kit::client::Reply as Answer;
 use crate::kit::http::Method;
 use crate::kit::sim::{SimConfig, SimWorkload, all_valid, is_found, run};
 use crate::kit::{Node, Request};
-use crate::raft::{Machine, Moment, Service, Wish, simulated};
+use crate::raft::{ClientRequest, LogTime, Machine, Service, simulated};
 
 /// Applies the command of a request at that index and time.
 fn at(names: &mut Names, index: u64, time: u64, path: &str, body: Value) -> Reply {
     let request = Request::new(Method::Post, path, body);
-    let Ok(Wish::Command(command)) = Names::understand(&request) else { panic!("{path}") };
+    let Ok(ClientRequest::Command(command)) = Names::parse_request(&request) else {
+        panic!("{path}")
+    };
     let json = serde_json::to_string(names).unwrap();
     // The complete state must be part of its JSON.
     *names = serde_json::from_str(&json).unwrap();
-    names.apply(&(), Moment { index, time }, &command)
+    names.apply(&(), LogTime { index, time }, &command)
 }
 
 #[test]
@@ -39,7 +41,7 @@ fn only_the_last_node_that_opened_a_file_can_close_it() {
     assert_eq!(at(&mut names, 6, lease, close, content(3)), Reply::Superseded);
     let Reply::Found(Some(_)) = names.query(&(), lease, &"f".to_owned()) else { panic!() };
     let wrong = Request::new(Method::Post, close, content(-1));
-    assert!(Names::understand(&wrong).is_err());
+    assert!(Names::parse_request(&wrong).is_err());
 }
 
 /// Writes and reads of two files; no content is written twice.

@@ -10,7 +10,7 @@ use danso_vocab::{Name, NodeId, Outcome, Value};
 use super::http::Method;
 
 /// The connect timeout. If it expires, no request was sent.
-const CONNECT: Duration = Duration::from_millis(500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The nodes, with the addresses for a client.
 pub(crate) struct Nodes {
@@ -24,16 +24,16 @@ pub(crate) struct Nodes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
     /// The node answered.
-    Said {
+    Response {
         /// The HTTP status.
         status: u16,
         /// The body; nil if it is not JSON.
         body: Value,
     },
     /// No connection was established: no request was sent.
-    Unreached,
+    ConnectFailed,
     /// The request was sent but no answer arrived.
-    Silent,
+    NoResponse,
 }
 
 impl Nodes {
@@ -43,7 +43,7 @@ impl Nodes {
         let http = crate::kit::http_client::builder()
             .tcp_nodelay(true)
             .pool_max_idle_per_host(1)
-            .connect_timeout(CONNECT)
+            .connect_timeout(CONNECT_TIMEOUT)
             .build()
             .unwrap_or_default();
         Nodes { http, addresses, home }
@@ -67,7 +67,7 @@ impl Nodes {
         method: Method,
         path: &str,
         body: Option<&Value>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Reply {
         let url = format!("http://{}{path}", self.addresses[node % self.addresses.len()]);
         let request = match method {
@@ -80,19 +80,19 @@ impl Nodes {
             Some(body) => request.body(json::to_string(body)),
             None => request,
         };
-        let response = match request.timeout(patience).send().await {
+        let response = match request.timeout(timeout).send().await {
             Ok(response) => response,
             // Only a failed connection attempt proves that no request was sent.
-            Err(error) if error.is_connect() => return Reply::Unreached,
-            Err(_) => return Reply::Silent,
+            Err(error) if error.is_connect() => return Reply::ConnectFailed,
+            Err(_) => return Reply::NoResponse,
         };
         let status = response.status().as_u16();
         match response.bytes().await {
             Ok(bytes) => {
                 let body = serde_json::from_slice::<json::FromJson>(&bytes).map(|read| read.0);
-                Reply::Said { status, body: body.unwrap_or_default() }
+                Reply::Response { status, body: body.unwrap_or_default() }
             }
-            Err(_) => Reply::Silent,
+            Err(_) => Reply::NoResponse,
         }
     }
 }
@@ -101,7 +101,7 @@ impl Reply {
     /// The body, if the status is 200.
     pub(crate) fn done(&self) -> Option<&Value> {
         match self {
-            Reply::Said { status: 200, body } => Some(body),
+            Reply::Response { status: 200, body } => Some(body),
             _ => None,
         }
     }
@@ -110,28 +110,30 @@ impl Reply {
     /// request was sent.
     pub(crate) fn is_definite(&self) -> bool {
         match self {
-            Reply::Said { status: 200, .. } | Reply::Silent => false,
-            Reply::Said { body, .. } => body.get("definite").and_then(Value::bool) == Some(true),
-            Reply::Unreached => true,
+            Reply::Response { status: 200, .. } | Reply::NoResponse => false,
+            Reply::Response { body, .. } => {
+                body.get("definite").and_then(Value::bool) == Some(true)
+            }
+            Reply::ConnectFailed => true,
         }
     }
 
     /// The name of the error.
     pub(crate) fn error(&self) -> Name {
         match self {
-            Reply::Said { body, .. } => {
+            Reply::Response { body, .. } => {
                 let error = body.get("error").and_then(Value::str).unwrap_or("bad-response");
                 error.to_owned().into()
             }
-            Reply::Unreached => "no-connection".into(),
-            Reply::Silent => "no-response".into(),
+            Reply::ConnectFailed => "no-connection".into(),
+            Reply::NoResponse => "no-response".into(),
         }
     }
 
     /// The leader, if the node names it with its error.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         match self {
-            Reply::Said { body, .. } => body.get("leader")?.str()?.parse().ok(),
+            Reply::Response { body, .. } => body.get("leader")?.str()?.parse().ok(),
             _ => None,
         }
     }

@@ -19,7 +19,7 @@ use super::peers::Outbox;
 use super::{Now, Ticket};
 
 /// The maximum number of inputs in one step.
-const BATCH: usize = 1_024;
+const MAX_BATCH: usize = 1_024;
 
 /// The response to a peer: a JSON array of messages to it, or nothing; or why its own messages
 /// cannot be read.
@@ -67,12 +67,12 @@ impl Driver {
         loop {
             let due = self.clocks.instant(self.node.due());
             tokio::select! {
-                n = self.inbound.recv_many(&mut batch, BATCH) => if n == 0 { return Ok(()) },
+                n = self.inbound.recv_many(&mut batch, MAX_BATCH) => if n == 0 { return Ok(()) },
                 () = tokio::time::sleep_until(due) => {}
             }
             // Let other tasks deliver the inputs they already have before the next write.
             tokio::task::yield_now().await;
-            while batch.len() < BATCH
+            while batch.len() < MAX_BATCH
                 && let Ok(more) = self.inbound.try_recv()
             {
                 batch.push(more);
@@ -80,13 +80,13 @@ impl Driver {
             let now = self.clocks.now();
             let mut slots = Vec::new();
             for inbound in batch.drain(..) {
-                self.take_in(now, inbound, &mut slots);
+                self.handle_inbound(now, inbound, &mut slots);
             }
-            self.carry_out(now, slots)?;
+            self.flush(now, slots)?;
         }
     }
 
-    fn take_in(&mut self, now: Now, inbound: Inbound, slots: &mut Vec<Slot>) {
+    fn handle_inbound(&mut self, now: Now, inbound: Inbound, slots: &mut Vec<PendingReply>) {
         match inbound {
             Inbound::Request { request, reply } => {
                 self.tickets += 1;
@@ -97,12 +97,12 @@ impl Driver {
             Inbound::Messages { from, messages, reply } => {
                 match (self.node.deliver(now, from, &messages), reply) {
                     (Ok(()), Some(reply)) => {
-                        slots.push(Slot { to: from, messages: Vec::new(), reply });
+                        slots.push(PendingReply { to: from, messages: Vec::new(), reply });
                     }
                     (Ok(()), None) => {}
                     (Err(unread), Some(reply)) => drop(reply.send(Err(unread))),
                     (Err(unread), None) => {
-                        say(&format!("cannot read what {from} answers: {unread}"))
+                        log_line(&format!("cannot read what {from} answers: {unread}"))
                     }
                 }
             }
@@ -112,7 +112,7 @@ impl Driver {
         }
     }
 
-    fn carry_out(&mut self, now: Now, mut slots: Vec<Slot>) -> Result<(), String> {
+    fn flush(&mut self, now: Now, mut slots: Vec<PendingReply>) -> Result<(), String> {
         let Output { messages, answers, notices } = self.node.ready(now, &mut self.journal)?;
         for (to, message) in messages {
             match slots.iter_mut().find(|slot| slot.to == to) {
@@ -120,7 +120,7 @@ impl Driver {
                 None => self.outbox.send(to, message),
             }
         }
-        for Slot { messages, reply, .. } in slots {
+        for PendingReply { messages, reply, .. } in slots {
             let body = if messages.is_empty() { Vec::new() } else { list(&messages) };
             // If the peer has timed out, its messages are lost, which the protocol tolerates.
             let _ = reply.send(Ok(body));
@@ -131,7 +131,7 @@ impl Driver {
                 let _ = client.send(response);
             }
         }
-        notices.iter().for_each(|line| say(line));
+        notices.iter().for_each(|line| log_line(line));
         if self.journal.is_long() {
             self.node.compact(&mut self.journal)?;
         }
@@ -140,7 +140,7 @@ impl Driver {
 }
 
 /// A peer that waits for the response to its POST.
-struct Slot {
+struct PendingReply {
     to: NodeId,
     /// Each as JSON.
     messages: Vec<Vec<u8>>,
@@ -176,6 +176,6 @@ impl Clocks {
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// Writes one line to stderr, unbuffered and in one piece. Faults may be waiting for it.
-pub(super) fn say(line: &str) {
+pub(super) fn log_line(line: &str) {
     let _ = std::io::stderr().write_all(format!("{line}\n").as_bytes());
 }

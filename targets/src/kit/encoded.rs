@@ -3,7 +3,7 @@
 
 use danso_vocab::{NodeId, Value};
 
-use super::driver::say;
+use super::driver::log_line;
 use super::journal::Journal;
 use super::{Input, Node, Now, Request, Response, Ticket};
 
@@ -78,7 +78,7 @@ impl<N: Node + Send> Encoded for Typed<N> {
 
     fn ready(&mut self, now: Now, journal: &mut Journal) -> Result<Output, String> {
         let ready = self.0.ready(now);
-        ready.lines.iter().for_each(|line| say(line));
+        ready.lines.iter().for_each(|line| log_line(line));
         journal.append(ready.records).map_err(|e| e.to_string())?;
         let mut messages = Vec::with_capacity(ready.messages.len());
         for (to, message) in &ready.messages {

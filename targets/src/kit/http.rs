@@ -124,7 +124,7 @@ impl Response {
         Response::error(404, "no-such-route", true)
     }
 
-    /// The same response with one more field.
+    /// Adds a field to the body.
     #[must_use]
     pub(crate) fn with(mut self, name: &str, value: impl Into<Value>) -> Response {
         if let Value::Map(map) = &mut self.body {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::record;
 
 /// The number of bytes by which a journal may grow before it is compacted.
-const GROWTH: u64 = 16 << 20;
+const COMPACTION_THRESHOLD: u64 = 16 << 20;
 
 /// Why a disk cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -76,8 +76,8 @@ impl Journal {
         }
         starts = starts.wrapping_add(1);
         let opened = OpenOptions::new().append(true).create(true).open(&path).and_then(|file| {
-            if contents.sound < bytes.len() {
-                file.set_len(contents.sound as u64)?;
+            if contents.valid_len < bytes.len() {
+                file.set_len(contents.valid_len as u64)?;
                 file.sync_all()?;
             }
             if bytes.is_empty() && fsync {
@@ -86,7 +86,7 @@ impl Journal {
             Ok(file)
         });
         let file = opened.map_err(|e| io_error(&path, e))?;
-        let grown = contents.sound as u64;
+        let grown = contents.valid_len as u64;
         let mut journal =
             Journal { dir: dir.to_owned(), file, fsync, starts, grown, buffer: Vec::new() };
         journal.write(&[Line::<R>::Start(starts)])?;
@@ -109,25 +109,25 @@ impl Journal {
 
     /// Whether the journal has grown enough to be compacted.
     pub(crate) fn is_long(&self) -> bool {
-        self.grown >= GROWTH
+        self.grown >= COMPACTION_THRESHOLD
     }
 
     /// Replaces the whole content by these records.
     pub(crate) fn replace<R: Serialize>(&mut self, records: Vec<R>) -> Result<(), JournalError> {
         let path = self.dir.join("journal");
-        let aside = self.dir.join("journal.new");
+        let temporary = self.dir.join("journal.new");
         let replaced = (|| {
             let mut bytes = Vec::new();
             record::write(&mut bytes, &Line::<R>::Start(self.starts))?;
             for r in records {
                 record::write(&mut bytes, &Line::Record(r))?;
             }
-            let mut file = File::create(&aside)?;
+            let mut file = File::create(&temporary)?;
             file.write_all(&bytes)?;
             if self.fsync {
                 file.sync_data()?;
             }
-            fs::rename(&aside, &path)?;
+            fs::rename(&temporary, &path)?;
             if self.fsync {
                 File::open(&self.dir)?.sync_all()?;
             }

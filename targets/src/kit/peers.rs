@@ -17,13 +17,13 @@ use super::driver::Inbound;
 use super::encoded::list;
 
 /// The maximum number of messages waiting for one peer; more are dropped.
-const QUEUE: usize = 1_024;
+const MAX_QUEUED: usize = 1_024;
 
 /// The maximum number of messages in one POST.
-const BATCH: usize = 256;
+const MAX_BATCH: usize = 256;
 
 /// The timeout of a POST. It is short, because the protocol repeats lost messages.
-const PATIENCE: Duration = Duration::from_millis(300);
+const POST_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The outgoing messages to all peers, each as JSON.
 pub(super) struct Outbox {
@@ -39,11 +39,11 @@ impl Outbox {
     ) -> Result<Outbox, String> {
         let mut queues = BTreeMap::new();
         for (peer, address) in peers {
-            let (sender, queue) = mpsc::channel(QUEUE);
+            let (sender, queue) = mpsc::channel(MAX_QUEUED);
             let client = crate::kit::http_client::builder()
                 .tcp_nodelay(true)
                 .pool_max_idle_per_host(1)
-                .connect_timeout(PATIENCE)
+                .connect_timeout(POST_TIMEOUT)
                 .build()
                 .map_err(|e| format!("no HTTP client: {e}"))?;
             let route = Route {
@@ -52,7 +52,7 @@ impl Outbox {
                 peer: *peer,
                 inbound: inbound.clone(),
             };
-            task::spawn(route.carry(queue));
+            task::spawn(route.forward(queue));
             queues.insert(*peer, sender);
         }
         Ok(Outbox { queues })
@@ -74,16 +74,16 @@ struct Route {
 }
 
 impl Route {
-    async fn carry(self, mut queue: mpsc::Receiver<Vec<u8>>) {
+    async fn forward(self, mut queue: mpsc::Receiver<Vec<u8>>) {
         let mut messages = Vec::new();
-        while queue.recv_many(&mut messages, BATCH).await > 0 {
+        while queue.recv_many(&mut messages, MAX_BATCH).await > 0 {
             let body = list(&messages);
             messages.clear();
             match self.post(body).await {
                 Some(answers) if answers.is_empty() => {}
                 Some(messages) => {
-                    let said = Inbound::Messages { from: self.peer, messages, reply: None };
-                    if self.inbound.send(said).await.is_err() {
+                    let inbound = Inbound::Messages { from: self.peer, messages, reply: None };
+                    if self.inbound.send(inbound).await.is_err() {
                         return;
                     }
                 }
@@ -96,7 +96,7 @@ impl Route {
     /// Delivers the messages and returns those in the peer's response; `None` if that failed.
     async fn post(&self, body: Vec<u8>) -> Option<Bytes> {
         // Large bodies may take longer: assume 10 MB/s.
-        let timeout = PATIENCE + Duration::from_micros(body.len() as u64 / 10);
+        let timeout = POST_TIMEOUT + Duration::from_micros(body.len() as u64 / 10);
         let sent = self.client.post(&self.url).timeout(timeout).body(body).send().await;
         sent.ok()?.error_for_status().ok()?.bytes().await.ok()
     }

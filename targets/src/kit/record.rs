@@ -6,6 +6,8 @@
 //! A crash in the middle of a write leaves an incomplete record at the end of the file, a *torn
 //! tail*: it was never acknowledged as durable, so it is dropped. A bad record followed by valid
 //! ones is damage: the lost data may have been acknowledged, so it is an error.
+//!
+//! No crate for write-ahead logs is used: what a fault on the disk does must follow from these rules.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -32,7 +34,7 @@ pub(crate) fn write<T: Serialize>(out: &mut Vec<u8>, content: &T) -> serde_json:
 pub(crate) struct Contents<T> {
     pub(crate) records: Vec<T>,
     /// The number of bytes before the torn tail; the file's length if it has none.
-    pub(crate) sound: usize,
+    pub(crate) valid_len: usize,
 }
 
 /// Reads all records; the error is the position of the damage and its description.
@@ -43,7 +45,7 @@ pub(crate) fn read_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Contents<T>,
         let Some(json) = record_at(bytes, at) else {
             let next = (at + 1..bytes.len()).find(|later| record_at(bytes, *later).is_some());
             return match next {
-                None => Ok(Contents { records, sound: at }),
+                None => Ok(Contents { records, valid_len: at }),
                 Some(next) => {
                     Err((at, format!("a bad record, with good ones from byte {next} on")))
                 }
@@ -54,7 +56,7 @@ pub(crate) fn read_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Contents<T>,
         records.push(record);
         at += HEADER + json.len();
     }
-    Ok(Contents { records, sound: at })
+    Ok(Contents { records, valid_len: at })
 }
 
 /// The JSON of the record that begins at `at`, if a valid one does.
@@ -91,12 +93,12 @@ mod tests {
         for end in two..whole.len() {
             let read = read_all::<String>(&whole[..end]).unwrap();
             assert_eq!(read.records, ["one", "two"], "cut at {end}");
-            assert_eq!(read.sound, two);
+            assert_eq!(read.valid_len, two);
         }
         assert_eq!(read_all::<String>(&whole).unwrap().records.len(), 3);
         let mut zeros = whole.clone();
         zeros.resize(whole.len() + 50, 0);
-        assert_eq!(read_all::<String>(&zeros).unwrap().sound, whole.len());
+        assert_eq!(read_all::<String>(&zeros).unwrap().valid_len, whole.len());
     }
 
     #[test]

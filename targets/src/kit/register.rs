@@ -44,7 +44,7 @@ pub(crate) enum Action {
 ///
 /// # Errors
 /// The response that describes the invalid part.
-pub(crate) fn understand(request: &Request) -> Result<(&str, Action), Response> {
+pub(crate) fn parse_request(request: &Request) -> Result<(&str, Action), Response> {
     let field = |name: &str| request.field(name).cloned();
     let (method, path) = request.route();
     Ok(match (method, path.as_slice()) {
@@ -59,19 +59,19 @@ pub(crate) fn understand(request: &Request) -> Result<(&str, Action), Response> 
 }
 
 /// The timeout of a read before the client tries another node.
-const READ: Duration = Duration::from_millis(800);
+const READ_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The timeout of a change: longer than the nodes' own timeouts.
-const CHANGE: Duration = Duration::from_millis(2_500);
+const WRITE_TIMEOUT: Duration = Duration::from_millis(2_500);
 
 /// A call without a result after this time is failed.
-const GIVE_UP: Duration = Duration::from_millis(2_000);
+const RETRY_TIMEOUT: Duration = Duration::from_millis(2_000);
 
 /// Pause before the next attempt.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// How long the client avoids its home node after that node did not serve a request.
-const SHUN: Duration = Duration::from_millis(500);
+const AVOID_HOME_FOR: Duration = Duration::from_millis(500);
 
 /// The client of one process.
 pub(crate) struct RegisterClient {
@@ -79,7 +79,7 @@ pub(crate) struct RegisterClient {
     /// The node that accepts changes, if a node has named it.
     leader: Option<usize>,
     /// The node to use instead of the home node, and until when.
-    shun: Option<(usize, Instant)>,
+    fallback: Option<(usize, Instant)>,
     /// Whether reads only go to the home node.
     reads_at_home: bool,
 }
@@ -87,7 +87,7 @@ pub(crate) struct RegisterClient {
 impl RegisterClient {
     /// A client for these nodes.
     pub(crate) fn new(nodes: Nodes) -> RegisterClient {
-        RegisterClient { nodes, leader: None, shun: None, reads_at_home: false }
+        RegisterClient { nodes, leader: None, fallback: None, reads_at_home: false }
     }
 
     /// A client that observes the state of its home node: it sends no read to another one.
@@ -102,37 +102,37 @@ impl RegisterClient {
         };
         let start = Instant::now();
         let home = self.nodes.home;
-        let near = self.shun.filter(|(_, until)| start < *until).map_or(home, |(good, _)| good);
+        let near = self.fallback.filter(|(_, until)| start < *until).map_or(home, |(good, _)| good);
         let stays = self.reads_at_home && reads(call);
         let mut at = match self.leader {
             _ if stays => home,
             Some(leader) if !reads(call) => leader,
             _ => near,
         };
-        let patience = if reads(call) { READ } else { CHANGE };
+        let timeout = if reads(call) { READ_TIMEOUT } else { WRITE_TIMEOUT };
         loop {
-            let reply = self.nodes.ask(at, method, &path, body.as_ref(), patience).await;
+            let reply = self.nodes.ask(at, method, &path, body.as_ref(), timeout).await;
             if let Some(outcome) = outcome(call, &reply) {
-                if reply.done().is_some() && self.shun.is_some() {
-                    self.shun = self.shun.map(|(_, until)| (at, until));
+                if reply.done().is_some() && self.fallback.is_some() {
+                    self.fallback = self.fallback.map(|(_, until)| (at, until));
                 }
                 return outcome;
             }
-            if start.elapsed() >= GIVE_UP {
+            if start.elapsed() >= RETRY_TIMEOUT {
                 return Outcome::Fail(reply.error());
             }
             if stays {
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
                 continue;
             }
             let leader = reply.leader().map(NodeId::index).filter(|l| *l < self.nodes.len());
             let next = leader.filter(|l| *l != at).unwrap_or((at + 1) % self.nodes.len());
             self.leader = leader;
             if at == home {
-                self.shun = Some((next, Instant::now() + SHUN));
+                self.fallback = Some((next, Instant::now() + AVOID_HOME_FOR));
             }
             at = next;
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
@@ -168,7 +168,7 @@ pub(crate) fn request(call: &Call) -> Result<(Method, String, Option<Value>), Na
 /// The outcome of a call with this reply; `None` if the client should try another node.
 pub(crate) fn outcome(call: &Call, reply: &Reply) -> Option<Outcome> {
     match reply {
-        Reply::Said { status: 200, body } if call.f == "read" || call.f == "txn" => {
+        Reply::Response { status: 200, body } if call.f == "read" || call.f == "txn" => {
             let result = body.get(if call.f == "read" { "value" } else { "ops" });
             Some(match result {
                 Some(value) => Outcome::Ok(value.clone()),
@@ -176,8 +176,8 @@ pub(crate) fn outcome(call: &Call, reply: &Reply) -> Option<Outcome> {
                 None => Outcome::Info("bad-response".into()),
             })
         }
-        Reply::Said { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
-        Reply::Said { status: 400 | 409, .. } if reply.is_definite() => {
+        Reply::Response { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
+        Reply::Response { status: 400 | 409, .. } if reply.is_definite() => {
             Some(Outcome::Fail(reply.error()))
         }
         _ if reads(call) || reply.is_definite() => None,
@@ -191,23 +191,24 @@ mod tests {
 
     fn said(status: u16, error: &str, definite: bool) -> Reply {
         let body = Value::from_entries([("error", error.into()), ("definite", definite.into())]);
-        Reply::Said { status, body }
+        Reply::Response { status, body }
     }
 
     #[test]
     fn what_may_have_happened_is_not_repeated() {
         let (read, write) = (Call::new("read", ()).on("k"), Call::new("write", 3).on("k"));
         let info = |why: &'static str| Some(Outcome::Info(why.into()));
-        assert_eq!(outcome(&write, &Reply::Silent), info("no-response"));
+        assert_eq!(outcome(&write, &Reply::NoResponse), info("no-response"));
         assert_eq!(outcome(&write, &said(503, "unknown", false)), info("unknown"));
         assert_eq!(outcome(&write, &said(503, "no-quorum", true)), None);
-        assert_eq!(outcome(&write, &Reply::Unreached), None);
-        assert_eq!(outcome(&read, &Reply::Silent), None);
+        assert_eq!(outcome(&write, &Reply::ConnectFailed), None);
+        assert_eq!(outcome(&read, &Reply::NoResponse), None);
         let refused = outcome(&write, &said(409, "mismatch", true));
         assert_eq!(refused, Some(Outcome::Fail("mismatch".into())));
-        let found = Reply::Said { status: 200, body: Value::from_entries([("value", 3.into())]) };
+        let found =
+            Reply::Response { status: 200, body: Value::from_entries([("value", 3.into())]) };
         assert_eq!(outcome(&read, &found), Some(Outcome::Ok(3.into())));
-        let nonsense = Reply::Said { status: 200, body: Value::Nil };
+        let nonsense = Reply::Response { status: 200, body: Value::Nil };
         assert_eq!(outcome(&read, &nonsense), Some(Outcome::Fail("bad-response".into())));
     }
 }

@@ -21,13 +21,13 @@ pub(super) async fn route(driver: Driver, request: HttpRequest<Bytes>) -> Reply 
         ("GET" | "HEAD", "/health", _) => health(driver).await,
         ("GET" | "HEAD", "/status", _) => status(driver).await,
         ("POST", _, Some(from)) => deliver(driver, from, request.body().clone()).await,
-        _ => ask(driver, &request).await,
+        _ => serve_request(driver, &request).await,
     }
 }
 
 /// Passes a request to the driver and waits for the answer.
-async fn ask(driver: Driver, request: &HttpRequest<Bytes>) -> Reply {
-    let request = match understand(request) {
+async fn serve_request(driver: Driver, request: &HttpRequest<Bytes>) -> Reply {
+    let request = match parse_request(request) {
         Ok(request) => request,
         Err(refused) => return respond(&refused),
     };
@@ -39,7 +39,7 @@ async fn ask(driver: Driver, request: &HttpRequest<Bytes>) -> Reply {
     respond(&answer.await.unwrap_or_else(|_| Response::error(503, "stopping", false)))
 }
 
-fn understand(request: &HttpRequest<Bytes>) -> Result<Request, Response> {
+fn parse_request(request: &HttpRequest<Bytes>) -> Result<Request, Response> {
     let uri = request.uri();
     let method = match request.method().as_str() {
         "GET" => Method::Get,

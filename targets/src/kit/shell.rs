@@ -7,19 +7,19 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use super::args::{self, NodeArgs};
-use super::driver::{Clocks, Driver, say};
+use super::driver::{Clocks, Driver, log_line};
 use super::encoded::{Encoded, Typed};
 use super::journal::Journal;
 use super::peers::Outbox;
 use super::{Boot, Node, listen, server};
 
 /// The maximum number of inputs that wait for the driver.
-const INBOUND: usize = 8_192;
+const MAX_INBOUND: usize = 8_192;
 
 /// Runs a node until it is asked to stop or its disk fails. It prints `restored records=N start=N`
 /// and `listening on ADDRESS` to stderr, and the lines of the node itself.
 pub(crate) fn run<N: Node + Send + 'static>(args: Vec<String>) -> Result<(), NodeError> {
-    args::run(N::NAME, args, |args| run_alone(args, open::<N>))
+    args::run(N::NAME, args, |args| run_blocking(args, open::<N>))
 }
 
 /// Runs the node inside an existing runtime; it also ends when the future is dropped.
@@ -29,7 +29,7 @@ pub(crate) async fn serve<N: Node + Send + 'static>(args: NodeArgs) -> Result<()
 }
 
 /// Starts a node with the journal in its data folder.
-type Open = fn(&NodeArgs, Clocks) -> Result<(Box<dyn Encoded>, Journal), NodeError>;
+type OpenNode = fn(&NodeArgs, Clocks) -> Result<(Box<dyn Encoded>, Journal), NodeError>;
 
 fn open<N: Node + Send + 'static>(
     args: &NodeArgs,
@@ -39,7 +39,7 @@ fn open<N: Node + Send + 'static>(
     let settings = N::settings(&options).map_err(NodeError::Usage)?;
     let (journal, records) =
         Journal::open(&args.data, N::fsync(&settings)).map_err(|e| e.to_string())?;
-    say(&format!("restored records={} start={}", records.len(), journal.starts()));
+    log_line(&format!("restored records={} start={}", records.len(), journal.starts()));
     let boot = Boot {
         id: args.id,
         all: args.all(),
@@ -52,7 +52,7 @@ fn open<N: Node + Send + 'static>(
     Ok((Box::new(Typed(N::new(boot, records, clocks.now()))), journal))
 }
 
-fn run_alone(args: NodeArgs, open: Open) -> Result<(), NodeError> {
+fn run_blocking(args: NodeArgs, open: OpenNode) -> Result<(), NodeError> {
     // One thread: the loop around the node is the bottleneck, so more threads do not help, and the
     // inputs that accumulate while it waits for the disk form its next batch.
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -64,17 +64,17 @@ fn run_alone(args: NodeArgs, open: Open) -> Result<(), NodeError> {
     result
 }
 
-async fn serve_opened(args: NodeArgs, open: Open) -> Result<(), NodeError> {
+async fn serve_opened(args: NodeArgs, open: OpenNode) -> Result<(), NodeError> {
     let mut terminate = signal(SignalKind::terminate()).map_err(|e| format!("no signals: {e}"))?;
     let listener = TcpListener::bind(args.listen)
         .await
         .map_err(|e| format!("cannot listen on {}: {e}", args.listen))?;
     let clocks = Clocks::start();
     let (node, journal) = open(&args, clocks)?;
-    let (sender, inbound) = mpsc::channel(INBOUND);
+    let (sender, inbound) = mpsc::channel(MAX_INBOUND);
     let outbox = Outbox::start(args.id, &args.peers(), &sender)?;
     let driver = Driver::new(node, journal, outbox, inbound, clocks);
-    say(&format!("listening on {}", args.listen));
+    log_line(&format!("listening on {}", args.listen));
     let route = move |request| server::route(sender.clone(), request);
     tokio::select! {
         result = driver.run() => Ok(result?),

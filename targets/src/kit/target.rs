@@ -17,13 +17,13 @@ use super::client::Nodes;
 const PORT: u16 = 7_400;
 
 /// How long a node may take to report its status.
-const QUESTION: Duration = Duration::from_millis(500);
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The timeout of a hook.
-const HOOK: Duration = Duration::from_secs(5);
+const HOOK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a node may take after its start until it listens.
-const START: Duration = Duration::from_secs(3);
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The options with the time after which nodes act on another one's silence; each target has one of
 /// them at most.
@@ -49,7 +49,7 @@ pub(crate) trait Recipe: Send + Sync + 'static {
         &[]
     }
 
-    /// Runs one of [`Recipe::hooks`] on `node` and returns its result: `POST /HOOK`, unless the
+    /// Runs one of [`Recipe::hooks`] on `node` and returns its result: `POST /HOOK_TIMEOUT`, unless the
     /// target overrides this.
     fn hook<'a>(
         &'a self,
@@ -109,7 +109,8 @@ impl Target for Bundled {
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
             let address = node.reached_from(Party::Control, PORT);
-            let response = http(QUESTION)?.get(format!("http://{address}/health")).send().await;
+            let response =
+                http(STATUS_TIMEOUT)?.get(format!("http://{address}/health")).send().await;
             let response = response.map_err(|e| e.to_string())?;
             match (response.status().as_u16(), response.text().await) {
                 (200, _) => Ok(()),
@@ -162,7 +163,7 @@ impl Target for Bundled {
 
 async fn run_hook(hook: &str, node: &Member) -> Result<String, String> {
     let url = format!("http://{}/{hook}", address(node));
-    said(post(&url).await?).await
+    body_or_error(post(&url).await?).await
 }
 
 /// The address at which danso itself reaches a node.
@@ -171,7 +172,7 @@ pub(crate) fn address(node: &Member) -> SocketAddr {
 }
 
 /// The body, if the status is 200; otherwise the error in the response.
-pub(crate) async fn said(response: reqwest::Response) -> Result<String, String> {
+pub(crate) async fn body_or_error(response: reqwest::Response) -> Result<String, String> {
     match (response.status().as_u16(), response.text().await.unwrap_or_default()) {
         (200, body) => Ok(body),
         (status, body) => Err(format!("it says {status}: {body}")),
@@ -181,9 +182,9 @@ pub(crate) async fn said(response: reqwest::Response) -> Result<String, String> 
 /// Repeats the request until the node is listening: a node that has just been started may be asked
 /// to join immediately.
 async fn post(url: &str) -> Result<reqwest::Response, String> {
-    let until = tokio::time::Instant::now() + START;
+    let until = tokio::time::Instant::now() + LISTEN_TIMEOUT;
     loop {
-        match http(HOOK)?.post(url).send().await {
+        match http(HOOK_TIMEOUT)?.post(url).send().await {
             Err(e) if e.is_connect() && tokio::time::Instant::now() < until => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
@@ -194,14 +195,14 @@ async fn post(url: &str) -> Result<reqwest::Response, String> {
 
 /// An HTTP client for one request, with a connection of its own: the next call may come from
 /// another runtime.
-pub(crate) fn http(patience: Duration) -> Result<reqwest::Client, String> {
-    let built = crate::kit::http_client::builder().timeout(patience).build();
+pub(crate) fn http(timeout: Duration) -> Result<reqwest::Client, String> {
+    let built = crate::kit::http_client::builder().timeout(timeout).build();
     built.map_err(|e| format!("no HTTP client: {e}"))
 }
 
 /// The status reported by a node, if it answers.
 pub(crate) async fn status(address: SocketAddr) -> Option<Value> {
-    let sent = http(QUESTION).ok()?.get(format!("http://{address}/status")).send().await;
+    let sent = http(STATUS_TIMEOUT).ok()?.get(format!("http://{address}/status")).send().await;
     let body = sent.ok()?.bytes().await.ok()?;
     serde_json::from_slice::<json::FromJson>(&body).ok().map(|read| read.0)
 }

@@ -176,7 +176,7 @@ async fn a_node_serves_and_remembers() {
     let dir = tempfile::tempdir().unwrap();
     let nodes = Nodes::new(vec![free_port()], 0);
     let listen = nodes_address(&nodes);
-    let patience = std::time::Duration::from_secs(10);
+    let timeout = std::time::Duration::from_secs(10);
     for round in 1..=2_i64 {
         let line = format!("--id 1 --listen {listen} --seed 1 --data {}", dir.path().display());
         let mut words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
@@ -184,25 +184,25 @@ async fn a_node_serves_and_remembers() {
         let args = super::args::parse("adder", words).unwrap();
         let ask = async {
             loop {
-                let reply = nodes.ask(0, Method::Get, "/health", None, patience).await;
+                let reply = nodes.ask(0, Method::Get, "/health", None, timeout).await;
                 if reply.done().is_some() {
                     break;
                 }
                 // In the second round the connection of the first is closed.
-                assert!(matches!(reply, Reply::Unreached | Reply::Silent), "{reply:?}");
+                assert!(matches!(reply, Reply::ConnectFailed | Reply::NoResponse), "{reply:?}");
                 tokio::time::sleep(std::time::Duration::from_millis(5)).await;
             }
             let add = Value::from_entries([("add", 5.into())]);
-            let reply = nodes.ask(0, Method::Post, "/sum/x", Some(&add), patience).await;
+            let reply = nodes.ask(0, Method::Post, "/sum/x", Some(&add), timeout).await;
             assert!(reply.done().is_some(), "{reply:?}");
-            let reply = nodes.ask(0, Method::Get, "/sum/x", None, patience).await;
+            let reply = nodes.ask(0, Method::Get, "/sum/x", None, timeout).await;
             assert_eq!(reply.done(), Some(&Value::from_entries([("sum", (5 * round).into())])));
-            let reply = nodes.ask(0, Method::Get, "/nothing", None, patience).await;
+            let reply = nodes.ask(0, Method::Get, "/nothing", None, timeout).await;
             assert!(reply.is_definite() && reply.error() == "no-such-route");
             let unread = Value::from("no messages");
-            let reply = nodes.ask(0, Method::Post, "/peer/2", Some(&unread), patience).await;
+            let reply = nodes.ask(0, Method::Post, "/peer/2", Some(&unread), timeout).await;
             assert!(reply.is_definite() && reply.error() == "bad-request", "{reply:?}");
-            let reply = nodes.ask(0, Method::Get, "/status", None, patience).await;
+            let reply = nodes.ask(0, Method::Get, "/status", None, timeout).await;
             assert_eq!(reply.done(), Some(&Value::from_entries([("sums", 1.into())])));
         };
         tokio::select! {

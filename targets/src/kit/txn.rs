@@ -13,7 +13,7 @@ use super::json;
 /// One step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MicroOp {
-    pub(crate) kind: Kind,
+    pub(crate) kind: MicroOpKind,
     #[serde(with = "json")]
     key: Value,
     /// The value to append or write, or the value that was read.
@@ -24,7 +24,7 @@ pub(crate) struct MicroOp {
 /// The kind of a micro-operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Kind {
+pub(crate) enum MicroOpKind {
     /// Appends a value to a list; an absent key is an empty list.
     Append,
     Write,
@@ -41,14 +41,14 @@ impl MicroOp {
     /// list.
     pub(crate) fn change(&self, old: Value) -> Option<Value> {
         match (self.kind, old) {
-            (Kind::Read, old) => Some(old),
-            (Kind::Write, _) => Some(self.value.clone()),
-            (Kind::Append, Value::Nil) => Some(Value::List(vec![self.value.clone()])),
-            (Kind::Append, Value::List(mut list)) => {
+            (MicroOpKind::Read, old) => Some(old),
+            (MicroOpKind::Write, _) => Some(self.value.clone()),
+            (MicroOpKind::Append, Value::Nil) => Some(Value::List(vec![self.value.clone()])),
+            (MicroOpKind::Append, Value::List(mut list)) => {
                 list.push(self.value.clone());
                 Some(Value::List(list))
             }
-            (Kind::Append, _) => None,
+            (MicroOpKind::Append, _) => None,
         }
     }
 }
@@ -64,7 +64,7 @@ pub(crate) fn execute(ops: &[MicroOp], read: impl Fn(&str) -> Value) -> Option<E
     for op in &mut results {
         let key = op.key();
         let old = changed.get(&key).cloned().unwrap_or_else(|| read(&key));
-        if op.kind == Kind::Read {
+        if op.kind == MicroOpKind::Read {
             op.value = old;
         } else {
             changed.insert(key, op.change(old)?);
@@ -77,14 +77,14 @@ pub(crate) fn execute(ops: &[MicroOp], read: impl Fn(&str) -> Value) -> Option<E
 ///
 /// # Errors
 /// The response that describes the expected form.
-pub(crate) fn understand(request: &Request) -> Result<Vec<MicroOp>, Response> {
+pub(crate) fn parse_request(request: &Request) -> Result<Vec<MicroOp>, Response> {
     let op = |op: &Value| {
         let [kind, key, value] = op.list()? else { return None };
         let kind = match (kind.str()?, value) {
             ("append", Value::Nil) => return None,
-            ("append", _) => Kind::Append,
-            ("w", _) => Kind::Write,
-            ("r", _) => Kind::Read,
+            ("append", _) => MicroOpKind::Append,
+            ("w", _) => MicroOpKind::Write,
+            ("r", _) => MicroOpKind::Read,
             _ => return None,
         };
         Some(MicroOp { kind, key: key.clone(), value: value.clone() })
@@ -99,9 +99,9 @@ pub(crate) fn understand(request: &Request) -> Result<Vec<MicroOp>, Response> {
 pub(crate) fn response(results: Vec<MicroOp>) -> Response {
     let result = |op: MicroOp| {
         let kind = match op.kind {
-            Kind::Append => "append",
-            Kind::Write => "w",
-            Kind::Read => "r",
+            MicroOpKind::Append => "append",
+            MicroOpKind::Write => "w",
+            MicroOpKind::Read => "r",
         };
         Value::List(vec![kind.into(), op.key, op.value])
     };
@@ -134,7 +134,7 @@ mod tests {
 
     fn ops(text: &str) -> Result<Vec<MicroOp>, Response> {
         let body: Value = danso_vocab::codec::json::from_str(text).unwrap();
-        understand(&Request::new(Method::Post, "/txn", body))
+        parse_request(&Request::new(Method::Post, "/txn", body))
     }
 
     #[test]

@@ -7,7 +7,7 @@ use danso_vocab::Value;
 use super::message::{Block, Certified, Spend};
 
 /// The maximum number of coins that a block spends.
-const MOST: usize = 500;
+const MAX_SPENDS: usize = 500;
 
 /// The chain of blocks, and the owners of coins.
 #[derive(Default)]
@@ -29,7 +29,7 @@ impl Chain {
     }
 
     /// Whether a block can be the next one: each coin is spent once.
-    pub(super) fn fits(&self, block: &Block) -> bool {
+    pub(super) fn is_valid_next(&self, block: &Block) -> bool {
         let mut coins = BTreeSet::new();
         let is_new = |spend: &Spend| !self.spent.contains_key(&spend.coin);
         block.height == self.next()
@@ -42,7 +42,7 @@ impl Chain {
         let mut coins = BTreeSet::new();
         let first =
             wanted.filter(|spend| self.owner(spend.coin).is_none() && coins.insert(spend.coin));
-        let spends = first.take(MOST).copied().collect();
+        let spends = first.take(MAX_SPENDS).copied().collect();
         Block { height: self.next(), parent: self.parent(), spends }
     }
 

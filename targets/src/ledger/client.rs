@@ -21,11 +21,11 @@ use crate::kit::client::{Nodes, Reply};
 use crate::kit::http::Method;
 
 /// The timeout of a request: longer than the nodes'.
-const PATIENCE: Duration = Duration::from_millis(2_000);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// A call that certainly has no effect is failed after this time.
-const GIVE_UP: Duration = Duration::from_millis(2_000);
+const RETRY_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// Pause before the next attempt.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The client of one process.
 pub(super) struct LedgerClient {
@@ -45,7 +45,7 @@ impl LedgerClient {
             let mut replies = self.ask_all(&body);
             let mut answers = Vec::new();
             while let Some(reply) = replies.join_next().await {
-                let reply = reply.unwrap_or(Reply::Silent);
+                let reply = reply.unwrap_or(Reply::NoResponse);
                 certain &= reply.is_definite();
                 answers.extend(reply.done().cloned());
                 if let Some(answer) = self.accepted(&answers) {
@@ -54,10 +54,10 @@ impl LedgerClient {
                     return outcome(to, answer);
                 }
             }
-            if certain && start.elapsed() >= GIVE_UP {
+            if certain && start.elapsed() >= RETRY_TIMEOUT {
                 return Outcome::Fail("no-connection".into());
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -67,7 +67,7 @@ impl LedgerClient {
         for node in 0..self.nodes.len() {
             let (nodes, body) = (self.nodes.clone(), body.clone());
             replies.spawn(async move {
-                nodes.ask(node, Method::Post, "/spends", Some(&body), PATIENCE).await
+                nodes.ask(node, Method::Post, "/spends", Some(&body), REQUEST_TIMEOUT).await
             });
         }
         replies
@@ -84,14 +84,14 @@ impl LedgerClient {
         let start = Instant::now();
         loop {
             let reply =
-                self.nodes.ask(self.nodes.home, Method::Get, "/chain", None, PATIENCE).await;
+                self.nodes.ask(self.nodes.home, Method::Get, "/chain", None, REQUEST_TIMEOUT).await;
             if let Some(blocks) = reply.done().and_then(|body| body.get("blocks")) {
                 return Outcome::Ok(blocks.clone());
             }
-            if start.elapsed() >= GIVE_UP {
+            if start.elapsed() >= RETRY_TIMEOUT {
                 return Outcome::Fail(reply.error());
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }

@@ -23,19 +23,21 @@ impl Keys {
         Keys((1..=nodes).filter_map(pair).collect())
     }
 
-    fn of(&self, node: u16) -> Option<&Ed25519KeyPair> {
+    fn key_pair(&self, node: u16) -> Option<&Ed25519KeyPair> {
         self.0.get(usize::from(node).checked_sub(1)?)
     }
 
     /// The signature of a node.
     pub(super) fn sign(&self, node: u16, content: &impl Serialize) -> String {
-        let signature = self.of(node).map(|pair| pair.sign(&bytes(content)));
+        let signature = self.key_pair(node).map(|pair| pair.sign(&bytes(content)));
         signature.map(|signature| hex(signature.as_ref())).unwrap_or_default()
     }
 
     /// Whether this is the signature of a node.
     pub(super) fn verify(&self, node: u16, content: &impl Serialize, signature: &str) -> bool {
-        let Some((pair, signature)) = self.of(node).zip(unhex(signature)) else { return false };
+        let Some((pair, signature)) = self.key_pair(node).zip(unhex(signature)) else {
+            return false;
+        };
         let public = UnparsedPublicKey::new(&ED25519, pair.public_key().as_ref());
         public.verify(&bytes(content), &signature).is_ok()
     }

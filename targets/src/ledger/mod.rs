@@ -6,22 +6,25 @@
 //! of a locked block contains the votes that locked it, so no node depends on votes that only
 //! others have.
 //!
+//! **Invariant:** while fewer than a third of the nodes are Byzantine, no two honest nodes decide
+//! different blocks at one height. **Cost:** O(n²) messages for each round.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `message` | blocks, votes and proposals, with their signatures |
 //! | `keys` | the keys of the nodes |
 //! | `chain` | the blocks so far, and whose the coins are |
-//! | `agreement` | the rules by which nodes agree on the next block |
+//! | `consensus` | the rules by which nodes agree on the next block |
 //! | `node` | a node: carries out the rules, serves clients, and sends blocks to nodes that lack them |
-//! | `malice` | what a node does if it is made malicious |
+//! | `byzantine` | what a node does if it is made malicious |
 //! | `client` | the engine's side |
 //! | `settings` | options and bugs |
 
-mod agreement;
+mod byzantine;
 mod chain;
 mod client;
+mod consensus;
 mod keys;
-mod malice;
 mod message;
 mod node;
 mod settings;

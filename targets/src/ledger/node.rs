@@ -14,23 +14,23 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{NodeId, Value};
 
-use super::agreement::{Action, Agreement, Rules};
+use super::byzantine::Byzantine;
 use super::chain::Chain;
+use super::consensus::{Action, Consensus, Rules};
 use super::keys::Keys;
-use super::malice::Malice;
 use super::message::{Certified, Message, Phase, Record, Spend, Vote};
 use super::settings::{Bug, Settings};
 use crate::kit::http::Method;
 use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
 
 /// How long a client waits for its answer, in ns.
-const PATIENCE: u64 = 1_500_000_000;
+const REQUEST_TIMEOUT: u64 = 1_500_000_000;
 /// The time between two blocks, in which requests accumulate.
-const PAUSE: u64 = 20_000_000;
+const BLOCK_INTERVAL: u64 = 20_000_000;
 /// The maximum number of blocks in one answer to a node that lacks them.
-const BLOCKS: usize = 50;
+const MAX_SYNC_BLOCKS: usize = 50;
 /// The maximum number of messages about the block after the next one.
-const EARLY: usize = 200;
+const MAX_FUTURE_MESSAGES: usize = 200;
 
 /// See the [module](self).
 pub(crate) struct LedgerNode {
@@ -38,7 +38,7 @@ pub(crate) struct LedgerNode {
     others: Vec<NodeId>,
     repeat: u64,
     chain: Chain,
-    agreement: Agreement,
+    consensus: Consensus,
     /// Requests of clients that are not in a block yet.
     pending: Vec<Spend>,
     /// The clients that wait for a coin to be spent, and until when.
@@ -49,7 +49,7 @@ pub(crate) struct LedgerNode {
     next_at: u64,
     /// When to repeat messages.
     repeat_at: u64,
-    malice: Malice,
+    byzantine: Byzantine,
     ready: Ready<Message, Record>,
 }
 
@@ -67,37 +67,37 @@ impl LedgerNode {
             _ => next,
         };
         if height != next {
-            if height == next + 1 && self.early.len() < EARLY {
+            if height == next + 1 && self.early.len() < MAX_FUTURE_MESSAGES {
                 self.early.push(message);
             }
             return;
         }
         match message {
             Message::Next(height) => {
-                let missing = self.chain.since(height).iter().take(BLOCKS).cloned();
+                let missing = self.chain.since(height).iter().take(MAX_SYNC_BLOCKS).cloned();
                 self.ready.messages.extend(missing.map(|block| (from, Message::Block(block))));
             }
             Message::Block(found) => {
                 let trusts = self.rules.bug == Some(Bug::TrustBlocks);
-                if self.chain.fits(&found.block)
+                if self.chain.is_valid_next(&found.block)
                     && (trusts || self.rules.certify(Phase::Precommit, &found))
                 {
                     self.decide(now, found);
                 }
             }
-            Message::Proposal(proposal) => self.agreement.receive_proposal(&self.rules, proposal),
-            Message::Vote(vote) => self.agreement.receive_vote(&self.rules, vote),
+            Message::Proposal(proposal) => self.consensus.receive_proposal(&self.rules, proposal),
+            Message::Vote(vote) => self.consensus.receive_vote(&self.rules, vote),
             Message::Lock(lock) => {
-                if self.agreement.is_newer(&lock) && self.rules.certify(Phase::Prevote, &lock) {
+                if self.consensus.is_newer(&lock) && self.rules.certify(Phase::Prevote, &lock) {
                     self.act(now, Action::Lock(lock));
                 }
             }
-            Message::Spends(spends) => spends.into_iter().for_each(|spend| self.want(spend)),
+            Message::Spends(spends) => spends.into_iter().for_each(|spend| self.submit(spend)),
         }
     }
 
     /// A client wants to spend a coin.
-    fn want(&mut self, spend: Spend) {
+    fn submit(&mut self, spend: Spend) {
         if self.chain.owner(spend.coin).is_none() && !self.pending.contains(&spend) {
             self.pending.push(spend);
         }
@@ -107,23 +107,23 @@ impl LedgerNode {
         match action {
             Action::Propose => {
                 let new = || self.chain.propose(self.pending.iter());
-                let proposal = self.agreement.propose(&self.rules, new);
+                let proposal = self.consensus.propose(&self.rules, new);
                 self.ready.records.push(Record::Proposal(proposal.clone()));
                 self.send(&Message::Proposal(proposal.clone()));
-                self.agreement.add_proposal(proposal);
+                self.consensus.add_proposal(proposal);
             }
             Action::Vote(phase, block) => {
-                let at = (self.chain.next(), self.agreement.round);
+                let at = (self.chain.next(), self.consensus.round);
                 let vote = Vote::new(&self.rules.keys, self.rules.node, phase, at, block);
                 self.ready.records.push(Record::Vote(vote.clone()));
                 self.send(&Message::Vote(vote.clone()));
-                self.agreement.add_vote(vote);
+                self.consensus.add_vote(vote);
             }
-            Action::Wait(until) => self.agreement.wait(&self.rules, until),
-            Action::Enter(round) => self.agreement.round = round,
+            Action::Wait(until) => self.consensus.wait(&self.rules, until),
+            Action::Enter(round) => self.consensus.round = round,
             Action::Lock(block) => {
                 self.ready.records.push(Record::Lock(block.clone()));
-                self.agreement.lock(block);
+                self.consensus.lock(block);
             }
             Action::Decide(block) => self.decide(now, block),
         }
@@ -133,8 +133,8 @@ impl LedgerNode {
     fn decide(&mut self, now: Now, block: Certified) {
         self.ready.records.push(Record::Block(block.clone()));
         self.chain.append(block);
-        self.agreement = Agreement::default();
-        self.next_at = now.mono + PAUSE;
+        self.consensus = Consensus::default();
+        self.next_at = now.mono + BLOCK_INTERVAL;
         let chain = &self.chain;
         self.pending.retain(|spend| chain.owner(spend.coin).is_none());
         self.clients.retain(|ticket, (coin, _)| {
@@ -161,14 +161,14 @@ impl LedgerNode {
                 };
                 let spend = Spend { coin: number("coin")?, to: number("to")? };
                 let Some(owner) = self.chain.owner(spend.coin) else {
-                    self.want(spend);
-                    self.clients.insert(ticket, (spend.coin, now.mono + PATIENCE));
+                    self.submit(spend);
+                    self.clients.insert(ticket, (spend.coin, now.mono + REQUEST_TIMEOUT));
                     return Ok(());
                 };
                 spent(owner)
             }
             (Method::Post, [behaviour]) => {
-                self.malice.request(behaviour).ok_or_else(Response::no_route)?
+                self.byzantine.request(behaviour).ok_or_else(Response::no_route)?
             }
             _ => return Err(Response::no_route()),
         };
@@ -178,13 +178,13 @@ impl LedgerNode {
 
     /// Whether there is anything to agree on.
     fn is_active(&self, now: Now) -> bool {
-        !self.agreement.is_idle() || !self.pending.is_empty() && now.mono >= self.next_at
+        !self.consensus.is_idle() || !self.pending.is_empty() && now.mono >= self.next_at
     }
 
     /// Repeats what other nodes may have missed.
     fn repeat(&mut self) {
         self.send(&Message::Next(self.chain.next()));
-        for message in self.agreement.own(&self.rules) {
+        for message in self.consensus.own(&self.rules) {
             self.send(&message);
         }
         if !self.pending.is_empty() {
@@ -215,33 +215,33 @@ impl Node for LedgerNode {
     }
 
     fn new(boot: Boot<Settings>, records: Vec<Record>, _: Now) -> LedgerNode {
-        let Boot { id, all, settings: Settings { bug, patience, repeat, .. }, rng, .. } = boot;
-        let (mut chain, mut agreement) = (Chain::default(), Agreement::default());
+        let Boot { id, all, settings: Settings { bug, round_timeout, repeat, .. }, rng, .. } = boot;
+        let (mut chain, mut consensus) = (Chain::default(), Consensus::default());
         for record in records {
             match record {
                 Record::Block(block) => {
                     chain.append(block);
-                    agreement = Agreement::default();
+                    consensus = Consensus::default();
                 }
-                Record::Lock(block) => agreement.lock(block),
-                Record::Proposal(proposal) => agreement.add_proposal(proposal),
-                Record::Vote(vote) => agreement.add_vote(vote),
+                Record::Lock(block) => consensus.lock(block),
+                Record::Proposal(proposal) => consensus.add_proposal(proposal),
+                Record::Vote(vote) => consensus.add_vote(vote),
             }
         }
-        agreement.resume();
+        consensus.resume();
         let keys = Keys::new(all.len());
         LedgerNode {
-            rules: Rules { node: id.0, nodes: all.len(), keys, bug, patience },
+            rules: Rules { node: id.0, nodes: all.len(), keys, bug, round_timeout },
             others: all.into_iter().filter(|node| *node != id).collect(),
             repeat,
             chain,
-            agreement,
+            consensus,
             pending: Vec::new(),
             clients: BTreeMap::new(),
             early: Vec::new(),
             next_at: 0,
             repeat_at: 0,
-            malice: Malice::new(rng),
+            byzantine: Byzantine::new(rng),
             ready: Ready::default(),
         }
     }
@@ -259,7 +259,7 @@ impl Node for LedgerNode {
 
     fn ready(&mut self, now: Now) -> Ready<Message, Record> {
         while self.is_active(now)
-            && let Some(action) = self.agreement.next(&self.rules, &self.chain, now.mono)
+            && let Some(action) = self.consensus.next(&self.rules, &self.chain, now.mono)
         {
             self.act(now, action);
         }
@@ -271,13 +271,13 @@ impl Node for LedgerNode {
         let late = late.map(|(ticket, _)| (ticket, Response::error(503, "timeout", false)));
         self.ready.answers.extend(late);
         let mut ready = std::mem::take(&mut self.ready);
-        self.malice.tamper(&self.rules, &self.pending, &mut ready);
+        self.byzantine.tamper(&self.rules, &self.pending, &mut ready);
         ready
     }
 
     fn due(&self) -> u64 {
-        let waits = self.agreement.due(&self.rules);
-        let begins = waits.is_none() && self.agreement.is_idle() && !self.pending.is_empty();
+        let waits = self.consensus.due(&self.rules);
+        let begins = waits.is_none() && self.consensus.is_idle() && !self.pending.is_empty();
         let begins = begins.then_some(self.next_at);
         let clients = self.clients.values().map(|(_, until)| *until);
         clients.chain(waits).chain(begins).fold(self.repeat_at, u64::min)
@@ -287,13 +287,13 @@ impl Node for LedgerNode {
         let int = |n: u64| Value::Int(i64::try_from(n).unwrap_or(i64::MAX));
         Value::from_entries([
             ("blocks", int(self.chain.next() - 1)),
-            ("round", int(self.agreement.round)),
+            ("round", int(self.consensus.round)),
             ("pending", int(self.pending.len() as u64)),
         ])
     }
 
     fn compact(&self) -> Vec<Record> {
         let blocks = self.chain.since(1).iter().cloned().map(Record::Block);
-        blocks.chain(self.agreement.records(&self.rules)).collect()
+        blocks.chain(self.consensus.records(&self.rules)).collect()
     }
 }

@@ -21,7 +21,7 @@ pub(crate) enum Bug {
     TrustBlocks,
 }
 
-const KNOWN: [(BugSpec, Bug); 3] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 3] = [
     BugSpec {
         name: "small-quorum",
         about: "votes of twice as many nodes as may be malicious are enough, one too few",
@@ -43,7 +43,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &options::specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &options::specs(&PLANTED_BUGS);
 
 /// For the registry.
 pub(crate) const OPTIONS: &[ParamSpec] = &[
@@ -67,7 +67,7 @@ pub(crate) struct Settings {
     pub(super) bug: Option<Bug>,
     pub(super) fsync: bool,
     /// In ns, like the other one.
-    pub(super) patience: u64,
+    pub(super) round_timeout: u64,
     pub(super) repeat: u64,
 }
 
@@ -77,9 +77,9 @@ impl Settings {
     pub(super) fn new(given: &BTreeMap<String, Value>) -> Result<(Settings, Options), String> {
         let options = Options::new(OPTIONS, given)?;
         let settings = Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
-            patience: options.ms("patience-ms", 1, 60_000)?,
+            round_timeout: options.ms("patience-ms", 1, 60_000)?,
             repeat: options.ms("repeat-ms", 1, 60_000)?,
         };
         Ok((settings, options))

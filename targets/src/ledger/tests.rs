@@ -40,14 +40,18 @@ fn a_coin_is_spent_once() {
     let first = chain.propose(wanted.iter());
     assert_eq!(first.spends, [spend(1, 7), spend(2, 7)]);
     let twice = Block { spends: vec![spend(1, 7), spend(1, 8)], ..first.clone() };
-    assert!(chain.fits(&first) && !chain.fits(&twice));
+    assert!(chain.is_valid_next(&first) && !chain.is_valid_next(&twice));
     chain.append(Certified { block: first.clone(), votes: Vec::new() });
     assert_eq!(chain.owner(1), Some((1, 7)));
     let next = chain.propose(wanted.iter());
     assert_eq!((next.height, next.parent.clone(), next.spends.len()), (2, first.hash(), 0));
     let again = Block { spends: vec![spend(1, 8)], ..next.clone() };
     let elsewhere = Block { parent: String::new(), ..next.clone() };
-    assert!(chain.fits(&next) && !chain.fits(&again) && !chain.fits(&elsewhere));
+    assert!(
+        chain.is_valid_next(&next)
+            && !chain.is_valid_next(&again)
+            && !chain.is_valid_next(&elsewhere)
+    );
 }
 
 /// A cluster whose last node does this, unless it is empty.

@@ -17,14 +17,14 @@ use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
 use crate::kit::json;
-use crate::raft::{Machine, Moment};
+use crate::raft::{LogTime, Machine};
 
 /// The state machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Locks {
     locks: BTreeMap<String, Lease>,
-    resources: BTreeMap<String, Guarded>,
-    elections: BTreeMap<String, Reign>,
+    resources: BTreeMap<String, FencedValue>,
+    elections: BTreeMap<String, Term>,
 }
 
 /// A lock that a client holds, or held.
@@ -38,7 +38,7 @@ struct Lease {
 
 /// The value of a resource, and the token by which it was written.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Guarded {
+struct FencedValue {
     token: u64,
     #[serde(with = "json")]
     value: Value,
@@ -46,7 +46,7 @@ struct Guarded {
 
 /// The last term of an election.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Reign {
+struct Term {
     term: u64,
     leader: String,
     over: u64,
@@ -121,7 +121,7 @@ impl Machine for Locks {
     type Query = Query;
     type Reply = Reply;
 
-    fn apply(&mut self, bug: &Option<Bug>, at: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, bug: &Option<Bug>, at: LogTime, command: &Command) -> Reply {
         match command {
             Command::Acquire { lock, owner, ttl } => {
                 if self.locks.get(lock).is_some_and(|lease| at.time < lease.over) {
@@ -143,7 +143,7 @@ impl Machine for Locks {
                 if *token < seen && *bug != Some(Bug::NoFencing) {
                     return Reply::StaleToken;
                 }
-                let guarded = Guarded { token: *token, value: value.clone() };
+                let guarded = FencedValue { token: *token, value: value.clone() };
                 self.resources.insert(resource.clone(), guarded);
                 Reply::Done
             }
@@ -158,7 +158,7 @@ impl Machine for Locks {
                     Some(reign) if at.time < reign.over => return Reply::Led,
                     last => {
                         let term = last.map_or(0, |reign| reign.term) + 1;
-                        let reign = Reign { term, leader: candidate.clone(), over };
+                        let reign = Term { term, leader: candidate.clone(), over };
                         self.elections.insert(election.clone(), reign);
                         term
                     }
@@ -185,7 +185,7 @@ impl Machine for Locks {
                 _ => Reply::Nothing,
             },
             Query::Resource { resource } => match self.resources.get(resource) {
-                Some(Guarded { token, value }) => {
+                Some(FencedValue { token, value }) => {
                     Reply::Found { token: *token, value: value.clone() }
                 }
                 None => Reply::Nothing,

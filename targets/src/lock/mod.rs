@@ -1,22 +1,26 @@
 //! `lock`: locks with leases and fencing tokens, and leader election, on [Raft](crate::raft).
 //!
+//! Leases are those of Gray and Cheriton (1989); fencing tokens are the sequencers of Chubby
+//! (Burrows 2006). **Invariant:** a lock has at most one holder by the log's time, tokens increase,
+//! and a resource rejects a token older than one it has seen.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `locks` | the state machine |
 //! | `service` | its HTTP interface |
 //! | `settings` | its options and bugs |
-//! | `speech` | the engine's side: calls as requests |
+//! | `codec` | the engine's side: calls as requests |
 
+mod codec;
 mod locks;
 mod service;
 mod settings;
-mod speech;
 
 #[cfg(test)]
 mod tests;
 
+use self::codec::LockCodec;
 use self::locks::Locks;
-use self::speech::LockSpeech;
 use crate::raft::client::Recipe;
 use crate::raft::{Host, Service};
 use crate::{TargetSpec, kit};
@@ -31,6 +35,6 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     options: settings::OPTIONS,
     bugs: settings::BUGS,
     modes: settings::MODES,
-    build: |options| kit::target::build(Recipe::new::<Locks, LockSpeech>(options)?),
+    build: |options| kit::target::build(Recipe::new::<Locks, LockCodec>(options)?),
     node: Some(kit::shell::run::<Host<Locks>>),
 };

@@ -21,10 +21,10 @@ use super::locks::{Command, Locks, Query, Reply};
 use super::settings::{self, Bug};
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Service, Settings, Wish};
+use crate::raft::{ClientRequest, Service, Settings};
 
 /// The longest lease, in ms: a day.
-const LONGEST: i64 = 86_400_000;
+const MAX_LEASE_MS: i64 = 86_400_000;
 
 impl Service for Locks {
     const NAME: &'static str = "lock";
@@ -34,10 +34,10 @@ impl Service for Locks {
         settings::checked(given)
     }
 
-    fn understand(request: &Request) -> Result<Wish<Command, Query>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Command, Query>, Response> {
         let route = request.route();
-        let wish = match (route.0, route.1.as_slice()) {
-            (Method::Post, ["lock", lock]) => Wish::Command(Command::Acquire {
+        let parsed = match (route.0, route.1.as_slice()) {
+            (Method::Post, ["lock", lock]) => ClientRequest::Command(Command::Acquire {
                 lock: (*lock).to_owned(),
                 owner: text(request.field("owner")?)?,
                 ttl: ttl(request)?,
@@ -45,20 +45,20 @@ impl Service for Locks {
             (Method::Delete, ["lock", lock]) => {
                 let token = request.number("token")?.and_then(|t| u64::try_from(t).ok());
                 let token = token.ok_or_else(|| Response::bad("say ?token=7: the one you got"))?;
-                Wish::Command(Command::Release { lock: (*lock).to_owned(), token })
+                ClientRequest::Command(Command::Release { lock: (*lock).to_owned(), token })
             }
             (Method::Get, ["lock", lock]) => {
-                Wish::Query(Query::Holder { lock: (*lock).to_owned() })
+                ClientRequest::Query(Query::Holder { lock: (*lock).to_owned() })
             }
-            (Method::Post, ["guarded", resource]) => Wish::Command(Command::Write {
+            (Method::Post, ["guarded", resource]) => ClientRequest::Command(Command::Write {
                 resource: (*resource).to_owned(),
                 token: number(request.field("token")?, "token", i64::MAX)?,
                 value: request.field("value")?.clone(),
             }),
             (Method::Get, ["guarded", resource]) => {
-                Wish::Query(Query::Resource { resource: (*resource).to_owned() })
+                ClientRequest::Query(Query::Resource { resource: (*resource).to_owned() })
             }
-            (Method::Post, ["elections", election]) => Wish::Command(Command::Campaign {
+            (Method::Post, ["elections", election]) => ClientRequest::Command(Command::Campaign {
                 election: (*election).to_owned(),
                 candidate: text(request.field("candidate")?)?,
                 ttl: ttl(request)?,
@@ -67,14 +67,17 @@ impl Service for Locks {
                 let candidate = request.query.get("candidate").cloned();
                 let candidate =
                     candidate.ok_or_else(|| Response::bad("say ?candidate=me: who resigns"))?;
-                Wish::Command(Command::Resign { election: (*election).to_owned(), candidate })
+                ClientRequest::Command(Command::Resign {
+                    election: (*election).to_owned(),
+                    candidate,
+                })
             }
             (Method::Get, ["elections", election]) => {
-                Wish::Query(Query::Leader { election: (*election).to_owned() })
+                ClientRequest::Query(Query::Leader { election: (*election).to_owned() })
             }
             _ => return Err(Response::no_route()),
         };
-        Ok(wish)
+        Ok(parsed)
     }
 
     fn respond(reply: Reply) -> Response {
@@ -105,11 +108,11 @@ fn text(value: &Value) -> Result<String, Response> {
     value.str().map(str::to_owned).ok_or_else(|| Response::bad(format!("{value} is not a name")))
 }
 
-fn number(value: &Value, name: &str, most: i64) -> Result<u64, Response> {
-    let number = value.int().filter(|n| (0..=most).contains(n)).and_then(|n| u64::try_from(n).ok());
-    number.ok_or_else(|| Response::bad(format!("{name} {value} is not a number from 0 to {most}")))
+fn number(value: &Value, name: &str, max: i64) -> Result<u64, Response> {
+    let number = value.int().filter(|n| (0..=max).contains(n)).and_then(|n| u64::try_from(n).ok());
+    number.ok_or_else(|| Response::bad(format!("{name} {value} is not a number from 0 to {max}")))
 }
 
 fn ttl(request: &Request) -> Result<u64, Response> {
-    Ok(number(request.field("ttl-ms")?, "ttl-ms", LONGEST)? * 1_000_000)
+    Ok(number(request.field("ttl-ms")?, "ttl-ms", MAX_LEASE_MS)? * 1_000_000)
 }

@@ -29,7 +29,7 @@ pub(crate) enum Bug {
 }
 
 /// The bugs, as `danso list targets` shows them.
-const KNOWN: [(BugSpec, Bug); 2] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 2] = [
     BugSpec {
         name: "no-fencing",
         about: "the guarded resource accepts writes with a smaller token than it has seen",
@@ -45,11 +45,11 @@ const KNOWN: [(BugSpec, Bug); 2] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// The settings for Raft, and for the state machine.
 pub(crate) fn checked(given: &BTreeMap<String, Value>) -> Result<(Settings, Option<Bug>), String> {
-    let (settings, bug) = Settings::with_bug(OPTIONS, &KNOWN, given)?;
+    let (settings, bug) = Settings::with_bug(OPTIONS, &PLANTED_BUGS, given)?;
     // Leases are measured by the log's time, so this bug is one of Raft's.
     let raft = (bug == Some(Bug::LeaseClock)).then_some(raft::Bug::WallTime);
     Ok((Settings { bug: raft, ..settings }, bug))

@@ -6,14 +6,14 @@ use super::locks::{Command, Locks, Query, Reply};
 use super::settings::Bug;
 use crate::kit::Request;
 use crate::kit::http::Method;
-use crate::raft::{Machine, Moment, Service, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service};
 
 /// Applies this command at that index and time.
 fn at(locks: &mut Locks, bug: Option<Bug>, index: u64, time: u64, command: Command) -> Reply {
     let json = serde_json::to_string(locks).unwrap();
     // The complete state must be part of its JSON.
     *locks = serde_json::from_str(&json).unwrap();
-    locks.apply(&bug, Moment { index, time }, &command)
+    locks.apply(&bug, LogTime { index, time }, &command)
 }
 
 fn acquire(owner: &str) -> Command {
@@ -79,12 +79,15 @@ fn requests_are_understood() {
     let body = |pairs: [(&str, Value); 2]| Value::from_entries(pairs);
     let lease = || body([("owner", "a".into()), ("ttl-ms", 5.into())]);
     let ask = |method, path: &str, body: Value| {
-        Locks::understand(&Request::new(method, path, body)).map_err(|refused| refused.status)
+        Locks::parse_request(&Request::new(method, path, body)).map_err(|refused| refused.status)
     };
     let acquire = Command::Acquire { lock: "a/b".into(), owner: "a".into(), ttl: 5_000_000 };
-    assert_eq!(ask(Method::Post, "/lock/a%2Fb", lease()), Ok(Wish::Command(acquire)));
+    assert_eq!(ask(Method::Post, "/lock/a%2Fb", lease()), Ok(ClientRequest::Command(acquire)));
     let release = Command::Release { lock: "l".into(), token: 7 };
-    assert_eq!(ask(Method::Delete, "/lock/l?token=7", Value::Nil), Ok(Wish::Command(release)));
+    assert_eq!(
+        ask(Method::Delete, "/lock/l?token=7", Value::Nil),
+        Ok(ClientRequest::Command(release))
+    );
     for (method, path, body) in [
         (Method::Delete, "/lock/l", Value::Nil),
         (Method::Delete, "/lock/l?token=x", Value::Nil),

@@ -82,7 +82,7 @@ impl Acceptor {
                 reported.push(format!("promised over {key} {ballot} over {}", slot.promised));
             }
             slot.promised = ballot;
-            self.keep(Record::Promised { key: key.to_owned(), ballot }, records);
+            self.persist(Record::Promised { key: key.to_owned(), ballot }, records);
         }
         reply
     }
@@ -105,13 +105,13 @@ impl Acceptor {
         if ballot != slot.accepted {
             slot.promised = slot.promised.max(ballot);
             (slot.accepted, slot.register) = (ballot, register.clone());
-            self.keep(Record::Accepted { key: key.to_owned(), ballot, register }, records);
+            self.persist(Record::Accepted { key: key.to_owned(), ballot, register }, records);
         }
         Reply::Accepted
     }
 
     /// Makes a record durable before any message that depends on it is sent.
-    fn keep(&self, record: Record, records: &mut Vec<Record>) {
+    fn persist(&self, record: Record, records: &mut Vec<Record>) {
         if self.bug != Some(Bug::PromiseAmnesia) {
             records.push(record);
         }
@@ -134,11 +134,11 @@ impl Acceptor {
         for (key, slot) in &self.slots {
             if !slot.accepted.is_none() {
                 let (key, register) = (key.clone(), slot.register.clone());
-                self.keep(Record::Accepted { key, ballot: slot.accepted, register }, records);
+                self.persist(Record::Accepted { key, ballot: slot.accepted, register }, records);
             }
             if slot.promised > slot.accepted {
                 let (key, ballot) = (key.clone(), slot.promised);
-                self.keep(Record::Promised { key, ballot }, records);
+                self.persist(Record::Promised { key, ballot }, records);
             }
         }
         kept

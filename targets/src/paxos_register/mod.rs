@@ -5,6 +5,10 @@
 //! the current value in the prepare phase, changes it, and asks the acceptors to accept the new
 //! value. There is no log and no leader; any node accepts any request.
 //!
+//! **Invariant:** once a majority has accepted a value, the value of every higher ballot is derived
+//! from it, so each register is linearizable. **Cost:** two round trips to a majority for each batch
+//! of requests to a key, and more when proposers compete.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `ballot`, `register` | the numbers of proposals, and their values |

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::acceptor::{Acceptor, Record, Reply};
 use super::ballot::Ballot;
-use super::proposer::{Ask, Change, Effects, Proposer};
+use super::proposer::{AcceptorRequest, Change, Effects, Proposer};
 use super::register::{ChangeId, Register};
 use super::settings::Settings;
-use crate::kit::register::{Action, understand};
+use crate::kit::register::{Action, parse_request};
 use crate::kit::{Boot, Input, Node, Now, Ready, Ticket};
 
 /// A message between nodes about a key.
@@ -18,12 +18,12 @@ use crate::kit::{Boot, Input, Node, Now, Ready, Ticket};
 pub(crate) struct Message {
     key: String,
     ballot: Ballot,
-    says: Says,
+    says: Body,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Says {
+enum Body {
     Prepare,
     Accept(Register),
     Reply(Reply),
@@ -77,7 +77,7 @@ impl Node for Paxos {
 
     fn step(&mut self, now: Now, input: Input<Message>) {
         match input {
-            Input::Request(ticket, request) => match understand(&request) {
+            Input::Request(ticket, request) => match parse_request(&request) {
                 Ok((key, action)) => self.propose(now.mono, ticket, key, action),
                 Err(refused) => self.ready.answer(ticket, refused),
             },
@@ -130,23 +130,23 @@ impl Paxos {
     fn receive(&mut self, now: u64, from: NodeId, Message { key, ballot, says }: Message) {
         let ready = &mut self.ready;
         let reply = match says {
-            Says::Prepare => {
+            Body::Prepare => {
                 self.acceptor.prepare(&key, ballot, &mut ready.records, &mut ready.notices)
             }
-            Says::Accept(register) => {
+            Body::Accept(register) => {
                 self.acceptor.accept(&key, ballot, register, &mut ready.records)
             }
-            Says::Reply(reply) => return self.hear(now, from, key, (ballot, reply)),
+            Body::Reply(reply) => return self.on_reply(now, from, key, (ballot, reply)),
         };
-        self.send(from, Message { key, ballot, says: Says::Reply(reply) });
+        self.send(from, Message { key, ballot, says: Body::Reply(reply) });
     }
 
-    fn hear(&mut self, now: u64, from: NodeId, key: String, said: (Ballot, Reply)) {
+    fn on_reply(&mut self, now: u64, from: NodeId, key: String, said: (Ballot, Reply)) {
         let Some(proposer) = self.proposers.get_mut(&key) else { return };
         let mut effects = Effects::default();
         let chance = (&self.settings, &mut self.rng);
-        proposer.hear(now, &self.all, from, said, chance, &mut effects);
-        self.carry_out(&key, effects);
+        proposer.on_reply(now, &self.all, from, said, chance, &mut effects);
+        self.apply_effects(&key, effects);
         // If the message ended a ballot, the next one can begin.
         self.tick(now, key);
     }
@@ -157,15 +157,15 @@ impl Paxos {
         let promised = self.acceptor.promised(&key);
         let chance = (&self.settings, &mut self.rng);
         proposer.tick(now, (self.id, &self.all), promised, chance, &mut effects);
-        self.carry_out(&key, effects);
+        self.apply_effects(&key, effects);
     }
 
-    fn carry_out(&mut self, key: &str, effects: Effects) {
+    fn apply_effects(&mut self, key: &str, effects: Effects) {
         self.ready.answers.extend(effects.answers);
-        for (to, ask) in effects.asks {
+        for (to, ask) in effects.requests {
             let (ballot, says) = match ask {
-                Ask::Prepare(ballot) => (ballot, Says::Prepare),
-                Ask::Accept(ballot, register) => (ballot, Says::Accept(register)),
+                AcceptorRequest::Prepare(ballot) => (ballot, Body::Prepare),
+                AcceptorRequest::Accept(ballot, register) => (ballot, Body::Accept(register)),
             };
             self.send(to, Message { key: key.to_owned(), ballot, says });
         }

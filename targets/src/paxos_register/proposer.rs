@@ -7,13 +7,13 @@ use danso_vocab::{NodeId, Rng, Value};
 
 use super::acceptor::Reply;
 use super::ballot::Ballot;
-use super::register::{ChangeId, Known, Register};
+use super::register::{ChangeId, Inclusion, Register};
 use super::settings::Settings;
 use crate::kit::register::Action;
 use crate::kit::{Response, Ticket};
 
 /// How many lost ballots in a row double the pause.
-const DOUBLINGS: u32 = 5;
+const MAX_BACKOFF_EXPONENT: u32 = 5;
 
 /// A client's request that is waiting for its result.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ struct Round {
 
 /// A request of a proposer to the acceptors.
 #[derive(Debug)]
-pub(super) enum Ask {
+pub(super) enum AcceptorRequest {
     Prepare(Ballot),
     Accept(Ballot, Register),
 }
@@ -74,7 +74,7 @@ pub(super) struct Proposer {
     waiting: Vec<Change>,
     round: Option<Round>,
     /// The highest ballot in a refusal.
-    beaten_by: Ballot,
+    preempted_by: Ballot,
     losses: u32,
     resume_at: u64,
 }
@@ -82,7 +82,7 @@ pub(super) struct Proposer {
 /// The output of a proposer: requests with their recipients, and answers.
 #[derive(Debug, Default)]
 pub(super) struct Effects {
-    pub(super) asks: Vec<(NodeId, Ask)>,
+    pub(super) requests: Vec<(NodeId, AcceptorRequest)>,
     pub(super) answers: Vec<(Ticket, Response)>,
 }
 
@@ -125,7 +125,7 @@ impl Proposer {
             // §2.2, phase 1 (a): a proposer selects a number and sends a prepare request. Its own
             // acceptor remembers the highest one it has used, so no number is used twice.
             self.round = Some(Round {
-                ballot: promised.max(self.beaten_by).next(me),
+                ballot: promised.max(self.preempted_by).next(me),
                 changes: std::mem::take(&mut self.waiting),
                 phase: Phase::Prepare { last: Ballot::default(), register: Register::default() },
                 agreed: BTreeSet::new(),
@@ -136,15 +136,15 @@ impl Proposer {
         let Some(round) = self.round.as_mut().filter(|r| now >= r.repeat_at) else { return };
         if round.refused.is_empty() {
             round.repeat_at = now + settings.repeat;
-            round.ask(all, effects);
+            round.broadcast(all, effects);
         } else {
             // The acceptors that have not refused do not answer either.
-            self.lose(now, settings, rng);
+            self.back_off_after_conflict(now, settings, rng);
         }
     }
 
     /// Processes an acceptor's answer to `ballot`.
-    pub(super) fn hear(
+    pub(super) fn on_reply(
         &mut self,
         now: u64,
         all: &[NodeId],
@@ -164,7 +164,7 @@ impl Proposer {
                 if round.agreed.len() == majority {
                     round.propose(effects);
                     round.repeat_at = now + settings.repeat;
-                    round.ask(all, effects);
+                    round.broadcast(all, effects);
                 }
             }
             (Reply::Accepted, Phase::Accept { answers, .. }) => {
@@ -177,10 +177,10 @@ impl Proposer {
                 }
             }
             (Reply::Refuse { promised }, _) => {
-                self.beaten_by = self.beaten_by.max(promised);
+                self.preempted_by = self.preempted_by.max(promised);
                 round.refused.insert(from);
                 if round.refused.len() > all.len() - majority {
-                    self.lose(now, settings, rng);
+                    self.back_off_after_conflict(now, settings, rng);
                 }
             }
             _ => {}
@@ -189,13 +189,13 @@ impl Proposer {
 
     /// §2.4: two proposers can prevent each other from ever finishing; a random pause, whose
     /// maximum doubles each time, resolves that.
-    fn lose(&mut self, now: u64, settings: &Settings, rng: &mut Rng) {
+    fn back_off_after_conflict(&mut self, now: u64, settings: &Settings, rng: &mut Rng) {
         let Some(round) = self.round.take() else { return };
         let newer = std::mem::replace(&mut self.waiting, round.changes);
         self.waiting.extend(newer);
         self.losses += 1;
-        let most = settings.back_off << self.losses.min(DOUBLINGS);
-        self.resume_at = now + rng.below(most);
+        let max = settings.back_off << self.losses.min(MAX_BACKOFF_EXPONENT);
+        self.resume_at = now + rng.below(max);
     }
 
     fn expire(&mut self, now: u64, effects: &mut Effects) {
@@ -217,16 +217,18 @@ impl Proposer {
 
 impl Round {
     /// Sends the request to all acceptors that have not answered.
-    fn ask(&self, all: &[NodeId], effects: &mut Effects) {
+    fn broadcast(&self, all: &[NodeId], effects: &mut Effects) {
         for node in all {
             if self.agreed.contains(node) || self.refused.contains(node) {
                 continue;
             }
             let ask = match &self.phase {
-                Phase::Prepare { .. } => Ask::Prepare(self.ballot),
-                Phase::Accept { register, .. } => Ask::Accept(self.ballot, register.clone()),
+                Phase::Prepare { .. } => AcceptorRequest::Prepare(self.ballot),
+                Phase::Accept { register, .. } => {
+                    AcceptorRequest::Accept(self.ballot, register.clone())
+                }
             };
-            effects.asks.push((*node, ask));
+            effects.requests.push((*node, ask));
         }
     }
 
@@ -259,9 +261,9 @@ impl Round {
 fn apply(register: &mut Register, change: &mut Change) -> Option<Response> {
     if let Some(since) = change.since {
         match register.has(change.id, since) {
-            Known::Yes => return Some(Response::done()),
-            Known::No => {}
-            Known::Perhaps => return None,
+            Inclusion::Yes => return Some(Response::done()),
+            Inclusion::No => {}
+            Inclusion::Unknown => return None,
         }
     }
     let new = match &change.action {

@@ -2,7 +2,7 @@
 //!
 //! A proposer that loses its ballot in the accept phase does not know whether its change will take
 //! effect: another proposer may have read it and adopted it. A safe retry must be able to detect
-//! this, so a register remembers its last [`REMEMBERED`] changes. Two values that could both still
+//! this, so a register remembers its last [`MAX_REMEMBERED_CHANGES`] changes. Two values that could both still
 //! be chosen contain each change at most once, since a change is never added to a register that
 //! already includes it.
 
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::kit::json;
 
 /// The number of changes a register remembers.
-pub(super) const REMEMBERED: u64 = 16;
+pub(super) const MAX_REMEMBERED_CHANGES: u64 = 16;
 
 /// Identifies a change, globally unique: the node that proposes it, the number of its start, and a
 /// counter.
@@ -32,11 +32,11 @@ pub(super) struct Register {
 
 /// Whether a register includes a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Known {
+pub(super) enum Inclusion {
     Yes,
     No,
     /// The register may have dropped it from its list.
-    Perhaps,
+    Unknown,
 }
 
 impl Register {
@@ -45,18 +45,18 @@ impl Register {
         self.value = value;
         self.version += 1;
         self.changes.push(id);
-        if self.changes.len() as u64 > REMEMBERED {
+        if self.changes.len() as u64 > MAX_REMEMBERED_CHANGES {
             self.changes.remove(0);
         }
     }
 
     /// Whether the register includes the change `id`, which was never applied to a version before
     /// `since`.
-    pub(super) fn has(&self, id: ChangeId, since: u64) -> Known {
-        match (self.changes.contains(&id), self.version <= since + REMEMBERED) {
-            (true, _) => Known::Yes,
-            (false, true) => Known::No,
-            (false, false) => Known::Perhaps,
+    pub(super) fn has(&self, id: ChangeId, since: u64) -> Inclusion {
+        match (self.changes.contains(&id), self.version <= since + MAX_REMEMBERED_CHANGES) {
+            (true, _) => Inclusion::Yes,
+            (false, true) => Inclusion::No,
+            (false, false) => Inclusion::Unknown,
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::mode::Mode;
 
 /// Linearizable registers.
 const REGISTERS: Mode = Mode::new("registers", "register");
-/// The same: clocks do not matter.
+/// The default mode with clock faults, which must not matter.
 const CLOCKS: Mode = Mode { name: "clocks", faults: &["clock"], ..REGISTERS };
 /// The ways to use it, the default first.
 pub(crate) const MODES: &[Mode] = &[REGISTERS, CLOCKS];
@@ -22,7 +22,7 @@ pub(super) enum Bug {
     AcceptLower,
 }
 
-const KNOWN: [(BugSpec, Bug); 2] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 2] = [
     BugSpec {
         name: "promise-amnesia",
         about: "promises and accepted values are kept in memory only, and lost when an acceptor restarts",
@@ -38,7 +38,7 @@ const KNOWN: [(BugSpec, Bug); 2] = [
 ];
 
 /// For the registry.
-pub(super) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(super) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// For the registry.
 pub(super) const OPTIONS: &[ParamSpec] = &[
@@ -78,7 +78,7 @@ impl Settings {
     pub(super) fn new(given: &BTreeMap<String, Value>) -> Result<(Settings, Options), String> {
         let options = Options::new(OPTIONS, given)?;
         let settings = Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
             request_timeout: options.ms("request-timeout-ms", 1, 600_000)?,
             repeat: options.ms("repeat-ms", 1, 60_000)?,

@@ -10,7 +10,7 @@ use super::message::Record;
 /// Either the log matches the primary's up to this index, or entries before the message are
 /// missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Taken {
+pub(super) enum AppendResult {
     Matched(u64),
     Gap,
 }
@@ -22,9 +22,9 @@ pub(super) fn append(
     prev: Position,
     entries: Vec<Entry>,
     records: &mut Vec<Record>,
-) -> Taken {
+) -> AppendResult {
     if !log.has(prev) {
-        return Taken::Gap;
+        return AppendResult::Gap;
     }
     let matched = prev.index + entries.len() as u64;
     for entry in entries {
@@ -34,12 +34,12 @@ pub(super) fn append(
         if entry.at.index <= log.store.at.index {
             // The replaced entry was already applied here, which is possible only without `sync`.
             // The registers are therefore wrong, too.
-            return Taken::Gap;
+            return AppendResult::Gap;
         }
         records.push(Record::Entry(entry.clone()));
         log.put(entry);
     }
-    Taken::Matched(matched)
+    AppendResult::Matched(matched)
 }
 
 /// Replaces the log by the whole state of the primary of view `view`: registers, and the entries
@@ -80,23 +80,26 @@ mod tests {
         let (mut log, mut records) = (Log::default(), Vec::new());
         let start = Position::default();
         let old = vec![entry(1, 1), entry(1, 2), entry(1, 3)];
-        assert_eq!(append(&mut log, start, old.clone(), &mut records), Taken::Matched(3));
+        assert_eq!(append(&mut log, start, old.clone(), &mut records), AppendResult::Matched(3));
         log.apply(1);
         // The next primary has only the first two entries.
         let prev = Position { view: 1, index: 2 };
         let new = vec![entry(2, 3)];
-        assert_eq!(append(&mut log, prev, new, &mut records), Taken::Matched(3));
+        assert_eq!(append(&mut log, prev, new, &mut records), AppendResult::Matched(3));
         assert_eq!((log.last(), records.len()), (Position { view: 2, index: 3 }, 4));
         // Repeating the message changes nothing, and neither does an earlier message that arrives
         // late.
-        assert_eq!(append(&mut log, start, old[..2].to_vec(), &mut records), Taken::Matched(2));
+        assert_eq!(
+            append(&mut log, start, old[..2].to_vec(), &mut records),
+            AppendResult::Matched(2)
+        );
         assert_eq!((log.last(), records.len()), (Position { view: 2, index: 3 }, 4));
         let state = replace(&mut log, 2, Store::default(), old[..2].to_vec(), &mut records);
         assert_eq!((state, log.last().index), (2, 3));
         let prev = Position { view: 2, index: 7 };
-        assert_eq!(append(&mut log, prev, Vec::new(), &mut records), Taken::Gap);
+        assert_eq!(append(&mut log, prev, Vec::new(), &mut records), AppendResult::Gap);
         // The entry is already applied: only the whole state can correct it.
-        assert_eq!(append(&mut log, start, vec![entry(3, 1)], &mut records), Taken::Gap);
+        assert_eq!(append(&mut log, start, vec![entry(3, 1)], &mut records), AppendResult::Gap);
         replace(&mut log, 3, Store::default(), vec![entry(3, 1)], &mut records);
         assert_eq!(log.last(), Position { view: 3, index: 1 });
     }

@@ -9,7 +9,7 @@ use crate::kit::json;
 use crate::kit::register::Action;
 
 /// The number of applied entries kept for replicas that lag behind.
-const KEPT: usize = 1_000;
+const RETAINED_ENTRIES: usize = 1_000;
 
 /// A position in the log. Each view has one primary, which uses each index once, so two logs with
 /// an entry of the same view at the same index are identical up to it.
@@ -90,10 +90,10 @@ impl Log {
         self.position(at.index) == Some(at)
     }
 
-    /// At most `most` entries after this index, which must still be in the log.
-    pub(super) fn after(&self, index: u64, most: usize) -> &[Entry] {
+    /// At most `max` entries after this index, which must still be in the log.
+    pub(super) fn after(&self, index: u64, max: usize) -> &[Entry] {
         let from = (index.saturating_sub(self.base.index) as usize).min(self.entries.len());
-        &self.entries[from..self.entries.len().min(from.saturating_add(most))]
+        &self.entries[from..self.entries.len().min(from.saturating_add(max))]
     }
 
     /// Stores an entry at its index, and drops the old entries at this index and after it.
@@ -111,8 +111,8 @@ impl Log {
             applied.push((entry.at, self.store.apply(entry)));
         }
         let done = (self.store.at.index - self.base.index) as usize;
-        if done > 2 * KEPT {
-            let mut dropped = self.entries.drain(..done - KEPT);
+        if done > 2 * RETAINED_ENTRIES {
+            let mut dropped = self.entries.drain(..done - RETAINED_ENTRIES);
             self.base = dropped.next_back().map_or(self.base, |e| e.at);
         }
         applied

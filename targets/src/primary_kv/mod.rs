@@ -6,6 +6,9 @@
 //! service, determines the primary; the primary orders changes and acknowledges one when all
 //! members of its view have it.
 //!
+//! **Invariant** (with synchronous replication): every backup has every acknowledged change, so any
+//! of them can become the primary. **Cost:** one round trip to all backups for each batch of changes.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `view` | the primary, and the nodes that may replace it |

@@ -9,17 +9,17 @@ use super::replica::Replica;
 use super::service::Service;
 use super::settings::Settings;
 use super::view::{SERVICE, View};
-use crate::kit::register::understand;
+use crate::kit::register::parse_request;
 use crate::kit::{Boot, Input, Node, Now, Ready, Response};
 
 /// A node.
 pub(crate) struct Member {
-    part: Part,
+    part: Role,
     all: Vec<NodeId>,
     ready: Ready<Message, Record>,
 }
 
-enum Part {
+enum Role {
     Service(Service),
     Replica(Box<Replica>),
 }
@@ -46,26 +46,26 @@ impl Node for Member {
                 _ => None,
             });
             let view = known.unwrap_or_else(|| View::first(&boot.all));
-            Part::Service(Service::new(view, &boot.all, boot.settings.dead, now.mono))
+            Role::Service(Service::new(view, &boot.all, boot.settings.dead, now.mono))
         } else {
-            Part::Replica(Box::new(Replica::new(&boot, records, now.mono)))
+            Role::Replica(Box::new(Replica::new(&boot, records, now.mono)))
         };
         Member { part, all: boot.all, ready: Ready::default() }
     }
 
     fn step(&mut self, now: Now, input: Input<Message>) {
         match (&mut self.part, input) {
-            (Part::Replica(replica), Input::Message(from, message)) => {
+            (Role::Replica(replica), Input::Message(from, message)) => {
                 replica.receive(now.mono, from, message);
             }
-            (Part::Replica(replica), Input::Request(ticket, request)) => {
-                match understand(&request) {
+            (Role::Replica(replica), Input::Request(ticket, request)) => {
+                match parse_request(&request) {
                     Ok((key, action)) => replica.request(now.mono, ticket, key, action),
                     Err(refused) => self.ready.answer(ticket, refused),
                 }
             }
             (
-                Part::Service(service),
+                Role::Service(service),
                 Input::Message(from, Message::Ping { view, last, in_step }),
             ) => {
                 service.ping(now.mono, from, last, if in_step { view } else { 0 });
@@ -73,9 +73,9 @@ impl Node for Member {
                     self.ready.messages.push((from, Message::View(service.view().clone())));
                 }
             }
-            (Part::Service(_), Input::Message(..)) => {}
-            (Part::Service(service), Input::Request(ticket, request)) => {
-                let response = understand(&request).err().unwrap_or_else(|| {
+            (Role::Service(_), Input::Message(..)) => {}
+            (Role::Service(service), Input::Request(ticket, request)) => {
+                let response = parse_request(&request).err().unwrap_or_else(|| {
                     let leader = service.view().primary().to_string();
                     Response::error(503, "view-service", true).with("leader", leader)
                 });
@@ -87,7 +87,7 @@ impl Node for Member {
     fn ready(&mut self, now: Now) -> Ready<Message, Record> {
         let mut ready = std::mem::take(&mut self.ready);
         match &mut self.part {
-            Part::Service(service) => {
+            Role::Service(service) => {
                 if let Some(view) = service.tick(now.mono) {
                     let replicas = self.all.iter().filter(|n| **n != SERVICE);
                     ready.messages.extend(replicas.map(|n| (*n, Message::View(view.clone()))));
@@ -96,7 +96,7 @@ impl Node for Member {
                 }
                 ready
             }
-            Part::Replica(replica) => {
+            Role::Replica(replica) => {
                 replica.ready.answers.append(&mut ready.answers);
                 replica.tick(now.mono);
                 std::mem::take(&mut replica.ready)
@@ -106,15 +106,15 @@ impl Node for Member {
 
     fn due(&self) -> u64 {
         match &self.part {
-            Part::Service(service) => service.due,
-            Part::Replica(replica) => replica.due(),
+            Role::Service(service) => service.due,
+            Role::Replica(replica) => replica.due(),
         }
     }
 
     fn status(&self) -> Value {
         match &self.part {
-            Part::Replica(replica) => replica.status(),
-            Part::Service(service) => Value::from_entries([
+            Role::Replica(replica) => replica.status(),
+            Role::Service(service) => Value::from_entries([
                 ("id", SERVICE.to_string().into()),
                 ("role", "view-service".into()),
                 ("view", (service.view().number as i64).into()),
@@ -125,15 +125,15 @@ impl Node for Member {
 
     fn health(&self) -> Result<(), String> {
         match &self.part {
-            Part::Replica(replica) => replica.health(),
-            Part::Service(_) => Ok(()),
+            Role::Replica(replica) => replica.health(),
+            Role::Service(_) => Ok(()),
         }
     }
 
     fn compact(&self) -> Vec<Record> {
         match &self.part {
-            Part::Replica(replica) => replica.records(),
-            Part::Service(service) => vec![Record::View(service.view().clone())],
+            Role::Replica(replica) => replica.records(),
+            Role::Service(service) => vec![Record::View(service.view().clone())],
         }
     }
 }

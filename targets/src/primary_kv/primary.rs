@@ -82,7 +82,7 @@ impl Primary {
     }
 
     /// Whether there is something to send to a member, if the log ends at `last`.
-    pub(super) fn has_news(&self, last: u64) -> bool {
+    pub(super) fn has_entries_to_send(&self, last: u64) -> bool {
         self.peers.values().any(|p| p.lost || p.next <= last)
     }
 
@@ -132,8 +132,8 @@ impl Primary {
     /// The members whose answers are required: all of them, unless a bug is configured.
     fn counted(&self, now: u64) -> impl Iterator<Item = &Peer> {
         let alone = self.settings.bug == Some(Bug::SplitBrain);
-        let patience = self.settings.dead;
-        self.peers.values().filter(move |p| !alone || now < p.heard_at + patience)
+        let timeout = self.settings.dead;
+        self.peers.values().filter(move |p| !alone || now < p.heard_at + timeout)
     }
 
     /// Whether all entries that were in the log at the beginning of the view are committed: an

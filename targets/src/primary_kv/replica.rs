@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{NodeId, Value};
 
-use super::backup::{self, Taken};
+use super::backup::{self, AppendResult};
 use super::log::{Entry, Log, Position};
 use super::message::{Message, Record};
 use super::primary::{Primary, Send};
@@ -14,10 +14,10 @@ use crate::kit::register::Action;
 use crate::kit::{Boot, Ready, Response, Ticket};
 
 /// The maximum number of entries in one message.
-const BATCH: usize = 256;
+const MAX_BATCH: usize = 256;
 
 /// The maximum number of waiting changes.
-const WAITING: usize = 4_096;
+const MAX_WAITING: usize = 4_096;
 
 /// A read that is waiting for its answer.
 #[derive(Debug)]
@@ -81,12 +81,12 @@ impl Replica {
             ping_at: now,
             ready: Ready::default(),
         };
-        replica.take_part(now);
+        replica.assume_role(now);
         replica
     }
 
     /// Takes the role that the view assigns to this node.
-    fn take_part(&mut self, now: u64) {
+    fn assume_role(&mut self, now: u64) {
         self.matched = 0;
         let round = self.primary.as_ref().map_or(self.before, |p| p.round);
         let leads = self.view.primary() == self.id;
@@ -124,7 +124,7 @@ impl Replica {
             self.view = view;
             let role = self.view.role(self.id);
             self.ready.notices.push(format!("view {} as {role}", self.view.number));
-            self.take_part(now);
+            self.assume_role(now);
         }
     }
 
@@ -148,11 +148,11 @@ impl Replica {
                 self.reads.insert(self.count, read);
                 match primary {
                     Some(primary) => self.confirm.push((primary.round + 1, self.id, self.count)),
-                    None => self.ask(self.count),
+                    None => self.request_read_index(self.count),
                 }
             }
             (None, _) => self.refuse(ticket, "not-primary", true),
-            (Some(_), _) if self.changes.len() >= WAITING => {
+            (Some(_), _) if self.changes.len() >= MAX_WAITING => {
                 self.ready.answer(ticket, Response::error(429, "overloaded", true));
             }
             (Some(_), action) => {
@@ -166,7 +166,7 @@ impl Replica {
     }
 
     /// Asks the primary which index this replica must have applied to answer a read.
-    fn ask(&mut self, id: u64) {
+    fn request_read_index(&mut self, id: u64) {
         self.ready.messages.push((self.view.primary(), Message::ReadAsk { id }));
     }
 
@@ -181,8 +181,8 @@ impl Replica {
                 }
                 let taken = backup::append(&mut self.log, prev, entries, &mut self.ready.records);
                 match taken {
-                    Taken::Matched(matched) => self.ack(round, matched, commit),
-                    Taken::Gap => {
+                    AppendResult::Matched(matched) => self.ack(round, matched, commit),
+                    AppendResult::Gap => {
                         let view = self.view.number;
                         self.ready.messages.push((from, Message::Gap { view }));
                     }
@@ -269,7 +269,7 @@ impl Replica {
         let last = self.log.last().index;
         let again = now >= primary.repeat_at;
         let asked = self.confirm.iter().any(|(round, ..)| *round > primary.round);
-        if !(again || asked || primary.has_news(last)) {
+        if !(again || asked || primary.has_entries_to_send(last)) {
             return;
         }
         if again {
@@ -285,7 +285,7 @@ impl Replica {
             let view = self.view.clone();
             let message = match prev {
                 Some((index, prev)) => {
-                    let entries = self.log.after(index, BATCH).to_vec();
+                    let entries = self.log.after(index, MAX_BATCH).to_vec();
                     Message::Append { view, round, prev, entries, commit }
                 }
                 None => {
@@ -332,7 +332,7 @@ impl Replica {
         if self.primary.is_none() {
             let open = self.reads.iter().filter(|(_, r)| r.index.is_none()).map(|(id, _)| *id);
             let open: Vec<u64> = open.collect();
-            open.into_iter().for_each(|id| self.ask(id));
+            open.into_iter().for_each(|id| self.request_read_index(id));
         }
     }
 

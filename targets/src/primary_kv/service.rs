@@ -12,7 +12,7 @@ use super::view::{SERVICE, View};
 
 /// The last ping of a replica.
 #[derive(Clone, Copy, Debug)]
-struct Heard {
+struct LastPing {
     at: u64,
     last: Position,
     /// The replica is the primary of this view, and all members have the entries it had when it
@@ -24,7 +24,7 @@ struct Heard {
 #[derive(Debug)]
 pub(super) struct Service {
     view: View,
-    heard: BTreeMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, LastPing>,
     /// How long after its last ping a replica is considered dead, in ns.
     dead: u64,
     pub(super) due: u64,
@@ -34,7 +34,7 @@ impl Service {
     /// A service that starts with this view. It has received no pings yet, and gives all replicas
     /// extra time: they may be starting, too.
     pub(super) fn new(view: View, all: &[NodeId], dead: u64, now: u64) -> Service {
-        let heard = Heard { at: now + 3 * dead, last: Position::default(), in_step: 0 };
+        let heard = LastPing { at: now + 3 * dead, last: Position::default(), in_step: 0 };
         let replicas = all.iter().filter(|n| **n != SERVICE);
         Service { view, heard: replicas.map(|n| (*n, heard)).collect(), dead, due: now }
     }
@@ -47,7 +47,7 @@ impl Service {
     /// the entries it had at the beginning.
     pub(super) fn ping(&mut self, now: u64, from: NodeId, last: Position, in_step: u64) {
         if let Some(heard) = self.heard.get_mut(&from) {
-            *heard = Heard { at: now, last, in_step: in_step.max(heard.in_step) };
+            *heard = LastPing { at: now, last, in_step: in_step.max(heard.in_step) };
         }
     }
 

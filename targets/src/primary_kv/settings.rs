@@ -22,7 +22,7 @@ pub(super) enum Bug {
     StaleReplicaRead,
 }
 
-const KNOWN: [(BugSpec, Bug); 3] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 3] = [
     BugSpec {
         name: "async-failover",
         about: "a write is acknowledged before any replica has it, and a failover loses it",
@@ -50,7 +50,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [
 ];
 
 /// For the registry.
-pub(super) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(super) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// Which replicas must have a change before it is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +123,7 @@ impl Settings {
         let reads = [("any", (true, false)), ("primary", (false, false)), ("local", (true, true))];
         let (replicas_read, local_reads) = options.word("reads", &reads)?;
         let settings = Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
             replication: options.word("replication", &modes)?,
             replicas_read,

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 
 /// How long to wait for an echo before it counts as lost.
-const PATIENCE: Duration = Duration::from_millis(300);
+const TIMEOUT: Duration = Duration::from_millis(300);
 /// The size of an echo, in bytes.
 const SIZE: usize = 64;
 
@@ -99,7 +99,7 @@ async fn over_tcp(connection: &mut Option<TcpStream>, at: SocketAddr) -> Result<
         *connection = Some(stream);
         Ok::<_, std::io::Error>(since.elapsed())
     };
-    match tokio::time::timeout(PATIENCE, asked).await {
+    match tokio::time::timeout(TIMEOUT, asked).await {
         Ok(Ok(took)) => Ok(took),
         Ok(Err(error)) => Err(error.kind().to_string()),
         Err(_) => Err(format!("nothing after {:?}", since.elapsed())),
@@ -123,7 +123,7 @@ async fn over_udp(at: SocketAddr, number: u64) -> Result<Duration, String> {
         }
         Ok::<_, std::io::Error>(since.elapsed())
     };
-    match tokio::time::timeout(PATIENCE, asked).await {
+    match tokio::time::timeout(TIMEOUT, asked).await {
         Ok(Ok(took)) => Ok(took),
         Ok(Err(error)) => Err(error.kind().to_string()),
         Err(_) => Err("lost".to_owned()),

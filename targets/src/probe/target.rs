@@ -106,9 +106,9 @@ impl Target for Probe {
     }
 }
 
-fn http(patience: Duration) -> reqwest::Client {
+fn http(timeout: Duration) -> reqwest::Client {
     // Building fails only for invalid TLS and resolver settings, and none are set here.
-    let builder = crate::kit::http_client::builder().tcp_nodelay(true).timeout(patience);
+    let builder = crate::kit::http_client::builder().tcp_nodelay(true).timeout(timeout);
     builder.pool_max_idle_per_host(1).build().unwrap_or_default()
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::partition::{Message, Partition, Verdict};
 use super::settings::Rules;
 use crate::kit::json;
-use crate::raft::{Machine, Moment};
+use crate::raft::{LogTime, Machine};
 
 /// A command for one partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,7 +93,7 @@ impl Machine for Broker {
     type Query = Query;
     type Reply = Reply;
 
-    fn apply(&mut self, rules: &Rules, at: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, rules: &Rules, at: LogTime, command: &Command) -> Reply {
         let topic = self.topics.entry(command.topic.clone()).or_default();
         let partition = topic.entry(command.partition.clone()).or_default();
         match &command.action {

@@ -10,7 +10,7 @@ use super::partition::{Message, Verdict};
 use super::settings::{self, Rules};
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Service, Settings, Wish};
+use crate::raft::{ClientRequest, Service, Settings};
 
 impl Service for Broker {
     const NAME: &'static str = "queue";
@@ -20,15 +20,15 @@ impl Service for Broker {
         settings::checked(given)
     }
 
-    fn understand(request: &Request) -> Result<Wish<Command, Query>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Command, Query>, Response> {
         let (method, path) = request.route();
         let (topic, partition, action) = match (method, path.as_slice()) {
             (Method::Get, ["topics", topic]) => {
-                return Ok(Wish::Query(Query::Topic { topic: (*topic).to_owned() }));
+                return Ok(ClientRequest::Query(Query::Topic { topic: (*topic).to_owned() }));
             }
             (Method::Get, ["groups", group, topic, partition, "dead"]) => {
                 let [group, topic, partition] = [*group, *topic, *partition].map(str::to_owned);
-                return Ok(Wish::Query(Query::Dead { group, topic, partition }));
+                return Ok(ClientRequest::Query(Query::Dead { group, topic, partition }));
             }
             (Method::Post, ["topics", topic, partition]) => {
                 only(request, &["value"])?;
@@ -44,7 +44,7 @@ impl Service for Broker {
             _ => return Err(Response::no_route()),
         };
         let [topic, partition] = [*topic, *partition].map(str::to_owned);
-        Ok(Wish::Command(Command { topic, partition, action }))
+        Ok(ClientRequest::Command(Command { topic, partition, action }))
     }
 
     fn respond(reply: Reply) -> Response {
@@ -130,18 +130,18 @@ fn list(messages: Vec<Message>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::raft::{Machine, Moment};
+    use crate::raft::{LogTime, Machine};
 
     /// The answers of a broker to these requests, one after the other.
     fn answers(requests: &[(Method, &str, Value)]) -> Vec<(u16, String)> {
         let (_, rules) = settings::checked(&BTreeMap::new()).unwrap();
         let mut broker = Broker::default();
         let mut answer = |(method, path, body): &(Method, &str, Value)| {
-            let response = match Broker::understand(&Request::new(*method, path, body.clone())) {
-                Ok(Wish::Command(command)) => {
-                    Broker::respond(broker.apply(&rules, Moment::default(), &command))
+            let response = match Broker::parse_request(&Request::new(*method, path, body.clone())) {
+                Ok(ClientRequest::Command(command)) => {
+                    Broker::respond(broker.apply(&rules, LogTime::default(), &command))
                 }
-                Ok(Wish::Query(query)) => Broker::respond(broker.query(&rules, 0, &query)),
+                Ok(ClientRequest::Query(query)) => Broker::respond(broker.query(&rules, 0, &query)),
                 Err(response) => response,
             };
             (response.status, response.body.to_string())

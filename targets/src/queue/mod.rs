@@ -6,6 +6,8 @@
 //! after a maximum number of attempts it becomes one of the group's dead letters. That is
 //! at-least-once delivery; `{"ack":"auto"}` acknowledges on delivery, which is at-most-once.
 //!
+//! **Invariant:** a group keeps each message until it is acknowledged or is a dead letter.
+//!
 //! | request | response |
 //! | --- | --- |
 //! | `POST /topics/{topic}/{partition}` with `{"value":v}` | 200 `{"offset":n}`; 429 `full` |
@@ -37,19 +39,19 @@
 //! | `broker` | all partitions: the state machine |
 //! | `http` | requests and responses |
 //! | `settings` | its options and bugs |
-//! | `speech` | the engine's side: calls as requests |
+//! | `codec` | the engine's side: calls as requests |
 
 mod broker;
+mod codec;
 mod http;
 mod partition;
 mod settings;
-mod speech;
 
 #[cfg(test)]
 mod node_tests;
 
 use self::broker::Broker;
-use self::speech::QueueSpeech;
+use self::codec::QueueCodec;
 use crate::raft::client::Recipe;
 use crate::raft::{Host, Service};
 use crate::{TargetSpec, kit};
@@ -64,6 +66,6 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     options: settings::OPTIONS,
     bugs: settings::BUGS,
     modes: settings::MODES,
-    build: |options| kit::target::build(Recipe::new::<Broker, QueueSpeech>(options)?),
+    build: |options| kit::target::build(Recipe::new::<Broker, QueueCodec>(options)?),
     node: Some(kit::shell::run::<Host<Broker>>),
 };

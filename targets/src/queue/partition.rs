@@ -24,7 +24,7 @@ pub(crate) struct Message {
 }
 
 /// The maximum number of messages a drain takes, and lists, so that answers have a limited size.
-const DRAIN: usize = 10_000;
+const MAX_DRAIN: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -107,14 +107,14 @@ impl Partition {
         let expired = self.groups.get(name).map_or_else(Vec::new, |group| group.expired(now));
         if rules.bug != Some(Bug::RedeliverNever) {
             for delivery in expired {
-                self.give_back(rules, name, delivery);
+                self.requeue(rules, name, delivery);
             }
         }
         self.groups.entry(name.to_owned()).or_default()
     }
 
     /// Ends a lease: the message will be delivered again, or is dead.
-    fn give_back(&mut self, rules: &Rules, name: &str, delivery: u64) {
+    fn requeue(&mut self, rules: &Rules, name: &str, delivery: u64) {
         let Some(group) = self.groups.get_mut(name) else { return };
         let Some(lease) = group.leases.remove(&delivery) else { return };
         if lease.attempt < rules.max_attempts {
@@ -188,7 +188,7 @@ impl Partition {
             return false;
         }
         match verdict {
-            Verdict::Nack => self.give_back(rules, name, delivery),
+            Verdict::Nack => self.requeue(rules, name, delivery),
             // The bug: the lease continues, so the message is delivered again when it expires.
             Verdict::Ack if rules.bug == Some(Bug::DoubleDeliver) => {}
             Verdict::Ack => {
@@ -208,7 +208,7 @@ impl Partition {
     ) -> (Vec<Message>, Vec<Message>) {
         self.group(rules, now, name);
         let mut taken = Vec::new();
-        while taken.len() < DRAIN
+        while taken.len() < MAX_DRAIN
             && let Some(message) = self.pick(rules, name)
         {
             taken.push(message);
@@ -218,7 +218,7 @@ impl Partition {
             let leased = group.leases.values().map(|lease| (lease.offset, lease.attempt));
             let ready = group.returned.iter().map(|(offset, attempts)| (*offset, *attempts));
             let new = (group.next..self.end()).map(|offset| (offset, 0));
-            let all = leased.chain(ready).chain(new).take(DRAIN);
+            let all = leased.chain(ready).chain(new).take(MAX_DRAIN);
             left.extend(all.map(|(offset, attempt)| self.message(rules, offset, attempt)));
         }
         self.drop_done();

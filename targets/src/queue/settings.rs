@@ -56,25 +56,25 @@ pub(crate) enum Bug {
 
 /// The meaning of a bug's name: a bug of the broker, or of the underlying Raft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Meant {
+enum BugLayer {
     Broker(Bug),
     Raft(raft::Bug),
 }
 
 /// The deliberate bugs it can be configured to contain, as `danso list targets` shows them.
-const KNOWN: [(BugSpec, Meant); 6] = [
+const PLANTED_BUGS: [(BugSpec, BugLayer); 6] = [
     BugSpec {
         name: "ack-lost",
         about: "a leader acknowledges messages that no other node has, and a failover loses them",
         mode: AT_LEAST_ONCE,
     }
-    .means(Meant::Raft(raft::Bug::CommitMinority)),
+    .means(BugLayer::Raft(raft::Bug::CommitMinority)),
     BugSpec {
         name: "double-deliver",
         about: "an acknowledgement does not end the visibility timeout, so the message is delivered again",
         mode: AT_LEAST_ONCE,
     }
-    .means(Meant::Broker(Bug::DoubleDeliver)),
+    .means(BugLayer::Broker(Bug::DoubleDeliver)),
     BugSpec {
         name: "reorder",
         about: "a backlog is delivered newest first",
@@ -83,29 +83,29 @@ const KNOWN: [(BugSpec, Meant); 6] = [
             ..AT_LEAST_ONCE
         },
     }
-    .means(Meant::Broker(Bug::Reorder)),
+    .means(BugLayer::Broker(Bug::Reorder)),
     BugSpec {
         name: "phantom",
         about: "a redelivery contains the header of the message in place of its value",
         mode: Mode { params: &[("ack", || 70.into()), ("nack", || 15.into())], ..AT_LEAST_ONCE },
     }
-    .means(Meant::Broker(Bug::Phantom)),
+    .means(BugLayer::Broker(Bug::Phantom)),
     BugSpec {
         name: "ack-early",
         about: "messages are acknowledged while they are in memory only, and lost if all nodes are killed",
         mode: AT_LEAST_ONCE,
     }
-    .means(Meant::Raft(raft::Bug::NoFsyncLog)),
+    .means(BugLayer::Raft(raft::Bug::NoFsyncLog)),
     BugSpec {
         name: "redeliver-never",
         about: "visibility timeouts never end, so the messages of a consumer that dies are never delivered again",
         mode: AT_LEAST_ONCE,
     }
-    .means(Meant::Broker(Bug::RedeliverNever)),
+    .means(BugLayer::Broker(Bug::RedeliverNever)),
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// The configuration of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,9 +120,9 @@ pub(crate) struct Rules {
 /// The settings for Raft, and for the state machine; the error is one line.
 pub(crate) fn checked(given: &BTreeMap<String, Value>) -> Result<(Settings, Rules), String> {
     let options = Options::new(OPTIONS, given)?;
-    let (bug, of_raft) = match options.bug(&KNOWN)? {
-        Some(Meant::Broker(bug)) => (Some(bug), None),
-        Some(Meant::Raft(bug)) => (None, Some(bug)),
+    let (bug, of_raft) = match options.bug(&PLANTED_BUGS)? {
+        Some(BugLayer::Broker(bug)) => (Some(bug), None),
+        Some(BugLayer::Raft(bug)) => (None, Some(bug)),
         None => (None, None),
     };
     let settings = Settings { bug: of_raft, ..Settings::new(&options)? };
@@ -141,12 +141,12 @@ mod tests {
 
     #[test]
     fn every_bug_is_meant() {
-        for (bug, meant) in KNOWN {
+        for (bug, meant) in PLANTED_BUGS {
             let given = [("bug".to_owned(), Value::from(bug.name))].into();
             let (settings, rules) = checked(&given).unwrap();
             let found = match (rules.bug, settings.bug) {
-                (Some(bug), None) => Meant::Broker(bug),
-                (None, Some(bug)) => Meant::Raft(bug),
+                (Some(bug), None) => BugLayer::Broker(bug),
+                (None, Some(bug)) => BugLayer::Raft(bug),
                 other => panic!("{other:?}"),
             };
             assert_eq!(found, meant);

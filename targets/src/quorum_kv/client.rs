@@ -29,7 +29,7 @@ use crate::kit::register::{self, RegisterClient};
 use crate::kit::target::Recipe;
 
 /// The timeout of a request: longer than a node waits for a quorum by default.
-const PATIENCE: Duration = Duration::from_millis(2_500);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(2_500);
 
 /// The path of the set.
 const SET: &str = "/kv/set";
@@ -57,46 +57,46 @@ impl Recipe for Cluster {
         match self.settings.mode {
             Mode::Abd => Box::new(RegisterClient::new(nodes)),
             Mode::Lww if self.settings.sessions => {
-                Box::new(InTurn { nodes, session: Session::new(self.settings.bug) })
+                Box::new(RoundRobinClient { nodes, session: Session::new(self.settings.bug) })
             }
-            Mode::Lww | Mode::Siblings => Box::new(AtHome { nodes }),
+            Mode::Lww | Mode::Siblings => Box::new(StickyClient { nodes }),
         }
     }
 }
 
 /// How long a client with a session looks for a node that serves its request.
-const GIVE_UP: Duration = Duration::from_millis(2_000);
+const RETRY_TIMEOUT: Duration = Duration::from_millis(2_000);
 
 /// The pause before it asks the next node.
-const PAUSE: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The timeout of a read before it asks the next node.
-const READ: Duration = Duration::from_millis(500);
+const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A client that sends its requests to all nodes in turn. It repeats only those without effect.
-struct InTurn {
+struct RoundRobinClient {
     nodes: Nodes,
     session: Session,
 }
 
-impl InTurn {
+impl RoundRobinClient {
     async fn call(&mut self, call: &Call) -> Outcome {
         let (method, path, body) = match self.session.request(call) {
             Ok(request) => request,
             Err(why) => return Outcome::Fail(why),
         };
-        let patience = if call.f == "read" { READ } else { PATIENCE };
+        let timeout = if call.f == "read" { READ_TIMEOUT } else { REQUEST_TIMEOUT };
         let start = Instant::now();
         loop {
-            let reply = self.ask(method, &path, body.as_ref(), patience).await;
+            let reply = self.ask(method, &path, body.as_ref(), timeout).await;
             if let Some(outcome) = self.session.outcome(call, &reply) {
                 return outcome;
             }
-            if start.elapsed() >= GIVE_UP {
+            if start.elapsed() >= RETRY_TIMEOUT {
                 let stale = reply.done().map(|_| "stale-replica".into());
                 return Outcome::Fail(stale.unwrap_or_else(|| reply.error()));
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -105,25 +105,25 @@ impl InTurn {
         method: Method,
         path: &str,
         body: Option<&Value>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Reply {
         self.nodes.home = (self.nodes.home + 1) % self.nodes.len().max(1);
-        self.nodes.ask(self.nodes.home, method, path, body, patience).await
+        self.nodes.ask(self.nodes.home, method, path, body, timeout).await
     }
 }
 
-impl Client for InTurn {
+impl Client for RoundRobinClient {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(self.call(call))
     }
 }
 
 /// A client that sends each request once, to its own node.
-struct AtHome {
+struct StickyClient {
     nodes: Nodes,
 }
 
-impl AtHome {
+impl StickyClient {
     async fn call(&self, call: &Call) -> Outcome {
         match call.f.as_ref() {
             "add" => self.add(&call.arg).await,
@@ -174,11 +174,11 @@ impl AtHome {
     }
 
     async fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Reply {
-        self.nodes.ask(self.nodes.home, method, path, body, PATIENCE).await
+        self.nodes.ask(self.nodes.home, method, path, body, REQUEST_TIMEOUT).await
     }
 }
 
-impl Client for AtHome {
+impl Client for StickyClient {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(self.call(call))
     }

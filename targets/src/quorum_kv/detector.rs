@@ -12,7 +12,7 @@ use danso_vocab::NodeId;
 const WINDOW: usize = 100;
 
 /// The minimum number of intervals for an estimate of their distribution.
-const ENOUGH: usize = 8;
+const MIN_SAMPLES: usize = 8;
 
 const MS: f64 = 1e6;
 
@@ -66,7 +66,7 @@ impl Detector {
         let silent = now.saturating_sub(peer.last);
         match self.method {
             Method::Timeout(timeout) => silent >= timeout,
-            Method::Phi { timeout, .. } if peer.intervals.len() < ENOUGH => silent >= timeout,
+            Method::Phi { timeout, .. } if peer.intervals.len() < MIN_SAMPLES => silent >= timeout,
             Method::Phi { threshold, .. } => phi(silent, &peer.intervals) >= threshold,
         }
     }
@@ -84,11 +84,11 @@ fn phi(silent: u64, intervals: &VecDeque<u64>) -> f64 {
     let variance = intervals.iter().map(|i| (*i as f64 - mean).powi(2)).sum::<f64>() / count;
     // If the intervals hardly vary, a slightly late heartbeat must not count as a failure.
     let deviation = variance.sqrt().max(mean / 4.0).max(10.0 * MS);
-    -log10_later((silent as f64 - mean) / deviation)
+    -log10_tail((silent as f64 - mean) / deviation)
 }
 
 /// log₁₀ of the probability that a normal variable is `x` deviations or more above its mean.
-fn log10_later(x: f64) -> f64 {
+fn log10_tail(x: f64) -> f64 {
     if x > 5.0 {
         // Mills' ratio: the tail is φ(x)/x · (1 − 1/x²), which is still accurate where 1 − F(x) has
         // lost all its digits.
@@ -115,10 +115,10 @@ mod tests {
     fn the_tail_is_that_of_the_normal_distribution() {
         // From tables: P(X > x).
         for (x, p) in [(0.0, 0.5), (1.0, 0.158_655), (-2.0, 0.977_25), (3.0, 0.001_349_9)] {
-            assert!((10_f64.powf(log10_later(x)) - p).abs() < 1e-5, "{x}");
+            assert!((10_f64.powf(log10_tail(x)) - p).abs() < 1e-5, "{x}");
         }
-        assert!((log10_later(4.999) - log10_later(5.001)).abs() < 0.02);
-        assert!((log10_later(8.0) - (-15.206)).abs() < 0.01);
+        assert!((log10_tail(4.999) - log10_tail(5.001)).abs() < 0.02);
+        assert!((log10_tail(8.0) - (-15.206)).abs() < 0.01);
     }
 
     fn detector(method: Method) -> Detector {

@@ -33,13 +33,13 @@ impl Members {
     }
 
     /// The membership of `node`.
-    pub(crate) fn of(&self, node: NodeId) -> Membership {
+    pub(crate) fn membership(&self, node: NodeId) -> Membership {
         self.0.get(&node.0).copied().unwrap_or(Membership { version: 0, up: false })
     }
 
     /// `node` joins or leaves.
     pub(crate) fn change(&mut self, node: NodeId, up: bool) {
-        let version = self.of(node).version + 1;
+        let version = self.membership(node).version + 1;
         self.0.insert(node.0, Membership { version, up });
     }
 
@@ -64,7 +64,8 @@ impl Members {
     /// The ring from the view of `me`. With `off_by_one`, the tokens of a node that joined later
     /// are numbered from 1, except by that node itself.
     pub(crate) fn ring(&self, me: NodeId, virtual_nodes: u32, off_by_one: bool) -> Ring {
-        let first = |node: NodeId| u32::from(off_by_one && node != me && self.of(node).version > 0);
+        let first =
+            |node: NodeId| u32::from(off_by_one && node != me && self.membership(node).version > 0);
         Ring::new(self.up().map(|node| (node, first(node))), virtual_nodes)
     }
 }
@@ -85,7 +86,7 @@ mod tests {
         b.change(two, true);
         assert!(a.learn(&b));
         assert_eq!(a, b);
-        assert_eq!(a.of(two), Membership { version: 2, up: true });
+        assert_eq!(a.membership(two), Membership { version: 2, up: true });
     }
 
     #[test]

@@ -11,7 +11,7 @@ use super::state::{Origin, State};
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Message {
     /// A heartbeat with the sender's view of the members.
-    Beat { members: Members },
+    Heartbeat { members: Members },
     /// Asks for the state of a key.
     Read { op: u64, key: String },
     /// The answer to a `Read`.
@@ -23,10 +23,10 @@ pub(crate) enum Message {
     Wrote { op: u64, owner: u16 },
     /// Hands over a state: a hint for the receiver, or a key that the sender does not own. `view`
     /// is a digest of the sender's view of the members.
-    Hand { key: String, state: State, view: u64 },
+    Handoff { key: String, state: State, view: u64 },
     /// Confirms that the state with this digest is stored, and whether the sender has the same view
     /// of the members.
-    Handed { key: String, digest: u64, same_view: bool, view: u64 },
+    HandoffAck { key: String, digest: u64, same_view: bool, view: u64 },
     /// Hashes of nodes of the sender's trees over these ranges.
     Compare { trees: Vec<(Range, Vec<(u32, u64)>)> },
     /// The keys in a leaf of the sender's tree over the range, with the digests of their states.

@@ -1,5 +1,9 @@
 //! `quorum-kv`: a key-value store of equal nodes with tunable quorums, after Dynamo (DeCandia et
-//! al. 2007).
+//! al. 2007). Its linearizable mode is ABD (Attiya, Bar-Noy and Dolev 1995).
+//!
+//! **Invariant:** with strict quorums and R + W > N, every read quorum intersects every write quorum,
+//! so a read sees each acknowledged write or a later one. **Cost:** at most two round trips to a
+//! quorum for each request.
 //!
 //! | file | what it is |
 //! | --- | --- |

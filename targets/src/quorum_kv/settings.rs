@@ -12,7 +12,7 @@ use crate::mode::{self, mix};
 
 /// Linearizable registers.
 const REGISTERS: mode::Mode = mode::Mode::new("registers", "register");
-/// The same: clocks do not matter.
+/// The default mode with clock faults, which must not matter.
 const CLOCKS: mode::Mode = mode::Mode { name: "clocks", faults: &["clock"], ..REGISTERS };
 /// Any node answers alone. Replicas converge to the last write.
 const LAST_WRITE: mode::Mode = mode::Mode {
@@ -25,14 +25,14 @@ const LAST_WRITE: mode::Mode = mode::Mode {
     params: &[("keys", || 20.into()), ("consistency", || "last-write".into())],
     ..REGISTERS
 };
-/// The same with wrong clocks: replicas converge to some write.
+/// Last-write-wins with wrong clocks: replicas converge to some write.
 const EVENTUAL: mode::Mode = mode::Mode {
     name: "eventual",
     params: &[("keys", || 20.into()), ("consistency", || "eventual".into())],
     faults: &["clock"],
     ..LAST_WRITE
 };
-/// The same without clients that stay with one node: they remember what their reads must include.
+/// Last-write-wins with clients that change nodes: they remember what their reads must include.
 const SESSIONS: mode::Mode = mode::Mode {
     name: "sessions",
     options: &[
@@ -86,7 +86,7 @@ pub(crate) enum Bug {
 }
 
 /// All of them.
-const KNOWN: [(BugSpec, Bug); 10] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 10] = [
     BugSpec {
         name: "no-read-repair",
         about: "a read does not update replicas with old values (ABD: no write-back)",
@@ -192,7 +192,7 @@ const KNOWN: [(BugSpec, Bug); 10] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// The options, as `danso list targets` shows them.
 pub(crate) const OPTIONS: &[ParamSpec] = &[
@@ -301,7 +301,7 @@ impl Settings {
         let modes = [("abd", Mode::Abd), ("lww", Mode::Lww), ("siblings", Mode::Siblings)];
         let anti_entropy = options.ms("anti-entropy-ms", 0, 3_600_000)?;
         let settings = Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
             mode: options.word("mode", &modes)?,
             replicas: options.int("replicas", 1, 100)? as usize,
@@ -349,7 +349,7 @@ mod tests {
         let settings = with(&[]).unwrap();
         assert_eq!((settings.bug, settings.mode), (None, Mode::Abd));
         assert!(settings.read_quorum + settings.write_quorum > settings.replicas);
-        for (spec, bug) in KNOWN {
+        for (spec, bug) in PLANTED_BUGS {
             assert_eq!(with(&[("bug", spec.name.into())]).unwrap().bug, Some(bug));
         }
         assert_eq!(with(&[("anti-entropy-ms", 0.into())]).unwrap().anti_entropy, None);

@@ -110,7 +110,7 @@ impl Error {
     }
 
     /// A refusal with this error, for a request that has an effect only if `writes`.
-    pub(crate) fn of<R>(self, writes: bool, leader: Option<NodeId>) -> Answer<R> {
+    pub(crate) fn refusal<R>(self, writes: bool, leader: Option<NodeId>) -> Answer<R> {
         let certain = !matches!(self, Error::LostLeadership | Error::Timeout | Error::Superseded);
         let leader = leader.map(|l| l.0);
         Answer::Refused(Refusal { error: self, definite: certain || !writes, leader })

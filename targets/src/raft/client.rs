@@ -28,24 +28,24 @@ use crate::kit::options::Options;
 use crate::kit::target;
 
 /// Pause before the next attempt after an error that was returned immediately.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// How long the client avoids its home node after that node did not answer.
-const SHUN: Duration = Duration::from_millis(500);
+const AVOID_HOME_FOR: Duration = Duration::from_millis(500);
 
 /// The timeout of an attempt doubles up to this many times the first one's.
-const MAX_PATIENCE: u32 = 8;
+const MAX_TIMEOUT_FACTOR: u32 = 8;
 
 /// How long a membership change is retried, and the timeout of each attempt.
-const HOOK: Duration = Duration::from_secs(12);
-const HOOK_ATTEMPT: Duration = Duration::from_secs(1);
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(12);
+const MEMBERSHIP_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A definite failure is reported after this many times the first attempt's timeout.
-const GIVE_UP: u32 = 4;
+const RETRY_TIMEOUT_FACTOR: u32 = 4;
 
 /// A call as a request.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Asked {
+pub(crate) struct HttpCall {
     pub(crate) method: Method,
     /// Begins with a slash and is URL-encoded.
     pub(crate) path: String,
@@ -57,7 +57,7 @@ pub(crate) struct Asked {
 /// Converts calls to requests, and responses to outcomes. May keep state between calls.
 pub(crate) trait RequestCodec: Send {
     /// The request for a call; the error is the reason of a `fail`.
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name>;
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name>;
 
     /// The outcome for a response that is a result of the service; `None` if it is an error of
     /// Raft's, or invalid.
@@ -70,11 +70,11 @@ pub(crate) struct RaftClient {
     nodes: Nodes,
     /// The node that last returned a result.
     good: usize,
-    shun_home_until: Option<Instant>,
+    avoid_home_until: Option<Instant>,
     /// Globally unique: two clients must not share a session.
     name: String,
     seq: u64,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// How an attempt ended.
@@ -96,31 +96,31 @@ impl RaftClient {
         codec: Box<dyn RequestCodec>,
         nodes: Nodes,
         name: String,
-        patience: Duration,
+        timeout: Duration,
     ) -> RaftClient {
         let good = nodes.home;
-        RaftClient { codec, nodes, good, shun_home_until: None, name, seq: 0, patience }
+        RaftClient { codec, nodes, good, avoid_home_until: None, name, seq: 0, timeout }
     }
 
     async fn call(&mut self, call: &Call) -> Outcome {
-        let mut asked = match self.codec.ask(call) {
-            Ok(asked) => asked,
+        let mut encoded = match self.codec.encode(call) {
+            Ok(encoded) => encoded,
             Err(why) => return Outcome::Fail(why),
         };
-        if asked.writes {
+        if encoded.writes {
             // The number is consumed even if no request is sent in the end: it must never be used
             // twice.
             self.seq += 1;
-            let joint = if asked.path.contains('?') { '&' } else { '?' };
-            asked.path += &format!("{joint}client={}&seq={}", self.name, self.seq);
+            let joint = if encoded.path.contains('?') { '&' } else { '?' };
+            encoded.path += &format!("{joint}client={}&seq={}", self.name, self.seq);
         }
         let start = Instant::now();
         let mut certain = true;
         let mut at = self.first_choice(start);
-        let mut patience = self.patience;
+        let mut timeout = self.timeout;
         loop {
-            let asked_at = Instant::now();
-            let (name, leader) = match self.attempt(call, &asked, at, patience).await {
+            let sent_at = Instant::now();
+            let (name, leader) = match self.attempt(call, &encoded, at, timeout).await {
                 Attempt::Result(outcome) => {
                     self.good = at;
                     return outcome;
@@ -132,38 +132,40 @@ impl RaftClient {
                     (name, leader)
                 }
             };
-            if (certain || !asked.writes) && start.elapsed() >= self.patience * GIVE_UP {
+            if (certain || !encoded.writes)
+                && start.elapsed() >= self.timeout * RETRY_TIMEOUT_FACTOR
+            {
                 return Outcome::Fail(name);
             }
             if at == self.nodes.home {
-                self.shun_home_until = Some(Instant::now() + SHUN);
+                self.avoid_home_until = Some(Instant::now() + AVOID_HOME_FOR);
             }
-            if asked_at.elapsed() < patience {
-                tokio::time::sleep(PAUSE).await;
+            if sent_at.elapsed() < timeout {
+                tokio::time::sleep(RETRY_DELAY).await;
             } else {
                 // The node may be slow rather than down; and the next node answers with the result
                 // of the first attempt if that has been applied by then.
-                patience = (patience * 2).min(self.patience * MAX_PATIENCE);
+                timeout = (timeout * 2).min(self.timeout * MAX_TIMEOUT_FACTOR);
             }
             at = leader.filter(|l| *l != at).unwrap_or((at + 1) % self.nodes.len());
         }
     }
 
     fn first_choice(&self, now: Instant) -> usize {
-        let shunned = self.shun_home_until.is_some_and(|until| now < until);
-        if shunned { self.good } else { self.nodes.home }
+        let is_avoided = self.avoid_home_until.is_some_and(|until| now < until);
+        if is_avoided { self.good } else { self.nodes.home }
     }
 
     async fn attempt(
         &mut self,
         call: &Call,
-        asked: &Asked,
+        encoded: &HttpCall,
         at: usize,
-        patience: Duration,
+        timeout: Duration,
     ) -> Attempt {
-        let body = asked.body.as_ref();
-        let reply = self.nodes.ask(at, asked.method, &asked.path, body, patience).await;
-        if let Reply::Said { status, body } = &reply {
+        let body = encoded.body.as_ref();
+        let reply = self.nodes.ask(at, encoded.method, &encoded.path, body, timeout).await;
+        if let Reply::Response { status, body } = &reply {
             if let Some(outcome) = self.codec.result(call, *status, body) {
                 return Attempt::Result(outcome);
             }
@@ -172,7 +174,7 @@ impl RaftClient {
             }
         }
         let leader = match &reply {
-            Reply::Said { body, .. } => body.get("leader").and_then(Value::str),
+            Reply::Response { body, .. } => body.get("leader").and_then(Value::str),
             _ => None,
         };
         let leader = leader.and_then(|l| l.parse::<NodeId>().ok()).map(|l| l.index());
@@ -192,10 +194,10 @@ impl Client for RaftClient {
 
 /// The nodes, with those that report to be the leader first.
 async fn leaders_first(all: &[Member]) -> Vec<&Member> {
-    let asked: Vec<_> =
+    let encoded: Vec<_> =
         all.iter().map(|m| (m, task::spawn(target::status(target::address(m))))).collect();
     let mut sorted = Vec::new();
-    for (member, status) in asked {
+    for (member, status) in encoded {
         let leads = status.await.ok().flatten().is_some_and(|status| leads(&status));
         sorted.insert(if leads { 0 } else { sorted.len() }, member);
     }
@@ -211,21 +213,21 @@ fn leads(status: &Value) -> bool {
 async fn change_members(hook: &str, node: NodeId, all: &[Member]) -> Result<String, String> {
     let start = Instant::now();
     let mut last = "no node was asked".to_owned();
-    while start.elapsed() < HOOK {
+    while start.elapsed() < MEMBERSHIP_TIMEOUT {
         for member in leaders_first(all).await {
             let url = format!("http://{}/members/{node}", target::address(member));
-            let http = target::http(HOOK_ATTEMPT)?;
+            let http = target::http(MEMBERSHIP_ATTEMPT_TIMEOUT)?;
             let request = if hook == "join" { http.put(url) } else { http.delete(url) };
-            let said = match request.send().await {
-                Ok(response) => target::said(response).await,
+            let result = match request.send().await {
+                Ok(response) => target::body_or_error(response).await,
                 Err(error) => Err(error.to_string()),
             };
-            match said {
+            match result {
                 Ok(members) => return Ok(members),
                 Err(error) => last = error,
             }
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
     Err(last)
 }
@@ -234,7 +236,7 @@ async fn change_members(hook: &str, node: NodeId, all: &[Member]) -> Result<Stri
 pub(crate) struct Recipe {
     name: &'static str,
     options: BTreeMap<String, Value>,
-    patience: Duration,
+    timeout: Duration,
     /// A new one for each client.
     codec: fn() -> Box<dyn RequestCodec>,
 }
@@ -247,8 +249,8 @@ impl Recipe {
     ) -> Result<Recipe, String> {
         let options = Options::new(M::OPTIONS, given)?.all().clone();
         let (settings, _) = M::settings(&options)?;
-        let patience = Duration::from_nanos(settings.attempt_timeout);
-        Ok(Recipe { name: M::NAME, options, patience, codec: || Box::new(C::default()) })
+        let timeout = Duration::from_nanos(settings.attempt_timeout);
+        Ok(Recipe { name: M::NAME, options, timeout, codec: || Box::new(C::default()) })
     }
 }
 
@@ -283,6 +285,6 @@ impl target::Recipe for Recipe {
         // Process ids are unique within a run; the other parts make the name unique across runs.
         let nth = CLIENTS.fetch_add(1, Ordering::Relaxed);
         let name = format!("{process}-{}-{nth}", std::process::id());
-        Box::new(RaftClient::new((self.codec)(), nodes, name, self.patience))
+        Box::new(RaftClient::new((self.codec)(), nodes, name, self.timeout))
     }
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::machine::{Machine, Moment};
+use super::machine::{LogTime, Machine};
 
 /// JSON as text.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -15,7 +15,7 @@ use super::machine::{Machine, Moment};
 pub(crate) struct Json(Arc<str>);
 
 impl Json {
-    pub(crate) fn of(content: &impl Serialize) -> Json {
+    pub(crate) fn new(content: &impl Serialize) -> Json {
         Json(serde_json::to_string(content).expect("all types of a machine are JSON").into())
     }
 
@@ -26,11 +26,11 @@ impl Json {
 
 /// A [`Machine`] with its rules and without its types.
 trait State: Debug + Send + Sync {
-    fn apply(&mut self, at: Moment, command: &Json) -> serde_json::Result<Json>;
+    fn apply(&mut self, at: LogTime, command: &Json) -> serde_json::Result<Json>;
     fn query(&self, time: u64, query: &Json) -> serde_json::Result<Json>;
     fn json(&self) -> Json;
     fn copy(&self) -> Box<dyn State>;
-    /// The same machine in the state that this JSON describes.
+    /// A machine of this type, with these rules, in the state that this JSON describes.
     fn restored(&self, json: &Json) -> Box<dyn State>;
 }
 
@@ -47,16 +47,16 @@ struct Typed<M: Machine> {
 }
 
 impl<M: Machine> State for Typed<M> {
-    fn apply(&mut self, at: Moment, command: &Json) -> serde_json::Result<Json> {
-        Ok(Json::of(&self.machine.apply(&self.rules, at, &command.read()?)))
+    fn apply(&mut self, at: LogTime, command: &Json) -> serde_json::Result<Json> {
+        Ok(Json::new(&self.machine.apply(&self.rules, at, &command.read()?)))
     }
 
     fn query(&self, time: u64, query: &Json) -> serde_json::Result<Json> {
-        Ok(Json::of(&self.machine.query(&self.rules, time, &query.read()?)))
+        Ok(Json::new(&self.machine.query(&self.rules, time, &query.read()?)))
     }
 
     fn json(&self) -> Json {
-        Json::of(&self.machine)
+        Json::new(&self.machine)
     }
 
     fn copy(&self) -> Box<dyn State> {
@@ -78,7 +78,7 @@ impl Warnings {
     /// machine: the client gets an indefinite error.
     fn skip(&self, line: String) -> Json {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(line);
-        Json::of(&())
+        Json::new(&())
     }
 
     /// Removes and returns all lines.
@@ -89,15 +89,15 @@ impl Warnings {
 
 /// A machine before its first command.
 #[derive(Clone, Debug)]
-pub(crate) struct Start {
+pub(crate) struct InitialMachine {
     state: Box<dyn State>,
     warnings: Warnings,
 }
 
-impl Start {
-    pub(crate) fn new<M: Machine>(rules: M::Rules) -> Start {
+impl InitialMachine {
+    pub(crate) fn new<M: Machine>(rules: M::Rules) -> InitialMachine {
         let state = Box::new(Typed { machine: M::default(), rules });
-        Start { state, warnings: Warnings::default() }
+        InitialMachine { state, warnings: Warnings::default() }
     }
 
     /// The warnings of this machine.
@@ -113,7 +113,7 @@ impl Start {
 /// See the [module](self).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Encoded {
-    /// What was read from a snapshot. Only [`Start`] knows its type, so it remains JSON until the
+    /// What was read from a snapshot. Only [`InitialMachine`] knows its type, so it remains JSON until the
     /// machine is used.
     json: Option<Json>,
     state: OnceLock<Box<dyn State>>,
@@ -144,12 +144,12 @@ impl<'de> Deserialize<'de> for Encoded {
 }
 
 impl Machine for Encoded {
-    type Rules = Start;
+    type Rules = InitialMachine;
     type Command = Json;
     type Query = Json;
     type Reply = Json;
 
-    fn apply(&mut self, start: &Start, at: Moment, command: &Json) -> Json {
+    fn apply(&mut self, start: &InitialMachine, at: LogTime, command: &Json) -> Json {
         let json = self.json.take();
         let mut state = self.state.take().unwrap_or_else(|| start.restored(json.as_ref()));
         let reply = state.apply(at, command);
@@ -164,7 +164,7 @@ impl Machine for Encoded {
         })
     }
 
-    fn query(&self, start: &Start, time: u64, query: &Json) -> Json {
+    fn query(&self, start: &InitialMachine, time: u64, query: &Json) -> Json {
         let state = self.state.get_or_init(|| start.restored(self.json.as_ref()));
         let reply = state.query(time, query);
         reply.unwrap_or_else(|error| start.warnings.skip(format!("skipped invalid query: {error}")))
@@ -178,26 +178,27 @@ mod tests {
 
     #[test]
     fn it_does_what_the_machine_does() {
-        let (start, at) = (Start::new::<Sum>(()), Moment::default());
+        let (start, at) = (InitialMachine::new::<Sum>(()), LogTime::default());
         let mut sum = Encoded::default();
-        assert_eq!(sum.apply(&start, at, &Json::of(&3)), Json::of(&3));
+        assert_eq!(sum.apply(&start, at, &Json::new(&3)), Json::new(&3));
         let json = serde_json::to_string(&sum).unwrap();
         let mut restored: Encoded = serde_json::from_str(&json).unwrap();
         assert_eq!(restored, sum);
-        assert_eq!(restored.query(&start, 0, &Json::of(&())), Json::of(&3));
-        assert_eq!(restored.apply(&start, at, &Json::of(&4)), Json::of(&7));
-        assert_eq!(restored.apply(&start, at, &Json::of(&"four")), Json::of(&()));
-        assert_eq!(restored.query(&start, 0, &Json::of(&())), Json::of(&7));
+        assert_eq!(restored.query(&start, 0, &Json::new(&())), Json::new(&3));
+        assert_eq!(restored.apply(&start, at, &Json::new(&4)), Json::new(&7));
+        assert_eq!(restored.apply(&start, at, &Json::new(&"four")), Json::new(&()));
+        assert_eq!(restored.query(&start, 0, &Json::new(&())), Json::new(&7));
     }
 
     #[test]
     fn a_command_that_cannot_be_parsed_is_skipped_with_a_warning() {
-        let (start, mut machine) = (Start::new::<Sum>(()), Encoded::default());
-        let mut apply = |index, command| machine.apply(&start, Moment { index, time: 0 }, &command);
-        assert_eq!(apply(6, Json::of(&2)), Json::of(&2));
+        let (start, mut machine) = (InitialMachine::new::<Sum>(()), Encoded::default());
+        let mut apply =
+            |index, command| machine.apply(&start, LogTime { index, time: 0 }, &command);
+        assert_eq!(apply(6, Json::new(&2)), Json::new(&2));
         assert!(start.warnings().take().is_empty());
-        assert!(apply(7, Json::of(&"x")).read::<i64>().is_err());
-        assert_eq!(apply(8, Json::of(&3)), Json::of(&5));
+        assert!(apply(7, Json::new(&"x")).read::<i64>().is_err());
+        assert_eq!(apply(8, Json::new(&3)), Json::new(&5));
         let [warning] = &start.warnings().take()[..] else { panic!("one warning") };
         assert!(
             warning.starts_with("skipped committed entry index=7: invalid command"),

@@ -20,9 +20,9 @@ use danso_vocab::{NodeId, Value};
 
 use super::answer::Answer;
 use super::core::{Change, Event, Restored};
-use super::encoded::{Encoded, Json, Start, Warnings};
-use super::machine::{Service, Wish};
-use super::node::{Input, Node, Parcel, RecordOf, Request, Status};
+use super::encoded::{Encoded, InitialMachine, Json, Warnings};
+use super::machine::{ClientRequest, Service};
+use super::node::{Envelope, Input, Node, RecordOf, Request, Status};
 use super::replica::Session;
 use super::settings::Settings;
 use crate::kit::http::Method;
@@ -40,7 +40,7 @@ pub(crate) struct Host<M> {
 
 impl<M: Service> kit::Node for Host<M> {
     type Settings = (Settings, M::Rules);
-    type Message = Parcel<Encoded>;
+    type Message = Envelope<Encoded>;
     type Record = RecordOf<Encoded>;
 
     const NAME: &'static str = M::NAME;
@@ -56,7 +56,7 @@ impl<M: Service> kit::Node for Host<M> {
     fn new(boot: Boot<Self::Settings>, records: Vec<Self::Record>, now: Now) -> Host<M> {
         let Boot { id, all, settings: (settings, rules), rng, start } = boot;
         let boot = Boot { id, all, settings, rng, start };
-        let machine = Start::new::<M>(rules);
+        let machine = InitialMachine::new::<M>(rules);
         let warnings = machine.warnings();
         let node = begin(boot, machine, records, now);
         Host { node, warnings, refused: Vec::new(), machine: PhantomData }
@@ -64,8 +64,10 @@ impl<M: Service> kit::Node for Host<M> {
 
     fn step(&mut self, now: Now, input: kit::Input<Self::Message>) {
         match input {
-            kit::Input::Message(from, parcel) => self.node.step(now, Input::Parcel(from, parcel)),
-            kit::Input::Request(ticket, request) => match understand::<M>(&request) {
+            kit::Input::Message(from, envelope) => {
+                self.node.step(now, Input::Envelope(from, envelope))
+            }
+            kit::Input::Request(ticket, request) => match parse_request::<M>(&request) {
                 Ok(request) => self.node.step(now, Input::Request(ticket.0, request)),
                 Err(response) => self.refused.push((ticket, response)),
             },
@@ -97,7 +99,7 @@ impl<M: Service> kit::Node for Host<M> {
 
 fn begin(
     boot: Boot<Settings>,
-    machine: Start,
+    machine: InitialMachine,
     records: Vec<RecordOf<Encoded>>,
     now: Now,
 ) -> Node<Encoded> {
@@ -116,7 +118,7 @@ fn result<M: Service>(reply: &Json) -> Next {
         return ControlFlow::Break(Response::error(502, "bad-reply", false));
     };
     match M::next(&reply) {
-        Some(command) => ControlFlow::Continue(Json::of(&command)),
+        Some(command) => ControlFlow::Continue(Json::new(&command)),
         None => ControlFlow::Break(M::respond(reply)),
     }
 }
@@ -126,10 +128,10 @@ fn ready(
     now: Now,
     mut answers: Vec<(Ticket, Response)>,
     result: fn(&Json) -> Next,
-) -> kit::Ready<Parcel<Encoded>, RecordOf<Encoded>> {
+) -> kit::Ready<Envelope<Encoded>, RecordOf<Encoded>> {
     let ready = node.ready(now);
     let (after, before): (Vec<_>, Vec<_>) =
-        ready.events.iter().partition(|event| event.learns_after());
+        ready.events.iter().partition(|event| event.is_logged_after_send());
     for (ticket, answer) in ready.answers {
         let response = match answer {
             Answer::Reply(reply) => match result(&reply) {
@@ -150,7 +152,7 @@ fn ready(
     kit::Ready {
         lines: before.into_iter().map(line).collect(),
         records: ready.records,
-        messages: ready.parcels,
+        messages: ready.envelopes,
         answers,
         notices: after.into_iter().map(line).collect(),
     }
@@ -174,16 +176,16 @@ fn value(status: &Status) -> Value {
     ])
 }
 
-fn understand<M: Service>(request: &kit::Request) -> Result<Request<Json, Json>, Response> {
+fn parse_request<M: Service>(request: &kit::Request) -> Result<Request<Json, Json>, Response> {
     if let ["members", node] = request.route().1.as_slice() {
         return change(request.method, node).map(Request::Change);
     }
     let session = session(&request.query)?;
-    let wish = match M::understand(request)? {
-        Wish::Command(command) => Wish::Command(Json::of(&command)),
-        Wish::Query(query) => Wish::Query(Json::of(&query)),
+    let parsed = match M::parse_request(request)? {
+        ClientRequest::Command(command) => ClientRequest::Command(Json::new(&command)),
+        ClientRequest::Query(query) => ClientRequest::Query(Json::new(&query)),
     };
-    Ok(Request::new(wish, session))
+    Ok(Request::new(parsed, session))
 }
 
 /// `PUT /members/3` and `DELETE /members/3`.

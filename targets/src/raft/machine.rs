@@ -11,19 +11,19 @@ use crate::kit::{Request, Response};
 
 /// The requirements for commands, queries and replies: they can be serialized, and compared in
 /// tests.
-pub(crate) trait Word:
+pub(crate) trait Payload:
     Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static
 {
 }
 
-impl<T> Word for T where
+impl<T> Payload for T where
     T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static
 {
 }
 
 /// When an entry is applied, as recorded in the log: the same for every replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct LogTime {
     /// The entry's index, unique for each command.
     pub(crate) index: u64,
     /// The entry's time in ns; it never decreases along the log. See [`super::time`] for its
@@ -34,20 +34,20 @@ pub(crate) struct Moment {
 /// A deterministic state machine. Its JSON is the content of a snapshot, so everything that
 /// determines its future behaviour must be part of the state or of its rules. It uses no clock, no
 /// randomness and no I/O.
-pub(crate) trait Machine: Word + Default {
+pub(crate) trait Machine: Payload + Default {
     /// The configuration it gets at the start, its bug for example. Identical on all nodes, and
     /// never changes.
     type Rules: Clone + Debug + Send + Sync + 'static;
     /// A request that changes the state.
-    type Command: Word;
+    type Command: Payload;
     /// A request that only reads the state.
-    type Query: Word;
+    type Query: Payload;
     /// The reply to a command or a query.
-    type Reply: Word;
+    type Reply: Payload;
 
     /// Executes a command. A retry of a command that was already executed is not passed to this
     /// function: it gets the first one's reply.
-    fn apply(&mut self, rules: &Self::Rules, at: Moment, command: &Self::Command) -> Self::Reply;
+    fn apply(&mut self, rules: &Self::Rules, at: LogTime, command: &Self::Command) -> Self::Reply;
 
     /// Answers a query, at the leader, when the log's time is `time`. The state includes everything
     /// that was acknowledged before the query began.
@@ -56,7 +56,7 @@ pub(crate) trait Machine: Word + Default {
 
 /// A client's request to a machine.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Wish<C, Q> {
+pub(crate) enum ClientRequest<C, Q> {
     /// Change the state.
     Command(C),
     /// Read the state.
@@ -79,7 +79,9 @@ pub(crate) trait Service: Machine {
     ///
     /// # Errors
     /// The response that describes the problem: [`Response::bad`], [`Response::no_route`].
-    fn understand(request: &Request) -> Result<Wish<Self::Command, Self::Query>, Response>;
+    fn parse_request(
+        request: &Request,
+    ) -> Result<ClientRequest<Self::Command, Self::Query>, Response>;
 
     /// A command that must be applied before the client gets a response, if this reply is not the
     /// whole result.

@@ -26,7 +26,7 @@
 //!     type Query = String;
 //!     type Reply = i64;
 //!
-//!     fn apply(&mut self, (): &(), at: Moment, (name, more): &(String, i64)) -> i64 {
+//!     fn apply(&mut self, (): &(), at: LogTime, (name, more): &(String, i64)) -> i64 {
 //!         // Deterministic. `at.index` is unique, `at.time` is ns that never run too fast: put
 //!         // deadlines (`at.time + ttl`) into the state, and look at them here when they matter.
 //!         let sum = self.0.entry(name.clone()).or_default();
@@ -44,14 +44,14 @@
 //!     const OPTIONS: &'static [ParamSpec] = OPTIONS;
 //!
 //!     fn settings(given: &BTreeMap<String, Value>) -> Result<(Settings, ()), String> {
-//!         let (settings, bug) = Settings::with_bug(OPTIONS, &KNOWN, given)?;
+//!         let (settings, bug) = Settings::with_bug(OPTIONS, &PLANTED_BUGS, given)?;
 //!         // If the target's bug is one of Raft's: say so in `bug`.
 //!         Ok((Settings { bug: None, ..settings }, ()))
 //!     }
 //!
-//!     fn understand(request: &Request) -> Result<Wish<(String, i64), String>, Response> {
+//!     fn parse_request(request: &Request) -> Result<ClientRequest<(String, i64), String>, Response> {
 //!         match (request.method, request.route().1.as_slice()) {
-//!             (Method::Get, ["counters", name]) => Ok(Wish::Query((*name).to_owned())),
+//!             (Method::Get, ["counters", name]) => Ok(ClientRequest::Query((*name).to_owned())),
 //!             (Method::Post, ["counters", name]) => { /* request.field("add")? … */ }
 //!             _ => Err(Response::no_route()),
 //!         }
@@ -102,5 +102,5 @@ pub(crate) mod toy;
 
 pub(crate) use self::bug::Bug;
 pub(crate) use self::host::Host;
-pub(crate) use self::machine::{Machine, Moment, Service, Wish};
+pub(crate) use self::machine::{ClientRequest, LogTime, Machine, Service};
 pub(crate) use self::settings::Settings;

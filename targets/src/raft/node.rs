@@ -11,19 +11,19 @@ use danso_vocab::{NodeId, Rng};
 
 use super::answer::{Answer, Error};
 use super::bug::Bug;
-use super::core::{Change, Config, Content, Output, Position, Raft, Role, Unchanged};
+use super::core::{Change, ChangeError, Config, Content, Output, Position, Raft, Role};
 use super::disk::Record;
 use super::machine::Machine;
 use super::replica::{Op, Replica};
-use super::time::Timekeeper;
+use super::time::LogClock;
 pub(crate) use super::traffic::{
-    Found, Input, Limits, Parcel, Protocol, Ready, RecordOf, Request, RequestOf, Status,
+    Envelope, Input, Limits, Protocol, Ready, RecordOf, Request, RequestOf, RestoredState, Status,
 };
 use super::waiters::{Failed, Origin, Waiters};
 use crate::kit::Now;
 
 /// How often waiting requests are checked for timeouts, in ns.
-const SWEEP: u64 = 50_000_000;
+const TIMEOUT_CHECK_INTERVAL: u64 = 50_000_000;
 
 /// A node.
 pub(crate) struct Node<M: Machine> {
@@ -34,14 +34,14 @@ pub(crate) struct Node<M: Machine> {
     raft: Protocol<M>,
     replica: Replica<M>,
     applied: u64,
-    time: Timekeeper,
+    time: LogClock,
     waiters: Waiters<M::Query>,
     sweep_due: u64,
     answers: Vec<(u64, Answer<M::Reply>)>,
-    parcels: Vec<(NodeId, Parcel<M>)>,
+    envelopes: Vec<(NodeId, Envelope<M>)>,
     /// The applied entries, for the checks of the simulation.
     #[cfg(test)]
-    pub(crate) witnessed: Vec<Arc<super::core::Entry<Op<M::Command>>>>,
+    pub(crate) applied_entries: Vec<Arc<super::core::Entry<Op<M::Command>>>>,
 }
 
 impl<M: Machine> Node<M> {
@@ -51,7 +51,7 @@ impl<M: Machine> Node<M> {
         limits: Limits,
         rules: M::Rules,
         rng: Rng,
-        restored: Found<M>,
+        restored: RestoredState<M>,
         now: Now,
     ) -> Node<M> {
         let snapshot = restored.snapshot.as_ref();
@@ -65,13 +65,13 @@ impl<M: Machine> Node<M> {
             raft: Raft::new(config, rng, restored, now.mono),
             replica,
             applied,
-            time: Timekeeper::default(),
+            time: LogClock::default(),
             waiters: Waiters::new(u64::from(limits.boot) << 32),
             sweep_due: now.mono,
             answers: Vec::new(),
-            parcels: Vec::new(),
+            envelopes: Vec::new(),
             #[cfg(test)]
-            witnessed: Vec::new(),
+            applied_entries: Vec::new(),
         }
     }
 
@@ -79,13 +79,13 @@ impl<M: Machine> Node<M> {
     pub(crate) fn step(&mut self, now: Now, input: Input<M>) {
         match input {
             Input::Request(ticket, request) => self.request(now, Origin::Local(ticket), request),
-            Input::Parcel(from, Parcel::Raft(message)) => {
+            Input::Envelope(from, Envelope::Raft(message)) => {
                 self.raft.receive(now.mono, from, message);
             }
-            Input::Parcel(from, Parcel::Forward { id, request }) => {
+            Input::Envelope(from, Envelope::Forward { id, request }) => {
                 self.request(now, Origin::Remote(from, id), request);
             }
-            Input::Parcel(from, Parcel::Answer { id, answer }) => {
+            Input::Envelope(from, Envelope::Answer { id, answer }) => {
                 if let Some((origin, writes)) = self.waiters.take_forwarded(id, from) {
                     self.answer(origin, answer.relayed(writes));
                 }
@@ -102,17 +102,17 @@ impl<M: Machine> Node<M> {
         let lost = self.waiters.led_by(self.raft.leader(), self.raft.term());
         self.fail(lost);
         if now.mono >= self.sweep_due {
-            self.sweep_due = now.mono + SWEEP;
+            self.sweep_due = now.mono + TIMEOUT_CHECK_INTERVAL;
             let late = self.waiters.expire(now.mono);
             self.fail(late);
         }
         self.snapshot_if_due();
         let mut output = self.raft.flush(now);
-        let mut parcels = std::mem::take(&mut self.parcels);
-        parcels.extend(output.messages.drain(..).map(|(to, m)| (to, Parcel::Raft(m))));
+        let mut envelopes = std::mem::take(&mut self.envelopes);
+        envelopes.extend(output.messages.drain(..).map(|(to, m)| (to, Envelope::Raft(m))));
         let events = std::mem::take(&mut output.events);
         let answers = std::mem::take(&mut self.answers);
-        Ready { events, records: self.records(output), parcels, answers }
+        Ready { events, records: self.records(output), envelopes, answers }
     }
 
     /// The records that persist this output.
@@ -127,7 +127,7 @@ impl<M: Machine> Node<M> {
 
     /// Records equivalent to all that were persisted so far.
     pub(crate) fn compact(&self) -> Vec<RecordOf<M>> {
-        self.records(self.raft.everything())
+        self.records(self.raft.full_state())
     }
 
     /// When [`Node::ready`] has work to do even if no input arrives.
@@ -144,7 +144,11 @@ impl<M: Machine> Node<M> {
             role: self.raft.role(),
             term: self.raft.term(),
             leader: self.raft.leader(),
-            serving: if leads { self.raft.is_settled() } else { self.raft.leader().is_some() },
+            serving: if leads {
+                self.raft.has_committed_in_term()
+            } else {
+                self.raft.leader().is_some()
+            },
             commit: self.raft.commit(),
             applied: self.applied,
             last: self.raft.log().last().index,
@@ -207,11 +211,11 @@ impl<M: Machine> Node<M> {
             // The bug: answers without waiting until the change is committed.
             Ok(_) if self.bug == Some(Bug::JointSkip) => self.answer_members(origin),
             Ok(at) => self.waiters.propose(at, origin, now.mono + self.limits.request_timeout),
-            Err(Unchanged::Already) => self.answer_members(origin),
-            Err(Unchanged::NotLeader) => self.fail([(origin, Error::NotLeader, true)]),
-            Err(Unchanged::Busy) => self.fail([(origin, Error::Busy, true)]),
-            Err(Unchanged::Unknown) => self.fail([(origin, Error::UnknownNode, true)]),
-            Err(Unchanged::LastMember) => self.fail([(origin, Error::LastMember, true)]),
+            Err(ChangeError::Already) => self.answer_members(origin),
+            Err(ChangeError::NotLeader) => self.fail([(origin, Error::NotLeader, true)]),
+            Err(ChangeError::Busy) => self.fail([(origin, Error::Busy, true)]),
+            Err(ChangeError::Unknown) => self.fail([(origin, Error::UnknownNode, true)]),
+            Err(ChangeError::LastMember) => self.fail([(origin, Error::LastMember, true)]),
         }
     }
 
@@ -238,7 +242,7 @@ impl<M: Machine> Node<M> {
                 let deadline = now.mono + self.limits.request_timeout;
                 let term = self.raft.term();
                 self.waiters.forward(id, origin, writes, (leader, term), deadline);
-                self.parcels.push((leader, Parcel::Forward { id, request }));
+                self.envelopes.push((leader, Envelope::Forward { id, request }));
             }
             (Some(_), Origin::Remote(..)) => self.fail([(origin, Error::NotLeader, writes)]),
             (None, _) => self.fail([(origin, Error::NoLeader, writes)]),
@@ -258,7 +262,7 @@ impl<M: Machine> Node<M> {
         while self.applied < self.raft.commit() {
             let Some(entry) = self.raft.log().get(self.applied + 1).cloned() else { break };
             #[cfg(test)]
-            self.witnessed.push(entry.clone());
+            self.applied_entries.push(entry.clone());
             self.applied = entry.index;
             let dedupe = self.dedupes();
             let op = entry.command();
@@ -316,14 +320,14 @@ impl<M: Machine> Node<M> {
         // A node that has just lost the leadership is not a useful hint.
         let leader = self.raft.leader();
         for (origin, error, writes) in failed {
-            self.answer(origin, error.of(writes, leader));
+            self.answer(origin, error.refusal(writes, leader));
         }
     }
 
     fn answer(&mut self, origin: Origin, answer: Answer<M::Reply>) {
         match origin {
             Origin::Local(ticket) => self.answers.push((ticket, answer)),
-            Origin::Remote(to, id) => self.parcels.push((to, Parcel::Answer { id, answer })),
+            Origin::Remote(to, id) => self.envelopes.push((to, Envelope::Answer { id, answer })),
         }
     }
 }

@@ -40,23 +40,23 @@ fn add(value: i64) -> Request {
     Request::Apply(value, session)
 }
 
-/// Passes parcels between these nodes until none has a message to send; collects the answers.
+/// Passes messages between these nodes until none has a message to send; collects the answers.
 fn settle(nodes: &mut [&mut Node], now: Now) -> Vec<(u64, Answer)> {
     let mut answers = Vec::new();
     loop {
-        let mut parcels = Vec::new();
+        let mut envelopes = Vec::new();
         for node in nodes.iter_mut() {
             let ready = node.ready(now);
             answers.extend(ready.answers);
-            parcels.extend(ready.parcels.into_iter().map(|(to, p)| (node.id, to, p)));
+            envelopes.extend(ready.envelopes.into_iter().map(|(to, p)| (node.id, to, p)));
         }
-        parcels.retain(|(_, to, _)| nodes.iter().any(|n| n.id == *to));
-        if parcels.is_empty() {
+        envelopes.retain(|(_, to, _)| nodes.iter().any(|n| n.id == *to));
+        if envelopes.is_empty() {
             return answers;
         }
-        for (from, to, parcel) in parcels {
+        for (from, to, envelope) in envelopes {
             let to = nodes.iter_mut().find(|n| n.id == to).expect("it is one of them");
-            to.step(now, Input::Parcel(from, parcel));
+            to.step(now, Input::Envelope(from, envelope));
         }
     }
 }
@@ -92,11 +92,11 @@ fn a_follower_passes_requests_on_and_answers_back() {
 #[test]
 fn a_request_is_passed_on_once() {
     let (_, mut b) = pair();
-    let parcel = Parcel::Forward { id: 9, request: add(1) };
-    b.step(ms(201), Input::Parcel(NodeId(3), parcel));
+    let envelope = Envelope::Forward { id: 9, request: add(1) };
+    b.step(ms(201), Input::Envelope(NodeId(3), envelope));
     let ready = b.ready(ms(201));
-    let [(NodeId(3), Parcel::Answer { id: 9, answer })] = &ready.parcels[..] else {
-        panic!("{:?}", ready.parcels)
+    let [(NodeId(3), Envelope::Answer { id: 9, answer })] = &ready.envelopes[..] else {
+        panic!("{:?}", ready.envelopes)
     };
     assert_eq!(refused(&[(0, answer.clone())]), [(0, Error::NotLeader, true)]);
     // The node that forwarded the request cannot know whether this is the only copy.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::machine::{Machine, Moment};
+use super::machine::{LogTime, Machine};
 
 /// The maximum number of sessions remembered.
 pub(crate) const MAX_SESSIONS: usize = 10_000;
@@ -41,7 +41,7 @@ pub(crate) struct Superseded;
 
 /// The last command of a client.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Last<R> {
+struct SessionEntry<R> {
     seq: u64,
     reply: R,
     /// The index of the last entry that used the session.
@@ -53,7 +53,7 @@ struct Last<R> {
 #[serde(bound = "M: Machine")]
 pub(crate) struct Replica<M: Machine> {
     machine: M,
-    sessions: BTreeMap<String, Last<M::Reply>>,
+    sessions: BTreeMap<String, SessionEntry<M::Reply>>,
     time: u64,
 }
 
@@ -83,7 +83,7 @@ impl<M: Machine> Replica<M> {
         op: &Op<M::Command>,
         dedupe: bool,
     ) -> Result<M::Reply, Superseded> {
-        let at = Moment { index, time: op.time };
+        let at = LogTime { index, time: op.time };
         self.time = op.time;
         let Some(session) = op.session.as_ref().filter(|_| dedupe) else {
             return Ok(self.machine.apply(rules, at, &op.command));
@@ -98,10 +98,10 @@ impl<M: Machine> Replica<M> {
             }
         }
         let reply = self.machine.apply(rules, at, &op.command);
-        let last = Last { seq: session.seq, reply: reply.clone(), used: index };
+        let last = SessionEntry { seq: session.seq, reply: reply.clone(), used: index };
         self.sessions.insert(session.client.clone(), last);
         if self.sessions.len() > MAX_SESSIONS {
-            self.forget_one();
+            self.evict_session();
         }
         Ok(reply)
     }
@@ -114,7 +114,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Drops the session that was not used for the longest time.
-    fn forget_one(&mut self) {
+    fn evict_session(&mut self) {
         let oldest = self.sessions.iter().min_by_key(|(_, last)| last.used);
         if let Some(client) = oldest.map(|(client, _)| client.clone()) {
             self.sessions.remove(&client);

@@ -17,7 +17,7 @@ use crate::kit::Now;
 
 /// The starting point of a leader's time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Timekeeper {
+pub(super) struct LogClock {
     /// The term in which it measures time.
     term: u64,
     /// The log's time at the starting point.
@@ -26,7 +26,7 @@ pub(super) struct Timekeeper {
     since: u64,
 }
 
-impl Timekeeper {
+impl LogClock {
     /// The current time of the log; valid at a leader.
     pub(super) fn time<M: Machine>(
         &mut self,
@@ -36,7 +36,7 @@ impl Timekeeper {
     ) -> u64 {
         if self.term != raft.term() {
             *self =
-                Timekeeper { term: raft.term(), base: last_stamp(raft, replica), since: now.mono };
+                LogClock { term: raft.term(), base: last_stamp(raft, replica), since: now.mono };
         }
         self.base + now.mono.saturating_sub(self.since)
     }

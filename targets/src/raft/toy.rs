@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::machine::{Machine, Moment};
+use super::machine::{LogTime, Machine};
 
 /// The sum so far.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -14,7 +14,7 @@ impl Machine for Sum {
     type Query = ();
     type Reply = i64;
 
-    fn apply(&mut self, (): &(), _: Moment, more: &i64) -> i64 {
+    fn apply(&mut self, (): &(), _: LogTime, more: &i64) -> i64 {
         self.0 += more;
         self.0
     }

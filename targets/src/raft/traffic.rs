@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 use super::answer::Answer;
 use super::core::{Change, Event, Message, Raft, Restored, Role};
 use super::disk::Record;
-use super::machine::{Machine, Wish};
+use super::machine::{ClientRequest, Machine};
 use super::replica::{Op, Replica, Session};
 
 /// The protocol of nodes that replicate `M`.
 pub(crate) type Protocol<M> = Raft<Op<<M as Machine>::Command>, Replica<M>>;
 
 /// The state such a node restores from its disk.
-pub(crate) type Found<M> = Restored<Op<<M as Machine>::Command>, Replica<M>>;
+pub(crate) type RestoredState<M> = Restored<Op<<M as Machine>::Command>, Replica<M>>;
 
 /// The records such a node writes to its disk.
 pub(crate) type RecordOf<M> = Record<Op<<M as Machine>::Command>, Replica<M>>;
@@ -34,11 +34,11 @@ pub(crate) enum Request<C, Q> {
 pub(crate) type RequestOf<M> = Request<<M as Machine>::Command, <M as Machine>::Query>;
 
 impl<C, Q> Request<C, Q> {
-    /// The request for a client's wish, in its session.
-    pub(crate) fn new(wish: Wish<C, Q>, session: Option<Session>) -> Request<C, Q> {
-        match wish {
-            Wish::Query(query) => Request::Read(query),
-            Wish::Command(command) => Request::Apply(command, session),
+    /// The request for a parsed client request, in its session.
+    pub(crate) fn new(parsed: ClientRequest<C, Q>, session: Option<Session>) -> Request<C, Q> {
+        match parsed {
+            ClientRequest::Query(query) => Request::Read(query),
+            ClientRequest::Command(command) => Request::Apply(command, session),
         }
     }
 }
@@ -46,7 +46,7 @@ impl<C, Q> Request<C, Q> {
 /// The messages between nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", bound = "M: Machine")]
-pub(crate) enum Parcel<M: Machine> {
+pub(crate) enum Envelope<M: Machine> {
     /// A message of the protocol.
     Raft(Message<Op<M::Command>, Replica<M>>),
     /// A client's request, forwarded to the leader. It is answered or refused, never forwarded
@@ -62,7 +62,7 @@ pub(crate) enum Input<M: Machine> {
     /// A client's request; the answer has the same number.
     Request(u64, RequestOf<M>),
     /// A message from a peer.
-    Parcel(NodeId, Parcel<M>),
+    Envelope(NodeId, Envelope<M>),
 }
 
 /// What the shell must do, in this order: report events, persist, send and answer, report the
@@ -71,7 +71,7 @@ pub(crate) enum Input<M: Machine> {
 pub(crate) struct Ready<M: Machine> {
     pub(crate) events: Vec<Event>,
     pub(crate) records: Vec<RecordOf<M>>,
-    pub(crate) parcels: Vec<(NodeId, Parcel<M>)>,
+    pub(crate) envelopes: Vec<(NodeId, Envelope<M>)>,
     pub(crate) answers: Vec<(u64, Answer<M::Reply>)>,
 }
 

@@ -10,7 +10,7 @@ use hyper::body::Bytes;
 use hyper::{Request, StatusCode};
 use tokio::net::TcpListener;
 
-use super::KvSpeech;
+use super::KvCodec;
 use crate::kit::client::Nodes;
 use crate::kit::listen;
 use crate::raft::client::RaftClient;
@@ -18,7 +18,7 @@ use crate::raft::client::RaftClient;
 type KvClient = RaftClient;
 
 /// How long a client waits for an answer at first. Longer than a busy machine takes for one.
-const PATIENCE: Duration = Duration::from_millis(400);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// The requests a server received: method, path, sequence number.
 type Seen = Arc<Mutex<Vec<(String, String, String)>>>;
@@ -57,13 +57,13 @@ async fn unused_address() -> SocketAddr {
 }
 
 fn client(addresses: Vec<SocketAddr>) -> KvClient {
-    RaftClient::new(Box::new(KvSpeech), Nodes::new(addresses, 0), "p1".to_owned(), PATIENCE)
+    RaftClient::new(Box::new(KvCodec), Nodes::new(addresses, 0), "p1".to_owned(), ATTEMPT_TIMEOUT)
 }
 
 /// The outcome, or `None` if the client is still trying long after it would have given up a call
 /// without effect.
 async fn outcome(client: &mut KvClient, call: &Call) -> Option<Outcome> {
-    tokio::time::timeout(PATIENCE * 12, client.invoke(call)).await.ok()
+    tokio::time::timeout(ATTEMPT_TIMEOUT * 12, client.invoke(call)).await.ok()
 }
 
 async fn one(answers: Answers, call: &Call) -> Option<Outcome> {

@@ -22,7 +22,7 @@ use crate::kit::http::Method;
 use crate::kit::json::Held;
 use crate::kit::txn::{self, MicroOp};
 use crate::kit::{Request, Response, json};
-use crate::raft::{Machine, Moment, Service, Settings, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service, Settings};
 
 /// A command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -140,7 +140,7 @@ impl Machine for Kv {
     type Query = String;
     type Reply = Reply;
 
-    fn apply(&mut self, rules: &Rules, _: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, rules: &Rules, _: LogTime, command: &Command) -> Reply {
         match command {
             Command::Key { key, action } => self.change(key, action),
             Command::Txn { done, ops } if rules.split_txn && done.is_empty() && ops.len() > 1 => {
@@ -168,7 +168,7 @@ impl Service for Kv {
         settings::checked(given)
     }
 
-    fn understand(request: &Request) -> Result<Wish<Command, String>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Command, String>, Response> {
         let only = |fields: &[&str]| {
             let unknown = request.body.map().into_iter().flatten();
             match unknown.map(|(name, _)| name).find(|name| !fields.contains(&name.as_str())) {
@@ -177,7 +177,7 @@ impl Service for Kv {
             }
         };
         let (key, action) = match (request.method, request.route().1.as_slice()) {
-            (Method::Get, ["kv", key]) => return Ok(Wish::Query((*key).to_owned())),
+            (Method::Get, ["kv", key]) => return Ok(ClientRequest::Query((*key).to_owned())),
             (Method::Put, ["kv", key]) => {
                 only(&["value"])?;
                 (*key, Action::Put { value: request.field("value")?.clone() })
@@ -190,12 +190,12 @@ impl Service for Kv {
             (Method::Delete, ["kv", key]) => (*key, Action::Delete),
             (Method::Post, ["txn"]) => {
                 only(&["ops"])?;
-                let ops = txn::understand(request)?;
-                return Ok(Wish::Command(Command::Txn { done: Vec::new(), ops }));
+                let ops = txn::parse_request(request)?;
+                return Ok(ClientRequest::Command(Command::Txn { done: Vec::new(), ops }));
             }
             _ => return Err(Response::no_route()),
         };
-        Ok(Wish::Command(Command::Key { key: key.to_owned(), action }))
+        Ok(ClientRequest::Command(Command::Key { key: key.to_owned(), action }))
     }
 
     fn next(reply: &Reply) -> Option<Command> {
@@ -225,7 +225,7 @@ mod tests {
 
     fn apply(kv: &mut Kv, action: Action) -> Reply {
         let command = Command::Key { key: "k".into(), action };
-        kv.apply(&Rules::default(), Moment::default(), &command)
+        kv.apply(&Rules::default(), LogTime::default(), &command)
     }
 
     fn cas(old: impl Into<Value>, new: impl Into<Value>) -> Action {
@@ -245,10 +245,12 @@ mod tests {
     fn txn(rules: Rules, ops: &str) -> (String, Vec<Value>) {
         let body = danso_vocab::codec::json::from_str(ops).unwrap();
         let request = Request::new(Method::Post, "/txn", body);
-        let Ok(Wish::Command(mut command)) = Kv::understand(&request) else { panic!("{ops}") };
+        let Ok(ClientRequest::Command(mut command)) = Kv::parse_request(&request) else {
+            panic!("{ops}")
+        };
         let (mut kv, mut states) = (Kv::default(), Vec::new());
         loop {
-            let reply = kv.apply(&rules, Moment::default(), &command);
+            let reply = kv.apply(&rules, LogTime::default(), &command);
             states.push(kv.get("1"));
             match Kv::next(&reply) {
                 Some(next) => command = next,

@@ -1,15 +1,18 @@
 //! `raft-kv`: registers by key, replicated by [Raft](crate::raft), over HTTP and JSON.
 //!
+//! **Invariant:** every command takes effect once, in the order of the log, so registers are
+//! linearizable and transactions strictly serializable.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `kv` | the state machine and its HTTP interface |
 //! | `settings` | its options and bugs |
-//! | `speech` | the engine's side: calls as requests |
+//! | `codec` | the engine's side: calls as requests |
 //! | `tests/` | Raft's safety properties, checked in the simulator of the kit |
 
+mod codec;
 mod kv;
 mod settings;
-mod speech;
 
 #[cfg(test)]
 mod client_tests;
@@ -18,9 +21,9 @@ mod cluster_tests;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use self::codec::KvCodec;
 pub(crate) use self::kv::Kv;
 pub(crate) use self::settings::Rules;
-pub(crate) use self::speech::KvSpeech;
 use crate::raft::client::Recipe;
 use crate::raft::{Host, Service};
 use crate::{TargetSpec, kit};
@@ -35,6 +38,6 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     options: settings::OPTIONS,
     bugs: settings::BUGS,
     modes: settings::MODES,
-    build: |options| kit::target::build(Recipe::new::<Kv, KvSpeech>(options)?),
+    build: |options| kit::target::build(Recipe::new::<Kv, KvCodec>(options)?),
     node: Some(kit::shell::run::<Host<Kv>>),
 };

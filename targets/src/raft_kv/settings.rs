@@ -27,7 +27,7 @@ pub(crate) const MODES: &[Mode] = &[REGISTERS, LEASES, TRANSACTIONS];
 pub(crate) const OPTIONS: &[ParamSpec] = &settings::options::<{ settings::COUNT }>(&[]);
 
 /// The deliberate bugs it can be configured to contain, as `danso list targets` shows them.
-const KNOWN: [(BugSpec, Option<Bug>); 10] = [
+const PLANTED_BUGS: [(BugSpec, Option<Bug>); 10] = [
     BugSpec {
         name: "stale-read",
         about: "a leader answers reads from its own state without confirming that it still leads",
@@ -121,7 +121,7 @@ const KNOWN: [(BugSpec, Option<Bug>); 10] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// The configuration of the state machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -133,7 +133,7 @@ pub(crate) struct Rules {
 /// The settings for Raft, and for the state machine; the error is one line.
 pub(crate) fn checked(given: &BTreeMap<String, Value>) -> Result<(Settings, Rules), String> {
     let options = Options::new(OPTIONS, given)?;
-    let bug = options.bug(&KNOWN)?;
+    let bug = options.bug(&PLANTED_BUGS)?;
     let settings = Settings { bug: bug.flatten(), ..Settings::new(&options)? };
     Ok((settings, Rules { split_txn: bug == Some(None) }))
 }
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn every_bug_is_meant() {
-        for (bug, meant) in KNOWN {
+        for (bug, meant) in PLANTED_BUGS {
             let given = [("bug".to_owned(), Value::from(bug.name))].into();
             let (settings, rules) = checked(&given).unwrap();
             assert_eq!((settings.bug, rules.split_txn), (meant, meant.is_none()));

@@ -7,16 +7,16 @@
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Breaker {
     limit: u64,
-    cooling: u64,
+    open_for: u64,
     failures: u64,
     /// Set if the breaker is open: it lets the next message through from this time on.
     open_until: Option<u64>,
 }
 
 impl Breaker {
-    /// A breaker that opens after `limit` failures in a row, for `cooling` ns.
-    pub(super) fn new(limit: u64, cooling: u64) -> Breaker {
-        Breaker { limit, cooling, failures: 0, open_until: None }
+    /// A breaker that opens after `limit` failures in a row, for `open_for` ns.
+    pub(super) fn new(limit: u64, open_for: u64) -> Breaker {
+        Breaker { limit, open_for, failures: 0, open_until: None }
     }
 
     /// Whether a message may be sent now; if not, when to ask again. Once an open breaker has
@@ -25,7 +25,7 @@ impl Breaker {
         match self.open_until {
             Some(until) if now < until => Err(until),
             Some(_) => {
-                self.open_until = Some(now + self.cooling);
+                self.open_until = Some(now + self.open_for);
                 Ok(())
             }
             None => Ok(()),
@@ -41,7 +41,7 @@ impl Breaker {
     pub(super) fn failure(&mut self, now: u64) {
         self.failures += 1;
         if self.failures >= self.limit && self.open_until.is_none() {
-            self.open_until = Some(now + self.cooling);
+            self.open_until = Some(now + self.open_for);
         }
     }
 

@@ -7,10 +7,11 @@
 
 use std::collections::BTreeMap;
 
-use super::settings::{Bug, Settings};
-use super::words::{
-    Action, Event, Line, Message, Order, Outcome, Record, Standing, Step, Work, ended,
+use super::message::{
+    Action, Event, JournalRecord, Message, Order, Outcome, Record, SagaStatus, SagaStep, Work,
+    ended,
 };
+use super::settings::{Bug, Settings};
 use crate::kit::{Response, Ticket};
 
 /// The maximum number of log records that one message covers.
@@ -40,7 +41,7 @@ pub(super) struct Bus {
 
 impl Bus {
     /// A bus that continues with the contents of its disk.
-    pub(super) fn new(settings: Settings, lines: Vec<Line>) -> Bus {
+    pub(super) fn new(settings: Settings, lines: Vec<JournalRecord>) -> Bus {
         let mut bus = Bus {
             settings,
             log: Vec::new(),
@@ -51,11 +52,11 @@ impl Bus {
         };
         for line in lines {
             match line {
-                Line::Record(record) => bus.take(record),
-                Line::Position { step, next } => {
+                JournalRecord::Record(record) => bus.take(record),
+                JournalRecord::Position { step, next } => {
                     bus.consumers[step.index()].position = next as usize;
                 }
-                Line::Entry(_) => {}
+                JournalRecord::Entry(_) => {}
             }
         }
         if bus.settings.bug == Some(Bug::LostEvent) {
@@ -79,16 +80,16 @@ impl Bus {
     }
 
     fn write(&mut self, record: Record, work: &mut Work) {
-        work.records.push(Line::Record(record.clone()));
+        work.records.push(JournalRecord::Record(record.clone()));
         self.take(record);
     }
 
     /// The state of a saga.
-    pub(super) fn standing(&self, saga: &str) -> Standing {
+    pub(super) fn saga_status(&self, saga: &str) -> SagaStatus {
         match self.ended.get(saga) {
-            Some(committed) => Standing::Ended { committed: *committed },
-            None if self.orders.contains_key(saga) => Standing::Open,
-            None => Standing::Unknown,
+            Some(committed) => SagaStatus::Ended { committed: *committed },
+            None if self.orders.contains_key(saga) => SagaStatus::Open,
+            None => SagaStatus::Unknown,
         }
     }
 
@@ -100,13 +101,13 @@ impl Bus {
     /// Accepts a client's order; the client waits for the end of the saga.
     pub(super) fn order(&mut self, ticket: Ticket, order: Order, now: u64, work: &mut Work) {
         let saga = order.saga.clone();
-        match self.standing(&saga) {
-            Standing::Ended { committed } => return work.answer(ticket, ended(&saga, committed)),
-            Standing::Unknown if self.open() >= self.settings.max_open => {
+        match self.saga_status(&saga) {
+            SagaStatus::Ended { committed } => return work.answer(ticket, ended(&saga, committed)),
+            SagaStatus::Unknown if self.open() >= self.settings.max_open => {
                 return work.answer(ticket, Response::error(429, "overloaded", true));
             }
-            Standing::Unknown => self.write(Record::Begin(order), work),
-            Standing::Open => {}
+            SagaStatus::Unknown => self.write(Record::Begin(order), work),
+            SagaStatus::Open => {}
         }
         self.waiting.entry(saga).or_default().push(ticket);
         self.deliver(now, work);
@@ -115,7 +116,7 @@ impl Bus {
     /// Accepts the events of a service; `from` is the number of the first.
     pub(super) fn publish(
         &mut self,
-        step: Step,
+        step: SagaStep,
         from: u64,
         events: Vec<Event>,
         now: u64,
@@ -145,11 +146,11 @@ impl Bus {
             },
             work,
         );
-        if self.standing(&saga) != Standing::Open {
+        if self.saga_status(&saga) != SagaStatus::Open {
             return;
         }
         match (step, outcome) {
-            (Step::Arrange, Outcome::Applied) => {
+            (SagaStep::Arrange, Outcome::Applied) => {
                 self.write(Record::Decide { saga: saga.clone(), commit: true, undo: 0 }, work);
                 self.end(&saga, true, work);
             }
@@ -160,7 +161,7 @@ impl Bus {
                     self.end(&saga, false, work);
                 }
             }
-            (Step::Reserve, Outcome::Compensated) => self.end(&saga, false, work),
+            (SagaStep::Reserve, Outcome::Compensated) => self.end(&saga, false, work),
             _ => {}
         }
     }
@@ -173,20 +174,20 @@ impl Bus {
     }
 
     /// Records that a service has processed all records before `next`.
-    pub(super) fn consumed(&mut self, step: Step, next: u64, now: u64, work: &mut Work) {
+    pub(super) fn consumed(&mut self, step: SagaStep, next: u64, now: u64, work: &mut Work) {
         let end = self.log.len();
         let consumer = &mut self.consumers[step.index()];
         if next as usize > consumer.position {
             consumer.position = (next as usize).min(end);
             consumer.repeat = None;
-            work.records.push(Line::Position { step, next });
+            work.records.push(JournalRecord::Position { step, next });
         }
         self.deliver(now, work);
     }
 
     /// Sends each service the records it has not confirmed, unless such a message is in flight.
     pub(super) fn deliver(&mut self, now: u64, work: &mut Work) {
-        for step in Step::ALL {
+        for step in SagaStep::ALL {
             let consumer = self.consumers[step.index()];
             let waits = consumer.repeat.is_some_and(|at| now < at);
             if waits || consumer.position >= self.log.len() {
@@ -226,11 +227,11 @@ impl Bus {
     }
 
     /// The contents of its disk, from which [`Bus::new`] restores it.
-    pub(super) fn lines(&self) -> Vec<Line> {
-        let records = self.log.iter().cloned().map(Line::Record);
-        let positions = Step::ALL.map(|step| {
+    pub(super) fn lines(&self) -> Vec<JournalRecord> {
+        let records = self.log.iter().cloned().map(JournalRecord::Record);
+        let positions = SagaStep::ALL.map(|step| {
             let next = self.consumers[step.index()].position as u64;
-            Line::Position { step, next }
+            JournalRecord::Position { step, next }
         });
         records.chain(positions).collect()
     }

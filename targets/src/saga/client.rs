@@ -16,19 +16,19 @@ use std::time::Duration;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Process, Value};
 
+use super::message::{DECIDER, SagaStep};
 use super::settings::Settings;
-use super::words::{DECIDER, Step};
 use crate::kit::client::{Nodes, Reply};
 use crate::kit::http::{Method, part};
 use crate::kit::options::Options;
 use crate::kit::target;
 
 /// The timeout of an order, after which the client asks for its state.
-const PATIENCE: Duration = Duration::from_secs(2);
+const ORDER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of a read, and of a request for the state of an order.
-const READ: Duration = Duration::from_secs(2);
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between two requests for the state of an order.
-const PAUSE: Duration = Duration::from_millis(150);
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// The engine's side of the target.
 pub(super) struct Recipe {
@@ -56,16 +56,16 @@ impl target::Recipe for Recipe {
     }
 
     fn client(&self, nodes: Nodes, _: Process) -> Box<dyn Client> {
-        Box::new(Customer { nodes })
+        Box::new(SagaClient { nodes })
     }
 }
 
 /// The client of one process.
-struct Customer {
+struct SagaClient {
     nodes: Nodes,
 }
 
-impl Client for Customer {
+impl Client for SagaClient {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async move {
             match &*call.f {
@@ -83,7 +83,7 @@ fn place(service: &str) -> Option<usize> {
     if service == DECIDER {
         return Some(0);
     }
-    Step::ALL.iter().find(|step| step.service() == service).map(|step| step.node().index())
+    SagaStep::ALL.iter().find(|step| step.service() == service).map(|step| step.node().index())
 }
 
 /// The outcome in the form that the workload expects, once the saga has ended.
@@ -93,9 +93,9 @@ fn outcome(body: &Value) -> Option<Outcome> {
     Some(Outcome::Ok(Value::from_entries([("outcome", word.into())])))
 }
 
-impl Customer {
+impl SagaClient {
     async fn order(&self, order: &Value) -> Outcome {
-        let asked = self.nodes.ask(0, Method::Post, "/orders", Some(order), PATIENCE).await;
+        let asked = self.nodes.ask(0, Method::Post, "/orders", Some(order), ORDER_TIMEOUT).await;
         match asked.done().and_then(outcome) {
             Some(ended) => return ended,
             None if asked.is_definite() => return asked.failed(),
@@ -104,9 +104,9 @@ impl Customer {
         let saga = order.get("saga").cloned().unwrap_or_default();
         let path = format!("/orders/{}", part(&saga));
         loop {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             // An unknown order (404) proves nothing: the order may still be in transit.
-            let asked = self.nodes.ask(0, Method::Get, &path, None, READ).await;
+            let asked = self.nodes.ask(0, Method::Get, &path, None, READ_TIMEOUT).await;
             if let Some(ended) = asked.done().and_then(outcome) {
                 return ended;
             }
@@ -123,7 +123,7 @@ impl Customer {
         loop {
             let from = page.unwrap_or(entries.len() as i64);
             let path = format!("/journal?from={from}");
-            let asked = self.nodes.ask(node, Method::Get, &path, None, READ).await;
+            let asked = self.nodes.ask(node, Method::Get, &path, None, READ_TIMEOUT).await;
             let Some(Value::List(read)) = asked.done().and_then(|b| b.get("entries")) else {
                 return failed(&asked);
             };
@@ -140,7 +140,7 @@ impl Customer {
         let Some(node) = place(service) else {
             return Outcome::Fail(format!("there is no state of `{service}`").into());
         };
-        let asked = self.nodes.ask(node, Method::Get, "/state", None, READ).await;
+        let asked = self.nodes.ask(node, Method::Get, "/state", None, READ_TIMEOUT).await;
         match asked.done() {
             Some(state) => Outcome::Ok(state.clone()),
             None => failed(&asked),

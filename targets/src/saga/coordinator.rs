@@ -13,10 +13,11 @@ use danso_vocab::Rng;
 
 use super::breaker::Breaker;
 use super::flow::{Flow, Stage};
-use super::settings::{Bug, Settings};
-use super::words::{
-    Action, Command, Line, Message, Order, Outcome, Record, Standing, Step, Work, ended,
+use super::message::{
+    Action, Command, JournalRecord, Message, Order, Outcome, Record, SagaStatus, SagaStep, Work,
+    ended,
 };
+use super::settings::{Bug, Settings};
 use crate::kit::{Response, Ticket};
 
 /// The decider of the orchestrated flavour.
@@ -82,16 +83,16 @@ impl Coordinator {
     }
 
     fn write(&mut self, record: Record, now: u64, work: &mut Work) {
-        work.records.push(Line::Record(record.clone()));
+        work.records.push(JournalRecord::Record(record.clone()));
         self.take(record, now);
     }
 
     /// The state of a saga.
-    pub(super) fn standing(&self, saga: &str) -> Standing {
+    pub(super) fn saga_status(&self, saga: &str) -> SagaStatus {
         match self.ended.get(saga) {
-            Some(committed) => Standing::Ended { committed: *committed },
-            None if self.flows.contains_key(saga) => Standing::Open,
-            None => Standing::Unknown,
+            Some(committed) => SagaStatus::Ended { committed: *committed },
+            None if self.flows.contains_key(saga) => SagaStatus::Open,
+            None => SagaStatus::Unknown,
         }
     }
 
@@ -129,10 +130,10 @@ impl Coordinator {
     }
 
     /// Processes the answer of a service.
-    pub(super) fn did(
+    pub(super) fn on_reply(
         &mut self,
         saga: &str,
-        step: Step,
+        step: SagaStep,
         outcome: Outcome,
         now: u64,
         work: &mut Work,
@@ -161,9 +162,9 @@ impl Coordinator {
     /// The bug: the timer of a last step that had to be repeated is not cancelled.
     fn outlive(&mut self, saga: &str, now: u64) {
         let Some(flow) = self.flows.get(saga) else { return };
-        let last = flow.stage == Stage::Forward(Step::Arrange);
+        let last = flow.stage == Stage::Forward(SagaStep::Arrange);
         if self.settings.bug == Some(Bug::CompensateAfterCommit) && last && flow.tries > 1 {
-            let at = now.max(flow.since + self.settings.patience);
+            let at = now.max(flow.since + self.settings.step_timeout);
             self.stale.entry(at).or_default().push(flow.order.clone());
         }
     }
@@ -181,7 +182,7 @@ impl Coordinator {
         }
         while let Some(due) = self.stale.first_entry().filter(|orders| *orders.key() <= now) {
             for order in due.remove() {
-                self.ask(Step::Arrange, Action::Compensate, order, work);
+                self.send_command(SagaStep::Arrange, Action::Compensate, order, work);
             }
         }
     }
@@ -206,7 +207,7 @@ impl Coordinator {
         };
         let (forward, tries) = (action == Action::Apply, flow.tries);
         let never_asked = tries == 0 && !flow.doubt;
-        if forward && tries > 0 && now >= flow.since + self.settings.patience {
+        if forward && tries > 0 && now >= flow.since + self.settings.step_timeout {
             // It is unknown whether the step was done, so it is compensated like the others: if it
             // was not done, its service records a null compensation.
             let mut undo = step.index() + 1;
@@ -223,7 +224,7 @@ impl Coordinator {
             Err(_) if forward && never_asked => self.abort(saga, step.index(), now, work),
             Err(until) => self.again(saga, until, false),
             Ok(()) => {
-                self.ask(step, action, order, work);
+                self.send_command(step, action, order, work);
                 let pause = self.pause(tries);
                 self.again(saga, now + pause, true);
             }
@@ -231,7 +232,7 @@ impl Coordinator {
     }
 
     /// Sends a command. It contains the number of records; the shell makes them durable first.
-    fn ask(&mut self, step: Step, action: Action, order: Order, work: &mut Work) {
+    fn send_command(&mut self, step: SagaStep, action: Action, order: Order, work: &mut Work) {
         let after = self.log.len() as u64;
         let command = Command { step, action, order, after };
         work.messages.push((step.node(), Message::Do(command)));

@@ -1,16 +1,16 @@
 //! A saga in progress at its coordinator, and how it is restored from the saga log.
 
+use super::message::{Action, Order, Record, SagaStep};
 use super::settings::Bug;
-use super::words::{Action, Order, Record, Step};
 use crate::kit::Ticket;
 
 /// The stage of a saga: which command is sent next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
     /// T of this step.
-    Forward(Step),
+    Forward(SagaStep),
     /// C of the first of these steps, then of the others.
-    Backward(Vec<Step>),
+    Backward(Vec<SagaStep>),
     /// All steps are done; the decision may have been written, the end has not.
     Finishing,
 }
@@ -36,7 +36,7 @@ impl Flow {
     pub(super) fn new(order: Order, now: u64) -> Flow {
         Flow {
             order,
-            stage: Stage::Forward(Step::Reserve),
+            stage: Stage::Forward(SagaStep::Reserve),
             since: now,
             tries: 0,
             doubt: false,
@@ -68,8 +68,8 @@ impl Flow {
 
 /// The compensations of the first `undo` steps, in reverse order: when a step is compensated, the
 /// earlier steps it depends on must still be in effect (Garcia-Molina and Salem, section 2).
-fn backward(undo: usize, bug: Option<Bug>) -> Vec<Step> {
-    let steps = Step::ALL.into_iter().take(undo);
+fn backward(undo: usize, bug: Option<Bug>) -> Vec<SagaStep> {
+    let steps = SagaStep::ALL.into_iter().take(undo);
     if bug == Some(Bug::ForwardOrder) {
         return steps.collect();
     }

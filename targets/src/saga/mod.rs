@@ -2,7 +2,7 @@
 //!
 //! | file | what it is |
 //! | --- | --- |
-//! | `words` | orders, steps, journal entries, messages |
+//! | `message` | orders, steps, journal entries, messages |
 //! | `service` | one service: steps and compensations, each executed once |
 //! | `stores` | the accounts of the three services |
 //! | `coordinator`, `flow`, `breaker` | orchestrated: a coordinator with retries and circuit breakers |
@@ -12,18 +12,21 @@
 //!
 //! Garcia-Molina and Salem, *Sagas*, SIGMOD 1987; the two flavours, and the failure modes of each,
 //! as in Richardson, *Microservices Patterns*, 2018, chapter 4.
+//!
+//! **Invariant:** a saga ends with all of its steps applied once, or with each applied step
+//! compensated once, in reverse order.
 
 mod breaker;
 mod bus;
 mod client;
 mod coordinator;
 mod flow;
+mod message;
 mod node;
 mod reactor;
 mod service;
 mod settings;
 mod stores;
-mod words;
 
 #[cfg(test)]
 mod tests;
@@ -42,5 +45,5 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     bugs: settings::BUGS,
     modes: settings::MODES,
     build: |options| kit::target::build(client::Recipe::new(options)?),
-    node: Some(kit::shell::run::<node::Business>),
+    node: Some(kit::shell::run::<node::SagaNode>),
 };

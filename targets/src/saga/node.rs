@@ -6,15 +6,15 @@ use danso_vocab::{NodeId, Value};
 
 use super::bus::Bus;
 use super::coordinator::Coordinator;
+use super::message::{DECIDER, JournalRecord, Message, Order, SagaStatus, SagaStep, Work, int};
 use super::reactor::Reactor;
 use super::service::Service;
 use super::settings::{Flavour, Settings};
-use super::words::{DECIDER, Line, Message, Order, Standing, Step, Work, int};
 use crate::kit::http::Method;
 use crate::kit::{Boot, Input, Node, Now, Request, Response, Ticket};
 
 /// The number of entries in a page of a journal, unless the request asks for fewer.
-const PAGE: usize = 1_000;
+const PAGE_SIZE: usize = 1_000;
 
 /// The role of a node.
 enum Role {
@@ -25,15 +25,15 @@ enum Role {
 }
 
 /// A node of the order business.
-pub(super) struct Business {
+pub(super) struct SagaNode {
     role: Role,
     work: Work,
 }
 
-impl Node for Business {
+impl Node for SagaNode {
     type Settings = Settings;
     type Message = Message;
-    type Record = Line;
+    type Record = JournalRecord;
     const NAME: &'static str = "saga";
 
     fn settings(options: &BTreeMap<String, Value>) -> Result<Settings, String> {
@@ -44,13 +44,13 @@ impl Node for Business {
         settings.fsync
     }
 
-    fn new(boot: Boot<Settings>, lines: Vec<Line>, now: Now) -> Business {
+    fn new(boot: Boot<Settings>, lines: Vec<JournalRecord>, now: Now) -> SagaNode {
         let settings = boot.settings;
-        let role = match (Step::of_node(boot.id), settings.flavour) {
+        let role = match (SagaStep::of_node(boot.id), settings.flavour) {
             (None, Flavour::Choreographed) => Role::Bus(Bus::new(settings, lines)),
             (None, Flavour::Orchestrated) => {
                 let records = lines.into_iter().filter_map(|line| match line {
-                    Line::Record(record) => Some(record),
+                    JournalRecord::Record(record) => Some(record),
                     _ => None,
                 });
                 let log = records.collect();
@@ -58,7 +58,7 @@ impl Node for Business {
             }
             (Some(step), flavour) => {
                 let entries = lines.into_iter().filter_map(|line| match line {
-                    Line::Entry(entry) => Some(entry),
+                    JournalRecord::Entry(entry) => Some(entry),
                     _ => None,
                 });
                 let service = Service::new(step, &settings, entries.collect());
@@ -68,7 +68,7 @@ impl Node for Business {
                 }
             }
         };
-        Business { role, work: Work::default() }
+        SagaNode { role, work: Work::default() }
     }
 
     fn step(&mut self, now: Now, input: Input<Message>) {
@@ -113,29 +113,29 @@ impl Node for Business {
             }
         };
         if let (Role::Coordinator(coordinator), Value::Map(map)) = (&self.role, &mut status) {
-            let states = Step::ALL.iter().zip(coordinator.breakers());
+            let states = SagaStep::ALL.iter().zip(coordinator.breakers());
             let states = states.map(|(step, state)| (step.service().to_owned(), state.into()));
             map.insert("breakers".to_owned(), Value::Map(states.collect()));
         }
         status
     }
 
-    fn compact(&self) -> Vec<Line> {
+    fn compact(&self) -> Vec<JournalRecord> {
         // The checker judges the business by its journals: compaction must not drop any of their
         // entries.
         match &self.role {
             Role::Coordinator(coordinator) => {
-                coordinator.log.iter().cloned().map(Line::Record).collect()
+                coordinator.log.iter().cloned().map(JournalRecord::Record).collect()
             }
             Role::Bus(bus) => bus.lines(),
             Role::Service(service) | Role::Reactor(Reactor { service, .. }) => {
-                service.entries.iter().cloned().map(Line::Entry).collect()
+                service.entries.iter().cloned().map(JournalRecord::Entry).collect()
             }
         }
     }
 }
 
-impl Business {
+impl SagaNode {
     /// Answers a request, immediately or later; an error is sent as the answer, too.
     fn request(&mut self, now: Now, ticket: Ticket, request: &Request) -> Result<(), Response> {
         match (request.method, request.route().1.as_slice()) {
@@ -152,15 +152,15 @@ impl Business {
             }
             (Method::Get, ["orders", saga]) => {
                 let standing = match &self.role {
-                    Role::Coordinator(coordinator) => coordinator.standing(saga),
-                    Role::Bus(bus) => bus.standing(saga),
+                    Role::Coordinator(coordinator) => coordinator.saga_status(saga),
+                    Role::Bus(bus) => bus.saga_status(saga),
                     Role::Service(_) | Role::Reactor(_) => return Err(elsewhere()),
                 };
                 let outcome = match standing {
-                    Standing::Unknown => return Err(Response::error(404, "no-such-order", true)),
-                    Standing::Open => "open",
-                    Standing::Ended { committed: true } => "committed",
-                    Standing::Ended { committed: false } => "aborted",
+                    SagaStatus::Unknown => return Err(Response::error(404, "no-such-order", true)),
+                    SagaStatus::Open => "open",
+                    SagaStatus::Ended { committed: true } => "committed",
+                    SagaStatus::Ended { committed: false } => "aborted",
                 };
                 let body =
                     Value::from_entries([("saga", (*saga).into()), ("outcome", outcome.into())]);
@@ -184,19 +184,19 @@ impl Business {
                 let step = command.step;
                 let (outcome, entry) =
                     service.act(command.action, &command.order, command.after, now.wall);
-                work.records.extend(entry.cloned().map(Line::Entry));
+                work.records.extend(entry.cloned().map(JournalRecord::Entry));
                 work.messages.push((from, Message::Did { saga, step, outcome }));
             }
             (Role::Coordinator(coordinator), Message::Did { saga, step, outcome }) => {
-                coordinator.did(&saga, step, outcome, now.mono, work);
+                coordinator.on_reply(&saga, step, outcome, now.mono, work);
             }
             (Role::Bus(bus), Message::Publish { from: first, events }) => {
-                if let Some(step) = Step::of_node(from) {
+                if let Some(step) = SagaStep::of_node(from) {
                     bus.publish(step, first, events, now.mono, work);
                 }
             }
             (Role::Bus(bus), Message::Consumed { next }) => {
-                if let Some(step) = Step::of_node(from) {
+                if let Some(step) = SagaStep::of_node(from) {
                     bus.consumed(step, next, now.mono, work);
                 }
             }
@@ -231,7 +231,7 @@ impl Business {
         };
         let all = self.journal_len();
         let from = natural("from", 0)?.min(all);
-        let to = all.min(from + natural("limit", PAGE)?.min(PAGE));
+        let to = all.min(from + natural("limit", PAGE_SIZE)?.min(PAGE_SIZE));
         let (service, entries): (&str, Vec<Value>) = match &self.role {
             Role::Coordinator(Coordinator { log, .. }) | Role::Bus(Bus { log, .. }) => {
                 (DECIDER, log[from..to].iter().map(|record| record.value()).collect())

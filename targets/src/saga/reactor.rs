@@ -3,8 +3,10 @@
 //! Its journal is its outbox: an entry and the event about it are one record, so that neither can
 //! be lost without the other (*transactional outbox*, Richardson, chapter 3).
 
+use super::message::{
+    Action, Entry, EntryKind, Event, JournalRecord, Message, Outcome, SagaStep, Work,
+};
 use super::service::Service;
-use super::words::{Action, Entry, Event, Kind, Line, Message, Outcome, Step, Work};
 use danso_vocab::NodeId;
 
 /// The node of the bus.
@@ -15,9 +17,9 @@ const WINDOW: usize = 256;
 
 /// The reaction of the service of `step` to an event. Services go forward through the steps as
 /// these are done, and backward as they are refused or compensated: there is no coordinator.
-pub(super) fn reaction(step: Step, event: &Event) -> Option<Action> {
+pub(super) fn reaction(step: SagaStep, event: &Event) -> Option<Action> {
     match event.what {
-        None => (step == Step::Reserve).then_some(Action::Apply),
+        None => (step == SagaStep::Reserve).then_some(Action::Apply),
         Some((done, Outcome::Applied)) => (done.next() == Some(step)).then_some(Action::Apply),
         Some((undone, Outcome::Refused | Outcome::Compensated)) => {
             (undone.previous() == Some(step)).then_some(Action::Compensate)
@@ -52,7 +54,7 @@ impl Reactor {
         for (position, event) in events {
             let Some(action) = reaction(self.service.step, &event) else { continue };
             let (_, entry) = self.service.act(action, &event.order, position + 1, wall);
-            work.records.extend(entry.cloned().map(Line::Entry));
+            work.records.extend(entry.cloned().map(JournalRecord::Entry));
         }
         work.messages.push((BUS, Message::Consumed { next }));
         self.publish(now, work);
@@ -83,9 +85,9 @@ impl Reactor {
 
     fn event(&self, entry: &Entry) -> Event {
         let outcome = match entry.kind {
-            Kind::Apply => Outcome::Applied,
-            Kind::Refuse => Outcome::Refused,
-            Kind::Compensate | Kind::NullCompensation => Outcome::Compensated,
+            EntryKind::Apply => Outcome::Applied,
+            EntryKind::Refuse => Outcome::Refused,
+            EntryKind::Compensate | EntryKind::NullCompensation => Outcome::Compensated,
         };
         Event { what: Some((self.service.step, outcome)), order: entry.order.clone() }
     }

@@ -15,13 +15,13 @@ use std::collections::BTreeMap;
 
 use danso_vocab::Value;
 
+use super::message::{Action, Entry, EntryKind, Order, Outcome, SagaStep};
 use super::settings::{Bug, Settings};
 use super::stores::Store;
-use super::words::{Action, Entry, Kind, Order, Outcome, Step};
 
 /// The state of a saga at this service.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct StepState {
     applied: bool,
     refused: bool,
     /// Compensated, or never to be applied.
@@ -30,16 +30,16 @@ struct Known {
 
 /// A service.
 pub(super) struct Service {
-    pub(super) step: Step,
+    pub(super) step: SagaStep,
     pub(super) entries: Vec<Entry>,
     store: Store,
-    known: BTreeMap<String, Known>,
+    known: BTreeMap<String, StepState>,
     bug: Option<Bug>,
 }
 
 impl Service {
     /// The service of `step`, restored from its journal.
-    pub(super) fn new(step: Step, settings: &Settings, journal: Vec<Entry>) -> Service {
+    pub(super) fn new(step: SagaStep, settings: &Settings, journal: Vec<Entry>) -> Service {
         let mut service = Service {
             step,
             entries: Vec::new(),
@@ -74,11 +74,11 @@ impl Service {
         (outcome, entry)
     }
 
-    fn apply(&self, known: Known, order: &Order) -> (Outcome, Option<Kind>) {
+    fn apply(&self, known: StepState, order: &Order) -> (Outcome, Option<EntryKind>) {
         let again = known.applied && !known.undone;
-        if again && self.step == Step::Charge && self.bug == Some(Bug::ChargeOnRetry) {
+        if again && self.step == SagaStep::Charge && self.bug == Some(Bug::ChargeOnRetry) {
             // The bug: every request is a new charge.
-            return (Outcome::Applied, Some(Kind::Apply));
+            return (Outcome::Applied, Some(EntryKind::Apply));
         }
         if again {
             return (Outcome::Applied, None);
@@ -87,35 +87,35 @@ impl Service {
             return (Outcome::Refused, None);
         }
         if self.store.can(self.step, order) {
-            (Outcome::Applied, Some(Kind::Apply))
+            (Outcome::Applied, Some(EntryKind::Apply))
         } else {
-            (Outcome::Refused, Some(Kind::Refuse))
+            (Outcome::Refused, Some(EntryKind::Refuse))
         }
     }
 
-    fn compensate(&self, known: Known) -> Option<Kind> {
+    fn compensate(&self, known: StepState) -> Option<EntryKind> {
         if known.undone {
             // The bug: every request is a new refund.
-            let twice = self.step == Step::Charge && self.bug == Some(Bug::CompensateTwice);
-            return (twice && known.applied).then_some(Kind::Compensate);
+            let twice = self.step == SagaStep::Charge && self.bug == Some(Bug::CompensateTwice);
+            return (twice && known.applied).then_some(EntryKind::Compensate);
         }
-        Some(if known.applied { Kind::Compensate } else { Kind::NullCompensation })
+        Some(if known.applied { EntryKind::Compensate } else { EntryKind::NullCompensation })
     }
 
     /// Applies an entry: the only way in which the state changes.
     fn take(&mut self, entry: Entry) {
         let known = self.known.entry(entry.order.saga.clone()).or_default();
         match entry.kind {
-            Kind::Apply => {
+            EntryKind::Apply => {
                 known.applied = true;
                 self.store.apply(self.step, &entry.order);
             }
-            Kind::Compensate => {
+            EntryKind::Compensate => {
                 known.undone = true;
                 self.store.compensate(self.step, &entry.order);
             }
-            Kind::NullCompensation => known.undone = true,
-            Kind::Refuse => known.refused = true,
+            EntryKind::NullCompensation => known.undone = true,
+            EntryKind::Refuse => known.refused = true,
         }
         self.entries.push(entry);
     }

@@ -32,7 +32,7 @@ pub(super) enum Bug {
 }
 
 /// All bugs, with their names.
-const KNOWN: [(BugSpec, Bug); 7] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 7] = [
     BugSpec {
         name: "skip-compensation",
         about: "a step that timed out counts as not completed, and is not compensated",
@@ -78,7 +78,7 @@ const KNOWN: [(BugSpec, Bug); 7] = [
 ];
 
 /// All bugs, for the registry.
-pub(super) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(super) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 pub(super) const OPTIONS: &[ParamSpec] = &[
     ParamSpec {
@@ -137,7 +137,7 @@ pub(super) struct Settings {
     pub(super) credit: i64,
     pub(super) retry: u64,
     pub(super) retry_max: u64,
-    pub(super) patience: u64,
+    pub(super) step_timeout: u64,
     pub(super) breaker_failures: u64,
     pub(super) breaker: u64,
     pub(super) max_open: usize,
@@ -157,12 +157,12 @@ impl Settings {
             credit: options.int("credit", 0, 1 << 40)? as i64,
             retry: options.ms("retry-ms", 1, 60_000)?,
             retry_max: options.ms("retry-max-ms", 1, 60_000)?,
-            patience: options.ms("patience-ms", 1, 60_000)?,
+            step_timeout: options.ms("patience-ms", 1, 60_000)?,
             breaker_failures: options.int("breaker-failures", 1, 1_000_000)?,
             breaker: options.ms("breaker-ms", 1, 60_000)?,
             max_open: options.int("max-open", 1, 1_000_000)? as usize,
             fsync: options.flag("fsync")?,
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
         };
         Ok((options, settings))
     }

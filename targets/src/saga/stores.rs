@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use danso_vocab::Value;
 
+use super::message::{Order, SagaStep, int};
 use super::settings::Settings;
-use super::words::{Order, Step, int};
 
 /// An item that is never in stock.
 const NO_ITEM: &str = "unicorn";
@@ -28,40 +28,40 @@ pub(super) struct Store {
 
 impl Store {
     /// The store of a step's service.
-    pub(super) fn new(step: Step, settings: &Settings) -> Store {
+    pub(super) fn new(step: SagaStep, settings: &Settings) -> Store {
         let endowment = match step {
-            Step::Reserve => settings.stock,
-            Step::Charge => settings.credit,
-            Step::Arrange => 0,
+            SagaStep::Reserve => settings.stock,
+            SagaStep::Charge => settings.credit,
+            SagaStep::Arrange => 0,
         };
         Store { endowment, ..Store::default() }
     }
 
     /// The account that an order changes, and by how much.
-    fn moves(step: Step, order: &Order) -> (&str, i64) {
+    fn moves(step: SagaStep, order: &Order) -> (&str, i64) {
         match step {
-            Step::Reserve => (&order.item, order.quantity),
-            Step::Charge => (&order.customer, order.amount),
-            Step::Arrange => ("", 1),
+            SagaStep::Reserve => (&order.item, order.quantity),
+            SagaStep::Charge => (&order.customer, order.amount),
+            SagaStep::Arrange => ("", 1),
         }
     }
 
     /// Whether the step can be applied.
-    pub(super) fn can(&self, step: Step, order: &Order) -> bool {
+    pub(super) fn can(&self, step: SagaStep, order: &Order) -> bool {
         let (whose, much) = Store::moves(step, order);
         match step {
-            Step::Reserve if order.item == NO_ITEM => false,
-            Step::Reserve | Step::Charge => {
+            SagaStep::Reserve if order.item == NO_ITEM => false,
+            SagaStep::Reserve | SagaStep::Charge => {
                 much > 0 && self.free.get(whose).copied().unwrap_or(self.endowment) >= much
             }
-            Step::Arrange => order.address != NO_ADDRESS,
+            SagaStep::Arrange => order.address != NO_ADDRESS,
         }
     }
 
     /// Applies the step.
-    pub(super) fn apply(&mut self, step: Step, order: &Order) {
+    pub(super) fn apply(&mut self, step: SagaStep, order: &Order) {
         let (whose, much) = Store::moves(step, order);
-        if step != Step::Arrange {
+        if step != SagaStep::Arrange {
             self.initial.entry(whose.to_owned()).or_insert(self.endowment);
             *self.free.entry(whose.to_owned()).or_insert(self.endowment) -= much;
         }
@@ -69,44 +69,44 @@ impl Store {
     }
 
     /// Compensates the step.
-    pub(super) fn compensate(&mut self, step: Step, order: &Order) {
+    pub(super) fn compensate(&mut self, step: SagaStep, order: &Order) {
         let (whose, much) = Store::moves(step, order);
         match step {
-            Step::Reserve => {
+            SagaStep::Reserve => {
                 *self.free.entry(whose.to_owned()).or_default() += much;
                 *self.taken.entry(whose.to_owned()).or_default() -= much;
             }
             // A refund is a transaction of its own: the accounts show both.
-            Step::Charge => {
+            SagaStep::Charge => {
                 *self.free.entry(whose.to_owned()).or_default() += much;
                 *self.returned.entry(whose.to_owned()).or_default() += much;
             }
-            Step::Arrange => *self.taken.entry(whose.to_owned()).or_default() -= much,
+            SagaStep::Arrange => *self.taken.entry(whose.to_owned()).or_default() -= much,
         }
     }
 
     /// The accounts as the API shows them, with the number of journal entries they include.
-    pub(super) fn value(&self, step: Step, journal: usize) -> Value {
+    pub(super) fn value(&self, step: SagaStep, journal: usize) -> Value {
         let map = |m: &BTreeMap<String, i64>| {
             Value::Map(m.iter().map(|(k, v)| (k.clone(), (*v).into())).collect())
         };
         let journal = int(journal as u64);
         let (initial, free, taken) = (map(&self.initial), map(&self.free), map(&self.taken));
         match step {
-            Step::Reserve => Value::from_entries([
+            SagaStep::Reserve => Value::from_entries([
                 ("initial", initial),
                 ("stock", free),
                 ("reserved", taken),
                 ("journal", journal),
             ]),
-            Step::Charge => Value::from_entries([
+            SagaStep::Charge => Value::from_entries([
                 ("initial", initial),
                 ("accounts", free),
                 ("charged", taken),
                 ("refunded", map(&self.returned)),
                 ("journal", journal),
             ]),
-            Step::Arrange => Value::from_entries([
+            SagaStep::Arrange => Value::from_entries([
                 ("shipments", self.taken.get("").copied().unwrap_or(0).into()),
                 ("journal", journal),
             ]),

@@ -11,9 +11,9 @@ use danso_vocab::{
     Call, Event, Finding, History, Limits, NodeId, Outcome, Process, Rng, Time, Value, Verdict,
 };
 
-use super::node::Business;
+use super::message::{JournalRecord, Message};
+use super::node::SagaNode;
 use super::settings::BUGS;
-use super::words::{Line, Message};
 use crate::kit::http::{Method, part};
 use crate::kit::{Boot, Input, Node, Now, Request, Response, Ticket};
 
@@ -26,8 +26,8 @@ const REST: u64 = 30_000 * MS;
 struct World {
     options: BTreeMap<String, Value>,
     /// `None`: the node is down until the time beside it.
-    nodes: Vec<(Option<Business>, u64)>,
-    disks: Vec<Vec<Line>>,
+    nodes: Vec<(Option<SagaNode>, u64)>,
+    disks: Vec<Vec<JournalRecord>>,
     starts: u32,
     /// Each node is paused until this time.
     still: Vec<u64>,
@@ -60,13 +60,13 @@ impl World {
         world
     }
 
-    fn boot(&mut self, i: usize) -> Business {
+    fn boot(&mut self, i: usize) -> SagaNode {
         self.starts += 1;
         let all = NodeId::all(4);
-        let settings = Business::settings(&self.options).unwrap();
+        let settings = SagaNode::settings(&self.options).unwrap();
         let rng = Rng::new(self.rng.bits());
         let boot = Boot { id: all[i], all, settings, rng, start: self.starts };
-        Business::new(boot, self.disks[i].clone(), self.clock())
+        SagaNode::new(boot, self.disks[i].clone(), self.clock())
     }
 
     fn clock(&self) -> Now {
@@ -272,11 +272,11 @@ fn every_bug_is_named() {
     }
 }
 
-fn alone(id: u16, lines: Vec<Line>) -> Business {
-    let settings = Business::settings(&BTreeMap::new()).unwrap();
+fn alone(id: u16, lines: Vec<JournalRecord>) -> SagaNode {
+    let settings = SagaNode::settings(&BTreeMap::new()).unwrap();
     let all = NodeId::all(4);
     let boot = Boot { id: NodeId(id), all, settings, rng: Rng::new(1), start: 1 };
-    Business::new(boot, lines, Now::default())
+    SagaNode::new(boot, lines, Now::default())
 }
 
 #[test]

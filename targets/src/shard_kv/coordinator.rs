@@ -19,21 +19,21 @@ use danso_vocab::{NodeId, Rng, Value};
 use super::group::{Command, Group, Query, Reply};
 use super::oracle::{TxnId, first_id};
 use super::settings::{Bug, Level, ORACLE, Settings};
-use super::shard::{Part, stored};
+use super::shard::{SubTransaction, stored};
 use crate::kit::json::Held;
-use crate::kit::txn::{self, Kind, MicroOp};
+use crate::kit::txn::{self, MicroOp, MicroOpKind};
 use crate::kit::{Response, Ticket};
 use crate::raft::answer::Answer;
 use crate::raft::node::{Request, RequestOf};
 
 /// Pause before a request is repeated, in ns.
-const PAUSE: u64 = 3_000_000;
+const RETRY_DELAY: u64 = 3_000_000;
 
 /// The maximum pause before a transaction begins again, in ns.
-const BACK_OFF: u64 = 15_000_000;
+const MAX_BACKOFF: u64 = 15_000_000;
 
 /// The maximum number of transactions in progress.
-const UNDER_WAY: usize = 1_024;
+const MAX_IN_FLIGHT: usize = 1_024;
 
 /// A request to a group.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ impl Call {
 
 /// The current step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum TxnPhase {
     Begin,
     Read,
     Prepare,
@@ -70,7 +70,7 @@ struct Transaction {
     ticket: Option<Ticket>,
     ops: Vec<MicroOp>,
     deadline: u64,
-    step: Step,
+    step: TxnPhase,
     /// The time of its snapshot, then of its commit.
     at: u64,
     values: BTreeMap<String, Held>,
@@ -123,14 +123,14 @@ impl Coordinator {
 
     /// Executes a client's transaction.
     pub(super) fn request(&mut self, now: u64, ticket: Ticket, ops: Vec<MicroOp>) {
-        if self.transactions.len() >= UNDER_WAY {
+        if self.transactions.len() >= MAX_IN_FLIGHT {
             return self.answers.push((ticket, Response::error(429, "overloaded", true)));
         }
         let transaction = Transaction {
             ticket: Some(ticket),
             ops,
             deadline: now + self.settings.raft.request_timeout,
-            step: Step::Begin,
+            step: TxnPhase::Begin,
             at: 0,
             values: BTreeMap::new(),
             shards: BTreeSet::new(),
@@ -158,7 +158,7 @@ impl Coordinator {
         let Some(transaction) = self.transactions.get_mut(&id) else { return };
         match answer {
             Answer::Reply(Reply::Wait) | Answer::Refused(_) | Answer::Members(_) => {
-                return self.later.push((now + PAUSE, id, call));
+                return self.later.push((now + RETRY_DELAY, id, call));
             }
             Answer::Reply(Reply::Conflict | Reply::Decided(None)) => return self.retry(now, id),
             Answer::Reply(Reply::Moved { from, to }) => {
@@ -182,26 +182,26 @@ impl Coordinator {
         let mut calls = Vec::new();
         while calls.is_empty() {
             (transaction.step, calls) = match transaction.step {
-                Step::Begin => (Step::Read, self.reads(&transaction)),
-                Step::Read => (Step::Prepare, self.parts(id, &transaction)),
-                Step::Prepare if transaction.shards.is_empty() => {
+                TxnPhase::Begin => (TxnPhase::Read, self.reads(&transaction)),
+                TxnPhase::Read => (TxnPhase::Prepare, self.parts(id, &transaction)),
+                TxnPhase::Prepare if transaction.shards.is_empty() => {
                     // It changes nothing: it takes effect at the time of its snapshot.
                     return self.succeed(&mut transaction);
                 }
-                Step::Prepare => {
+                TxnPhase::Prepare => {
                     let oldest = self.transactions.keys().next().map_or(id, |first| id.min(*first));
                     let commit = Command::Commit { txn: id, oldest };
-                    (Step::Commit, vec![Call::command(ORACLE, commit)])
+                    (TxnPhase::Commit, vec![Call::command(ORACLE, commit)])
                 }
-                Step::Commit => {
+                TxnPhase::Commit => {
                     self.succeed(&mut transaction);
                     let finish = Command::Finish { txn: id, commit: Some(transaction.at) };
                     let shards = transaction.shards.iter();
-                    (Step::Finish, shards.map(|s| Call::command(*s, finish.clone())).collect())
+                    (TxnPhase::Finish, shards.map(|s| Call::command(*s, finish.clone())).collect())
                 }
-                Step::Finish => return,
+                TxnPhase::Finish => return,
             };
-            if transaction.step == Step::Prepare {
+            if transaction.step == TxnPhase::Prepare {
                 transaction.shards = calls.iter().map(|call| call.group).collect();
             }
         }
@@ -213,7 +213,7 @@ impl Coordinator {
     /// The requests for the values that a transaction reads.
     fn reads(&self, transaction: &Transaction) -> Vec<Call> {
         let mut groups = BTreeMap::<usize, BTreeSet<String>>::new();
-        for op in transaction.ops.iter().filter(|op| op.kind == Kind::Read) {
+        for op in transaction.ops.iter().filter(|op| op.kind == MicroOpKind::Read) {
             let key = stored(&op.key());
             groups.entry(self.route(&key)).or_default().insert(key);
         }
@@ -223,9 +223,9 @@ impl Coordinator {
 
     /// The requests to prepare a transaction; none if it only reads.
     fn parts(&self, id: TxnId, transaction: &Transaction) -> Vec<Call> {
-        let mut parts = BTreeMap::<usize, Part>::new();
+        let mut parts = BTreeMap::<usize, SubTransaction>::new();
         let (reads, writes): (Vec<_>, Vec<_>) =
-            transaction.ops.iter().partition(|op| op.kind == Kind::Read);
+            transaction.ops.iter().partition(|op| op.kind == MicroOpKind::Read);
         for op in &writes {
             let key = stored(&op.key());
             let part = parts.entry(self.route(&key)).or_default();
@@ -241,7 +241,7 @@ impl Coordinator {
             }
         }
         let prepare = |(group, part)| {
-            let part = Part { at: transaction.at, ..part };
+            let part = SubTransaction { at: transaction.at, ..part };
             Call::command(group, Command::Prepare { txn: id, part })
         };
         parts.into_iter().map(prepare).collect()
@@ -283,13 +283,13 @@ impl Coordinator {
     fn retry(&mut self, now: u64, id: TxnId) {
         let Some(transaction) = self.abort(id).filter(|t| t.ticket.is_some()) else { return };
         let again = Transaction {
-            step: Step::Begin,
+            step: TxnPhase::Begin,
             values: BTreeMap::new(),
             shards: BTreeSet::new(),
             waiting: 1,
             ..transaction
         };
-        let at = now + self.rng.below(BACK_OFF);
+        let at = now + self.rng.below(MAX_BACKOFF);
         self.begin(at, again);
     }
 
@@ -305,7 +305,7 @@ impl Coordinator {
             if transaction.ticket.is_none() || transaction.deadline > now {
                 continue;
             }
-            if transaction.step == Step::Commit {
+            if transaction.step == TxnPhase::Commit {
                 // Only the oracle knows whether it is committed, so the coordinator goes on.
                 let unknown = Response::error(504, "timeout", false);
                 self.answers.extend(transaction.ticket.take().map(|ticket| (ticket, unknown)));

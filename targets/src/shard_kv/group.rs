@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::oracle::{Oracle, TxnId};
 use super::settings::{Bug, Rules};
-use super::shard::{Part, Range, Shard, Versions};
+use super::shard::{Range, Shard, SubTransaction, Versions};
 use crate::kit::json::Held;
-use crate::raft::{Machine, Moment};
+use crate::raft::{LogTime, Machine};
 
 /// The state of a group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -27,7 +27,7 @@ pub(crate) enum Command {
     /// The oracle aborts a transaction, unless it is decided.
     Abort { txn: TxnId },
     /// A shard prepares its part of a transaction.
-    Prepare { txn: TxnId, part: Part },
+    Prepare { txn: TxnId, part: SubTransaction },
     /// The transaction is committed at this time, or aborted.
     Finish { txn: TxnId, commit: Option<u64> },
     /// A shard splits, or continues to do so.
@@ -76,7 +76,7 @@ impl Machine for Group {
     type Query = Query;
     type Reply = Reply;
 
-    fn apply(&mut self, rules: &Rules, at: Moment, command: &Command) -> Reply {
+    fn apply(&mut self, rules: &Rules, at: LogTime, command: &Command) -> Reply {
         match command {
             Command::Commit { txn, oldest } => {
                 let time = match rules.bug {

@@ -6,6 +6,10 @@
 //! simplification: the timestamp oracle also decides which transactions are committed. Every node
 //! has a replica of every group and can coordinate transactions.
 //!
+//! **Invariant:** a transaction is committed exactly if the oracle has given it a commit timestamp,
+//! and a snapshot contains all transactions with earlier ones. **Cost:** a Raft round at the oracle
+//! to begin and to commit, and rounds at each shard to read, to prepare and to finish.
+//!
 //! `POST /txn` with `{"ops":[["append",k,v],["w",k,v],["r",k,null]]}` executes a transaction; the
 //! response is the same list with the values that were read.
 //!
@@ -21,15 +25,15 @@
 //! | `shard`, `split` | versions, prepared transactions; how a shard splits |
 //! | `group` | the state machine of a Raft group |
 //! | `coordinator` | two-phase commit |
-//! | `keeper` | transactions without a coordinator, and splits |
+//! | `resolver` | transactions without a coordinator, and splits |
 //! | `node` | all of them combined |
 //! | `settings` | options, isolation levels and bugs |
 
 mod coordinator;
 mod group;
-mod keeper;
 mod node;
 mod oracle;
+mod resolver;
 mod settings;
 mod shard;
 mod split;

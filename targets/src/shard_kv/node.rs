@@ -6,7 +6,7 @@ use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
 use super::group::{Group, Reply};
-use super::keeper::{self, Keeper};
+use super::resolver::{self, Resolver};
 use super::settings::{Bug, ORACLE, Rules, Settings};
 use crate::kit::http::Method;
 use crate::kit::{self, Boot, Now, Request, Response, Ticket, txn};
@@ -14,7 +14,7 @@ use crate::raft::Machine;
 use crate::raft::answer::Answer;
 use crate::raft::core::{Restored, Role};
 use crate::raft::host::line;
-use crate::raft::node::{self, Input, Limits, Node, Parcel, RecordOf, RequestOf};
+use crate::raft::node::{self, Envelope, Input, Limits, Node, RecordOf, RequestOf};
 
 /// A node.
 pub(crate) struct ShardKv {
@@ -22,14 +22,14 @@ pub(crate) struct ShardKv {
     rules: Vec<Rules>,
     groups: Vec<Node<Group>>,
     coordinator: Coordinator,
-    keeper: Keeper,
+    resolver: Resolver,
     refused: Vec<(Ticket, Response)>,
 }
 
 impl kit::Node for ShardKv {
     type Settings = Settings;
     /// A message, and the number of its group.
-    type Message = (usize, Parcel<Group>);
+    type Message = (usize, Envelope<Group>);
     type Record = (usize, RecordOf<Group>);
 
     const NAME: &'static str = "shard-kv";
@@ -63,7 +63,7 @@ impl kit::Node for ShardKv {
             id,
             groups: rules.iter().map(group).collect(),
             rules,
-            keeper: Keeper::new(&settings),
+            resolver: Resolver::new(&settings),
             coordinator: Coordinator::new(settings, rng.split("coordinator"), id, start),
             refused: Vec::new(),
         }
@@ -71,12 +71,12 @@ impl kit::Node for ShardKv {
 
     fn step(&mut self, now: Now, input: kit::Input<Self::Message>) {
         match input {
-            kit::Input::Message(from, (group, parcel)) => {
+            kit::Input::Message(from, (group, envelope)) => {
                 if let Some(group) = self.groups.get_mut(group) {
-                    group.step(now, Input::Parcel(from, parcel));
+                    group.step(now, Input::Envelope(from, envelope));
                 }
             }
-            kit::Input::Request(ticket, request) => match understand(&request) {
+            kit::Input::Request(ticket, request) => match parse_request(&request) {
                 Ok(ops) => self.coordinator.request(now.mono, ticket, ops),
                 Err(response) => self.refused.push((ticket, response)),
             },
@@ -86,24 +86,24 @@ impl kit::Node for ShardKv {
     fn ready(&mut self, now: Now) -> kit::Ready<Self::Message, Self::Record> {
         let mut ready = kit::Ready::default();
         self.coordinator.tick(now.mono);
-        self.keeper.tick(now.mono, &self.groups);
+        self.resolver.tick(now.mono, &self.groups);
         loop {
             self.pass_on_calls(now);
             for group in 0..self.groups.len() {
                 let output = self.groups[group].ready(now);
                 for event in &output.events {
-                    let after = event.learns_after();
+                    let after = event.is_logged_after_send();
                     let lines = if after { &mut ready.notices } else { &mut ready.lines };
                     lines.push(format!("group {group} {}", line(event)));
                 }
                 ready.records.extend(output.records.into_iter().map(|record| (group, record)));
-                let parcels = output.parcels.into_iter();
-                ready.messages.extend(parcels.map(|(to, parcel)| (to, (group, parcel))));
+                let envelopes = output.envelopes.into_iter();
+                ready.messages.extend(envelopes.map(|(to, envelope)| (to, (group, envelope))));
                 for (number, answer) in output.answers {
                     self.answered(now, number, answer);
                 }
             }
-            if self.coordinator.calls.is_empty() && self.keeper.calls.is_empty() {
+            if self.coordinator.calls.is_empty() && self.resolver.calls.is_empty() {
                 break;
             }
         }
@@ -114,7 +114,7 @@ impl kit::Node for ShardKv {
 
     fn due(&self) -> u64 {
         let groups = self.groups.iter().map(Node::due).min().unwrap_or(u64::MAX);
-        groups.min(self.coordinator.due()).min(self.keeper.due())
+        groups.min(self.coordinator.due()).min(self.resolver.due())
     }
 
     fn status(&self) -> Value {
@@ -156,10 +156,10 @@ impl kit::Node for ShardKv {
 }
 
 impl ShardKv {
-    /// Passes the requests of the coordinator and the keeper to the groups.
+    /// Passes the requests of the coordinator and the resolver to the groups.
     fn pass_on_calls(&mut self, now: Now) {
         let mut calls = std::mem::take(&mut self.coordinator.calls);
-        calls.append(&mut self.keeper.calls);
+        calls.append(&mut self.resolver.calls);
         for (number, call) in calls {
             match self.read_own_replica(call.group, &call.request) {
                 Some(reply) => self.answered(now, number, Answer::Reply(reply)),
@@ -180,8 +180,8 @@ impl ShardKv {
     }
 
     fn answered(&mut self, now: Now, number: u64, answer: Answer<Reply>) {
-        if number >= keeper::FIRST {
-            self.keeper.answered(number, answer);
+        if number >= resolver::FIRST_REQUEST_ID {
+            self.resolver.answered(number, answer);
         } else {
             self.coordinator.answered(now.mono, number, answer);
         }
@@ -189,9 +189,9 @@ impl ShardKv {
 }
 
 /// Parses `POST /txn`.
-fn understand(request: &Request) -> Result<Vec<txn::MicroOp>, Response> {
+fn parse_request(request: &Request) -> Result<Vec<txn::MicroOp>, Response> {
     match (request.method, request.route().1.as_slice()) {
-        (Method::Post, ["txn"]) => txn::understand(request),
+        (Method::Post, ["txn"]) => txn::parse_request(request),
         _ => Err(Response::no_route()),
     }
 }

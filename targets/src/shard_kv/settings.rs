@@ -12,11 +12,11 @@ use crate::raft::{self, settings};
 
 /// Strictly serializable transactions.
 const SERIALIZABLE: Mode = Mode::new("serializable", "txn-list-append");
-/// The same: clocks do not matter.
+/// The default mode with clock faults, which must not matter.
 const CLOCKS: Mode = Mode { name: "clocks", faults: &["clock"], ..SERIALIZABLE };
-/// The same, for transactions that read what others change.
+/// Strict serializability, for transactions that read what others change.
 const SKEW: Mode = Mode::new("write-skew", "write-skew");
-/// The same, for transactions that only read.
+/// Strict serializability, for transactions that only read.
 const FORKS: Mode = Mode::new("long-fork", "long-fork");
 /// Snapshot isolation.
 const SNAPSHOT: Mode = Mode {
@@ -92,7 +92,7 @@ pub(super) enum Bug {
     ClockSkew,
 }
 
-const KNOWN: [(BugSpec, Bug); 8] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 8] = [
     BugSpec {
         name: "write-skew",
         about: "serializable transactions may change what others have read (PostgreSQL 12.3: two could each miss the other's insert)",
@@ -148,7 +148,7 @@ const KNOWN: [(BugSpec, Bug); 8] = [
 ];
 
 /// For the registry.
-pub(super) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(super) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// The group of the timestamp oracle. The others are shards.
 pub(super) const ORACLE: usize = 0;
@@ -183,7 +183,7 @@ impl Settings {
     /// line.
     pub(super) fn new(given: &BTreeMap<String, Value>) -> Result<(Settings, Options), String> {
         let options = Options::new(OPTIONS, given)?;
-        let bug = options.bug(&KNOWN)?;
+        let bug = options.bug(&PLANTED_BUGS)?;
         let of_raft = (bug == Some(Bug::ClockSkew)).then_some(raft::Bug::WallTime);
         let settings = Settings {
             raft: raft::Settings { bug: of_raft, ..raft::Settings::new(&options)? },
@@ -225,7 +225,7 @@ mod tests {
 
     #[test]
     fn options_are_checked() {
-        for (spec, bug) in KNOWN {
+        for (spec, bug) in PLANTED_BUGS {
             let given = [("bug".to_owned(), Value::from(spec.name))].into();
             assert_eq!(Settings::new(&given).unwrap().0.bug, Some(bug));
         }

@@ -15,7 +15,7 @@ use crate::kit::json::Held;
 use crate::kit::txn::MicroOp;
 
 /// The number of versions kept of a value.
-const KEPT: usize = 10;
+const MAX_VERSIONS: usize = 10;
 
 /// The stored form of a key.
 pub(super) fn stored(key: &str) -> String {
@@ -35,7 +35,7 @@ pub(crate) struct Range {
 
 /// The part of a transaction at one shard.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Part {
+pub(crate) struct SubTransaction {
     /// The time of its snapshot. Its commit gets a later timestamp.
     pub(super) at: u64,
     /// Keys that must not change until it is committed.
@@ -101,13 +101,13 @@ impl Shard {
         let versions = self.values.get(key).map_or(&[][..], Vec::as_slice);
         match versions.iter().rev().find(|(time, _)| *time <= at) {
             Some((_, value)) => Some(value.clone()),
-            None => (versions.len() < KEPT).then(Held::default),
+            None => (versions.len() < MAX_VERSIONS).then(Held::default),
         }
     }
 
     /// Prepares a part of a transaction: from now on it can be committed, whatever happens. At read
     /// committed the reply contains the values that it changes.
-    pub(super) fn prepare(&mut self, rules: &Rules, txn: TxnId, part: &Part) -> Reply {
+    pub(super) fn prepare(&mut self, rules: &Rules, txn: TxnId, part: &SubTransaction) -> Reply {
         match self.elsewhere(rules, part.reads.iter().chain(part.writes.keys())) {
             // It must not wait, because it may be prepared elsewhere and block others there.
             Some(Reply::Wait) => return Reply::Conflict,
@@ -137,7 +137,7 @@ impl Shard {
     }
 
     /// Whether a value has changed since the snapshot that must not: the first to commit wins.
-    fn is_outdated(&self, rules: &Rules, part: &Part) -> bool {
+    fn is_outdated(&self, rules: &Rules, part: &SubTransaction) -> bool {
         let checked = rules.level != Level::ReadCommitted && rules.bug != Some(Bug::LostUpdate);
         let writes = part.writes.keys().filter(|_| checked);
         part.reads.iter().chain(writes).any(|key| {
@@ -155,7 +155,7 @@ impl Shard {
             // If the network delivered the request to prepare it twice, it is already there.
             if versions.last().is_none_or(|(newest, _)| *newest < at) {
                 versions.push((at, value));
-                versions.drain(..versions.len().saturating_sub(KEPT));
+                versions.drain(..versions.len().saturating_sub(MAX_VERSIONS));
             }
         }
     }
@@ -184,7 +184,7 @@ impl Shard {
 
 impl Prepared {
     /// Whether one changes what the other uses.
-    fn conflicts_with(&self, part: &Part) -> bool {
+    fn conflicts_with(&self, part: &SubTransaction) -> bool {
         self.writes.keys().any(|key| part.reads.contains(key) || part.writes.contains_key(key))
             || self.reads.iter().any(|key| part.writes.contains_key(key))
     }

@@ -4,7 +4,7 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::Method;
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workload `shop`.
 #[derive(Default)]
@@ -13,9 +13,9 @@ pub(crate) struct ShopCodec {
 }
 
 impl RequestCodec for ShopCodec {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         match call.f.as_ref() {
-            "add" => Ok(Asked {
+            "add" => Ok(HttpCall {
                 method: Method::Post,
                 path: "/orders".to_owned(),
                 body: Some(Value::from_entries([("order", call.arg.clone())])),
@@ -23,7 +23,7 @@ impl RequestCodec for ShopCodec {
             }),
             "read" => {
                 let path = format!("/orders?token={}", self.token);
-                Ok(Asked { method: Method::Get, path, body: None, writes: false })
+                Ok(HttpCall { method: Method::Get, path, body: None, writes: false })
             }
             _ => Err("unsupported".into()),
         }

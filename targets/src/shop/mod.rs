@@ -1,6 +1,9 @@
 //! `shop`: orders as an event log on [Raft](crate::raft), and a read model that lags behind it and is
 //! rebuilt from time to time (CQRS with event sourcing).
 //!
+//! **Invariant:** the read model reflects a prefix of the log, and answers a client only if that
+//! prefix includes the client's last order.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `orders` | the state machine: the log, the read model, its rebuild |

@@ -10,14 +10,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::settings::Bug;
-use crate::raft::{Machine, Moment};
+use crate::raft::{LogTime, Machine};
 
 /// How far the read model lags behind the log, in ns.
-const LAG: u64 = 100_000_000;
+const READ_MODEL_LAG: u64 = 100_000_000;
 /// The number of orders between two rebuilds.
-const REBUILD: usize = 100;
+const REBUILD_INTERVAL: usize = 100;
 /// How many events a rebuild applies for each new one.
-const SPEED: usize = 8;
+const REBUILD_SPEEDUP: usize = 8;
 
 /// The state machine.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ impl Shop {
     /// The events that the read model has yet to apply at this time.
     fn due(&self, time: u64) -> impl Iterator<Item = Event> + '_ {
         let rest = self.log[self.view.position..].iter();
-        rest.take_while(move |event| event.time + LAG <= time).copied()
+        rest.take_while(move |event| event.time + READ_MODEL_LAG <= time).copied()
     }
 
     /// Continues the rebuild, if there is one.
@@ -90,7 +90,7 @@ impl Shop {
         let Some(Rebuild { began, view }) = &mut self.rebuild else { return };
         // The bug: it counts as complete although new events have been applied since it began.
         let complete = if bug == Some(Bug::RebuildSkips) { *began } else { current };
-        for event in self.log[view.position..complete].iter().take(SPEED) {
+        for event in self.log[view.position..complete].iter().take(REBUILD_SPEEDUP) {
             view.apply(*event);
         }
         if view.position == complete {
@@ -111,12 +111,12 @@ impl Machine for Shop {
     type Query = List;
     type Reply = Reply;
 
-    fn apply(&mut self, bug: &Option<Bug>, at: Moment, Place(order): &Place) -> Reply {
+    fn apply(&mut self, bug: &Option<Bug>, at: LogTime, Place(order): &Place) -> Reply {
         self.log.push(Event { order: *order, time: at.time });
         let due: Vec<Event> = self.due(at.time).collect();
         due.into_iter().for_each(|event| self.view.apply(event));
         self.rebuild(*bug);
-        if self.log.len().is_multiple_of(REBUILD) && self.rebuild.is_none() {
+        if self.log.len().is_multiple_of(REBUILD_INTERVAL) && self.rebuild.is_none() {
             self.rebuild = Some(Rebuild { began: self.view.position, view: View::default() });
         }
         Reply::Placed(self.log.len() as u64)

@@ -12,32 +12,32 @@ use std::collections::BTreeMap;
 use danso_vocab::{ParamSpec, Value};
 
 use super::orders::{List, Place, Reply, Shop};
-use super::settings::{Bug, KNOWN, OPTIONS};
+use super::settings::{Bug, OPTIONS, PLANTED_BUGS};
 use crate::kit::http::Method;
 use crate::kit::{Request, Response};
-use crate::raft::{Service, Settings, Wish};
+use crate::raft::{ClientRequest, Service, Settings};
 
 impl Service for Shop {
     const NAME: &'static str = "shop";
     const OPTIONS: &'static [ParamSpec] = OPTIONS;
 
     fn settings(given: &BTreeMap<String, Value>) -> Result<(Settings, Option<Bug>), String> {
-        Settings::with_bug(OPTIONS, &KNOWN, given)
+        Settings::with_bug(OPTIONS, &PLANTED_BUGS, given)
     }
 
-    fn understand(request: &Request) -> Result<Wish<Place, List>, Response> {
+    fn parse_request(request: &Request) -> Result<ClientRequest<Place, List>, Response> {
         let route = request.route();
         match (route.0, route.1.as_slice()) {
             (Method::Post, ["orders"]) => {
                 let order = request.field("order")?;
                 let number = order.int();
                 let wrong = || Response::bad(format!("order {order} is not an integer"));
-                Ok(Wish::Command(Place(number.ok_or_else(wrong)?)))
+                Ok(ClientRequest::Command(Place(number.ok_or_else(wrong)?)))
             }
             (Method::Get, ["orders"]) => {
                 let token = u64::try_from(request.number("token")?.unwrap_or(0));
                 let token = token.map_err(|_| Response::bad("a token is not negative"))?;
-                Ok(Wish::Query(List { token }))
+                Ok(ClientRequest::Query(List { token }))
             }
             _ => Err(Response::no_route()),
         }

@@ -24,7 +24,7 @@ pub(crate) enum Bug {
 }
 
 /// The bugs, as `danso list targets` shows them.
-pub(crate) const KNOWN: [(BugSpec, Bug); 3] = [
+pub(crate) const PLANTED_BUGS: [(BugSpec, Bug); 3] = [
     BugSpec {
         name: "rebuild-skips",
         about: "a rebuilt read model lacks the events that were applied during its rebuild",
@@ -46,4 +46,4 @@ pub(crate) const KNOWN: [(BugSpec, Bug); 3] = [
 ];
 
 /// For the registry.
-pub(crate) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(crate) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);

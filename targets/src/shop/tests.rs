@@ -6,7 +6,7 @@ use super::orders::{List, Place, Reply, Shop};
 use super::settings::Bug;
 use crate::kit::Request;
 use crate::kit::http::Method;
-use crate::raft::{Machine, Moment, Service, Wish};
+use crate::raft::{ClientRequest, LogTime, Machine, Service};
 
 const MS: u64 = 1_000_000;
 
@@ -14,7 +14,7 @@ const MS: u64 = 1_000_000;
 fn shop(bug: Option<Bug>, orders: u64) -> Shop {
     let mut shop = Shop::default();
     for order in 1..=orders {
-        let at = Moment { index: order, time: order * 10 * MS };
+        let at = LogTime { index: order, time: order * 10 * MS };
         assert_eq!(shop.apply(&bug, at, &Place(order as i64)), Reply::Placed(order));
     }
     // The complete state must be part of its JSON.
@@ -69,11 +69,11 @@ fn bugs_of_the_rebuild_lose_and_repeat_orders() {
 #[test]
 fn requests_are_understood() {
     let ask = |method, path: &str, body: Value| {
-        Shop::understand(&Request::new(method, path, body)).map_err(|refused| refused.status)
+        Shop::parse_request(&Request::new(method, path, body)).map_err(|refused| refused.status)
     };
     let order = |order: Value| Value::from_entries([("order", order)]);
-    assert_eq!(ask(Method::Post, "/orders", order(7.into())), Ok(Wish::Command(Place(7))));
-    let list = |token| Ok(Wish::Query(List { token }));
+    assert_eq!(ask(Method::Post, "/orders", order(7.into())), Ok(ClientRequest::Command(Place(7))));
+    let list = |token| Ok(ClientRequest::Query(List { token }));
     assert_eq!(ask(Method::Get, "/orders?token=3", Value::Nil), list(3));
     assert_eq!(ask(Method::Get, "/orders", Value::Nil), list(0));
     for (method, path, body) in [

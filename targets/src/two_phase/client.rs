@@ -18,13 +18,13 @@ use crate::kit::client::{Nodes, Reply};
 use crate::kit::http::Method;
 
 /// The timeout of a request: longer than the coordinator's own timeouts.
-const PATIENCE: Duration = Duration::from_millis(3_000);
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(3_000);
 
 /// A call without effect that has no result after this time is failed.
-const GIVE_UP: Duration = Duration::from_millis(2_000);
+const RETRY_TIMEOUT: Duration = Duration::from_millis(2_000);
 
 /// Pause before the next attempt.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The client of one process.
 pub(super) struct BankClient {
@@ -44,14 +44,14 @@ impl BankClient {
         let start = Instant::now();
         loop {
             let at = COORDINATOR.index();
-            let reply = self.nodes.ask(at, method, path, body.as_ref(), PATIENCE).await;
+            let reply = self.nodes.ask(at, method, path, body.as_ref(), REQUEST_TIMEOUT).await;
             if let Some(outcome) = outcome(call, &reply) {
                 return outcome;
             }
-            if start.elapsed() >= GIVE_UP {
+            if start.elapsed() >= RETRY_TIMEOUT {
                 return Outcome::Fail(reply.error());
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
@@ -75,9 +75,9 @@ pub(super) fn request(call: &Call) -> Result<(Method, &'static str, Option<Value
 pub(super) fn outcome(call: &Call, reply: &Reply) -> Option<Outcome> {
     let reads = call.f == "read";
     match reply {
-        Reply::Said { status: 200, body } if reads => Some(Outcome::Ok(body.clone())),
-        Reply::Said { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
-        Reply::Said { .. } if reply.is_definite() && reply.leader().is_none() => {
+        Reply::Response { status: 200, body } if reads => Some(Outcome::Ok(body.clone())),
+        Reply::Response { status: 200, .. } => Some(Outcome::Ok(Value::Nil)),
+        Reply::Response { .. } if reply.is_definite() && reply.leader().is_none() => {
             Some(Outcome::Fail(reply.error()))
         }
         _ if reads || reply.is_definite() => None,

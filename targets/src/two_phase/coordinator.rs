@@ -6,19 +6,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::accounts;
-use super::message::{Message, Part, Record, TxId, Vote, Work};
+use super::message::{Message, Record, SubTransaction, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
 use crate::kit::{Ready, Response, Ticket};
 
 /// The maximum pause before a transaction that conflicted with another is retried, in ns.
-const BACK_OFF: u64 = 15_000_000;
+const MAX_BACKOFF: u64 = 15_000_000;
 
 /// The maximum number of transactions in progress.
-const UNDER_WAY: usize = 1_024;
+const MAX_IN_FLIGHT: usize = 1_024;
 
 /// A client's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wish {
+pub(super) enum ClientRequest {
     Transfer { from: u64, to: u64, amount: i64 },
     Read,
 }
@@ -27,7 +27,7 @@ pub(super) enum Wish {
 #[derive(Clone, Debug)]
 struct Transaction {
     ticket: Ticket,
-    wish: Wish,
+    operation: ClientRequest,
     age: Option<TxId>,
     deadline: u64,
 }
@@ -36,7 +36,7 @@ struct Transaction {
 #[derive(Debug)]
 struct Attempt {
     transaction: Transaction,
-    parts: BTreeMap<NodeId, Part>,
+    parts: BTreeMap<NodeId, SubTransaction>,
     voted: BTreeSet<NodeId>,
     balances: Vec<(u64, i64)>,
     deadline: u64,
@@ -101,22 +101,22 @@ impl Coordinator {
     }
 
     /// Processes a client's request.
-    pub(super) fn request(&mut self, now: u64, ticket: Ticket, wish: Wish) {
-        if self.attempts.len() + self.later.len() >= UNDER_WAY {
+    pub(super) fn request(&mut self, now: u64, ticket: Ticket, operation: ClientRequest) {
+        if self.attempts.len() + self.later.len() >= MAX_IN_FLIGHT {
             return self.ready.answer(ticket, Response::error(429, "overloaded", true));
         }
         let deadline = now + self.settings.request_timeout;
-        self.begin(now, Transaction { ticket, wish, age: None, deadline });
+        self.begin(now, Transaction { ticket, operation, age: None, deadline });
     }
 
     fn begin(&mut self, now: u64, mut transaction: Transaction) {
         let id = self.next;
         self.next.1 += 1;
         let age = *transaction.age.get_or_insert(id);
-        let part = |node: NodeId, work: Work| (node, Part { id, age, work });
-        let parts = match transaction.wish {
-            Wish::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
-            Wish::Transfer { from, to, amount } => {
+        let part = |node: NodeId, work: Work| (node, SubTransaction { id, age, work });
+        let parts = match transaction.operation {
+            ClientRequest::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
+            ClientRequest::Transfer { from, to, amount } => {
                 let mut moves: BTreeMap<NodeId, Vec<(u64, i64)>> = BTreeMap::new();
                 for (account, amount) in [(from, -amount), (to, amount)] {
                     let node = accounts::home(account, &self.participants);
@@ -148,7 +148,7 @@ impl Coordinator {
                     self.record(Record::End { id });
                 }
             }
-            Message::Ask { id } => {
+            Message::DecisionRequest { id } => {
                 let commit = self.decided.contains_key(&id);
                 // An attempt that is still being voted on has no decision. An unknown attempt was
                 // aborted, since a commit is remembered until all participants have it.
@@ -173,7 +173,7 @@ impl Coordinator {
             }
             Vote::Conflict => {
                 let Some(transaction) = self.abort(id) else { return };
-                let at = now + self.rng.below(BACK_OFF);
+                let at = now + self.rng.below(MAX_BACKOFF);
                 self.later.push((at, transaction));
             }
             Vote::Insufficient => {
@@ -190,20 +190,20 @@ impl Coordinator {
     fn commit(&mut self, now: u64, id: TxId) {
         let Some(attempt) = self.attempts.remove(&id) else { return };
         let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect();
-        let answer = match attempt.transaction.wish {
-            Wish::Read => {
+        let answer = match attempt.transaction.operation {
+            ClientRequest::Read => {
                 let balances = attempt.balances.iter().map(|(a, b)| (a.to_string(), (*b).into()));
                 // All locks were held when the last vote arrived, and nothing was changed: commit
                 // and abort are equivalent, and the decision need not be remembered (Mohan et al.
                 // §3.1).
-                self.tell(&participants, id, true);
+                self.send_decision(&participants, id, true);
                 Response::ok(Value::Map(balances.collect()))
             }
-            Wish::Transfer { .. } => {
+            ClientRequest::Transfer { .. } => {
                 let numbers = participants.iter().map(|n| n.0).collect();
                 self.record(Record::Commit { id, participants: numbers });
                 self.ready.notices.push(format!("committed {}.{}", id.0, id.1));
-                self.tell(&participants, id, true);
+                self.send_decision(&participants, id, true);
                 let repeat_at = now + self.settings.repeat;
                 self.decided.insert(id, Decision { participants, repeat_at });
                 Response::done()
@@ -217,11 +217,11 @@ impl Coordinator {
     fn abort(&mut self, id: TxId) -> Option<Transaction> {
         let attempt = self.attempts.remove(&id)?;
         let participants = attempt.parts.keys().copied().collect();
-        self.tell(&participants, id, false);
+        self.send_decision(&participants, id, false);
         Some(attempt.transaction)
     }
 
-    fn tell(&mut self, participants: &BTreeSet<NodeId>, id: TxId, commit: bool) {
+    fn send_decision(&mut self, participants: &BTreeSet<NodeId>, id: TxId, commit: bool) {
         let decide = |n: &NodeId| (*n, Message::Decide { id, commit });
         self.ready.messages.extend(participants.iter().map(decide));
     }

@@ -35,7 +35,7 @@ impl Work {
 
 /// A transaction at one participant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Part {
+pub(super) struct SubTransaction {
     pub(super) id: TxId,
     /// The id of its first attempt. An older transaction may wait for younger ones.
     pub(super) age: TxId,
@@ -59,7 +59,7 @@ pub(super) enum Vote {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Message {
     /// The coordinator asks for a vote. Attempts before `low` have ended.
-    Prepare { low: TxId, part: Part },
+    Prepare { low: TxId, part: SubTransaction },
     /// A participant votes.
     Vote { id: TxId, vote: Vote },
     /// The coordinator has decided.
@@ -67,7 +67,7 @@ pub(crate) enum Message {
     /// A participant has committed.
     Done { id: TxId },
     /// A participant in doubt asks for the decision.
-    Ask { id: TxId },
+    DecisionRequest { id: TxId },
 }
 
 /// The state that must survive a restart.
@@ -79,7 +79,7 @@ pub(crate) enum Record {
     /// All participants have confirmed the commit.
     End { id: TxId },
     /// A participant voted yes.
-    Prepared { low: TxId, part: Part },
+    Prepared { low: TxId, part: SubTransaction },
     /// A participant committed.
     Committed { id: TxId, work: Work },
     /// A participant aborted.

@@ -8,6 +8,10 @@
 //! one aborts (wait-die: Rosenkrantz, Stearns, Lewis, "System Level Concurrency Control for
 //! Distributed Database Systems", 1978).
 //!
+//! **Invariant:** all participants reach the same decision, which is commit only if all voted yes.
+//! **Cost:** two round trips to the participants; one that has voted yes is blocked while it cannot
+//! reach the coordinator.
+//!
 //! | file | what it is |
 //! | --- | --- |
 //! | `message` | transactions, with their messages and records |

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use danso_vocab::{NodeId, Value};
 
 use super::accounts::{self, COORDINATOR};
-use super::coordinator::{Coordinator, Wish};
+use super::coordinator::{ClientRequest, Coordinator};
 use super::message::{Message, Record};
 use super::participant::Participant;
 use super::settings::Settings;
@@ -16,11 +16,11 @@ use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response};
 pub(crate) struct Member {
     id: NodeId,
     settings: Settings,
-    part: Part,
+    role: Role,
     ready: Ready<Message, Record>,
 }
 
-enum Part {
+enum Role {
     Coordinator(Box<Coordinator>),
     Participant(Box<Participant>),
 }
@@ -43,32 +43,32 @@ impl Node for Member {
     fn new(boot: Boot<Settings>, records: Vec<Record>, now: Now) -> Member {
         let Boot { id, all, settings, rng, start } = boot;
         let participants = accounts::participants(&all);
-        let part = if id == COORDINATOR {
+        let role = if id == COORDINATOR {
             let coordinator =
                 Coordinator::new(settings, participants, rng, start, records, now.mono);
-            Part::Coordinator(Box::new(coordinator))
+            Role::Coordinator(Box::new(coordinator))
         } else {
             let opening = accounts::opening(id, &participants, &settings);
-            Part::Participant(Box::new(Participant::new(settings, opening, records, now.mono)))
+            Role::Participant(Box::new(Participant::new(settings, opening, records, now.mono)))
         };
-        Member { id, settings, part, ready: Ready::default() }
+        Member { id, settings, role, ready: Ready::default() }
     }
 
     fn step(&mut self, now: Now, input: Input<Message>) {
-        match (&mut self.part, input) {
-            (Part::Coordinator(coordinator), Input::Message(from, message)) => {
+        match (&mut self.role, input) {
+            (Role::Coordinator(coordinator), Input::Message(from, message)) => {
                 coordinator.receive(now.mono, from, message);
             }
-            (Part::Participant(participant), Input::Message(_, message)) => {
+            (Role::Participant(participant), Input::Message(_, message)) => {
                 participant.receive(now.mono, message);
             }
-            (Part::Coordinator(coordinator), Input::Request(ticket, request)) => {
-                match understand(&request, self.settings.accounts) {
-                    Ok(wish) => coordinator.request(now.mono, ticket, wish),
+            (Role::Coordinator(coordinator), Input::Request(ticket, request)) => {
+                match parse_request(&request, self.settings.accounts) {
+                    Ok(operation) => coordinator.request(now.mono, ticket, operation),
                     Err(refused) => self.ready.answer(ticket, refused),
                 }
             }
-            (Part::Participant(_), Input::Request(ticket, _)) => {
+            (Role::Participant(_), Input::Request(ticket, _)) => {
                 let refused = Response::error(503, "not-coordinator", true);
                 self.ready.answer(ticket, refused.with("leader", COORDINATOR.to_string()));
             }
@@ -77,12 +77,12 @@ impl Node for Member {
 
     fn ready(&mut self, now: Now) -> Ready<Message, Record> {
         let mut answers = std::mem::take(&mut self.ready).answers;
-        let mut ready = match &mut self.part {
-            Part::Coordinator(coordinator) => {
+        let mut ready = match &mut self.role {
+            Role::Coordinator(coordinator) => {
                 coordinator.tick(now.mono);
                 std::mem::take(&mut coordinator.ready)
             }
-            Part::Participant(participant) => {
+            Role::Participant(participant) => {
                 participant.tick(now.mono);
                 std::mem::take(&mut participant.ready)
             }
@@ -92,37 +92,37 @@ impl Node for Member {
     }
 
     fn due(&self) -> u64 {
-        match &self.part {
-            Part::Coordinator(coordinator) => coordinator.due(),
-            Part::Participant(participant) => participant.due(),
+        match &self.role {
+            Role::Coordinator(coordinator) => coordinator.due(),
+            Role::Participant(participant) => participant.due(),
         }
     }
 
     fn status(&self) -> Value {
-        match &self.part {
-            Part::Coordinator(coordinator) => coordinator.status(self.id),
-            Part::Participant(participant) => participant.status(self.id),
+        match &self.role {
+            Role::Coordinator(coordinator) => coordinator.status(self.id),
+            Role::Participant(participant) => participant.status(self.id),
         }
     }
 
     fn compact(&self) -> Vec<Record> {
-        match &self.part {
-            Part::Coordinator(coordinator) => coordinator.records(),
-            Part::Participant(participant) => participant.records(),
+        match &self.role {
+            Role::Coordinator(coordinator) => coordinator.records(),
+            Role::Participant(participant) => participant.records(),
         }
     }
 }
 
 /// Parses `POST /transfer` with `{"from":0,"to":1,"amount":5}`, and `GET /accounts`.
-fn understand(request: &Request, accounts: u64) -> Result<Wish, Response> {
+fn parse_request(request: &Request, accounts: u64) -> Result<ClientRequest, Response> {
     let (method, path) = request.route();
     match (method, path.as_slice()) {
-        (Method::Get, ["accounts"]) => Ok(Wish::Read),
+        (Method::Get, ["accounts"]) => Ok(ClientRequest::Read),
         (Method::Post, ["transfer"]) => {
-            let number = |name: &str, most: u64| {
+            let number = |name: &str, max: u64| {
                 let number = request.field(name)?.int().and_then(|n| u64::try_from(n).ok());
-                number.filter(|n| *n <= most).ok_or_else(|| {
-                    Response::bad(format!("`{name}` must be a number from 0 to {most}"))
+                number.filter(|n| *n <= max).ok_or_else(|| {
+                    Response::bad(format!("`{name}` must be a number from 0 to {max}"))
                 })
             };
             let (from, to) = (number("from", accounts - 1)?, number("to", accounts - 1)?);
@@ -130,7 +130,7 @@ fn understand(request: &Request, accounts: u64) -> Result<Wish, Response> {
             if from == to {
                 return Err(Response::bad("`from` and `to` must be two accounts"));
             }
-            Ok(Wish::Transfer { from, to, amount })
+            Ok(ClientRequest::Transfer { from, to, amount })
         }
         _ => Err(Response::no_route()),
     }

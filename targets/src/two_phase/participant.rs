@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_vocab::{NodeId, Value};
 
 use super::accounts::COORDINATOR;
-use super::message::{Message, Part, Record, TxId, Vote, Work};
+use super::message::{Message, Record, SubTransaction, TxId, Vote, Work};
 use super::settings::{Bug, Settings};
 use crate::kit::Ready;
 
 /// A transaction with a yes vote whose decision has not arrived.
 #[derive(Debug)]
 struct Prepared {
-    part: Part,
+    part: SubTransaction,
     since: u64,
-    ask_at: u64,
+    decision_request_at: u64,
 }
 
 /// A participant.
@@ -24,7 +24,7 @@ pub(super) struct Participant {
     balances: BTreeMap<u64, i64>,
     prepared: BTreeMap<TxId, Prepared>,
     /// Transactions that wait for younger ones to finish, by age.
-    waiting: BTreeMap<TxId, Part>,
+    waiting: BTreeMap<TxId, SubTransaction>,
     /// Attempts before this one have ended.
     low: TxId,
     /// Attempts from `low` on that have ended, too: a delayed message must not start them again.
@@ -64,7 +64,8 @@ impl Participant {
             }
             Record::Prepared { low, part } => {
                 self.low = self.low.max(low);
-                self.prepared.insert(part.id, Prepared { part, since: now, ask_at: now });
+                self.prepared
+                    .insert(part.id, Prepared { part, since: now, decision_request_at: now });
             }
             Record::Committed { id, work } => {
                 self.apply(&work);
@@ -87,7 +88,7 @@ impl Participant {
         }
     }
 
-    fn say(&mut self, message: Message) {
+    fn send(&mut self, message: Message) {
         self.ready.messages.push((COORDINATOR, message));
     }
 
@@ -102,18 +103,18 @@ impl Participant {
                 }
             }
             Message::Decide { id, commit } => self.decide(now, id, commit),
-            Message::Vote { .. } | Message::Done { .. } | Message::Ask { .. } => {}
+            Message::Vote { .. } | Message::Done { .. } | Message::DecisionRequest { .. } => {}
         }
     }
 
     /// Gray §5.8.3.3, Bernstein et al. §7.4: after locking the accounts of the transaction, a
     /// participant votes; before it votes yes it ensures that it can still commit after a crash.
-    fn prepare(&mut self, now: u64, part: Part) {
-        let Part { id, age, .. } = part;
+    fn prepare(&mut self, now: u64, part: SubTransaction) {
+        let SubTransaction { id, age, .. } = part;
         if self.prepared.contains_key(&id) {
             // The request was repeated because the vote was lost.
-            let vote = self.yes(&part.work);
-            return self.say(Message::Vote { id, vote });
+            let vote = self.vote_yes(&part.work);
+            return self.send(Message::Vote { id, vote });
         }
         // Wait-die: a transaction may wait for younger ones, but not for older ones; so there is no
         // cycle of waiting transactions. Waiting transactions have priority over younger ones that
@@ -124,7 +125,7 @@ impl Participant {
         let mut waiters = self.waiting.values().filter(|w| w.id != id && w.age < age);
         if holders.any(|h| h < age) || waiters.any(|w| w.work.conflicts(&part.work)) {
             self.waiting.remove(&age);
-            return self.say(Message::Vote { id, vote: Vote::Conflict });
+            return self.send(Message::Vote { id, vote: Vote::Conflict });
         }
         if wait {
             self.waiting.insert(age, part);
@@ -132,16 +133,16 @@ impl Participant {
         }
         self.waiting.remove(&age);
         if !self.can(&part.work) {
-            return self.say(Message::Vote { id, vote: Vote::Insufficient });
+            return self.send(Message::Vote { id, vote: Vote::Insufficient });
         }
         if self.settings.bug != Some(Bug::ForgetPrepared) {
             self.ready.records.push(Record::Prepared { low: self.low, part: part.clone() });
         }
         self.ready.notices.push(format!("prepared {}.{}", id.0, id.1));
-        let vote = self.yes(&part.work);
-        self.say(Message::Vote { id, vote });
-        let ask_at = now + 2 * self.settings.repeat;
-        self.prepared.insert(id, Prepared { part, since: now, ask_at });
+        let vote = self.vote_yes(&part.work);
+        self.send(Message::Vote { id, vote });
+        let decision_request_at = now + 2 * self.settings.repeat;
+        self.prepared.insert(id, Prepared { part, since: now, decision_request_at });
     }
 
     fn can(&self, work: &Work) -> bool {
@@ -151,7 +152,7 @@ impl Participant {
         matches!(work, Work::Read) || matches!(work, Work::Move(m) if m.iter().all(enough))
     }
 
-    fn yes(&self, work: &Work) -> Vote {
+    fn vote_yes(&self, work: &Work) -> Vote {
         Vote::Yes(match work {
             Work::Read => self.balances.iter().map(|(a, b)| (*a, *b)).collect(),
             Work::Move(_) => Vec::new(),
@@ -173,7 +174,7 @@ impl Participant {
             self.finished.insert(id);
         }
         if commit {
-            self.say(Message::Done { id });
+            self.send(Message::Done { id });
         }
         // Strict two-phase locking: the locks are released here, and waiting transactions continue,
         // oldest first.
@@ -190,16 +191,16 @@ impl Participant {
         for (id, prepared) in &mut self.prepared {
             if bug == Some(Bug::PresumeCommit) && now >= prepared.since + self.settings.in_doubt {
                 tired.push(*id);
-            } else if now >= prepared.ask_at {
-                prepared.ask_at = now + repeat;
-                self.ready.messages.push((COORDINATOR, Message::Ask { id: *id }));
+            } else if now >= prepared.decision_request_at {
+                prepared.decision_request_at = now + repeat;
+                self.ready.messages.push((COORDINATOR, Message::DecisionRequest { id: *id }));
             }
         }
         tired.into_iter().for_each(|id| self.decide(now, id, true));
     }
 
     pub(super) fn due(&self) -> u64 {
-        self.prepared.values().map(|p| p.ask_at).min().unwrap_or(u64::MAX)
+        self.prepared.values().map(|p| p.decision_request_at).min().unwrap_or(u64::MAX)
     }
 
     pub(super) fn status(&self, id: NodeId) -> Value {
@@ -238,7 +239,7 @@ mod tests {
 
     fn prepare(id: u64, work: Work) -> Message {
         let id = TxId(1, id);
-        Message::Prepare { low: TxId(1, 1), part: Part { id, age: id, work } }
+        Message::Prepare { low: TxId(1, 1), part: SubTransaction { id, age: id, work } }
     }
 
     /// The messages it sends now.
@@ -257,7 +258,10 @@ mod tests {
         assert!(matches!(says(&mut participant)[..], [Message::Vote { vote: Vote::Yes(_), .. }]));
         for hour in 1..10 {
             participant.tick(hour * 3_600 * SECOND);
-            assert!(matches!(says(&mut participant)[..], [Message::Ask { id: TxId(1, 1) }]));
+            assert!(matches!(
+                says(&mut participant)[..],
+                [Message::DecisionRequest { id: TxId(1, 1) }]
+            ));
         }
         // A younger transaction that needs the locked accounts is refused.
         participant.receive(0, prepare(2, Work::Read));

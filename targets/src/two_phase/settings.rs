@@ -21,7 +21,7 @@ pub(super) enum Bug {
     CoordinatorAmnesia,
 }
 
-const KNOWN: [(BugSpec, Bug); 3] = [
+const PLANTED_BUGS: [(BugSpec, Bug); 3] = [
     BugSpec {
         name: "presume-commit",
         about: "a participant that waits in doubt commits on its own after `in-doubt-ms`",
@@ -51,7 +51,7 @@ const KNOWN: [(BugSpec, Bug); 3] = [
 ];
 
 /// For the registry.
-pub(super) const BUGS: &[BugSpec] = &specs(&KNOWN);
+pub(super) const BUGS: &[BugSpec] = &specs(&PLANTED_BUGS);
 
 /// For the registry.
 pub(super) const OPTIONS: &[ParamSpec] = &[
@@ -109,7 +109,7 @@ impl Settings {
     pub(super) fn new(given: &BTreeMap<String, Value>) -> Result<(Settings, Options), String> {
         let options = Options::new(OPTIONS, given)?;
         let settings = Settings {
-            bug: options.bug(&KNOWN)?,
+            bug: options.bug(&PLANTED_BUGS)?,
             fsync: options.flag("fsync")?,
             accounts: options.int("accounts", 2, 10_000)?,
             total: options.int("total", 0, u64::from(u32::MAX))?,

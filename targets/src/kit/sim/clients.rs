@@ -191,9 +191,9 @@ impl Client {
             Some(Response { status, body }) => {
                 // Encodes and decodes the body, as a real connection does.
                 let body = json::from_str(&json::to_string(&body)).expect("JSON");
-                Reply::Said { status, body }
+                Reply::Response { status, body }
             }
-            None => Reply::Unreached,
+            None => Reply::ConnectFailed,
         };
         if let Some(outcome) = workload.outcome(self.number, &pending.call, &reply) {
             self.end(now, outcome, workload, recorder);

@@ -31,13 +31,13 @@ use crate::quorum_kv::siblings::{Context, Siblings};
 use crate::quorum_kv::state::{State, newest};
 
 /// The maximum number of requests in progress.
-const MOST: usize = 4_096;
+const MAX_IN_FLIGHT: usize = 4_096;
 
 /// Unanswered messages are repeated after this time, in ns; the interval doubles each time.
-const REPEAT: u64 = 100 * MS;
+const RETRY_INTERVAL: u64 = 100 * MS;
 
 /// The operation that a client requested.
-enum Wants {
+enum RequestKind {
     Get,
     Put(Write),
 }
@@ -53,7 +53,7 @@ pub(super) struct Op {
     /// The client's request; `None` once it is answered.
     ticket: Option<Ticket>,
     key: String,
-    wants: Wants,
+    kind: RequestKind,
     read_quorum: usize,
     write_quorum: usize,
     phase: Phase,
@@ -85,8 +85,8 @@ impl QuorumKv {
         request: &Request,
     ) -> Result<(), Response> {
         let key = request.path[1].clone();
-        let wants = match request.method {
-            Method::Get => Wants::Get,
+        let kind = match request.method {
+            Method::Get => RequestKind::Get,
             Method::Put => {
                 let value = request.field("value")?.clone();
                 if let Some(after) = request.body.get("after") {
@@ -100,10 +100,10 @@ impl QuorumKv {
                         Response::bad("`context` must be what a read gave with the values")
                     })?,
                 };
-                Wants::Put(Write { value, context })
+                RequestKind::Put(Write { value, context })
             }
             Method::Delete if self.settings.mode != Mode::Siblings => {
-                Wants::Put(Write { value: Value::Nil, context: Context::default() })
+                RequestKind::Put(Write { value: Value::Nil, context: Context::default() })
             }
             _ => return Err(Response::no_route()),
         };
@@ -112,26 +112,28 @@ impl QuorumKv {
         if self.owners(&key).len() < read_quorum.max(write_quorum) {
             return Err(Response::error(503, "too-few-members", true));
         }
-        if self.ops.len() >= MOST {
+        if self.ops.len() >= MAX_IN_FLIGHT {
             return Err(Response::error(429, "overloaded", true));
         }
         let mut op = Op {
             ticket: Some(ticket),
             key,
-            wants,
+            kind,
             read_quorum,
             write_quorum,
             phase: Phase::Query { found: BTreeMap::new() },
-            repeat_at: now.mono + REPEAT,
-            pause: REPEAT,
+            repeat_at: now.mono + RETRY_INTERVAL,
+            pause: RETRY_INTERVAL,
             deadline: now.mono + self.settings.request_timeout,
         };
-        if let (Wants::Put(write), Mode::Lww | Mode::Siblings) = (&op.wants, self.settings.mode) {
+        if let (RequestKind::Put(write), Mode::Lww | Mode::Siblings) =
+            (&op.kind, self.settings.mode)
+        {
             op.phase = self.write(now, &op.key, write, write_quorum, 0);
         }
         // An answer to a message sent before a restart must not count.
         let number = u64::from(self.life) << 32 | (self.origin().nth & 0xFFFF_FFFF);
-        self.ask(now.mono, number, &op);
+        self.send_phase(now.mono, number, &op);
         self.ops.insert(number, op);
         self.settle(number);
         Ok(())
@@ -139,14 +141,12 @@ impl QuorumKv {
 
     /// R or W: the value in the request, or the cluster's default.
     fn quorum(&self, request: &Request, name: &str, usual: usize) -> Result<usize, Response> {
-        let most = self.settings.replicas;
+        let max = self.settings.replicas;
         match request.number(name)? {
             None => Ok(usual),
-            Some(n) => {
-                usize::try_from(n).ok().filter(|n| (1..=most).contains(n)).ok_or_else(|| {
-                    Response::bad(format!("{name} is {n}, but there are {most} replicas"))
-                })
-            }
+            Some(n) => usize::try_from(n).ok().filter(|n| (1..=max).contains(n)).ok_or_else(|| {
+                Response::bad(format!("{name} is {n}, but there are {max} replicas"))
+            }),
         }
     }
 
@@ -177,7 +177,7 @@ impl QuorumKv {
 
     /// The node to contact for each owner: the owner itself or, in a sloppy quorum, the next
     /// healthy node on the ring if the owner seems to be down (Dynamo, §4.6).
-    fn places(&self, now: u64, key: &str) -> Vec<(NodeId, NodeId)> {
+    fn preference_list(&self, now: u64, key: &str) -> Vec<(NodeId, NodeId)> {
         let walk = self.ring.walk(position(key));
         let (owners, others) = walk.split_at(walk.len().min(self.settings.replicas));
         let mut healthy = others.iter().filter(|n| !self.detector.suspects(**n, now));
@@ -190,8 +190,8 @@ impl QuorumKv {
     }
 
     /// Sends the message of the current phase to all nodes that have not answered.
-    fn ask(&mut self, now: u64, number: u64, op: &Op) {
-        for (at, owner) in self.places(now, &op.key) {
+    fn send_phase(&mut self, now: u64, number: u64, op: &Op) {
+        for (at, owner) in self.preference_list(now, &op.key) {
             let key = op.key.clone();
             match &op.phase {
                 Phase::Query { found } if !found.contains_key(&at) => {
@@ -214,7 +214,7 @@ impl QuorumKv {
             Phase::Query { found } => {
                 found.insert(from, state);
                 if found.len() >= op.read_quorum {
-                    self.conclude(now, number, &mut op);
+                    self.finish_read_phase(now, number, &mut op);
                 }
             }
             // A late answer: it shows whether this replica needs a repair.
@@ -227,16 +227,16 @@ impl QuorumKv {
     }
 
     /// Continues after R replicas have reported their states.
-    fn conclude(&mut self, now: Now, number: u64, op: &mut Op) {
+    fn finish_read_phase(&mut self, now: Now, number: u64, op: &mut Op) {
         let Phase::Query { found } = &op.phase else { return };
         let state = newest(found.values());
-        match (&op.wants, state) {
-            (Wants::Put(write), state) => {
+        match (&op.kind, state) {
+            (RequestKind::Put(write), state) => {
                 let highest = state.map_or(0, |s| s.time());
                 op.phase = self.write(now, &op.key, write, op.write_quorum, highest);
-                self.ask(now.mono, number, op);
+                self.send_phase(now.mono, number, op);
             }
-            (Wants::Get, None) => {
+            (RequestKind::Get, None) => {
                 let nothing = match self.settings.mode {
                     Mode::Siblings => State::Siblings(Siblings::default()).shown(),
                     _ => value(Value::Nil),
@@ -244,7 +244,7 @@ impl QuorumKv {
                 self.answer(op, nothing);
                 op.deadline = 0;
             }
-            (Wants::Get, Some(state)) => {
+            (RequestKind::Get, Some(state)) => {
                 let same = found.iter().filter(|(_, s)| s.as_ref() == Some(&state));
                 let done = same.map(|(node, _)| *node).collect();
                 if self.settings.bug == Some(Bug::NoReadRepair) {
@@ -259,7 +259,7 @@ impl QuorumKv {
                 op.phase = Phase::Store { state, quorum, done };
                 let enough = matches!(&op.phase, Phase::Store { done, .. } if done.len() >= quorum);
                 if !enough {
-                    self.ask(now.mono, number, op);
+                    self.send_phase(now.mono, number, op);
                 }
             }
         }
@@ -278,15 +278,15 @@ impl QuorumKv {
         let Some(mut op) = self.ops.remove(&number) else { return };
         if let Phase::Store { state, quorum, done } = &op.phase {
             if done.len() >= *quorum && op.ticket.is_some() {
-                let response = match op.wants {
-                    Wants::Get => state.shown(),
-                    Wants::Put(_) => state.stored(),
+                let response = match op.kind {
+                    RequestKind::Get => state.shown(),
+                    RequestKind::Put(_) => state.stored(),
                 };
                 self.answer(&mut op, response);
             }
             let Phase::Store { done, .. } = &op.phase else { return };
             let repairs = self.settings.read_repair || self.settings.mode == Mode::Abd;
-            let useless = op.ticket.is_none() && matches!(op.wants, Wants::Get) && !repairs;
+            let useless = op.ticket.is_none() && matches!(op.kind, RequestKind::Get) && !repairs;
             if useless || self.owners(&op.key).iter().all(|owner| done.contains(owner)) {
                 return;
             }
@@ -303,7 +303,7 @@ impl QuorumKv {
     }
 
     /// Repeats unanswered messages, and gives up requests whose deadline has passed.
-    pub(super) fn go_on(&mut self, now: Now) {
+    pub(super) fn retry_or_expire(&mut self, now: Now) {
         let due = self.ops.iter().filter(|(_, op)| op.due() <= now.mono);
         let due: Vec<u64> = due.map(|(number, _)| *number).collect();
         for number in due {
@@ -312,12 +312,12 @@ impl QuorumKv {
                 self.give_up(now.mono, op);
                 continue;
             }
-            self.ask(now.mono, number, &op);
+            self.send_phase(now.mono, number, &op);
             op.pause *= 2;
             op.repeat_at = now.mono + op.pause;
             // A repair after a read is sent once; replicas it does not reach are repaired by other
             // means.
-            if op.ticket.is_some() || matches!(op.wants, Wants::Put(_)) {
+            if op.ticket.is_some() || matches!(op.kind, RequestKind::Put(_)) {
                 self.ops.insert(number, op);
             }
         }
@@ -328,7 +328,7 @@ impl QuorumKv {
             Phase::Query { .. } => self.answer(&mut op, Response::error(503, "no-quorum", true)),
             Phase::Store { state, done, .. } => {
                 let (state, done) = (state.clone(), done.clone());
-                let reads = matches!(op.wants, Wants::Get);
+                let reads = matches!(op.kind, RequestKind::Get);
                 self.answer(&mut op, Response::error(504, "timeout", reads));
                 // This node keeps the write as a hint for each owner that missed it. These hints do
                 // not count towards the quorum.
@@ -337,7 +337,7 @@ impl QuorumKv {
                 }
                 for owner in self.owners(&op.key) {
                     if owner != self.id && !done.contains(&owner) {
-                        self.keep_for(now, owner, &op.key, &state);
+                        self.store_hint(now, owner, &op.key, &state);
                     }
                 }
             }

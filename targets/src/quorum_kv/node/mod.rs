@@ -4,12 +4,12 @@
 //! | --- | --- |
 //! | `coordinate` | requests: quorums, read repair, sloppy quorums |
 //! | `replica` | requests from other nodes |
-//! | `handover` | handing over hints and keys to their owners; joining and leaving |
-//! | `entropy` | replicas compare hash trees |
+//! | `handoff` | hinted handoff, and the transfer of keys to new owners; joining and leaving |
+//! | `anti_entropy` | replicas compare hash trees |
 
+mod anti_entropy;
 mod coordinate;
-mod entropy;
-mod handover;
+mod handoff;
 mod replica;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, VecDeque};
 use danso_vocab::{NodeId, Rng, Value};
 
 use self::coordinate::Op;
-use self::handover::Leaving;
+use self::handoff::Leaving;
 use super::detector::Detector;
 use super::members::Members;
 use super::message::{Message, Record};
@@ -31,10 +31,10 @@ use crate::kit::{Boot, Input, Node, Now, Ready, Request, Response, Ticket};
 const MS: u64 = 1_000_000;
 
 /// The interval between checks for states to hand over, in ns.
-const HAND_OVER: u64 = 150 * MS;
+const HANDOFF_INTERVAL: u64 = 150 * MS;
 
 /// With [`Bug::AckBeforeWrite`]: how long a write stays in memory only, in ns.
-const LATER: u64 = 2_000 * MS;
+const WRITE_BACK_DELAY: u64 = 2_000 * MS;
 
 /// See the [module](self).
 pub(crate) struct QuorumKv {
@@ -65,8 +65,8 @@ pub(crate) struct QuorumKv {
     /// written.
     unwritten: Vec<Record>,
     write_at: u64,
-    beat_at: u64,
-    hand_at: u64,
+    heartbeat_at: u64,
+    handoff_at: u64,
     compare_at: u64,
 }
 
@@ -123,8 +123,8 @@ impl Node for QuorumKv {
             ready: Ready::default(),
             unwritten: Vec::new(),
             write_at: u64::MAX,
-            beat_at: now.mono,
-            hand_at: now.mono + HAND_OVER,
+            heartbeat_at: now.mono,
+            handoff_at: now.mono + HANDOFF_INTERVAL,
         };
         node.place_tokens();
         node
@@ -141,17 +141,17 @@ impl Node for QuorumKv {
     }
 
     fn ready(&mut self, now: Now) -> Ready<Message, Record> {
-        if now.mono >= self.beat_at {
-            self.beat(now.mono);
+        if now.mono >= self.heartbeat_at {
+            self.heartbeat(now.mono);
         }
-        if now.mono >= self.hand_at {
-            self.hand_at = now.mono + HAND_OVER;
-            self.hand_over(now.mono);
+        if now.mono >= self.handoff_at {
+            self.handoff_at = now.mono + HANDOFF_INTERVAL;
+            self.hand_off(now.mono);
         }
         if now.mono >= self.compare_at {
             self.compare(now.mono);
         }
-        self.go_on(now);
+        self.retry_or_expire(now);
         while let Some(message) = self.inbox.pop_front() {
             self.receive(now, self.id, message);
         }
@@ -164,7 +164,7 @@ impl Node for QuorumKv {
 
     fn due(&self) -> u64 {
         let ops = self.ops.values().map(Op::due).min().unwrap_or(u64::MAX);
-        ops.min(self.beat_at).min(self.hand_at).min(self.compare_at).min(self.write_at)
+        ops.min(self.heartbeat_at).min(self.handoff_at).min(self.compare_at).min(self.write_at)
     }
 
     fn status(&self) -> Value {
@@ -183,7 +183,7 @@ impl Node for QuorumKv {
     /// Healthy if it receives heartbeats from enough nodes for a request.
     fn health(&self) -> Result<(), String> {
         // The time of the next heartbeat is close enough to the current time.
-        let alive = 1 + self.detector.alive(self.beat_at);
+        let alive = 1 + self.detector.alive(self.heartbeat_at);
         let want = self.settings.read_quorum.max(self.settings.write_quorum);
         if alive >= want.min(self.all.len()) {
             return Ok(());
@@ -230,7 +230,7 @@ impl QuorumKv {
     fn persist(&mut self, now: u64, record: Record) {
         if self.settings.bug == Some(Bug::AckBeforeWrite) {
             self.unwritten.push(record);
-            self.write_at = self.write_at.min(now + LATER);
+            self.write_at = self.write_at.min(now + WRITE_BACK_DELAY);
             return;
         }
         self.ready.records.push(record);
@@ -271,11 +271,11 @@ impl QuorumKv {
         self.clock = self.clock.max(state.time());
     }
 
-    fn beat(&mut self, now: u64) {
-        self.beat_at = now + self.settings.heartbeat;
+    fn heartbeat(&mut self, now: u64) {
+        self.heartbeat_at = now + self.settings.heartbeat;
         for peer in self.all.clone() {
             if peer != self.id {
-                self.send(peer, Message::Beat { members: self.members.clone() });
+                self.send(peer, Message::Heartbeat { members: self.members.clone() });
             }
         }
     }

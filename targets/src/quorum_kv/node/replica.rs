@@ -11,9 +11,9 @@ use crate::quorum_kv::state::{State, newest};
 impl QuorumKv {
     pub(super) fn receive(&mut self, now: Now, from: NodeId, message: Message) {
         match message {
-            Message::Beat { members } => {
+            Message::Heartbeat { members } => {
                 self.detector.heard(from, now.mono);
-                self.hear_of(now.mono, from, members);
+                self.merge_members(now.mono, from, members);
             }
             Message::Read { op, key } => {
                 let state = self.find(&key);
@@ -24,21 +24,21 @@ impl QuorumKv {
                 if NodeId(owner) == self.id {
                     self.keep(now.mono, &key, &state);
                 } else {
-                    self.keep_for(now.mono, NodeId(owner), &key, &state);
+                    self.store_hint(now.mono, NodeId(owner), &key, &state);
                 }
                 self.send(from, Message::Wrote { op, owner });
             }
             Message::Wrote { op, owner } => self.wrote(now, op, NodeId(owner)),
-            Message::Hand { key, state, view } => {
+            Message::Handoff { key, state, view } => {
                 let digest = state.digest();
                 self.keep(now.mono, &key, &state);
                 let same_view = view == self.members.digest();
-                self.send(from, Message::Handed { key, digest, same_view, view });
+                self.send(from, Message::HandoffAck { key, digest, same_view, view });
             }
-            Message::Handed { key, digest, same_view, view } => {
+            Message::HandoffAck { key, digest, same_view, view } => {
                 self.delivered(now.mono, from, &key, digest);
                 if same_view && view == self.members.digest() {
-                    self.handed_over(from, key, digest);
+                    self.handed_off(from, key, digest);
                 }
             }
             Message::Compare { trees } => self.compared(from, trees),
@@ -47,7 +47,7 @@ impl QuorumKv {
                 for key in keys {
                     if let Some(entry) = self.store.get(&key) {
                         let state = entry.state.clone();
-                        self.hand(from, key, state);
+                        self.send_handoff(from, key, state);
                     }
                 }
             }
@@ -71,7 +71,7 @@ impl QuorumKv {
     }
 
     /// Keeps a state as a hint for another node until that is reachable (Dynamo, §4.6).
-    pub(super) fn keep_for(&mut self, now: u64, owner: NodeId, key: &str, state: &State) {
+    pub(super) fn store_hint(&mut self, now: u64, owner: NodeId, key: &str, state: &State) {
         self.see(state);
         if let Some(record) = self.store.hint(owner, key, state) {
             if self.settings.bug == Some(Bug::HintLost) {

@@ -30,8 +30,8 @@ const ALONE: [crate::Setting; 4] = [
 ];
 
 /// What happens, in order.
-enum Step {
-    /// n3 misses what is written before [`Step::Back`].
+enum SessionStep {
+    /// n3 misses what is written before [`SessionStep::Back`].
     Away,
     Back,
     /// A client writes 1 to a key at n1.
@@ -41,7 +41,7 @@ enum Step {
 }
 
 /// The history of these steps.
-fn play(bug: Option<Bug>, steps: &[Step]) -> History {
+fn play(bug: Option<Bug>, steps: &[SessionStep]) -> History {
     let mut options: Vec<_> = ALONE.iter().map(|(name, value)| (*name, value())).collect();
     options.push(("hinted-handoff", false.into()));
     options.push(("anti-entropy-ms", 0.into()));
@@ -51,23 +51,25 @@ fn play(bug: Option<Bug>, steps: &[Step]) -> History {
     let mut events = Vec::new();
     for step in steps {
         let (client, nodes, call) = match step {
-            Step::Away => {
+            SessionStep::Away => {
                 net.down = [3].into();
                 continue;
             }
-            Step::Back => {
+            SessionStep::Back => {
                 // The coordinator gives up.
                 net.pass(2_000);
                 net.down.clear();
                 continue;
             }
-            Step::Write(client, key) => (*client, [1, 1], Call::new("write", 1).on(*key)),
-            Step::Read(client, node, key) => (*client, [*node, 1], Call::new("read", ()).on(*key)),
+            SessionStep::Write(client, key) => (*client, [1, 1], Call::new("write", 1).on(*key)),
+            SessionStep::Read(client, node, key) => {
+                (*client, [*node, 1], Call::new("read", ()).on(*key))
+            }
         };
         let outcome = nodes.into_iter().find_map(|node| {
             let (method, path, body) = sessions[client].request(&call).unwrap();
             let said = net.ask(node, Request::new(method, &path, body.unwrap_or_default()));
-            let reply = Reply::Said { status: said.status, body: said.body };
+            let reply = Reply::Response { status: said.status, body: said.body };
             sessions[client].outcome(&call, &reply)
         });
         let (process, node) = (Process(client as u32), Some(NodeId(nodes[0])));
@@ -79,7 +81,7 @@ fn play(bug: Option<Bug>, steps: &[Step]) -> History {
 
 #[test]
 fn each_bug_breaks_one_guarantee() {
-    use Step::{Away, Back, Read, Write};
+    use SessionStep::{Away, Back, Read, Write};
     let scenes = [
         vec![Away, Write(0, "x"), Back, Read(0, 3, "x")],
         vec![Away, Write(0, "x"), Back, Read(1, 1, "x"), Read(1, 3, "x")],

@@ -1,6 +1,6 @@
 //! Tests of the individual rules of membership changes and leases.
 
-use super::message::Ballot;
+use super::message::VoteRequest;
 use super::tests::{MS, Raft, clocks, config, elect, leader, never, talk};
 use super::*;
 
@@ -8,12 +8,12 @@ use super::*;
 fn one_change_of_the_membership_at_a_time() {
     let (mut leader, mut follower) = leader(None);
     let members = |raft: &Raft| raft.members().iter().map(|n| n.0).collect::<Vec<_>>();
-    assert_eq!(follower.change(0, Change::Leave(3)), Err(Unchanged::NotLeader));
-    assert_eq!(leader.change(0, Change::Join(3)), Err(Unchanged::Already));
-    assert_eq!(leader.change(0, Change::Join(7)), Err(Unchanged::Unknown));
+    assert_eq!(follower.change(0, Change::Leave(3)), Err(ChangeError::NotLeader));
+    assert_eq!(leader.change(0, Change::Join(3)), Err(ChangeError::Already));
+    assert_eq!(leader.change(0, Change::Join(7)), Err(ChangeError::Unknown));
     let at = leader.change(0, Change::Leave(3)).unwrap();
     assert_eq!(members(&leader), [1, 2], "what is in the log counts, committed or not");
-    assert_eq!(leader.change(0, Change::Leave(2)), Err(Unchanged::Busy));
+    assert_eq!(leader.change(0, Change::Leave(2)), Err(ChangeError::Busy));
     leader.propose(());
     assert_eq!(leader.commit, at.index - 1, "both of the two must have it");
     talk(&mut leader, &mut follower, 0, never);
@@ -27,7 +27,7 @@ fn one_change_of_the_membership_at_a_time() {
     follower.tick(600 * MS);
     assert_eq!(follower.role, Role::Leader, "alone, it needs nobody's vote");
     assert_eq!(follower.commit, at.index + 1);
-    assert_eq!(follower.change(0, Change::Leave(2)), Err(Unchanged::LastMember));
+    assert_eq!(follower.change(0, Change::Leave(2)), Err(ChangeError::LastMember));
     leader.tick(2_000 * MS);
     assert_eq!(leader.role, Role::Follower, "who is not a member does not stand");
     assert_eq!(follower.change(0, Change::Join(1)).map(|at| at.term), Ok(follower.term));
@@ -37,10 +37,10 @@ fn one_change_of_the_membership_at_a_time() {
 fn a_removed_node_does_not_depose_the_leader() {
     let (mut leader, _) = leader(None);
     leader.change(0, Change::Leave(3)).unwrap();
-    let ballot = Ballot { term: 9, last: Position::default() };
-    leader.receive(0, NodeId(3), Message::Vote(ballot));
+    let ballot = VoteRequest { term: 9, last: Position::default() };
+    leader.receive(0, NodeId(3), Message::RequestVote(ballot));
     assert_eq!(leader.role, Role::Leader);
-    leader.receive(0, NodeId(2), Message::Vote(ballot));
+    leader.receive(0, NodeId(2), Message::RequestVote(ballot));
     assert_eq!((leader.role, leader.term), (Role::Follower, 9));
 }
 
@@ -108,10 +108,10 @@ fn a_lease_counts_from_when_the_answered_message_was_sent() {
     };
     assert_eq!([read(149 * MS), read(150 * MS)], [1, 0]);
     // Until then the follower votes for no other node; it does not even advance to the new term.
-    let ballot = Ballot { term: 9, last: Position { term: 9, index: 9 } };
-    follower.receive(209 * MS, NodeId(3), Message::Vote(ballot));
+    let ballot = VoteRequest { term: 9, last: Position { term: 9, index: 9 } };
+    follower.receive(209 * MS, NodeId(3), Message::RequestVote(ballot));
     assert!(follower.flush(clocks(209 * MS)).messages.is_empty() && follower.term == 2);
-    follower.receive(210 * MS, NodeId(3), Message::Vote(ballot));
+    follower.receive(210 * MS, NodeId(3), Message::RequestVote(ballot));
     assert_eq!(follower.term, 9);
 }
 
@@ -119,10 +119,10 @@ fn a_lease_counts_from_when_the_answered_message_was_sent() {
 fn who_was_just_started_may_have_promised() {
     let config = Config { lease: Some(100 * MS), ..config(1, 3) };
     let mut n = Raft::new(config, Rng::new(1), Restored::default(), 0);
-    let ballot = Ballot { term: 9, last: Position::default() };
-    n.receive(149 * MS, NodeId(3), Message::Vote(ballot));
+    let ballot = VoteRequest { term: 9, last: Position::default() };
+    n.receive(149 * MS, NodeId(3), Message::RequestVote(ballot));
     assert_eq!(n.term, 0);
-    n.receive(150 * MS, NodeId(3), Message::Vote(ballot));
+    n.receive(150 * MS, NodeId(3), Message::RequestVote(ballot));
     assert_eq!(n.term, 9);
 }
 

@@ -2,7 +2,7 @@
 
 use danso_vocab::NodeId;
 
-use super::message::{Ballot, Message, PreVoted, Voted};
+use super::message::{Message, PreVoteResponse, VoteRequest, VoteResponse};
 use super::{Data, Event, Raft, Role};
 
 impl<C: Data, S: Data> Raft<C, S> {
@@ -13,12 +13,12 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.votes = [self.config.id].into();
         if self.config.pre_vote {
             self.role = Role::PreCandidate;
-            self.ask(now);
+            self.request_votes(now);
             if self.is_majority(&self.votes) {
-                self.stand(now);
+                self.become_candidate(now);
             }
         } else {
-            self.stand(now);
+            self.become_candidate(now);
         }
     }
 
@@ -30,27 +30,27 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// Becomes a candidate for the next term.
-    fn stand(&mut self, now: u64) {
+    fn become_candidate(&mut self, now: u64) {
         self.term += 1;
         self.vote = Some(self.config.id);
         self.role = Role::Candidate;
         self.votes = [self.config.id].into();
         self.reset_election_timer(now);
         self.events.push(Event::Became(Role::Candidate, self.term));
-        self.ask(now);
+        self.request_votes(now);
         if self.is_majority(&self.votes) {
-            self.lead(now);
+            self.become_leader(now);
         }
     }
 
     /// Asks all members that have not granted a vote yet. Repeated until the election is over: a
     /// lost request must not cost a whole election timeout (5.5: retry indefinitely).
-    pub(super) fn ask(&mut self, now: u64) {
-        self.ask_due = now + self.config.heartbeat;
+    pub(super) fn request_votes(&mut self, now: u64) {
+        self.vote_request_due = now + self.config.heartbeat;
         let last = self.log.last();
         let message = match self.role {
-            Role::PreCandidate => Message::PreVote(Ballot { term: self.term + 1, last }),
-            _ => Message::Vote(Ballot { term: self.term, last }),
+            Role::PreCandidate => Message::PreVote(VoteRequest { term: self.term + 1, last }),
+            _ => Message::RequestVote(VoteRequest { term: self.term, last }),
         };
         for member in self.members.nodes.difference(&self.votes) {
             if *member != self.config.id {
@@ -59,35 +59,35 @@ impl<C: Data, S: Data> Raft<C, S> {
         }
     }
 
-    pub(super) fn on_pre_vote(&mut self, now: u64, from: NodeId, m: Ballot) {
+    pub(super) fn on_pre_vote(&mut self, now: u64, from: NodeId, m: VoteRequest) {
         // A node that receives messages from a leader does not help to depose it: this prevents a
         // node that returns from a partition from disrupting the others (thesis 9.6).
-        let granted = !self.hears_leader(now) && self.would_vote(from, m);
-        let answer = PreVoted { term: self.term, ballot: m.term, granted };
-        self.send(from, Message::PreVoted(answer));
+        let granted = !self.has_recent_leader(now) && self.would_vote(from, m);
+        let answer = PreVoteResponse { term: self.term, ballot: m.term, granted };
+        self.send(from, Message::PreVoteResponse(answer));
     }
 
     /// Whether this node is the leader, or has received a message from a leader within the shortest
     /// election timeout.
-    pub(super) fn hears_leader(&self, now: u64) -> bool {
-        match (self.role, self.heard) {
+    pub(super) fn has_recent_leader(&self, now: u64) -> bool {
+        match (self.role, self.last_heard) {
             (Role::Leader, _) => true,
-            (_, Some(heard)) => now < heard + self.config.election_min,
+            (_, Some(last_heard)) => now < last_heard + self.config.election_min,
             (_, None) => false,
         }
     }
 
-    pub(super) fn on_pre_voted(&mut self, now: u64, from: NodeId, m: PreVoted) {
+    pub(super) fn on_pre_vote_response(&mut self, now: u64, from: NodeId, m: PreVoteResponse) {
         if self.role != Role::PreCandidate || !m.granted || m.ballot != self.term + 1 {
             return;
         }
         self.votes.insert(from);
         if self.is_majority(&self.votes) {
-            self.stand(now);
+            self.become_candidate(now);
         }
     }
 
-    pub(super) fn on_vote(&mut self, now: u64, from: NodeId, m: Ballot) {
+    pub(super) fn on_request_vote(&mut self, now: u64, from: NodeId, m: VoteRequest) {
         let granted = self.would_vote(from, m);
         if granted {
             if self.vote.is_none() {
@@ -96,29 +96,29 @@ impl<C: Data, S: Data> Raft<C, S> {
             self.vote = Some(from);
             self.reset_election_timer(now);
         }
-        self.send(from, Message::Voted(Voted { term: self.term, granted }));
+        self.send(from, Message::VoteResponse(VoteResponse { term: self.term, granted }));
     }
 
-    pub(super) fn on_voted(&mut self, now: u64, from: NodeId, m: Voted) {
+    pub(super) fn on_vote_response(&mut self, now: u64, from: NodeId, m: VoteResponse) {
         if self.role != Role::Candidate || !m.granted || m.term != self.term {
             return;
         }
         self.votes.insert(from);
         if self.is_majority(&self.votes) {
-            self.lead(now);
+            self.become_leader(now);
         }
     }
 
     /// Whether this node may vote for `from` in that election: one vote per term, and only for a
     /// log that is at least as up to date as its own (5.4.1). It cannot have voted yet in a term
     /// later than its own.
-    fn would_vote(&self, from: NodeId, m: Ballot) -> bool {
+    fn would_vote(&self, from: NodeId, m: VoteRequest) -> bool {
         let free = m.term > self.term || self.vote.is_none_or(|v| v == from);
         m.term >= self.term && free && m.last >= self.log.last()
     }
 
     /// Becomes a follower in a term whose leader is not known yet.
-    pub(super) fn follow(&mut self, now: u64, term: u64) {
+    pub(super) fn become_follower(&mut self, now: u64, term: u64) {
         let newer = term > self.term;
         if newer {
             self.term = term;
@@ -129,7 +129,7 @@ impl<C: Data, S: Data> Raft<C, S> {
             self.events.push(Event::Became(Role::Follower, self.term));
         }
         if self.role == Role::Leader {
-            self.leading = None;
+            self.leader_state = None;
             self.reads.refuse_all();
             self.reset_election_timer(now);
         }
@@ -138,12 +138,12 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// Records a message from the leader of this term.
-    pub(super) fn hear(&mut self, now: u64, leader: NodeId) {
+    pub(super) fn heard_from_leader(&mut self, now: u64, leader: NodeId) {
         if self.role != Role::Follower {
-            self.follow(now, self.term);
+            self.become_follower(now, self.term);
         }
         self.leader = Some(leader);
-        self.heard = Some(now);
+        self.last_heard = Some(now);
         self.reset_election_timer(now);
     }
 

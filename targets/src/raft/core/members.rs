@@ -34,7 +34,7 @@ pub(crate) enum Change {
 
 /// Why a membership change is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unchanged {
+pub(crate) enum ChangeError {
     /// This node is not the leader.
     NotLeader,
     /// A change, or the leader's first entry, is not committed yet.
@@ -63,13 +63,13 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// Appends a membership change to the log and returns its position.
-    pub(crate) fn change(&mut self, now: u64, change: Change) -> Result<Position, Unchanged> {
+    pub(crate) fn change(&mut self, now: u64, change: Change) -> Result<Position, ChangeError> {
         if self.role != Role::Leader {
-            return Err(Unchanged::NotLeader);
+            return Err(ChangeError::NotLeader);
         }
-        let pending = self.members.at > self.commit || !self.is_settled();
+        let pending = self.members.at > self.commit || !self.has_committed_in_term();
         if pending && self.config.bug != Some(Bug::JointSkip) {
-            return Err(Unchanged::Busy);
+            return Err(ChangeError::Busy);
         }
         let mut nodes = self.members.nodes.clone();
         let changed = match change {
@@ -77,25 +77,25 @@ impl<C: Data, S: Data> Raft<C, S> {
             Change::Leave(node) => nodes.remove(&NodeId(node)),
         };
         if !changed {
-            return Err(Unchanged::Already);
+            return Err(ChangeError::Already);
         }
         if nodes.iter().any(|n| *n != self.config.id && !self.config.peers.contains(n)) {
-            return Err(Unchanged::Unknown);
+            return Err(ChangeError::Unknown);
         }
         if nodes.is_empty() {
-            return Err(Unchanged::LastMember);
+            return Err(ChangeError::LastMember);
         }
         let content = Content::Members(nodes.iter().map(|n| n.0).collect());
         let index = self.log.append(self.term, content);
         self.members = Members { nodes, at: index };
-        self.follow_members(now);
+        self.sync_progress(now);
         self.advance_commit();
         Ok(Position { term: self.term, index })
     }
 
     /// Whether this node may start an election: it is a member, or the entry that removed it is not
     /// committed and may still be overwritten.
-    pub(super) fn may_stand(&self) -> bool {
+    pub(super) fn may_campaign(&self) -> bool {
         self.members.nodes.contains(&self.config.id) || self.members.at > self.commit
     }
 
@@ -110,7 +110,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// The highest value of `of` that a majority of the members has reached.
-    pub(super) fn reached(&self, of: impl Fn(NodeId) -> u64) -> u64 {
+    pub(super) fn quorum_value(&self, of: impl Fn(NodeId) -> u64) -> u64 {
         let mut numbers: Vec<u64> = self.members.nodes.iter().map(|n| of(*n)).collect();
         numbers.sort_by(|a, b| b.cmp(a));
         numbers.get(self.majority() - 1).copied().unwrap_or(0)

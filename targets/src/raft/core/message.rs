@@ -24,26 +24,26 @@ pub(crate) struct Snapshot<S> {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Message<C, S> {
     /// Asks for a pre-vote: would the receiver vote for the sender? (thesis, 9.6)
-    PreVote(Ballot),
+    PreVote(VoteRequest),
     /// Grants or denies a pre-vote, which does not bind the voter.
-    PreVoted(PreVoted),
+    PreVoteResponse(PreVoteResponse),
     /// Asks for a vote (RequestVote).
-    Vote(Ballot),
+    RequestVote(VoteRequest),
     /// Grants or denies a vote, which is final for the term.
-    Voted(Voted),
+    VoteResponse(VoteResponse),
     /// Sends entries or a heartbeat from the leader (AppendEntries).
-    Append(Append<C>),
-    /// Reports the result of an `Append`.
-    Appended(Appended),
+    AppendEntries(AppendEntries<C>),
+    /// Reports the result of an `AppendEntries`.
+    AppendResponse(AppendResponse),
     /// Sends a snapshot to a follower that is too far behind (InstallSnapshot, in one piece).
-    Install(Install<S>),
+    InstallSnapshot(InstallSnapshot<S>),
     /// Reports that the snapshot is installed.
     Installed(Installed),
 }
 
 /// The content of a request for a vote or pre-vote.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Ballot {
+pub(crate) struct VoteRequest {
     /// The term of the election.
     pub(crate) term: u64,
     /// The end of the candidate's log.
@@ -52,7 +52,7 @@ pub(crate) struct Ballot {
 
 /// The answer to [`Message::PreVote`].
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct PreVoted {
+pub(crate) struct PreVoteResponse {
     /// The voter's term.
     pub(crate) term: u64,
     /// The term of the requested pre-vote.
@@ -60,16 +60,16 @@ pub(crate) struct PreVoted {
     pub(crate) granted: bool,
 }
 
-/// The answer to [`Message::Vote`].
+/// The answer to [`Message::RequestVote`].
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Voted {
+pub(crate) struct VoteResponse {
     pub(crate) term: u64,
     pub(crate) granted: bool,
 }
 
 /// A leader's entries; without entries it is a heartbeat.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Append<C> {
+pub(crate) struct AppendEntries<C> {
     pub(crate) term: u64,
     /// Increases with each message of the leader; the answer repeats it. An answer to `seq` proves
     /// that the sender was still the leader after everything it did before sending `seq`.
@@ -82,18 +82,18 @@ pub(crate) struct Append<C> {
     pub(crate) commit: u64,
 }
 
-/// The answer to [`Message::Append`].
+/// The answer to [`Message::AppendEntries`].
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Appended {
+pub(crate) struct AppendResponse {
     pub(crate) term: u64,
     pub(crate) seq: u64,
-    pub(crate) fit: Fit,
+    pub(crate) result: AppendResult,
 }
 
 /// Whether entries matched the follower's log.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Fit {
+pub(crate) enum AppendResult {
     /// The logs match up to this index.
     Matched { index: u64 },
     /// The logs differ at `prev`. `index` is the next index to try; `term` is the follower's term
@@ -104,13 +104,13 @@ pub(crate) enum Fit {
 
 /// A leader's snapshot.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Install<S> {
+pub(crate) struct InstallSnapshot<S> {
     pub(crate) term: u64,
     pub(crate) seq: u64,
     pub(crate) snapshot: Arc<Snapshot<S>>,
 }
 
-/// The answer to [`Message::Install`].
+/// The answer to [`Message::InstallSnapshot`].
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Installed {
     pub(crate) term: u64,
@@ -125,13 +125,13 @@ impl<C, S> Message<C, S> {
     pub(super) fn binding_term(&self) -> u64 {
         match self {
             Message::PreVote(_) => 0,
-            Message::PreVoted(m) if m.granted => 0,
-            Message::PreVoted(m) => m.term,
-            Message::Vote(m) => m.term,
-            Message::Voted(m) => m.term,
-            Message::Append(m) => m.term,
-            Message::Appended(m) => m.term,
-            Message::Install(m) => m.term,
+            Message::PreVoteResponse(m) if m.granted => 0,
+            Message::PreVoteResponse(m) => m.term,
+            Message::RequestVote(m) => m.term,
+            Message::VoteResponse(m) => m.term,
+            Message::AppendEntries(m) => m.term,
+            Message::AppendResponse(m) => m.term,
+            Message::InstallSnapshot(m) => m.term,
             Message::Installed(m) => m.term,
         }
     }

@@ -2,6 +2,11 @@
 //! extended version) and Ongaro's thesis. Section numbers refer to the paper unless the thesis is
 //! named.
 //!
+//! **Invariant** (figure 3): a term has at most one leader, whose log contains every entry committed
+//! in earlier terms; so no two nodes apply different entries at one index. **Cost:** one round trip
+//! from the leader to a majority for each batch of commands or reads. It is our own code because
+//! the planted bugs are branches inside the protocol.
+//!
 //! A state machine without sockets, clock, disk or randomness of its own: the driver passes in the
 //! time, messages and proposals, then calls [`Raft::flush`] and processes the [`Output`]. **The
 //! contract with the driver:** everything that [`Output`] lists for persisting is on disk before
@@ -40,12 +45,12 @@ use serde::{Deserialize, Serialize};
 
 use self::members::Members;
 use self::read::Reads;
-use self::replication::Leading;
+use self::replication::LeaderState;
 use super::bug::Bug;
 use crate::kit::Now;
 
 pub(crate) use self::log::{Content, Entry, Log, Position};
-pub(crate) use self::members::{Change, Unchanged};
+pub(crate) use self::members::{Change, ChangeError};
 pub(crate) use self::message::{Message, Snapshot};
 pub(crate) use self::read::ReadId;
 
@@ -135,7 +140,7 @@ pub(crate) enum Event {
 impl Event {
     /// Whether the event is reported only after its consequences are carried out: a fault that
     /// kills the node on this log line must not prevent what the line states.
-    pub(crate) fn learns_after(&self) -> bool {
+    pub(crate) fn is_logged_after_send(&self) -> bool {
         matches!(self, Event::VotedFor(..) | Event::FirstCommit { .. })
     }
 }
@@ -165,14 +170,14 @@ pub(crate) struct Raft<C, S> {
     role: Role,
     leader: Option<NodeId>,
     /// When this node last received a message from a leader.
-    heard: Option<u64>,
+    last_heard: Option<u64>,
     election_due: u64,
     /// When to repeat the request to nodes that have not voted.
-    ask_due: u64,
+    vote_request_due: u64,
     /// The nodes that granted a vote or pre-vote, including this one.
     votes: BTreeSet<NodeId>,
     members: Members,
-    leading: Option<Leading>,
+    leader_state: Option<LeaderState>,
     reads: Reads,
     persisted: HardState,
     new_snapshot: bool,
@@ -194,12 +199,12 @@ impl<C: Data, S: Data> Raft<C, S> {
             role: Role::Follower,
             leader: None,
             // Before the restart it may have promised not to vote (see `read`).
-            heard: config.lease.map(|_| now),
+            last_heard: config.lease.map(|_| now),
             election_due: 0,
-            ask_due: 0,
+            vote_request_due: 0,
             votes: BTreeSet::new(),
             members: Members { nodes: BTreeSet::new(), at: 0 },
-            leading: None,
+            leader_state: None,
             reads: Reads::default(),
             persisted: restored.hard,
             new_snapshot: false,
@@ -244,7 +249,7 @@ impl<C: Data, S: Data> Raft<C, S> {
 
     /// Whether this node is a leader that has committed an entry of its own term, and so knows
     /// which entries are committed (thesis 6.4, step 1). `false` for other roles.
-    pub(crate) fn is_settled(&self) -> bool {
+    pub(crate) fn has_committed_in_term(&self) -> bool {
         self.role == Role::Leader && self.log.term(self.commit) == Some(self.term)
     }
 
@@ -254,8 +259,8 @@ impl<C: Data, S: Data> Raft<C, S> {
             return;
         }
         if (self.config.lease.is_some() || !self.members.nodes.contains(&from))
-            && matches!(message, Message::Vote(_))
-            && self.hears_leader(now)
+            && matches!(message, Message::RequestVote(_))
+            && self.has_recent_leader(now)
         {
             // Ignored as if it had not arrived: a leader's lease relies on this (see `read`). And a
             // node that does not know of its removal would depose every leader (thesis 4.2.3).
@@ -263,17 +268,17 @@ impl<C: Data, S: Data> Raft<C, S> {
         }
         let term = message.binding_term();
         if term > self.term {
-            self.follow(now, term);
+            self.become_follower(now, term);
         }
         match message {
             Message::PreVote(m) => self.on_pre_vote(now, from, m),
-            Message::PreVoted(m) => self.on_pre_voted(now, from, m),
-            Message::Vote(m) => self.on_vote(now, from, m),
-            Message::Voted(m) => self.on_voted(now, from, m),
-            Message::Append(m) => self.on_append(now, from, m),
-            Message::Appended(m) => self.on_appended(from, m),
-            Message::Install(m) => self.on_install(now, from, m),
-            Message::Installed(m) => self.on_installed(from, m),
+            Message::PreVoteResponse(m) => self.on_pre_vote_response(now, from, m),
+            Message::RequestVote(m) => self.on_request_vote(now, from, m),
+            Message::VoteResponse(m) => self.on_vote_response(now, from, m),
+            Message::AppendEntries(m) => self.on_append_entries(now, from, m),
+            Message::AppendResponse(m) => self.on_append_response(from, m),
+            Message::InstallSnapshot(m) => self.on_install_snapshot(now, from, m),
+            Message::Installed(m) => self.on_snapshot_response(from, m),
         }
     }
 
@@ -281,9 +286,11 @@ impl<C: Data, S: Data> Raft<C, S> {
     pub(crate) fn tick(&mut self, now: u64) {
         match self.role {
             Role::Leader => {}
-            _ if now >= self.election_due && !self.may_stand() => self.wait_for_leader(now),
+            _ if now >= self.election_due && !self.may_campaign() => self.wait_for_leader(now),
             _ if now >= self.election_due => self.campaign(now),
-            Role::Candidate | Role::PreCandidate if now >= self.ask_due => self.ask(now),
+            Role::Candidate | Role::PreCandidate if now >= self.vote_request_due => {
+                self.request_votes(now)
+            }
             _ => {}
         }
     }
@@ -293,7 +300,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         match self.role {
             Role::Leader => self.heartbeat_due(),
             Role::Follower => self.election_due,
-            Role::PreCandidate | Role::Candidate => self.election_due.min(self.ask_due),
+            Role::PreCandidate | Role::Candidate => self.election_due.min(self.vote_request_due),
         }
     }
 
@@ -301,7 +308,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// write and one message serve all of them.
     pub(crate) fn flush(&mut self, now: Now) -> Output<C, S> {
         self.send_appends(now);
-        self.leave_if_removed(now.mono);
+        self.step_down_if_removed(now.mono);
         let hard = HardState { term: self.term, vote: self.stored_vote() };
         let changed = hard != self.persisted;
         self.persisted = hard;
@@ -320,7 +327,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// The output that would persist the complete state, as if nothing had been persisted yet.
-    pub(crate) fn everything(&self) -> Output<C, S> {
+    pub(crate) fn full_state(&self) -> Output<C, S> {
         let snapshot = self.snapshot.as_ref().map(|s| (s.clone(), self.log.base()));
         Output {
             events: Vec::new(),

@@ -15,7 +15,7 @@
 
 use std::collections::VecDeque;
 
-use super::replication::Leading;
+use super::replication::LeaderState;
 use super::{Bug, Data, Raft, Role};
 use crate::kit::Now;
 
@@ -37,7 +37,7 @@ pub(super) struct Reads {
     refused: Vec<ReadId>,
 }
 
-impl Leading {
+impl LeaderState {
     /// Records that the current `seq` was sent at `time`.
     pub(super) fn note_sent(&mut self, time: u64) {
         if self.sent.len() >= MAX_SENT {
@@ -61,7 +61,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if self.role != Role::Leader {
             return false;
         }
-        let alone = self.is_settled() && self.is_majority(&[self.config.id].into());
+        let alone = self.has_committed_in_term() && self.is_majority(&[self.config.id].into());
         if self.config.bug == Some(Bug::StaleRead) || alone {
             self.reads.confirmed.push((id, self.commit));
         } else {
@@ -78,9 +78,9 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// Confirms the waiting reads if no other leader can have been elected at `now`.
     pub(crate) fn read_by_lease(&mut self, now: Now) {
         let clock = self.lease_clock(now);
-        let led_at = self.leading.as_ref().and_then(|l| l.led_at);
-        let Some((lease, led_at)) = self.config.lease.zip(led_at) else { return };
-        if clock < led_at + lease && self.is_settled() {
+        let lease_start = self.leader_state.as_ref().and_then(|l| l.lease_start);
+        let Some((lease, lease_start)) = self.config.lease.zip(lease_start) else { return };
+        if clock < lease_start + lease && self.has_committed_in_term() {
             let commit = self.commit;
             self.reads.confirmed.extend(self.reads.fresh.drain(..).map(|id| (id, commit)));
         }
@@ -94,7 +94,7 @@ impl<C: Data, S: Data> Raft<C, S> {
 
     /// Whether reads wait for a round that can begin now.
     pub(super) fn wants_round(&self) -> bool {
-        !self.reads.fresh.is_empty() && self.is_settled()
+        !self.reads.fresh.is_empty() && self.has_committed_in_term()
     }
 
     /// Assigns the waiting reads to the round that `seq`, about to be sent, begins.
@@ -106,9 +106,9 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// Confirms the reads of all rounds up to `seq`, which a majority, including this node, has
     /// answered.
     pub(super) fn confirm_rounds(&mut self, seq: u64) {
-        if let Some(leading) = &mut self.leading {
-            while let Some((_, time)) = leading.sent.pop_front_if(|(sent, _)| *sent <= seq) {
-                leading.led_at = Some(time);
+        if let Some(leader_state) = &mut self.leader_state {
+            while let Some((_, time)) = leader_state.sent.pop_front_if(|(sent, _)| *sent <= seq) {
+                leader_state.lease_start = Some(time);
             }
         }
         while let Some((needed, index, ids)) = self.reads.asked.pop_front() {

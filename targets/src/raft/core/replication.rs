@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, VecDeque};
 use danso_vocab::NodeId;
 
 use super::members::Members;
-use super::message::{Append, Appended, Fit, Install, Message};
+use super::message::{AppendEntries, AppendResponse, AppendResult, InstallSnapshot, Message};
 use super::{Bug, Content, Data, Event, Position, Raft, Role};
 use crate::kit::Now;
 
 /// State that only a leader has.
 #[derive(Debug)]
-pub(super) struct Leading {
+pub(super) struct LeaderState {
     /// The last `seq` sent.
     pub(super) seq: u64,
     pub(super) peers: BTreeMap<NodeId, Progress>,
@@ -24,7 +24,7 @@ pub(super) struct Leading {
     /// The send time of each `seq` that a majority has not answered yet, if leases are used.
     pub(super) sent: VecDeque<(u64, u64)>,
     /// The send time of the last `seq` that a majority has answered.
-    pub(super) led_at: Option<u64>,
+    pub(super) lease_start: Option<u64>,
 }
 
 /// The replication progress of a peer.
@@ -44,13 +44,14 @@ pub(super) struct Progress {
 
 impl<C: Data, S: Data> Raft<C, S> {
     /// Becomes leader after winning an election.
-    pub(super) fn lead(&mut self, now: u64) {
+    pub(super) fn become_leader(&mut self, now: u64) {
         self.role = Role::Leader;
         self.leader = Some(self.config.id);
         let sent = VecDeque::new();
         let peers = BTreeMap::new();
-        self.leading = Some(Leading { seq: 0, peers, committed: false, sent, led_at: None });
-        self.follow_members(now);
+        self.leader_state =
+            Some(LeaderState { seq: 0, peers, committed: false, sent, lease_start: None });
+        self.sync_progress(now);
         self.events.push(Event::Became(Role::Leader, self.term));
         // Entries of earlier terms are committed only along with one of this term (5.4.2), so the
         // leader must append one even without a client request.
@@ -70,8 +71,8 @@ impl<C: Data, S: Data> Raft<C, S> {
     }
 
     /// Updates the peers to the current members: only they receive messages from now on.
-    pub(super) fn follow_members(&mut self, now: u64) {
-        let Some(leading) = &mut self.leading else { return };
+    pub(super) fn sync_progress(&mut self, now: u64) {
+        let Some(leader_state) = &mut self.leader_state else { return };
         let progress = Progress {
             next: self.log.last().index + 1,
             matched: 0,
@@ -79,24 +80,24 @@ impl<C: Data, S: Data> Raft<C, S> {
             answered: 0,
             heartbeat_due: now,
         };
-        leading.peers.retain(|peer, _| self.members.nodes.contains(peer));
+        leader_state.peers.retain(|peer, _| self.members.nodes.contains(peer));
         for member in self.members.nodes.iter().filter(|m| **m != self.config.id) {
-            leading.peers.entry(*member).or_insert(progress);
+            leader_state.peers.entry(*member).or_insert(progress);
         }
     }
 
     /// Steps down if this leader is not a member any more and that change is committed.
-    pub(super) fn leave_if_removed(&mut self, now: u64) {
+    pub(super) fn step_down_if_removed(&mut self, now: u64) {
         let member = self.members.nodes.contains(&self.config.id);
         if self.role == Role::Leader && !member && self.members.at <= self.commit {
-            self.follow(now, self.term);
+            self.become_follower(now, self.term);
             self.leader = None;
         }
     }
 
     /// When the next heartbeat is due.
     pub(super) fn heartbeat_due(&self) -> u64 {
-        let peers = self.leading.iter().flat_map(|l| l.peers.values());
+        let peers = self.leader_state.iter().flat_map(|l| l.peers.values());
         peers.map(|p| p.heartbeat_due).min().unwrap_or(u64::MAX)
     }
 
@@ -104,28 +105,28 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// waiting reads.
     pub(super) fn send_appends(&mut self, now: Now) {
         let round = self.wants_round();
-        let Some(mut leading) = self.leading.take() else { return };
-        leading.seq += 1;
+        let Some(mut leader_state) = self.leader_state.take() else { return };
+        leader_state.seq += 1;
         let clock = self.lease_clock(now);
         let now = now.mono;
         let mut sent = false;
         if round {
-            self.begin_round(leading.seq);
+            self.begin_round(leader_state.seq);
         }
         let last = self.log.last().index;
-        for (peer, progress) in &mut leading.peers {
+        for (peer, progress) in &mut leader_state.peers {
             let entries = progress.waiting.is_none() && progress.next <= last;
             if entries || round || now >= progress.heartbeat_due {
-                let message = self.message_for(progress, leading.seq, entries);
+                let message = self.message_for(progress, leader_state.seq, entries);
                 progress.heartbeat_due = now + self.config.heartbeat;
                 self.messages.push((*peer, message));
                 sent = true;
             }
         }
         if sent && self.config.lease.is_some() {
-            leading.note_sent(clock);
+            leader_state.note_sent(clock);
         }
-        self.leading = Some(leading);
+        self.leader_state = Some(leader_state);
     }
 
     fn message_for(&self, progress: &mut Progress, seq: u64, entries: bool) -> Message<C, S> {
@@ -139,13 +140,17 @@ impl<C: Data, S: Data> Raft<C, S> {
             None => match self.snapshot.as_ref().filter(|_| entries) {
                 Some(snapshot) => {
                     let snapshot = snapshot.clone();
-                    return Message::Install(Install { term: self.term, seq, snapshot });
+                    return Message::InstallSnapshot(InstallSnapshot {
+                        term: self.term,
+                        seq,
+                        snapshot,
+                    });
                 }
                 None => self.log.base(),
             },
         };
         let max = if entries { self.config.max_entries } else { 0 };
-        Message::Append(Append {
+        Message::AppendEntries(AppendEntries {
             term: self.term,
             seq,
             prev,
@@ -154,34 +159,37 @@ impl<C: Data, S: Data> Raft<C, S> {
         })
     }
 
-    pub(super) fn on_append(&mut self, now: u64, from: NodeId, m: Append<C>) {
+    pub(super) fn on_append_entries(&mut self, now: u64, from: NodeId, m: AppendEntries<C>) {
         let whole = m.entries.iter().zip(m.prev.index + 1..).all(|(e, index)| e.index == index);
         // Two leaders in one term mean that an election was incorrect; there is no correct answer.
         if (m.term == self.term && self.role == Role::Leader) || !whole {
             return;
         }
-        let fit = if m.term < self.term {
+        let result = if m.term < self.term {
             // The term in the answer makes the sender step down.
-            Fit::Conflict { prev: m.prev.index, index: m.prev.index, term: None }
+            AppendResult::Conflict { prev: m.prev.index, index: m.prev.index, term: None }
         } else {
-            self.hear(now, from);
-            self.fit(&m)
+            self.heard_from_leader(now, from);
+            self.append_entries(&m)
         };
-        self.send(from, Message::Appended(Appended { term: self.term, seq: m.seq, fit }));
+        self.send(
+            from,
+            Message::AppendResponse(AppendResponse { term: self.term, seq: m.seq, result }),
+        );
     }
 
     /// Stores a leader's entries in the log (5.3).
-    fn fit(&mut self, m: &Append<C>) -> Fit {
+    fn append_entries(&mut self, m: &AppendEntries<C>) -> AppendResult {
         let prev = m.prev.index;
         match self.log.term(prev) {
             Some(term) if term == m.prev.term => {}
             Some(term) => {
                 let index = self.log.first_of_term_at(prev);
-                return Fit::Conflict { prev, index, term: Some(term) };
+                return AppendResult::Conflict { prev, index, term: Some(term) };
             }
             None if prev > self.log.base().index => {
                 let index = self.log.last().index + 1;
-                return Fit::Conflict { prev, index, term: None };
+                return AppendResult::Conflict { prev, index, term: None };
             }
             // Before the base everything is committed, and so identical on all nodes.
             None => {}
@@ -202,7 +210,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         let index = prev + m.entries.len() as u64;
         // Only entries known to match the leader's log count as committed here.
         self.commit = self.commit.max(m.commit.min(index).min(self.log.last().index));
-        Fit::Matched { index }
+        AppendResult::Matched { index }
     }
 
     /// Drops entries that conflict with the leader's log, starting at `index`.
@@ -221,16 +229,16 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.look_up_members();
     }
 
-    pub(super) fn on_appended(&mut self, from: NodeId, m: Appended) {
+    pub(super) fn on_append_response(&mut self, from: NodeId, m: AppendResponse) {
         let last = self.log.last().index;
         let Some(progress) = self.answered(from, m.term, m.seq) else { return };
-        match m.fit {
-            Fit::Matched { index } => {
+        match m.result {
+            AppendResult::Matched { index } => {
                 progress.matched = progress.matched.max(index.min(last));
                 progress.next = progress.next.max(progress.matched + 1);
                 self.advance_commit();
             }
-            Fit::Conflict { prev, index, term } if prev + 1 == progress.next => {
+            AppendResult::Conflict { prev, index, term } if prev + 1 == progress.next => {
                 if prev <= progress.matched {
                     // Either an old answer arrived late, or the peer has lost entries it had
                     // acknowledged. Starting over is correct in the first case and the only option
@@ -239,11 +247,13 @@ impl<C: Data, S: Data> Raft<C, S> {
                 }
                 let hint = term.and_then(|t| self.log.last_of_term(t, prev)).map(|i| i + 1);
                 let next = hint.unwrap_or(index).clamp(1, prev.max(1));
-                if let Some(progress) = self.leading.as_mut().and_then(|l| l.peers.get_mut(&from)) {
+                if let Some(progress) =
+                    self.leader_state.as_mut().and_then(|l| l.peers.get_mut(&from))
+                {
                     progress.next = next.max(progress.matched + 1);
                 }
             }
-            Fit::Conflict { .. } => {}
+            AppendResult::Conflict { .. } => {}
         }
     }
 
@@ -253,33 +263,38 @@ impl<C: Data, S: Data> Raft<C, S> {
         if term != self.term {
             return None;
         }
-        let progress = self.leading.as_mut()?.peers.get_mut(&from)?;
+        let progress = self.leader_state.as_mut()?.peers.get_mut(&from)?;
         progress.answered = progress.answered.max(seq);
         if progress.waiting.is_some_and(|w| seq >= w) {
             progress.waiting = None;
         }
         // This node does not need an answer from itself.
-        let leading = self.leading.as_ref()?;
-        let round = self.reached(|node| leading.peers.get(&node).map_or(u64::MAX, |p| p.answered));
+        let leader_state = self.leader_state.as_ref()?;
+        let round = self
+            .quorum_value(|node| leader_state.peers.get(&node).map_or(u64::MAX, |p| p.answered));
         self.confirm_rounds(round);
-        self.leading.as_mut()?.peers.get_mut(&from)
+        self.leader_state.as_mut()?.peers.get_mut(&from)
     }
 
     /// Commits the entries that a majority has (5.3), if the last of them is of this term (5.4.2).
     pub(super) fn advance_commit(&mut self) {
-        let Some(leading) = &self.leading else { return };
+        let Some(leader_state) = &self.leader_state else { return };
         let last = self.log.last().index;
         let held = match self.config.bug {
             Some(Bug::CommitMinority) => last,
             // A node that is not in `peers` is this node itself.
-            _ => self.reached(|node| leading.peers.get(&node).map_or(last, |p| p.matched)),
+            _ => {
+                self.quorum_value(|node| leader_state.peers.get(&node).map_or(last, |p| p.matched))
+            }
         };
         let own_term =
             self.log.term(held) == Some(self.term) || self.config.bug == Some(Bug::CommitOldTerm);
         if held > self.commit && own_term {
             self.commit = held;
-            let first =
-                self.leading.as_mut().is_some_and(|l| !std::mem::replace(&mut l.committed, true));
+            let first = self
+                .leader_state
+                .as_mut()
+                .is_some_and(|l| !std::mem::replace(&mut l.committed, true));
             if first {
                 self.events.push(Event::FirstCommit { index: held, term: self.term });
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use danso_vocab::NodeId;
 
-use super::message::{Install, Installed, Message, Snapshot};
+use super::message::{InstallSnapshot, Installed, Message, Snapshot};
 use super::{Data, Event, Position, Raft, Role};
 
 impl<C: Data, S: Data> Raft<C, S> {
@@ -18,13 +18,13 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.log.compact(index.saturating_sub(keep).max(self.log.base().index));
     }
 
-    pub(super) fn on_install(&mut self, now: u64, from: NodeId, m: Install<S>) {
+    pub(super) fn on_install_snapshot(&mut self, now: u64, from: NodeId, m: InstallSnapshot<S>) {
         if m.term == self.term && self.role == Role::Leader {
             return;
         }
         let index = m.snapshot.last.index;
         if m.term == self.term {
-            self.hear(now, from);
+            self.heard_from_leader(now, from);
             if index > self.commit {
                 self.install(m.snapshot);
             }
@@ -49,7 +49,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.events.push(Event::Installed(last.index));
     }
 
-    pub(super) fn on_installed(&mut self, from: NodeId, m: Installed) {
+    pub(super) fn on_snapshot_response(&mut self, from: NodeId, m: Installed) {
         let last = self.log.last().index;
         let Some(progress) = self.answered(from, m.term, m.seq) else { return };
         progress.matched = progress.matched.max(m.index.min(last));

@@ -1,6 +1,8 @@
 //! Tests of the individual protocol rules. The simulation tests how they work together.
 
-use super::message::{Append, Appended, Ballot, Fit, PreVoted, Voted};
+use super::message::{
+    AppendEntries, AppendResponse, AppendResult, PreVoteResponse, VoteRequest, VoteResponse,
+};
 use super::*;
 
 /// The protocol does not inspect commands and states.
@@ -45,8 +47,8 @@ fn terms(raft: &Raft) -> Vec<u64> {
 pub(super) fn elect(raft: &mut Raft, voter: u16, now: u64) {
     raft.config.pre_vote = false;
     raft.campaign(now);
-    let vote = Voted { term: raft.term, granted: true };
-    raft.receive(now, NodeId(voter), Message::Voted(vote));
+    let vote = VoteResponse { term: raft.term, granted: true };
+    raft.receive(now, NodeId(voter), Message::VoteResponse(vote));
     assert_eq!(raft.role, Role::Leader);
 }
 
@@ -81,14 +83,14 @@ pub(super) fn never(_: &Raft, _: &Raft) -> bool {
 #[test]
 fn one_vote_a_term_and_it_goes_to_disk_first() {
     let mut n = node(1, &[], None);
-    let ballot = Ballot { term: 3, last: Position::default() };
-    n.receive(0, NodeId(2), Message::Vote(ballot));
-    n.receive(0, NodeId(3), Message::Vote(ballot));
-    n.receive(0, NodeId(2), Message::Vote(ballot));
+    let ballot = VoteRequest { term: 3, last: Position::default() };
+    n.receive(0, NodeId(2), Message::RequestVote(ballot));
+    n.receive(0, NodeId(3), Message::RequestVote(ballot));
+    n.receive(0, NodeId(2), Message::RequestVote(ballot));
     let output = n.flush(clocks(0));
     assert_eq!(output.hard, Some(HardState { term: 3, vote: Some(2) }));
     let granted: Vec<_> = output.messages.iter().map(|(to, m)| (to.0, m.clone())).collect();
-    let voted = |granted| Message::Voted(Voted { term: 3, granted });
+    let voted = |granted| Message::VoteResponse(VoteResponse { term: 3, granted });
     assert_eq!(granted, [(2, voted(true)), (3, voted(false)), (2, voted(true))]);
     assert_eq!(output.events, [Event::Became(Role::Follower, 3), Event::VotedFor(NodeId(2), 3)]);
     assert_eq!(n.flush(clocks(0)).hard, None);
@@ -97,7 +99,11 @@ fn one_vote_a_term_and_it_goes_to_disk_first() {
 #[test]
 fn the_bug_forgets_the_vote_and_keeps_the_term() {
     let mut n = node(1, &[], Some(Bug::ForgetVote));
-    n.receive(0, NodeId(2), Message::Vote(Ballot { term: 3, last: Position::default() }));
+    n.receive(
+        0,
+        NodeId(2),
+        Message::RequestVote(VoteRequest { term: 3, last: Position::default() }),
+    );
     assert_eq!(n.flush(clocks(0)).hard, Some(HardState { term: 3, vote: None }));
 }
 
@@ -107,33 +113,34 @@ fn no_vote_for_a_log_that_is_behind() {
     for (position, granted) in [((1, 9), false), ((2, 2), false), ((2, 3), true), ((3, 1), true)] {
         let last = Position { term: position.0, index: position.1 };
         let term = n.term + 1;
-        n.receive(0, NodeId(2), Message::Vote(Ballot { term, last }));
+        n.receive(0, NodeId(2), Message::RequestVote(VoteRequest { term, last }));
         let answer = n.flush(clocks(0)).messages.remove(0).1;
-        assert_eq!(answer, Message::Voted(Voted { term, granted }), "{position:?}");
+        assert_eq!(answer, Message::VoteResponse(VoteResponse { term, granted }), "{position:?}");
     }
 }
 
 #[test]
 fn a_pre_vote_changes_nothing_and_is_refused_by_followers_of_a_leader() {
     let mut n = node(1, &[1], None);
-    let ballot = Ballot { term: 9, last: Position { term: 1, index: 1 } };
-    let ask = |n: &mut Raft, now| {
+    let ballot = VoteRequest { term: 9, last: Position { term: 1, index: 1 } };
+    let request_pre_vote = |n: &mut Raft, now| {
         n.receive(now, NodeId(3), Message::PreVote(ballot));
         n.flush(clocks(now)).messages.remove(0).1
     };
-    let answer = |granted| Message::PreVoted(PreVoted { term: 1, ballot: 9, granted });
-    assert_eq!(ask(&mut n, 0), answer(true));
-    let heartbeat = Append {
+    let answer =
+        |granted| Message::PreVoteResponse(PreVoteResponse { term: 1, ballot: 9, granted });
+    assert_eq!(request_pre_vote(&mut n, 0), answer(true));
+    let heartbeat = AppendEntries {
         term: 1,
         seq: 1,
         prev: Position { term: 1, index: 1 },
         entries: vec![],
         commit: 0,
     };
-    n.receive(0, NodeId(2), Message::Append(heartbeat));
+    n.receive(0, NodeId(2), Message::AppendEntries(heartbeat));
     n.flush(clocks(0));
-    assert_eq!(ask(&mut n, 149 * MS), answer(false));
-    assert_eq!(ask(&mut n, 150 * MS), answer(true));
+    assert_eq!(request_pre_vote(&mut n, 149 * MS), answer(false));
+    assert_eq!(request_pre_vote(&mut n, 150 * MS), answer(true));
     assert_eq!(n.term, 1);
 }
 
@@ -143,13 +150,13 @@ fn a_candidate_asks_again_until_it_is_answered() {
     n.tick(300 * MS);
     assert_eq!(n.role(), Role::PreCandidate);
     assert_eq!(n.flush(clocks(300 * MS)).messages.len(), 2);
-    let granted = PreVoted { term: 0, ballot: 1, granted: true };
-    n.receive(301 * MS, NodeId(2), Message::PreVoted(granted));
+    let granted = PreVoteResponse { term: 0, ballot: 1, granted: true };
+    n.receive(301 * MS, NodeId(2), Message::PreVoteResponse(granted));
     assert_eq!(n.role(), Role::Candidate);
     assert_eq!(n.flush(clocks(301 * MS)).messages.len(), 2);
     n.tick(351 * MS);
     assert_eq!(n.flush(clocks(351 * MS)).messages.len(), 2);
-    n.receive(352 * MS, NodeId(3), Message::Voted(Voted { term: 1, granted: true }));
+    n.receive(352 * MS, NodeId(3), Message::VoteResponse(VoteResponse { term: 1, granted: true }));
     assert_eq!(n.role(), Role::Leader);
 }
 
@@ -178,8 +185,8 @@ fn a_follower_keeps_what_an_old_message_does_not_mention() {
     let mut n = node(1, &[1, 1, 1], None);
     let entries = n.log.slice(2, 1);
     let append =
-        Append { term: 1, seq: 1, prev: Position { term: 1, index: 1 }, entries, commit: 9 };
-    n.receive(0, NodeId(2), Message::Append(append));
+        AppendEntries { term: 1, seq: 1, prev: Position { term: 1, index: 1 }, entries, commit: 9 };
+    n.receive(0, NodeId(2), Message::AppendEntries(append));
     assert_eq!(terms(&n), [1, 1, 1]);
     assert_eq!(n.commit, 2, "only what agrees with the leader's log is committed");
 }
@@ -196,7 +203,7 @@ fn figure_8(bug: Option<Bug>) -> (Raft, Raft) {
     // S1 disconnects when a majority has the entry of term 2 but not yet the one of term 4.
     talk(&mut s1, &mut s3, 0, |s1, s3| {
         s3.log.last().index == 2
-            && s1.leading.as_ref().is_some_and(|l| l.peers[&NodeId(3)].matched == 2)
+            && s1.leader_state.as_ref().is_some_and(|l| l.peers[&NodeId(3)].matched == 2)
     });
     (s1, s3)
 }
@@ -232,7 +239,7 @@ pub(super) fn leader(bug: Option<Bug>) -> (Raft, Raft) {
 #[test]
 fn a_read_waits_for_a_majority_to_confirm_what_was_sent_after_it() {
     let (mut leader, mut follower) = leader(None);
-    assert!(leader.is_settled());
+    assert!(leader.has_committed_in_term());
     assert!(!follower.read(1));
     // The answer to a message sent before the read proves nothing, even if it arrives after the
     // read.
@@ -255,7 +262,7 @@ fn a_deposed_leader_refuses_reads() {
     leader.read(7);
     leader.flush(clocks(0));
     leader.read(8);
-    leader.receive(0, NodeId(3), Message::Voted(Voted { term: 9, granted: false }));
+    leader.receive(0, NodeId(3), Message::VoteResponse(VoteResponse { term: 9, granted: false }));
     let (confirmed, mut refused) = leader.take_reads();
     refused.sort_unstable();
     assert_eq!((confirmed, refused), (vec![], vec![7, 8]));
@@ -321,10 +328,16 @@ fn a_peer_that_lost_its_log_gets_it_again() {
 #[test]
 fn an_old_leader_is_notified() {
     let mut n = node(1, &[5], None);
-    let append = Append { term: 4, seq: 8, prev: Position::default(), entries: vec![], commit: 0 };
-    n.receive(0, NodeId(2), Message::Append(append));
+    let append =
+        AppendEntries { term: 4, seq: 8, prev: Position::default(), entries: vec![], commit: 0 };
+    n.receive(0, NodeId(2), Message::AppendEntries(append));
     let answer = n.flush(clocks(0)).messages.remove(0).1;
-    let Message::Appended(Appended { term: 5, seq: 8, fit: Fit::Conflict { .. } }) = answer else {
+    let Message::AppendResponse(AppendResponse {
+        term: 5,
+        seq: 8,
+        result: AppendResult::Conflict { .. },
+    }) = answer
+    else {
         panic!("{answer:?}")
     };
     assert_eq!(n.leader(), None);

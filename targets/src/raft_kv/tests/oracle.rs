@@ -8,7 +8,7 @@ use danso_vocab::{NodeId, Value};
 use super::CLIENTS;
 use crate::kit::Response;
 use crate::raft::core::Entry;
-use crate::raft::encoded::{Encoded, Json, Start};
+use crate::raft::encoded::{Encoded, InitialMachine, Json};
 use crate::raft::replica::{Op, Replica, Session};
 use crate::raft::{Machine, Service};
 use crate::raft_kv::kv::{Kv, Reply};
@@ -22,7 +22,7 @@ pub(super) struct Oracle {
     is_checked: bool,
     /// The first violated property.
     violation: Option<String>,
-    machine: Start,
+    machine: InitialMachine,
     leaders: BTreeMap<u64, NodeId>,
     /// Committed entries from index 1 on, each with the term of the node that first applied it.
     committed: Vec<(Arc<Entry<Op<Json>>>, u64)>,
@@ -59,7 +59,7 @@ impl Oracle {
         Oracle {
             is_checked,
             violation: None,
-            machine: Start::new::<Kv>(Rules::default()),
+            machine: InitialMachine::new::<Kv>(Rules::default()),
             leaders: BTreeMap::new(),
             committed: Vec::new(),
             states: vec![Replica::default()],
@@ -118,7 +118,7 @@ impl Oracle {
 
     /// Checks state machine safety: all nodes apply the same entries.
     fn check_new_commits(&mut self, id: NodeId, node: &mut Node) {
-        for entry in std::mem::take(&mut node.witnessed) {
+        for entry in std::mem::take(&mut node.applied_entries) {
             let (index, known) = (entry.index, self.committed.len() as u64);
             match self.committed.get(index as usize - 1) {
                 Some((first, _)) if *first == entry => {}
@@ -146,7 +146,7 @@ impl Oracle {
     }
 
     fn read(&self, state: &Replica<Encoded>, key: &str) -> Reply {
-        state.machine().query(&self.machine, 0, &Json::of(&key)).read().expect("a reply")
+        state.machine().query(&self.machine, 0, &Json::new(&key)).read().expect("a reply")
     }
 
     fn commit(&mut self, entry: &Arc<Entry<Op<Json>>>, term: u64) {

@@ -11,7 +11,7 @@ use crate::kit::sim::{MS, SimWorkload};
 use crate::kit::{Request, Response};
 use crate::raft::client::RequestCodec;
 use crate::raft::replica::Session;
-use crate::raft_kv::KvSpeech;
+use crate::raft_kv::KvCodec;
 
 /// The timeout of an attempt, in ns.
 pub(super) const ATTEMPT_TIMEOUT: u64 = 300 * MS;
@@ -74,7 +74,7 @@ impl SimWorkload for SessionWorkload<'_> {
     }
 
     fn request(&self, client: usize, call: &Call) -> Request {
-        let mut request = KvSpeech.ask(call).expect("a call for registers");
+        let mut request = KvCodec.encode(call).expect("a call for registers");
         if request.writes {
             let Session { client, seq } = self.session(client);
             request.path += &format!("?client={client}&seq={seq}");
@@ -83,8 +83,8 @@ impl SimWorkload for SessionWorkload<'_> {
     }
 
     fn outcome(&mut self, client: usize, call: &Call, reply: &Reply) -> Option<Outcome> {
-        let Reply::Said { status, body } = reply else { return None };
-        let outcome = KvSpeech.result(call, *status, body);
+        let Reply::Response { status, body } = reply else { return None };
+        let outcome = KvCodec.result(call, *status, body);
         let (mut oracle, visible) = (self.oracle.borrow_mut(), self.clients[client].visible);
         match (&outcome, &call.key) {
             (Some(Outcome::Ok(value)), Some(key)) if call.f == "read" => {

@@ -81,7 +81,7 @@ impl QuorumKv {
         }
         for (key, _) in mine.iter().filter(|(key, digest)| theirs.get(*key) != Some(*digest)) {
             if let Some(state) = self.store.get(key).map(|entry| entry.state.clone()) {
-                self.hand(from, key.clone(), state);
+                self.send_handoff(from, key.clone(), state);
             }
         }
     }

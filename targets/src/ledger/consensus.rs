@@ -16,7 +16,7 @@ use super::message::{Block, Certified, Message, Phase, Proposal, Record, Vote};
 use super::settings::Bug;
 
 /// Later rounds wait longer, up to this many times as long as the first.
-const LONGEST: u64 = 8;
+const MAX_TIMEOUT_FACTOR: u64 = 8;
 
 /// What is fixed while a node runs.
 pub(super) struct Rules {
@@ -25,19 +25,19 @@ pub(super) struct Rules {
     pub(super) keys: Keys,
     pub(super) bug: Option<Bug>,
     /// How long to wait in the first round, in ns.
-    pub(super) patience: u64,
+    pub(super) round_timeout: u64,
 }
 
 impl Rules {
     /// How many nodes may be malicious.
-    pub(super) fn tolerated(&self) -> usize {
+    pub(super) fn max_faulty(&self) -> usize {
         self.nodes.saturating_sub(1) / 3
     }
 
     fn quorum(&self) -> usize {
         match self.bug {
-            Some(Bug::SmallQuorum) => 2 * self.tolerated(),
-            _ => self.nodes - self.tolerated(),
+            Some(Bug::SmallQuorum) => 2 * self.max_faulty(),
+            _ => self.nodes - self.max_faulty(),
         }
     }
 
@@ -89,7 +89,7 @@ pub(super) enum Action {
 
 /// What a node waits for in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum RoundStep {
     Proposal,
     Prevotes,
     Precommits,
@@ -97,17 +97,17 @@ enum Step {
 
 /// What a node knows about the next block.
 #[derive(Default)]
-pub(super) struct Agreement {
+pub(super) struct Consensus {
     pub(super) round: u64,
     /// The proposals by round, each with the hash of its block.
     proposals: BTreeMap<u64, (String, Proposal)>,
     votes: BTreeMap<(Phase, u64), Vec<Vote>>,
     lock: Option<Certified>,
     /// The round and the step in which the node waits, and until when.
-    timer: Option<(u64, Step, u64)>,
+    timer: Option<(u64, RoundStep, u64)>,
 }
 
-impl Agreement {
+impl Consensus {
     /// Whether no node has said anything about this block.
     pub(super) fn is_idle(&self) -> bool {
         self.proposals.is_empty() && self.votes.is_empty()
@@ -177,12 +177,12 @@ impl Agreement {
         self.votes.get(&(phase, round)).map_or(&[], Vec::as_slice)
     }
 
-    fn step(&self, rules: &Rules) -> Step {
+    fn step(&self, rules: &Rules) -> RoundStep {
         let voted = |phase| self.votes(phase, self.round).iter().any(|v| v.node == rules.node);
         match (voted(Phase::Prevote), voted(Phase::Precommit)) {
-            (_, true) => Step::Precommits,
-            (true, false) => Step::Prevotes,
-            (false, false) => Step::Proposal,
+            (_, true) => RoundStep::Precommits,
+            (true, false) => RoundStep::Prevotes,
+            (false, false) => RoundStep::Proposal,
         }
     }
 
@@ -218,7 +218,7 @@ impl Agreement {
         let later = |lock: &Certified| {
             proposal.votes.first().is_some_and(|vote| vote.round >= lock.round())
         };
-        chain.fits(&proposal.block)
+        chain.is_valid_next(&proposal.block)
             && self.lock.as_ref().is_none_or(|lock| lock.block == proposal.block || later(lock))
     }
 
@@ -233,13 +233,13 @@ impl Agreement {
         }
         let mut rounds: Vec<u64> = rounds.into_values().collect();
         rounds.sort_by(|a, b| b.cmp(a));
-        rounds.get(rules.tolerated()).copied().filter(|round| *round > self.round)
+        rounds.get(rules.max_faulty()).copied().filter(|round| *round > self.round)
     }
 
     /// What this node does next; `None` if it needs more messages or time.
     pub(super) fn next(&self, rules: &Rules, chain: &Chain, now: u64) -> Option<Action> {
         let decided = self.certified(rules, Phase::Precommit);
-        if let Some(decided) = decided.filter(|decided| chain.fits(&decided.block)) {
+        if let Some(decided) = decided.filter(|decided| chain.is_valid_next(&decided.block)) {
             return Some(Action::Decide(decided));
         }
         let lock = self.certified(rules, Phase::Prevote);
@@ -252,10 +252,10 @@ impl Agreement {
         let (round, step) = (self.round, self.step(rules));
         let timer = self.due(rules);
         let is_over = timer.is_some_and(|until| until <= now);
-        let patience = rules.patience * (round + 1).min(LONGEST);
-        let wait = || timer.is_none().then_some(Action::Wait(now + patience));
+        let round_timeout = rules.round_timeout * (round + 1).min(MAX_TIMEOUT_FACTOR);
+        let wait = || timer.is_none().then_some(Action::Wait(now + round_timeout));
         let phase = match step {
-            Step::Proposal => {
+            RoundStep::Proposal => {
                 let vote = |block| Some(Action::Vote(Phase::Prevote, block));
                 return match self.proposals.get(&round) {
                     Some((hash, proposal)) => {
@@ -268,17 +268,17 @@ impl Agreement {
                     None => wait(),
                 };
             }
-            Step::Prevotes => Phase::Prevote,
-            Step::Precommits => Phase::Precommit,
+            RoundStep::Prevotes => Phase::Prevote,
+            RoundStep::Precommits => Phase::Precommit,
         };
         let votes = self.votes(phase, round);
         match (step, rules.choice(votes)) {
-            (Step::Prevotes, Some(Some(hash))) if self.block(hash).is_some() => {
+            (RoundStep::Prevotes, Some(Some(hash))) if self.block(hash).is_some() => {
                 Some(Action::Vote(Phase::Precommit, Some(hash.clone())))
             }
-            (Step::Prevotes, Some(None)) => Some(Action::Vote(Phase::Precommit, None)),
-            (Step::Prevotes, _) if is_over => Some(Action::Vote(Phase::Precommit, None)),
-            (Step::Precommits, Some(None)) => Some(Action::Enter(round + 1)),
+            (RoundStep::Prevotes, Some(None)) => Some(Action::Vote(Phase::Precommit, None)),
+            (RoundStep::Prevotes, _) if is_over => Some(Action::Vote(Phase::Precommit, None)),
+            (RoundStep::Precommits, Some(None)) => Some(Action::Enter(round + 1)),
             _ if is_over => Some(Action::Enter(round + 1)),
             _ if votes.len() >= rules.quorum() => wait(),
             _ => None,

@@ -1,6 +1,6 @@
-//! Handing over hints and keys to their owners; joining and leaving.
+//! Hinted handoff, and the transfer of keys to new owners; joining and leaving.
 //!
-//! No handover depends on an event that could be missed: a node periodically looks for keys that it
+//! No handoff depends on an event that could be missed: a node periodically looks for keys that it
 //! stores but does not own, sends them to the owners, and removes them when all owners have them.
 
 use danso_vocab::NodeId;
@@ -14,10 +14,10 @@ use crate::quorum_kv::settings::Mode;
 use crate::quorum_kv::state::State;
 
 /// The maximum number of states handed over at a time.
-const AT_ONCE: usize = 128;
+const MAX_HANDOFF_BATCH: usize = 128;
 
 /// The timeout for a leaving node to hand over its keys, in ns.
-const PATIENCE: u64 = 4_000 * MS;
+const LEAVE_TIMEOUT: u64 = 4_000 * MS;
 
 /// A request that waits until this node has left.
 pub(super) struct Leaving {
@@ -26,12 +26,12 @@ pub(super) struct Leaving {
 }
 
 impl QuorumKv {
-    pub(super) fn hand_over(&mut self, now: u64) {
+    pub(super) fn hand_off(&mut self, now: u64) {
         self.adopt_hints(now);
-        let mut parcels: Vec<(NodeId, String, State)> = Vec::new();
+        let mut envelopes: Vec<(NodeId, String, State)> = Vec::new();
         for (node, key, state) in self.store.hints() {
-            if !self.detector.suspects(node, now) && parcels.len() < AT_ONCE {
-                parcels.push((node, key.to_owned(), state.clone()));
+            if !self.detector.suspects(node, now) && envelopes.len() < MAX_HANDOFF_BATCH {
+                envelopes.push((node, key.to_owned(), state.clone()));
             }
         }
         let mut done = Vec::new();
@@ -44,13 +44,13 @@ impl QuorumKv {
             let missing: Vec<NodeId> = owners.into_iter().filter(|o| !has(o)).collect();
             if missing.is_empty() {
                 done.push(key.to_owned());
-            } else if parcels.len() < AT_ONCE {
-                let parcel = |owner| (owner, key.to_owned(), entry.state.clone());
-                parcels.extend(missing.into_iter().map(parcel));
+            } else if envelopes.len() < MAX_HANDOFF_BATCH {
+                let envelope = |owner| (owner, key.to_owned(), entry.state.clone());
+                envelopes.extend(missing.into_iter().map(envelope));
             }
         }
-        for (to, key, state) in parcels {
-            self.hand(to, key, state);
+        for (to, key, state) in envelopes {
+            self.send_handoff(to, key, state);
         }
         for key in done {
             self.handed.retain(|(_, k), _| *k != key);
@@ -76,9 +76,9 @@ impl QuorumKv {
         }
     }
 
-    pub(super) fn hand(&mut self, to: NodeId, key: String, state: State) {
+    pub(super) fn send_handoff(&mut self, to: NodeId, key: String, state: State) {
         let view = self.members.digest();
-        self.send(to, Message::Hand { key, state, view });
+        self.send(to, Message::Handoff { key, state, view });
     }
 
     /// `from` has stored the state with this digest: removes the hint for it.
@@ -91,19 +91,19 @@ impl QuorumKv {
     /// `from` has stored the state with this digest and has the same view of the members, so it
     /// knows that it is an owner. If their views differed, two nodes could each consider the other
     /// the owner, hand it the key, and both remove it.
-    pub(super) fn handed_over(&mut self, from: NodeId, key: String, digest: u64) {
+    pub(super) fn handed_off(&mut self, from: NodeId, key: String, digest: u64) {
         if !self.owners(&key).contains(&self.id) && self.store.get(&key).is_some() {
             self.handed.insert((from, key), digest);
         }
     }
 
     /// Processes the view of the members that `from` sent.
-    pub(super) fn hear_of(&mut self, now: u64, from: NodeId, members: Members) {
+    pub(super) fn merge_members(&mut self, now: u64, from: NodeId, members: Members) {
         let news = self.members.learn(&members);
         self.views.insert(from, members);
         // A node with an emptied disk does not know how often it has left and joined before.
         match self.wish {
-            Some(up) if self.members.of(self.id).up != up => self.change(now, up),
+            Some(up) if self.members.membership(self.id).up != up => self.change(now, up),
             _ if news => self.changed(now),
             _ => {}
         }
@@ -114,7 +114,7 @@ impl QuorumKv {
         self.wish = Some(up);
         self.members.change(self.id, up);
         self.changed(now);
-        self.beat(now);
+        self.heartbeat(now);
     }
 
     fn changed(&mut self, now: u64) {
@@ -129,7 +129,7 @@ impl QuorumKv {
         if let Some(leaving) = self.leaving.take() {
             self.ready.answer(leaving.ticket, Response::error(503, "joined-again", true));
         }
-        if !self.members.of(self.id).up {
+        if !self.members.membership(self.id).up {
             self.change(now, true);
         }
         self.wish = Some(true);
@@ -145,10 +145,10 @@ impl QuorumKv {
         if self.leaving.is_some() {
             return Err(Response::error(409, "leaving", true));
         }
-        if self.members.of(self.id).up {
+        if self.members.membership(self.id).up {
             self.change(now, false);
         }
-        self.leaving = Some(Leaving { ticket, deadline: now + PATIENCE });
+        self.leaving = Some(Leaving { ticket, deadline: now + LEAVE_TIMEOUT });
         Ok(())
     }
 
@@ -165,9 +165,9 @@ impl QuorumKv {
     /// no keys or hints any more.
     fn left(&mut self, now: u64) {
         let Some(leaving) = self.leaving.take() else { return };
-        let version = self.members.of(self.id).version;
+        let version = self.members.membership(self.id).version;
         let knows = |node: &NodeId| {
-            self.views.get(node).is_some_and(|view| view.of(self.id).version >= version)
+            self.views.get(node).is_some_and(|view| view.membership(self.id).version >= version)
         };
         let heard = self.all.iter().filter(|n| **n != self.id);
         let mut heard = heard.filter(|n| !self.detector.suspects(**n, now));

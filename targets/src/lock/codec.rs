@@ -9,28 +9,28 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workloads `lock` and `leader`.
 #[derive(Default)]
-pub(crate) struct LockSpeech;
+pub(crate) struct LockCodec;
 
-impl RequestCodec for LockSpeech {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+impl RequestCodec for LockCodec {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         let key = part(call.key.as_ref().ok_or("bad-key")?);
-        let post = |path: String| Asked {
+        let post = |path: String| HttpCall {
             method: Method::Post,
             path,
             body: Some(call.arg.clone()),
             writes: true,
         };
-        let get = |path: String| Asked { method: Method::Get, path, body: None, writes: false };
+        let get = |path: String| HttpCall { method: Method::Get, path, body: None, writes: false };
         Ok(match call.f.as_ref() {
             "acquire" => post(format!("/lock/{key}")),
             "release" => {
                 let token = call.arg.int().ok_or("bad-value")?;
                 let path = format!("/lock/{key}?token={token}");
-                Asked { method: Method::Delete, path, body: None, writes: true }
+                HttpCall { method: Method::Delete, path, body: None, writes: true }
             }
             "write" => post(format!("/guarded/{key}")),
             "read" => get(format!("/guarded/{key}")),

@@ -10,25 +10,25 @@ use std::collections::BTreeMap;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::Serialize;
 
-use super::agreement::Rules;
+use super::consensus::Rules;
 use super::keys::hash;
 use super::message::{Block, Certified, Message, Proposal, Record, Spend, Vote};
 use crate::kit::{Ready, Response};
 
 /// The number of messages that it remembers to send them again.
-const OLD: usize = 200;
+const REPLAY_BUFFER: usize = 200;
 
 /// What it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Act {
+enum Attack {
     Equivocate,
     Replay,
     Withhold,
 }
 
 /// See the [module](self).
-pub(super) struct Malice {
-    act: Option<Act>,
+pub(super) struct Byzantine {
+    act: Option<Attack>,
     rng: Rng,
     /// How many messages it has changed, repeated and withheld since it became malicious.
     counts: [i64; 3],
@@ -37,25 +37,25 @@ pub(super) struct Malice {
     forged: BTreeMap<String, Block>,
 }
 
-impl Malice {
+impl Byzantine {
     /// An honest node.
-    pub(super) fn new(rng: Rng) -> Malice {
-        Malice { act: None, rng, counts: [0; 3], old: Vec::new(), forged: BTreeMap::new() }
+    pub(super) fn new(rng: Rng) -> Byzantine {
+        Byzantine { act: None, rng, counts: [0; 3], old: Vec::new(), forged: BTreeMap::new() }
     }
 
     /// Changes the behaviour of the node; `None` if it has no such behaviour.
     pub(super) fn request(&mut self, behaviour: &str) -> Option<Response> {
         let act = match behaviour {
-            "equivocate" => Some(Act::Equivocate),
-            "replay" => Some(Act::Replay),
-            "withhold" => Some(Act::Withhold),
+            "equivocate" => Some(Attack::Equivocate),
+            "replay" => Some(Attack::Replay),
+            "withhold" => Some(Attack::Withhold),
             "behave" => None,
             _ => return None,
         };
         let names = ["equivocated", "replayed", "withheld"];
         let counts = names.into_iter().zip(self.counts);
         let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect();
-        *self = Malice { act, ..Malice::new(self.rng.clone()) };
+        *self = Byzantine { act, ..Byzantine::new(self.rng.clone()) };
         Some(Response::ok(Value::Map(counts)))
     }
 
@@ -69,15 +69,17 @@ impl Malice {
         let Some(act) = self.act else { return };
         for (to, message) in std::mem::take(&mut ready.messages) {
             let instead = match act {
-                Act::Equivocate => self.lie(rules, pending, to, &message).map(|lie| vec![lie]),
-                Act::Replay => self.repeat(&message).map(|old| vec![old, message.clone()]),
-                Act::Withhold => is_chosen(to, &message).then(Vec::new),
+                Attack::Equivocate => {
+                    self.equivocate(rules, pending, to, &message).map(|forged| vec![forged])
+                }
+                Attack::Replay => self.repeat(&message).map(|old| vec![old, message.clone()]),
+                Attack::Withhold => is_chosen(to, &message).then(Vec::new),
             };
             self.counts[act as usize] += i64::from(instead.is_some());
             let messages = instead.unwrap_or_else(|| vec![message]);
             ready.messages.extend(messages.into_iter().map(|message| (to, message)));
         }
-        if act == Act::Equivocate {
+        if act == Attack::Equivocate {
             for (_, response) in &mut ready.answers {
                 if let Some(height) = response.body.get("height").and_then(Value::int) {
                     *response = response.clone().with("height", height + 1);
@@ -90,15 +92,15 @@ impl Malice {
     /// An old message, and this one becomes one.
     fn repeat(&mut self, message: &Message) -> Option<Message> {
         let old = self.rng.pick(&self.old).cloned();
-        if self.old.len() >= OLD {
-            self.old.swap_remove(self.rng.below(OLD as u64) as usize);
+        if self.old.len() >= REPLAY_BUFFER {
+            self.old.swap_remove(self.rng.below(REPLAY_BUFFER as u64) as usize);
         }
         self.old.push(message.clone());
         old
     }
 
     /// What to say to this node instead, if it is one of those to which the node lies.
-    fn lie(
+    fn equivocate(
         &mut self,
         rules: &Rules,
         pending: &[Spend],
@@ -118,8 +120,8 @@ impl Malice {
                 }
                 let block = self.forged.get(&hash)?.clone();
                 let chosen = is_chosen(to, &(block.height, round));
-                let lie = || Proposal::new(&rules.keys, rules.node, *round, block, Vec::new());
-                chosen.then(|| Message::Proposal(lie()))
+                let forge = || Proposal::new(&rules.keys, rules.node, *round, block, Vec::new());
+                chosen.then(|| Message::Proposal(forge()))
             }
             Message::Vote(Vote { phase, height, round, block, .. }) => {
                 // The same nodes get the other proposal and the votes for it.
@@ -127,8 +129,8 @@ impl Malice {
                     Some(other) => (is_chosen(to, &(height, round)), Some(other.hash())),
                     None => (is_chosen(to, &(height, round, phase)), None),
                 };
-                let lie = || Vote::new(&rules.keys, rules.node, *phase, (*height, *round), block);
-                chosen.then(|| Message::Vote(lie()))
+                let forge = || Vote::new(&rules.keys, rules.node, *phase, (*height, *round), block);
+                chosen.then(|| Message::Vote(forge()))
             }
         }
     }

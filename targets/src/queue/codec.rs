@@ -10,14 +10,14 @@
 use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workload `queue`.
 #[derive(Default)]
-pub(crate) struct QueueSpeech;
+pub(crate) struct QueueCodec;
 
-impl RequestCodec for QueueSpeech {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+impl RequestCodec for QueueCodec {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         let partition = call.key.as_ref().map_or_else(|| "0".to_owned(), part);
         let topic = format!("/topics/messages/{partition}");
         let group = format!("/groups/workers/messages/{partition}");
@@ -32,11 +32,11 @@ impl RequestCodec for QueueSpeech {
             "drain" => (group + "/drain", None),
             "dead-letters" => {
                 let path = group + "/dead";
-                return Ok(Asked { method: Method::Get, path, body: None, writes: false });
+                return Ok(HttpCall { method: Method::Get, path, body: None, writes: false });
             }
             _ => return Err("unsupported".into()),
         };
-        Ok(Asked { method: Method::Post, path, body, writes: true })
+        Ok(HttpCall { method: Method::Post, path, body, writes: true })
     }
 
     fn result(&mut self, call: &Call, status: u16, body: &Value) -> Option<Outcome> {
@@ -61,9 +61,9 @@ mod tests {
 
     #[test]
     fn calls_are_requests() {
-        let mut speech = QueueSpeech;
+        let mut codec = QueueCodec;
         let mut ask = |call: Call| {
-            let asked = speech.ask(&call.on(Value::Int(3))).unwrap();
+            let asked = codec.encode(&call.on(Value::Int(3))).unwrap();
             (asked.path, asked.body.unwrap_or_default().to_string(), asked.writes)
         };
         let is = |path: &str, body: &str, writes| (path.to_owned(), body.to_owned(), writes);
@@ -74,15 +74,15 @@ mod tests {
         assert_eq!(ask(Call::new("dequeue", "auto")), is(&path("receive"), "{ack: auto}", true));
         assert_eq!(ask(Call::new("ack", 4)), is(&path("ack"), "{delivery: 4}", true));
         assert_eq!(ask(Call::new("dead-letters", ())), is(&path("dead"), "nil", false));
-        assert!(speech.ask(&Call::new("read", ())).is_err());
+        assert!(codec.encode(&Call::new("read", ())).is_err());
     }
 
     #[test]
     fn responses_are_outcomes() {
-        let mut speech = QueueSpeech;
+        let mut codec = QueueCodec;
         let error = |name: &str| Value::from_entries([("error", name.into())]);
         let mut result =
-            |f: &'static str, status, body: Value| speech.result(&Call::new(f, ()), status, &body);
+            |f: &'static str, status, body: Value| codec.result(&Call::new(f, ()), status, &body);
         assert_eq!(result("dequeue", 204, Value::Nil), Some(Outcome::Ok(Value::Nil)));
         assert_eq!(result("ack", 409, error("expired")), Some(Outcome::Fail("expired".into())));
         assert_eq!(result("enqueue", 429, error("full")), Some(Outcome::Fail("full".into())));

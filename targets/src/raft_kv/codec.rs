@@ -9,32 +9,32 @@ use danso_vocab::{Call, Name, Outcome, Value};
 
 use crate::kit::http::{Method, part};
 use crate::kit::txn;
-use crate::raft::client::{Asked, RequestCodec};
+use crate::raft::client::{HttpCall, RequestCodec};
 
 /// The operations of the workloads `register` and `txn-…`.
 #[derive(Default)]
-pub(crate) struct KvSpeech;
+pub(crate) struct KvCodec;
 
-impl RequestCodec for KvSpeech {
-    fn ask(&mut self, call: &Call) -> Result<Asked, Name> {
+impl RequestCodec for KvCodec {
+    fn encode(&mut self, call: &Call) -> Result<HttpCall, Name> {
         // A workload with a single object does not name it.
         let key = call.key.as_ref().map_or_else(|| "register".to_owned(), part);
         let path = format!("/kv/{key}");
         Ok(match call.f.as_ref() {
-            "read" => Asked { method: Method::Get, path, body: None, writes: false },
+            "read" => HttpCall { method: Method::Get, path, body: None, writes: false },
             "write" => {
                 let body = Some(Value::from_entries([("value", call.arg.clone())]));
-                Asked { method: Method::Put, path, body, writes: true }
+                HttpCall { method: Method::Put, path, body, writes: true }
             }
             "cas" => {
                 let (old, new) = call.arg.pair().ok_or("bad-value")?;
                 let body = Some(Value::from_entries([("old", old.clone()), ("new", new.clone())]));
-                Asked { method: Method::Post, path: path + "/cas", body, writes: true }
+                HttpCall { method: Method::Post, path: path + "/cas", body, writes: true }
             }
-            "delete" => Asked { method: Method::Delete, path, body: None, writes: true },
+            "delete" => HttpCall { method: Method::Delete, path, body: None, writes: true },
             "txn" => {
                 let (path, body) = ("/txn".to_owned(), Some(txn::body(call)));
-                Asked { method: Method::Post, path, body, writes: true }
+                HttpCall { method: Method::Post, path, body, writes: true }
             }
             _ => return Err("unsupported".into()),
         })

@@ -12,10 +12,10 @@ use crate::raft::core::Role;
 use crate::raft::node::Node;
 
 /// How often the shards are checked, in ns.
-const PERIOD: u64 = 50_000_000;
+const CHECK_INTERVAL: u64 = 50_000_000;
 
 /// The numbers of its requests begin here; those of the coordinator are lower.
-pub(super) const FIRST: u64 = 1 << 63;
+pub(super) const FIRST_REQUEST_ID: u64 = 1 << 63;
 
 /// What a request is for.
 enum Purpose {
@@ -27,7 +27,7 @@ enum Purpose {
 }
 
 /// The state of this work. It may be lost at any time.
-pub(super) struct Keeper {
+pub(super) struct Resolver {
     rules: Vec<Rules>,
     lock_timeout: u64,
     due: u64,
@@ -38,15 +38,15 @@ pub(super) struct Keeper {
     pub(super) calls: Vec<(u64, Call)>,
 }
 
-impl Keeper {
-    /// A keeper that has seen nothing yet.
-    pub(super) fn new(settings: &Settings) -> Keeper {
-        Keeper {
+impl Resolver {
+    /// A resolver that has seen nothing yet.
+    pub(super) fn new(settings: &Settings) -> Resolver {
+        Resolver {
             rules: settings.rules(),
             lock_timeout: settings.lock_timeout,
             due: 0,
             prepared: BTreeMap::new(),
-            numbers: FIRST,
+            numbers: FIRST_REQUEST_ID,
             open: BTreeMap::new(),
             calls: Vec::new(),
         }
@@ -67,7 +67,7 @@ impl Keeper {
         if now < self.due {
             return;
         }
-        self.due = now + PERIOD;
+        self.due = now + CHECK_INTERVAL;
         if !self.open.is_empty() {
             return;
         }

@@ -20,7 +20,7 @@ pub(super) struct Order {
 /// A step T; its compensation is C.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Step {
+pub(super) enum SagaStep {
     /// T1; C1 releases.
     Reserve,
     /// T2; C2 refunds.
@@ -29,8 +29,8 @@ pub(super) enum Step {
     Arrange,
 }
 
-impl Step {
-    pub(super) const ALL: [Step; 3] = [Step::Reserve, Step::Charge, Step::Arrange];
+impl SagaStep {
+    pub(super) const ALL: [SagaStep; 3] = [SagaStep::Reserve, SagaStep::Charge, SagaStep::Arrange];
 
     /// The position of the step in the saga, from 0.
     pub(super) fn index(self) -> usize {
@@ -38,13 +38,13 @@ impl Step {
     }
 
     /// The step after it.
-    pub(super) fn next(self) -> Option<Step> {
-        Step::ALL.get(self.index() + 1).copied()
+    pub(super) fn next(self) -> Option<SagaStep> {
+        SagaStep::ALL.get(self.index() + 1).copied()
     }
 
     /// The step before it.
-    pub(super) fn previous(self) -> Option<Step> {
-        self.index().checked_sub(1).map(|i| Step::ALL[i])
+    pub(super) fn previous(self) -> Option<SagaStep> {
+        self.index().checked_sub(1).map(|i| SagaStep::ALL[i])
     }
 
     /// The node of its service: n1 decides, the services follow.
@@ -53,8 +53,8 @@ impl Step {
     }
 
     /// The step whose service this node is; `None` for the decider.
-    pub(super) fn of_node(node: NodeId) -> Option<Step> {
-        Step::ALL.into_iter().find(|step| step.node() == node)
+    pub(super) fn of_node(node: NodeId) -> Option<SagaStep> {
+        SagaStep::ALL.into_iter().find(|step| step.node() == node)
     }
 
     pub(super) fn name(self) -> &'static str {
@@ -90,7 +90,7 @@ impl Action {
 /// The action recorded by an entry of a service's journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Kind {
+pub(super) enum EntryKind {
     Apply,
     Compensate,
     /// The compensation of a step that was not applied: from now on it never will be.
@@ -99,13 +99,13 @@ pub(super) enum Kind {
     Refuse,
 }
 
-impl Kind {
+impl EntryKind {
     fn name(self) -> &'static str {
         match self {
-            Kind::Apply => "apply",
-            Kind::Compensate => "compensate",
-            Kind::NullCompensation => "null-compensation",
-            Kind::Refuse => "refuse",
+            EntryKind::Apply => "apply",
+            EntryKind::Compensate => "compensate",
+            EntryKind::NullCompensation => "null-compensation",
+            EntryKind::Refuse => "refuse",
         }
     }
 }
@@ -113,7 +113,7 @@ impl Kind {
 /// An entry of a service's journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
-    pub(super) kind: Kind,
+    pub(super) kind: EntryKind,
     pub(super) order: Order,
     /// The number of records the decider had written when it sent the command.
     pub(super) after: u64,
@@ -123,9 +123,10 @@ pub(super) struct Entry {
 
 impl Entry {
     /// The entry as the API shows it.
-    pub(super) fn value(&self, step: Step) -> Value {
+    pub(super) fn value(&self, step: SagaStep) -> Value {
         let Order { saga, item, quantity, customer, amount, address } = &self.order;
-        let action = if matches!(self.kind, Kind::Apply | Kind::Refuse) { "T" } else { "C" };
+        let action =
+            if matches!(self.kind, EntryKind::Apply | EntryKind::Refuse) { "T" } else { "C" };
         let mut value = Value::from_entries([
             ("saga", saga.as_str().into()),
             ("step", step.name().into()),
@@ -137,15 +138,15 @@ impl Entry {
         if let Value::Map(map) = &mut value {
             let mut put = |name: &str, value: Value| drop(map.insert(name.to_owned(), value));
             match step {
-                Step::Reserve => {
+                SagaStep::Reserve => {
                     put("item", item.as_str().into());
                     put("quantity", (*quantity).into());
                 }
-                Step::Charge => {
+                SagaStep::Charge => {
                     put("customer", customer.as_str().into());
                     put("amount", (*amount).into());
                 }
-                Step::Arrange => put("address", address.as_str().into()),
+                SagaStep::Arrange => put("address", address.as_str().into()),
             }
         }
         value
@@ -160,9 +161,9 @@ pub(super) enum Record {
     /// A saga begins; on a bus, the event of the order.
     Begin(Order),
     /// A service applied or compensated a step.
-    Done { saga: String, step: Step, action: Action },
+    Done { saga: String, step: SagaStep, action: Action },
     /// A service reported that a step cannot be applied.
-    Refused { saga: String, step: Step },
+    Refused { saga: String, step: SagaStep },
     /// Commit or abort; the first `undo` steps must be compensated.
     Decide { saga: String, commit: bool, undo: usize },
     /// The saga has ended.
@@ -207,7 +208,7 @@ impl Record {
 /// late, or after a later command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Command {
-    pub(super) step: Step,
+    pub(super) step: SagaStep,
     pub(super) action: Action,
     pub(super) order: Order,
     /// The number of records the decider has written.
@@ -227,7 +228,7 @@ pub(super) enum Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Event {
     /// `None`: the saga was ordered.
-    pub(super) what: Option<(Step, Outcome)>,
+    pub(super) what: Option<(SagaStep, Outcome)>,
     pub(super) order: Order,
 }
 
@@ -238,7 +239,7 @@ pub(super) enum Message {
     /// Orchestrated: a command.
     Do(Command),
     /// The answer to a command.
-    Did { saga: String, step: Step, outcome: Outcome },
+    Did { saga: String, step: SagaStep, outcome: Outcome },
     /// Choreographed: a service's events, numbered from `from`, in order.
     Publish { from: u64, events: Vec<Event> },
     /// The bus has all events of this service before `next`.
@@ -252,21 +253,21 @@ pub(super) enum Message {
 /// A record on a node's disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Line {
+pub(super) enum JournalRecord {
     /// Written by a decider.
     Record(Record),
     /// Written by a service.
     Entry(Entry),
     /// Written by a bus: the service of this step has processed all records before `next`.
-    Position { step: Step, next: u64 },
+    Position { step: SagaStep, next: u64 },
 }
 
 /// The output of a node.
-pub(super) type Work = Ready<Message, Line>;
+pub(super) type Work = Ready<Message, JournalRecord>;
 
 /// The state of a saga at its decider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum SagaStatus {
     Unknown,
     Open,
     Ended { committed: bool },
