@@ -40,14 +40,14 @@ fn line(name: &str, measured: Duration, against: Duration, more: &str) {
 
 /// How a program gets its clock.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum ClockMethod {
     True,
     Relocated,
     InPlace,
     Preloaded,
 }
 
-fn command(way: Way, clock: &Clock, library: &Library, program: &[&str]) -> Command {
+fn command(way: ClockMethod, clock: &Clock, library: &Library, program: &[&str]) -> Command {
     let helper = env!("CARGO_BIN_EXE_danso-internal");
     let helped = |more: &[&str]| {
         let mut command = Command::new(helper);
@@ -60,10 +60,10 @@ fn command(way: Way, clock: &Clock, library: &Library, program: &[&str]) -> Comm
         command
     };
     match way {
-        Way::True => plain(),
-        Way::Relocated => helped(&[]),
-        Way::InPlace => helped(&["--in-place"]),
-        Way::Preloaded => {
+        ClockMethod::True => plain(),
+        ClockMethod::Relocated => helped(&[]),
+        ClockMethod::InPlace => helped(&["--in-place"]),
+        ClockMethod::Preloaded => {
             let mut command = plain();
             command.envs(library.environment(&clock.path(), &[]));
             command
@@ -106,21 +106,21 @@ fn calls() {
         let mut numbers = text.split_whitespace().map(|n| n.parse().unwrap());
         [numbers.next().unwrap(), numbers.next().unwrap()]
     };
-    let skews: [(&str, Way, &[Skew]); 6] = [
-        ("patched, true time", Way::Relocated, &[]),
-        ("patched, an hour ahead", Way::Relocated, &[Skew::Bump(HOUR)]),
+    let skews: [(&str, ClockMethod, &[Skew]); 6] = [
+        ("patched, true time", ClockMethod::Relocated, &[]),
+        ("patched, an hour ahead", ClockMethod::Relocated, &[Skew::Bump(HOUR)]),
         (
             "patched, drifting, monotonic too",
-            Way::Relocated,
+            ClockMethod::Relocated,
             &[Skew::Drift { ppm: 0, monotonic: true }, Skew::Bump(HOUR)],
         ),
         (
             "patched, strobing",
-            Way::Relocated,
+            ClockMethod::Relocated,
             &[Skew::Strobe { by: HOUR, every: Duration::from_millis(1) }],
         ),
-        ("patched in place, an hour ahead", Way::InPlace, &[Skew::Bump(HOUR)]),
-        ("preloaded, an hour ahead", Way::Preloaded, &[Skew::Bump(HOUR)]),
+        ("patched in place, an hour ahead", ClockMethod::InPlace, &[Skew::Bump(HOUR)]),
+        ("preloaded, an hour ahead", ClockMethod::Preloaded, &[Skew::Bump(HOUR)]),
     ];
     for (name, way, skews) in skews {
         for skew in skews {
@@ -133,7 +133,7 @@ fn calls() {
         }
         let (mut native, mut patched) = ([u64::MAX; 2], [u64::MAX; 2]);
         for _ in 0..ROUNDS {
-            let (plain, other) = (ask(Way::True), ask(way));
+            let (plain, other) = (ask(ClockMethod::True), ask(way));
             for i in 0..2 {
                 native[i] = native[i].min(plain[i]);
                 patched[i] = patched[i].min(other[i]);
@@ -179,7 +179,7 @@ fn true_wall() -> i64 {
 fn changes() {
     let (_dir, clock, library) = folder();
     let own = own();
-    let mut child = command(Way::Relocated, &clock, &library, &[&own, "watch"])
+    let mut child = command(ClockMethod::Relocated, &clock, &library, &[&own, "watch"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
@@ -225,8 +225,8 @@ fn execs() {
     };
     let (mut native, mut patched) = (Duration::MAX, Duration::MAX);
     for _ in 0..ROUNDS {
-        native = native.min(time(Way::True));
-        patched = patched.min(time(Way::Relocated));
+        native = native.min(time(ClockMethod::True));
+        patched = patched.min(time(ClockMethod::Relocated));
     }
     let more = format!("{:.1?} more", patched.saturating_sub(native));
     line("fork, exec and wait in a node", patched, native, &more);

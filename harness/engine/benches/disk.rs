@@ -16,7 +16,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use danso_engine::disk::{Harm, Op, Rule};
+use danso_engine::disk::{DiskFault, Op, Rule};
 
 const ROUNDS: usize = 5;
 const TIMES: u64 = 400;
@@ -45,7 +45,7 @@ fn main() {
     let other = Rule {
         ops: Op::ALL.to_vec(),
         files: vec!["*.other".to_owned()],
-        harm: Harm::Fail(libc::EIO),
+        fault: DiskFault::Fail(libc::EIO),
         chance: 1_000_000,
         times: None,
         seed: 1,

@@ -22,7 +22,7 @@ use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::Pid;
 
-use peers::{Net, PATIENCE, PORT, accept, dial, inside, listen, n, node};
+use peers::{Net, PORT, TIMEOUT, accept, dial, inside, listen, n, node};
 
 fn main() {
     let prepared = match prepare(Choice::Switch) {
@@ -65,7 +65,7 @@ impl Ends {
     }
 
     fn pair(&self, to: u16) -> (TcpStream, TcpStream) {
-        let near = dial(&self.net, node(1), to, PATIENCE).unwrap();
+        let near = dial(&self.net, node(1), to, TIMEOUT).unwrap();
         (near, self.incoming[usize::from(to) - 1].recv().unwrap())
     }
 }

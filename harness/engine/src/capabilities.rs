@@ -87,7 +87,7 @@ impl Capabilities {
             Need::Link(ability) if self.backend.can(ability) => self.there(need),
             Need::Link(ability) => Err(Unavailable::new(
                 format!("the network `{}` cannot do `{ability}`", self.backend.word()),
-                match Backend::who_can(ability).as_str() {
+                match Backend::supporting(ability).as_str() {
                     _ if self.hosts.is_some() => "choose another fault".to_owned(),
                     _ if !self.processes => "describe the fault by commands ([faults.NAME] with \
                                              inject and heal)"

@@ -39,6 +39,6 @@ mod tracee;
 pub use elf::fuzz as fuzz_elf;
 pub use line::Line;
 pub use nodes::Clocks;
-pub use probe::{Way, probe, way, witness};
+pub use probe::{ClockMethod, probe, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub use tracee::PatchError;

@@ -16,7 +16,7 @@ use crate::disk::Disks;
 use crate::leaders::{self, Leaders};
 use crate::network::{Network, Party};
 use crate::process::cgroup::Groups;
-use crate::process::{LoweredLimits, Order, Supervisor};
+use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
 use crate::shaping::Shaper;
 use crate::site::Site;
@@ -24,11 +24,11 @@ use crate::target::{Fut, Member, StopPolicy, Target};
 use crate::tmp::PrivateTmp;
 
 /// How often a starting node is checked for readiness.
-const ASK_EVERY: Duration = Duration::from_millis(20);
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long one readiness check may take; a target may have a shorter timeout.
-const QUESTION: Duration = Duration::from_secs(6);
+const READY_PROBE_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a target's hook may take.
-const HOOK_PATIENCE: Duration = Duration::from_secs(15);
+const HOOK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A running target: members, their processes, their network. Nemeses act on it.
 pub struct Cluster {
@@ -37,7 +37,7 @@ pub struct Cluster {
     /// The members, in order.
     pub members: Vec<Member>,
     /// Their processes.
-    pub processes: Supervisor,
+    pub processes: ProcessManager,
     /// Their network.
     pub network: Arc<dyn Network>,
     /// Their disks, if any fault needs them.
@@ -45,7 +45,7 @@ pub struct Cluster {
     /// Their clocks, if this run needs them.
     pub clocks: Clocks,
     /// The limits of their resources, as lowered by faults.
-    pub tight: LoweredLimits,
+    pub lowered_limits: LoweredLimits,
     /// Their control groups, if any fault needs them.
     pub groups: Option<Groups>,
     /// Their temporary folders, if these are private.
@@ -71,7 +71,7 @@ impl Cluster {
     /// A cluster whose processes are not started yet.
     ///
     /// # Errors
-    /// If it has no members, or the supervisor thread cannot be created.
+    /// If it has no members, or the manager thread cannot be created.
     pub fn new(
         target: Arc<dyn Target>,
         members: Vec<Member>,
@@ -85,11 +85,11 @@ impl Cluster {
         Ok(Cluster {
             target,
             members,
-            processes: Supervisor::new(exe)?.elsewhere(network.remote()),
+            processes: ProcessManager::new(exe)?.elsewhere(network.remote()),
             network,
             disks: Disks::default(),
             clocks: Clocks::default(),
-            tight: LoweredLimits::default(),
+            lowered_limits: LoweredLimits::default(),
             groups: None,
             tmp: None,
             leaders: Leaders::default(),
@@ -142,15 +142,15 @@ impl Cluster {
     /// # Errors
     /// One line: what could not be started, and why.
     pub fn start(&self, node: NodeId) -> Result<bool, String> {
-        self.start_late(node, Duration::ZERO)
+        self.start_delayed(node, Duration::ZERO)
     }
 
-    /// The same, but the program is started only after `delay`; until then the node counts as
-    /// running.
+    /// Like [`Cluster::start`], but the program is started only after `delay`; until then the node
+    /// counts as running.
     ///
     /// # Errors
     /// As [`Cluster::start`].
-    pub fn start_late(&self, node: NodeId, delay: Duration) -> Result<bool, String> {
+    pub fn start_delayed(&self, node: NodeId, delay: Duration) -> Result<bool, String> {
         let member = self.member(node)?;
         let Some(command) = self.target.command(member)? else { return Ok(false) };
         let (data, logs) = (self.site.data(node), self.site.node(node));
@@ -166,29 +166,29 @@ impl Cluster {
                 .map_err(|e| format!("{} cannot be given to user {user}: {e}", data.display()))?;
         }
         member.printed.mark();
-        let mut order = Order::new(command, data);
-        order.name = node.to_string();
-        order.delay = delay;
-        order.limits = self.tight.of(node);
-        order.cgroups = self.groups.as_ref().map(|g| g.of(node)).unwrap_or_default();
-        order.network = self.network.namespace(node);
+        let mut spec = LaunchSpec::new(command, data);
+        spec.name = node.to_string();
+        spec.delay = delay;
+        spec.limits = self.lowered_limits.for_node(node);
+        spec.cgroups = self.groups.as_ref().map(|g| g.for_node(node)).unwrap_or_default();
+        spec.network = self.network.namespace(node);
         if let Some(disk) = self.disks.get(node) {
-            (order.users, order.mounts) = (disk.users(), disk.mounts());
+            (spec.users, spec.mounts) = (disk.users(), disk.mounts());
         } else if let Some(namespace) = self.tmp.as_ref().and_then(|tmp| tmp.namespace(node)) {
-            (order.users, order.mounts) = (namespace.users(), Some(namespace.mounts()));
+            (spec.users, spec.mounts) = (namespace.users(), Some(namespace.mounts()));
         }
-        order.group = self.network.group(node);
-        self.clocks.equip(node, &mut order).map_err(|e| format!("{node}: {e}"))?;
-        order.hosts = Some(self.names(node, &logs)?);
-        if order.network.is_some() {
+        spec.group = self.network.group(node);
+        self.clocks.equip(node, &mut spec).map_err(|e| format!("{node}: {e}"))?;
+        spec.hosts = Some(self.names(node, &logs)?);
+        if spec.network.is_some() {
             // The machine's name servers are unreachable from there. This one refuses at once, and
             // libevent rejects a file without any.
             let resolv = logs.join("resolv.conf");
             std::fs::write(&resolv, "nameserver 127.0.0.1\n")
                 .map_err(|e| format!("{}: {e}", resolv.display()))?;
-            order.resolv = Some(resolv);
+            spec.resolv = Some(resolv);
         }
-        self.processes.start(node, order, &logs).map_err(|e| format!("{node}: {e}"))?;
+        self.processes.start(node, spec, &logs).map_err(|e| format!("{node}: {e}"))?;
         Ok(true)
     }
 
@@ -210,13 +210,13 @@ impl Cluster {
     ///
     /// # Errors
     /// If it terminates or is not ready in time: the last reason it gave.
-    pub async fn ready(&self, node: NodeId, patience: Duration) -> Result<Duration, String> {
+    pub async fn ready(&self, node: NodeId, ready_timeout: Duration) -> Result<Duration, String> {
         let member = self.member(node)?;
         let since = Instant::now();
         let mut last = None;
         loop {
             let asked = self.for_nodes(std::slice::from_ref(&node), self.target.ready(member));
-            let answer = tokio::time::timeout(QUESTION, asked).await;
+            let answer = tokio::time::timeout(READY_PROBE_TIMEOUT, asked).await;
             let silent = answer.is_err();
             match answer {
                 Ok(Ok(())) => return Ok(since.elapsed()),
@@ -229,13 +229,13 @@ impl Cluster {
                 let words = stderr.lines().last().unwrap_or("no error message");
                 return Err(format!("{node} ended before it served: {words}"));
             }
-            if since.elapsed() > patience {
-                let silence = silent.then(|| format!("no answer within {QUESTION:?}"));
+            if since.elapsed() > ready_timeout {
+                let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));
                 let why: Vec<_> = last.into_iter().chain(silence).collect();
                 let why = why.join("; then ");
-                return Err(format!("{node} does not serve after {patience:?}: {why}"));
+                return Err(format!("{node} does not serve after {ready_timeout:?}: {why}"));
             }
-            tokio::time::sleep(ASK_EVERY).await;
+            tokio::time::sleep(READY_POLL_INTERVAL).await;
         }
     }
 
@@ -293,7 +293,7 @@ impl Cluster {
     }
 
     /// The last leader that was found.
-    pub fn winner(&self) -> Option<NodeId> {
+    pub fn last_leader(&self) -> Option<NodeId> {
         self.leaders.last()
     }
 
@@ -303,8 +303,8 @@ impl Cluster {
     /// One line: the target's error, or that it took too long.
     pub async fn hook(&self, hook: &str, node: NodeId) -> Result<String, String> {
         let done = self.target.hook(hook, self.member(node)?, &self.members);
-        let done = tokio::time::timeout(HOOK_PATIENCE, self.for_nodes(&[node], done)).await;
-        let done = done.unwrap_or_else(|_| Err(format!("no answer within {HOOK_PATIENCE:?}")));
+        let done = tokio::time::timeout(HOOK_TIMEOUT, self.for_nodes(&[node], done)).await;
+        let done = done.unwrap_or_else(|_| Err(format!("no answer within {HOOK_TIMEOUT:?}")));
         done.map_err(|e| format!("{hook} {node}: {e}"))
     }
 

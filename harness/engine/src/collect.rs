@@ -34,7 +34,7 @@ pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
             let found = match glob::glob(&pattern) {
                 Ok(found) => found.flatten().filter(|path| path.is_file()),
                 Err(error) => {
-                    tracing::warn!(%error, pattern, "no pattern of log files");
+                    tracing::warn!(%error, pattern, "invalid pattern of log files");
                     continue;
                 }
             };
@@ -47,7 +47,7 @@ pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
     }
 }
 
-/// The same for a node on another machine.
+/// Copies the log files of a node on another machine.
 async fn fetch(remote: &dyn Remote, cluster: &Cluster, member: &Member, site: &Site) {
     for pattern in cluster.target.logs(member) {
         match remote.fetch(member.id, &pattern, &site.node(member.id), LOG_CAP).await {

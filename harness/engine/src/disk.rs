@@ -15,7 +15,7 @@
 //! | `node` | a node's disk as seen by the controller |
 //! | `helper`, `message` | the helper process, and the protocol between it and the controller |
 //! | `enter` | starts a program that sees the disk, on another machine |
-//! | `mount`, `later` | the kernel's requests; delayed requests |
+//! | `mount`, `delay_queue` | the kernel's requests; delayed requests |
 //! | `store`, `inode`, `pages`, `names` | files and directories, and their last durable state |
 //! | `image`, `device` | the alternative where FUSE is not available: ext4 on a loop device |
 //! | `contents` | the contents of a file tree |
@@ -25,13 +25,13 @@
 
 mod all;
 mod contents;
+mod context;
+mod delay_queue;
 mod device;
-mod during;
 mod enter;
 mod helper;
 mod image;
 mod inode;
-mod later;
 mod message;
 mod mount;
 mod names;
@@ -47,9 +47,9 @@ pub use self::all::Disks;
 pub(crate) use self::enter::enter;
 pub(crate) use self::helper::helper;
 pub use self::message::Stats;
-pub use self::node::{Disk, RuleId, Way};
+pub use self::node::{Disk, DiskKind, RuleId};
 pub use self::pages::Keep;
-pub use self::rules::{Harm, LONGEST, Op, Rule, Tally};
+pub use self::rules::{DiskFault, MAX_DELAY, Op, Rule, RuleStats};
 pub use self::store::Loss;
 pub(crate) use self::survey::way;
 pub use self::survey::{probe, survey};

@@ -19,16 +19,16 @@ use crate::progress::lock;
 use crate::task;
 
 /// How long the helper may take to answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the helper may take to exit on its own.
-const GRACE: Duration = Duration::from_secs(5);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running helper. It is ended when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Helper {
     socket: Mutex<BufReader<UnixStream>>,
     pid: i32,
-    keeper: Option<std::thread::JoinHandle<()>>,
+    reaper: Option<std::thread::JoinHandle<()>>,
 }
 
 impl Helper {
@@ -42,7 +42,7 @@ impl Helper {
         bind(&mut command);
         // The kernel sends the parent-death signal when the thread that started the helper exits,
         // so this thread must outlive it.
-        let keeper = task::spawn_thread("helper", move || {
+        let reaper = task::spawn_thread("helper", move || {
             let child = command.spawn();
             // Close our copy of the helper's end of the socket, or we never see the end of the
             // stream when the helper dies.
@@ -50,8 +50,8 @@ impl Helper {
             match child {
                 Ok(mut child) => {
                     let pid = child.id().cast_signed();
-                    let heard = sender.send(Ok(pid)).is_ok();
-                    if !heard {
+                    let delivered = sender.send(Ok(pid)).is_ok();
+                    if !delivered {
                         let _ = child.kill();
                     }
                     if let Err(error) = child.wait() {
@@ -63,9 +63,9 @@ impl Helper {
         })?;
         let gone = || io::Error::other("the thread of the helper is gone");
         let pid = receiver.recv().map_err(|_| gone())??;
-        ours.set_read_timeout(Some(PATIENCE))?;
-        ours.set_write_timeout(Some(PATIENCE))?;
-        Ok(Helper { socket: Mutex::new(BufReader::new(ours)), pid, keeper: Some(keeper) })
+        ours.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+        ours.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
+        Ok(Helper { socket: Mutex::new(BufReader::new(ours)), pid, reaper: Some(reaper) })
     }
 
     /// The ID of its process on this machine.
@@ -74,9 +74,9 @@ impl Helper {
     }
 
     /// Sends a line and returns the line that answers it.
-    pub(crate) fn ask(&self, question: &str) -> io::Result<String> {
+    pub(crate) fn ask(&self, request: &str) -> io::Result<String> {
         let mut socket = lock(&self.socket);
-        socket.get_ref().write_all(format!("{question}\n").as_bytes())?;
+        socket.get_ref().write_all(format!("{request}\n").as_bytes())?;
         let mut answer = String::new();
         if socket.read_line(&mut answer)? == 0 {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the helper is gone"));
@@ -87,22 +87,22 @@ impl Helper {
 
     /// Ends the helper and waits until it is gone.
     pub(crate) fn end(&mut self) {
-        let Some(keeper) = self.keeper.take() else { return };
+        let Some(reaper) = self.reaper.take() else { return };
         // The helper exits when its input ends.
         if let Err(error) = lock(&self.socket).get_ref().shutdown(Shutdown::Both) {
             tracing::debug!(%error, pid = self.pid, "the helper was gone already");
         }
         let since = Instant::now();
-        while !keeper.is_finished() && since.elapsed() < GRACE {
+        while !reaper.is_finished() && since.elapsed() < EXIT_TIMEOUT {
             std::thread::sleep(Duration::from_millis(1));
         }
-        // Until the keeper thread has reaped the helper, the kernel does not reuse its process ID.
-        if !keeper.is_finished()
+        // Until the reaper thread has reaped the helper, the kernel does not reuse its process ID.
+        if !reaper.is_finished()
             && let Err(error) = kill(Pid::from_raw(self.pid), Signal::SIGKILL)
         {
             tracing::warn!(%error, pid = self.pid, "a helper cannot be killed");
         }
-        if keeper.join().is_err() {
+        if reaper.join().is_err() {
             tracing::warn!(pid = self.pid, "a helper may be left");
         }
     }

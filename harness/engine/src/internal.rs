@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 pub(crate) mod tools;
 
-use self::tools::{Args, complain};
+use self::tools::{Args, print_error};
 pub use self::tools::{WORD, binary, set_binary};
 
 /// The main function of a helper.
@@ -13,8 +13,8 @@ type Helper = fn(Args) -> ExitCode;
 
 /// All helpers.
 const HELPERS: &[(&str, Helper)] = &[
-    ("warden", crate::process::warden),
-    ("janitor", crate::process::cgroup::serve),
+    ("supervisor", crate::process::supervisor),
+    ("cgroup-cleaner", crate::process::cgroup::serve),
     ("disk", crate::disk::helper),
     ("tmp", crate::tmp::helper),
     ("enter", crate::disk::enter),
@@ -32,7 +32,7 @@ pub fn serve() -> Option<ExitCode> {
     }
     let name = args.next().unwrap_or_default();
     let Some((_, helper)) = HELPERS.iter().find(|(word, _)| name == *word) else {
-        complain(&format!("there is no helper {}", name.display()));
+        print_error(&format!("unknown helper {}", name.display()));
         return Some(ExitCode::from(254));
     };
     Some(helper(args.collect()))

@@ -21,11 +21,11 @@ use crate::target::{Client, Connect, Destination};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
-const PATIENCE: u32 = 4;
+const MAX_FAST_FAILURES: u32 = 4;
 /// The longest duration of a quick failure.
-const QUICK: Duration = Duration::from_millis(5);
+const FAST_FAILURE_TIME: Duration = Duration::from_millis(5);
 /// The longest pause of a worker that slows down.
-const SLOWEST: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_millis(50);
 
 /// How far a worker with a rate may be behind and still catch up. That compensates for the jitter
 /// of timers and answers; the operations that were due during an outage are skipped.
@@ -119,7 +119,7 @@ impl Worker {
             match generator.next(&mut rng) {
                 Step::Done => break,
                 Step::Wait(time) => {
-                    if !rest(&mut pace.over, Instant::now() + time).await {
+                    if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
                         break;
                     }
                 }
@@ -128,7 +128,7 @@ impl Worker {
                         break;
                     }
                     if let Some(slots) = &mut slots
-                        && !rest(&mut pace.over, slots.take(Instant::now())).await
+                        && !sleep_until_due(&mut pace.over, slots.take(Instant::now())).await
                     {
                         break;
                     }
@@ -190,13 +190,13 @@ impl Worker {
     }
 
     async fn slow_down(&mut self, outcome: &Outcome, took: Duration) {
-        if matches!(outcome, Outcome::Ok(_)) || took > QUICK {
+        if matches!(outcome, Outcome::Ok(_)) || took > FAST_FAILURE_TIME {
             self.quick_failures = 0;
             return;
         }
         self.quick_failures += 1;
-        if let Some(excess) = self.quick_failures.checked_sub(PATIENCE) {
-            sleep(Duration::from_millis(1 << excess.min(6)).min(SLOWEST)).await;
+        if let Some(excess) = self.quick_failures.checked_sub(MAX_FAST_FAILURES) {
+            sleep(Duration::from_millis(1 << excess.min(6)).min(MAX_BACKOFF)).await;
         }
     }
 }
@@ -241,7 +241,7 @@ impl Slots {
 }
 
 /// Waits until `due`; returns false if time is over first.
-async fn rest(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
+async fn sleep_until_due(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
     tokio::select! {
         biased;
         _ = over.wait_for(|over| *over) => false,

@@ -15,11 +15,11 @@ use crate::progress::lock;
 /// How long the nodes may take to answer, once it is known that the leader needs less.
 pub(crate) const USUAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long they may take otherwise.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(6);
+const MAX_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a node that did not answer the last time is waited for, at least.
-const SHORTEST_TIMEOUT: Duration = Duration::from_millis(200);
+const MIN_TIMEOUT: Duration = Duration::from_millis(200);
 /// How many characters of an answer are kept.
-const ANSWER: usize = 300;
+const MAX_ANSWER_CHARS: usize = 300;
 
 /// Asks one node whether it leads; the error is its answer otherwise.
 pub(crate) type Probe<'a> = (NodeId, Fut<'a, Result<(), String>>);
@@ -42,10 +42,10 @@ struct State {
 impl State {
     /// How long a round may take in which these nodes have not answered yet.
     fn timeout(&self, pending: &BTreeSet<NodeId>, found: bool) -> Duration {
-        let Some(slowest) = self.slowest else { return LONGEST_TIMEOUT };
+        let Some(slowest) = self.slowest else { return MAX_TIMEOUT };
         let only_silent = found && pending.is_subset(&self.silent);
-        let least = if only_silent { SHORTEST_TIMEOUT } else { USUAL_TIMEOUT };
-        (2 * slowest).clamp(least, LONGEST_TIMEOUT)
+        let least = if only_silent { MIN_TIMEOUT } else { USUAL_TIMEOUT };
+        (2 * slowest).clamp(least, MAX_TIMEOUT)
     }
 }
 
@@ -75,7 +75,9 @@ impl Leaders {
                     leaders.push(node);
                 }
                 Err(answer) => {
-                    state.answers.insert(node, Some(answer.chars().take(ANSWER).collect()));
+                    state
+                        .answers
+                        .insert(node, Some(answer.chars().take(MAX_ANSWER_CHARS).collect()));
                 }
             }
         }
@@ -135,7 +137,7 @@ mod tests {
     async fn a_silent_node_does_not_hide_the_leaders() {
         let leaders = Leaders::default();
         let answers = [(60_000, Ok(())), (20, Ok(())), (10, Ok(())), (10, Err("no"))];
-        for timeout in [USUAL_TIMEOUT, SHORTEST_TIMEOUT] {
+        for timeout in [USUAL_TIMEOUT, MIN_TIMEOUT] {
             let begun = Instant::now();
             assert_eq!(leaders.find(probes(&answers)).await, Some(vec![NodeId(2), NodeId(3)]));
             assert_eq!(begun.elapsed(), timeout);

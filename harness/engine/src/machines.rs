@@ -1,4 +1,4 @@
-//! [`Remote`]: operations on nodes on other machines during a run. The processes the supervisor
+//! [`Remote`]: operations on nodes on other machines during a run. The processes the manager
 //! starts then only represent the nodes' own processes, which its signals cannot reach.
 
 use std::path::{Path, PathBuf};

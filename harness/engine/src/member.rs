@@ -63,7 +63,7 @@ pub struct Printed {
 /// The files of a node's output, in the folder of its logs.
 const OUTPUTS: [&str; 2] = ["stdout.log", "stderr.log"];
 /// How much of each file is searched, in bytes.
-const LOOK: u64 = 1 << 20;
+const MAX_SEARCH_BYTES: u64 = 1 << 20;
 /// How many of the last lines of each file an error shows, and how many bytes at most.
 const LAST_LINES: usize = 10;
 const LAST_BYTES: u64 = 4 << 10;
@@ -112,7 +112,7 @@ impl Printed {
                 let mut file = File::open(self.folder.join(name))?;
                 file.seek(SeekFrom::Start(from.load(Ordering::Relaxed)))?;
                 let mut bytes = Vec::new();
-                file.take(LOOK).read_to_end(&mut bytes)?;
+                file.take(MAX_SEARCH_BYTES).read_to_end(&mut bytes)?;
                 Ok(bytes)
             };
             // The file may not exist yet: then the node has printed nothing.

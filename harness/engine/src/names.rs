@@ -15,7 +15,10 @@ pub fn value(
 ) -> Option<Value> {
     let text = |text: String| Some(Value::Str(text));
     if let Some((node, name)) = other_node(name) {
-        return me.all.contains(&node).then(|| of_node(name, me, node, party, first_port(node)))?;
+        return me
+            .all
+            .contains(&node)
+            .then(|| node_value(name, me, node, party, first_port(node)))?;
     }
     match name {
         "peers" | "all" => {
@@ -28,7 +31,7 @@ pub fn value(
         "nodes" => Some(Value::Int(me.all.len() as i64)),
         // Small enough for programs that parse it into 31 bits.
         "seed" => Some(Value::Int((me.seed & 0x7fff_ffff) as i64)),
-        _ => of_node(name, me, me.id, party, first_port(me.id)),
+        _ => node_value(name, me, me.id, party, first_port(me.id)),
     }
 }
 
@@ -46,7 +49,7 @@ fn address(me: &Member, node: NodeId, party: Party, port: u16) -> std::net::Sock
     }
 }
 
-fn of_node(name: &str, me: &Member, node: NodeId, party: Party, first: u16) -> Option<Value> {
+fn node_value(name: &str, me: &Member, node: NodeId, party: Party, first: u16) -> Option<Value> {
     let (word, port) = name.split_once(':').unwrap_or((name, ""));
     let port = if port.is_empty() { first } else { port.parse().ok()? };
     let address = || address(me, node, party, port);

@@ -73,7 +73,7 @@ impl fmt::Display for Need {
             Need::Processes => out.write_str("node processes of danso's own"),
             Need::Here => out.write_str("nodes on this machine"),
             Need::Link(ability) => {
-                write!(out, "links: {ability} (--network {})", Backend::who_can(*ability))
+                write!(out, "links: {ability} (--network {})", Backend::supporting(*ability))
             }
             Need::Clock => out.write_str("clocks of their own for nodes"),
             Need::Disk => out.write_str("disks of their own for nodes"),
@@ -86,7 +86,9 @@ impl fmt::Display for Need {
                 out.write_str("links: faults in bursts")
             }
             Need::There(Packets::FromClients) => out.write_str("links from clients"),
-            Need::There(Packets::Believable) => out.write_str("links: believable corruption"),
+            Need::There(Packets::Believable) => {
+                out.write_str("links: corruption with valid checksums")
+            }
         }
     }
 }

@@ -15,11 +15,11 @@ mod choices;
 mod clock;
 mod custom;
 mod damage;
-mod ends;
 mod error;
 mod flap;
 mod idle;
 mod kill;
+mod lifecycle;
 mod limits;
 mod links;
 mod membership;
@@ -30,10 +30,10 @@ mod pause;
 mod power;
 mod quorum;
 mod required;
+mod resources;
 mod restarts;
 mod select;
 mod snapshot;
-mod starve;
 mod storage;
 mod style;
 mod timing;
@@ -67,7 +67,7 @@ use self::args::Args;
 use self::choices::Choices;
 
 /// How many times a fault is drawn if the platform that injects it does not support the result.
-const REDRAWS: u32 = 50;
+const MAX_REDRAWS: u32 = 50;
 
 /// A kind of fault.
 pub struct Nemesis {
@@ -180,7 +180,7 @@ impl Nemesis {
         let Some(platform) = platform.filter(|_| !self.needs(args).is_empty()) else {
             return Ok(fault);
         };
-        for _ in 0..REDRAWS {
+        for _ in 0..MAX_REDRAWS {
             let drawn = fault.args.map().cloned().unwrap_or_default();
             if platform.can(self.kind, &drawn).is_ok() {
                 return Ok(fault);
@@ -322,8 +322,8 @@ pub static NEMESES: &[&Nemesis] = &[
     &damage::TRUNCATE,
     &snapshot::SNAPSHOT_RESTORE,
     &clock::CLOCK,
-    &starve::CPU,
-    &starve::MEMORY,
+    &resources::CPU,
+    &resources::MEMORY,
     &limits::FILES,
     &limits::FILE_SIZE,
     &membership::MEMBERSHIP,

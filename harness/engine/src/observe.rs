@@ -17,9 +17,9 @@ use crate::remote;
 use crate::task;
 
 /// How often the leader is queried.
-const LEADERS_EVERY: Duration = Duration::from_secs(1);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often clocks are read.
-const CLOCKS_EVERY: Duration = Duration::from_millis(500);
+const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Records the events of the nodes' processes, which run `elsewhere` or on this machine.
 pub(crate) fn nodes(elsewhere: bool, recorder: Arc<Recorder>) -> Listener {
@@ -59,7 +59,7 @@ impl NodeObserver for PlatformNodes {
     }
 
     fn printed(&self, node: NodeId, line: &str) {
-        self.0.processes.pass_on(LogLine { node, text: line.to_owned() });
+        self.0.processes.forward_line(LogLine { node, text: line.to_owned() });
     }
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinS
 /// Records the leaders whenever they change.
 async fn leaders(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
     let mut last = Vec::new();
-    let mut ticks = every(LEADERS_EVERY);
+    let mut ticks = every(LEADER_POLL_INTERVAL);
     loop {
         ticks.tick().await;
         // A missing answer does not mean that there is no leader.
@@ -90,7 +90,7 @@ async fn leaders(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
 
 /// Records the offset of each node's clock, as read from inside the node.
 async fn clocks(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
-    let mut ticks = every(CLOCKS_EVERY);
+    let mut ticks = every(CLOCK_POLL_INTERVAL);
     loop {
         ticks.tick().await;
         let cluster = cluster.clone();

@@ -133,7 +133,7 @@ impl Cluster {
         });
         let opened = join_all(opening.collect::<Vec<_>>()).await.into_iter();
         opened
-            .map(|done| done.unwrap_or_else(|e| Err(format!("its thread is lost: {e}"))))
+            .map(|done| done.unwrap_or_else(|e| Err(format!("its thread panicked: {e}"))))
             .collect()
     }
 }

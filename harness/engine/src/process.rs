@@ -3,31 +3,31 @@
 //!
 //! | module | what it does |
 //! | --- | --- |
-//! | [`Supervisor`] | all nodes of a run and their state, in the controller |
+//! | [`ProcessManager`] | all nodes of a run and their state, in the controller |
 //! | [`NodeEvent`] | events of nodes, in the order in which they occur |
-//! | [`Order`] | what to start, and its environment |
-//! | `warden` | the process between controller and node, which starts the node and outlives it |
+//! | [`LaunchSpec`] | what to start, and its environment |
+//! | `supervisor` | the process between controller and node, which starts the node and outlives it |
 //! | [`Isolation`] | how danso ensures that no process of a node is left |
 //! | [`LoweredLimits`] | limits of file descriptors and file sizes |
 //! | [`cgroup`] | limits of processor time and memory |
 //!
-//! Wardens are children of one long-lived thread, and the kernel sends them a signal when it ends,
-//! so no node outlives the controller, however the controller ends.
+//! Supervisors are children of one long-lived thread, and the kernel sends them a signal when it
+//! ends, so no node outlives the controller, however the controller ends.
 
 mod caps;
 pub mod cgroup;
 mod event;
 mod isolation;
+mod launch_spec;
 mod limits;
+mod manager;
 mod mark;
 mod node_events;
-mod order;
 mod output;
 mod spawn;
 mod state;
 mod supervisor;
 pub(crate) mod tree;
-mod warden;
 
 /// Removes what killed controllers have left behind, as far as marks identify it: processes and
 /// control groups. Returns what was found; an error is something that could not be removed.
@@ -46,11 +46,11 @@ pub fn clean() -> Vec<Result<String, String>> {
 
 pub(crate) use caps::keep_across_exec;
 pub use isolation::{Isolation, probe};
+pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
 pub(crate) use limits::open_files;
 pub use limits::{LoweredLimit, LoweredLimits};
+pub use manager::ProcessManager;
 pub use node_events::{Listener, NodeEvent, NodeEventKind};
-pub use order::{Bounded, Limit, Order};
 pub use output::{LOG_CAP, LogLine};
 pub(crate) use state::words;
-pub use supervisor::Supervisor;
-pub(crate) use warden::warden;
+pub(crate) use supervisor::supervisor;

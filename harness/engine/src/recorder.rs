@@ -14,7 +14,7 @@ use crate::progress::{Interrupt, lock};
 use crate::task;
 
 /// How long an event may stay in memory before it is passed to the kernel.
-const FLUSH_EVERY: Duration = Duration::from_millis(250);
+const FLUSH_INTERVAL: Duration = Duration::from_millis(250);
 /// How many bytes may accumulate before they are passed on at once.
 const FLUSH_BYTES: usize = 1 << 16;
 
@@ -160,7 +160,7 @@ impl Drop for Recorder {
 
 fn flush_often(recorder: &Weak<Recorder>) {
     loop {
-        std::thread::sleep(FLUSH_EVERY);
+        std::thread::sleep(FLUSH_INTERVAL);
         let Some(recorder) = recorder.upgrade() else { return };
         let mut inner = lock(&recorder.inner);
         if inner.failed.is_none()

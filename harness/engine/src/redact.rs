@@ -17,7 +17,7 @@ use danso_vocab::{Event, Note, Outcome, Value};
 /// The length of the shortest part of a secret that is replaced, in bytes.
 const WINDOW: usize = 8;
 /// Shorter secrets occur in ordinary words by chance, so text is not searched for them.
-const SHORTEST: usize = 4;
+const MIN_SECRET_BYTES: usize = 4;
 
 static SECRETS: LazyLock<RwLock<Secrets>> = LazyLock::new(RwLock::default);
 /// Whether any secret is registered. Most runs have none, and record events without the lock.
@@ -43,7 +43,7 @@ enum Search {
 impl Secrets {
     fn add(&mut self, name: &str, secret: &[u8]) {
         let replacement: Arc<str> = format!("{{env:{name}}}").into();
-        if (SHORTEST..WINDOW).contains(&secret.len()) {
+        if (MIN_SECRET_BYTES..WINDOW).contains(&secret.len()) {
             self.short.entry(secret.to_vec()).or_insert_with(|| replacement.clone());
         }
         for window in secret.array_windows() {

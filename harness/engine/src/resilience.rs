@@ -18,7 +18,7 @@ use crate::deadline;
 use crate::target::Client;
 
 /// Errors that do not depend on the call itself: another attempt may succeed.
-const PASSING: [&str; 10] = [
+const TRANSIENT_ERRORS: [&str; 10] = [
     "no-connection",
     "no-response",
     "connection-lost",
@@ -32,8 +32,8 @@ const PASSING: [&str; 10] = [
 ];
 
 /// Whether another attempt may succeed. A client may add why it has no connection.
-fn is_passing(reason: &str) -> bool {
-    PASSING.contains(&reason) || reason.starts_with("no-connection: ")
+fn is_transient(reason: &str) -> bool {
+    TRANSIENT_ERRORS.contains(&reason) || reason.starts_with("no-connection: ")
 }
 
 /// The rules for all clients of a run, and the state of each node that they share.
@@ -103,7 +103,7 @@ impl RetryPolicy {
             let outcome = self.attempt(client, node, call).await;
             let again = match &outcome {
                 Outcome::Ok(_) => false,
-                Outcome::Fail(reason) => is_passing(reason),
+                Outcome::Fail(reason) => is_transient(reason),
                 Outcome::Info(_) => {
                     certain = false;
                     true
@@ -141,16 +141,17 @@ impl RetryPolicy {
         self.attempts.fetch_add(1, Ordering::Relaxed);
         let outcome = match self.rules.attempt {
             None => client.invoke(call).await,
-            Some(patience) => {
+            Some(attempt_timeout) => {
                 let startup = client.startup();
                 let expired = async {
                     // The timeout of the whole operation limits this.
                     if let Some(startup) = startup {
                         startup.finished.await;
                     }
-                    sleep(patience).await;
+                    sleep(attempt_timeout).await;
                 };
-                let called = deadline::scope("load.client.attempt", patience, client.invoke(call));
+                let called =
+                    deadline::scope("load.client.attempt", attempt_timeout, client.invoke(call));
                 tokio::select! {
                     biased;
                     outcome = called => outcome,
@@ -160,7 +161,7 @@ impl RetryPolicy {
         };
         attempt.good = match &outcome {
             Outcome::Ok(_) => true,
-            Outcome::Fail(reason) => !is_passing(reason),
+            Outcome::Fail(reason) => !is_transient(reason),
             Outcome::Info(_) => false,
         };
         outcome
@@ -295,7 +296,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_attempt_has_its_own_patience() {
+    async fn an_attempt_has_its_own_timeout() {
         let attempt = Some(Duration::from_millis(20));
         let retry_policy =
             retry_policy(Resilience { retries: 1, attempt, ..Resilience::default() });

@@ -100,7 +100,7 @@ pub enum RunError {
         error: std::io::Error,
     },
     /// The history could not be written to its end.
-    #[error("the end of the history could not be written: {0}; what came before is whole")]
+    #[error("the end of the history could not be written: {0}; the earlier events are intact")]
     Recording(std::io::Error),
     /// danso has a bug.
     #[error("danso itself failed: {0}; please report this")]

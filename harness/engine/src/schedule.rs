@@ -22,7 +22,7 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The context of all injections.
 #[derive(Clone)]
-pub(crate) struct Context {
+pub(crate) struct InjectionContext {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) undo: Arc<UndoLog>,
@@ -34,7 +34,7 @@ pub(crate) struct Context {
 }
 
 /// Carries out all injections; returns when each is healed, or cannot begin any more.
-pub(crate) async fn execute(schedule: Schedule, context: Context) {
+pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     let mut injections = JoinSet::new();
     for injection in schedule.injections {
         injections.spawn(execute_one(injection, context.clone()));
@@ -47,7 +47,7 @@ pub(crate) async fn execute(schedule: Schedule, context: Context) {
 }
 
 /// Waits for the start of an injection, injects it, and heals it at the end of its window.
-async fn execute_one(injection: Injection, mut context: Context) {
+async fn execute_one(injection: Injection, mut context: InjectionContext) {
     let over = context.over.clone();
     let Some(log_source) = until(over.clone(), begin(&injection.start, &context)).await else {
         return;
@@ -85,7 +85,7 @@ async fn until<T>(mut over: watch::Receiver<bool>, work: impl Future<Output = T>
 }
 
 /// Waits for the start; returns the node whose log line triggered it, if it waits for one.
-async fn begin(start: &Start, context: &Context) -> Option<NodeId> {
+async fn begin(start: &Start, context: &InjectionContext) -> Option<NodeId> {
     match start {
         Start::At(time) => {
             sleep_until(context.start + time.since_start()).await;
@@ -143,9 +143,9 @@ async fn resolve_nodes(
                     None => cluster.primaries().await,
                 };
                 if *nodes == Nodes::Winner
-                    && let Some(winner) = cluster.winner()
+                    && let Some(last_leader) = cluster.last_leader()
                 {
-                    return Ok(vec![winner]);
+                    return Ok(vec![last_leader]);
                 }
                 if let Some(first) = primaries.first() {
                     let mut all = cluster.nodes();
@@ -159,9 +159,9 @@ async fn resolve_nodes(
                     });
                 }
                 if let Some(node) = instead
-                    && (cluster.winner().is_none() || Instant::now() >= leader_deadline)
+                    && (cluster.last_leader().is_none() || Instant::now() >= leader_deadline)
                 {
-                    let last = cluster.winner().filter(|_| *nodes == Nodes::Primaries);
+                    let last = cluster.last_leader().filter(|_| *nodes == Nodes::Primaries);
                     return cluster.member(last.unwrap_or(node)).map(|member| vec![member.id]);
                 }
                 if Instant::now() >= end {
@@ -173,7 +173,7 @@ async fn resolve_nodes(
     }
 }
 
-impl Context {
+impl InjectionContext {
     /// What injects this fault in place of danso, if anything does.
     fn platform(&self, fault: &Fault) -> Option<Arc<dyn Platform>> {
         let args = fault.args.map().cloned().unwrap_or_default();

@@ -15,24 +15,24 @@ use crate::mount_namespace::MountNamespace;
 use crate::tmp::View;
 
 /// Bytes of a command's output that are kept.
-const OUTPUT: u64 = 65_536;
+const MAX_OUTPUT_BYTES: u64 = 65_536;
 /// Bytes of it that an error shows.
-const SHOWN: usize = 2_048;
+const MAX_ERROR_BYTES: usize = 2_048;
 
 /// Runs a shell command with these variables in its environment and returns its output. The command
 /// does not outlive the controller.
 ///
 /// # Errors
-/// If it fails, or takes longer than `patience`: then it is killed with everything it started.
+/// If it fails, or takes longer than `limit`: then it is killed with everything it started.
 pub async fn run(
     command: &str,
     env: &[(String, String)],
     dir: Option<&Path>,
-    patience: Duration,
+    limit: Duration,
 ) -> Result<String, String> {
     let view = View::open().await;
     let view = view.map_err(|e| format!("`{command}` cannot see the files of the nodes: {e}"))?;
-    let output = run_in(view.namespace.as_ref(), command, env, dir, patience).await;
+    let output = run_in(view.namespace.as_ref(), command, env, dir, limit).await;
     let closed = view.close().await;
     closed.map_err(|e| format!("`{command}`: its temporary files cannot be kept: {e}"))?;
     output
@@ -43,7 +43,7 @@ async fn run_in(
     command: &str,
     env: &[(String, String)],
     dir: Option<&Path>,
-    patience: Duration,
+    limit: Duration,
 ) -> Result<String, String> {
     let mut shell = Command::new("/bin/sh");
     shell
@@ -70,9 +70,9 @@ async fn run_in(
         let (status, out, err) = tokio::join!(child.wait(), text(out), text(err));
         (status, out, err)
     };
-    let done = tokio::time::timeout(patience, work).await;
+    let done = tokio::time::timeout(limit, work).await;
     let Ok((status, out, err)) = done else {
-        return Err(format!("`{command}` takes longer than {patience:?}"));
+        return Err(format!("`{command}` takes longer than {limit:?}"));
     };
     group.0 = None;
     let status = status.map_err(|e| format!("`{command}`: {e}"))?;
@@ -80,7 +80,7 @@ async fn run_in(
         Ok(out)
     } else {
         let mut said = err + &out;
-        said.truncate(said.floor_char_boundary(SHOWN));
+        said.truncate(said.floor_char_boundary(MAX_ERROR_BYTES));
         Err(format!("`{command}` failed ({status}): {said}"))
     }
 }
@@ -110,7 +110,7 @@ async fn text(pipe: Option<impl tokio::io::AsyncRead + Unpin>) -> String {
     let Some(mut pipe) = pipe else { return String::new() };
     let mut kept = Vec::new();
     // A read error counts as the end of the output.
-    let _ = (&mut pipe).take(OUTPUT).read_to_end(&mut kept).await;
+    let _ = (&mut pipe).take(MAX_OUTPUT_BYTES).read_to_end(&mut kept).await;
     let _ = tokio::io::copy(&mut pipe, &mut tokio::io::sink()).await;
     String::from_utf8_lossy(&kept).trim().to_owned()
 }

@@ -100,7 +100,7 @@ impl PrivateTmp {
         let Some(resolved) = resolved.filter(is_private) else { return path.to_owned() };
         let helper = PathBuf::from(format!("/proc/{}/root", self.helper.pid()));
         let mounts = files::below(&helper, &self.mounts);
-        mounts.join(tree::Tree::of_node(node.0).merged(resolved.components().as_path()))
+        mounts.join(tree::Tree::for_node(node.0).merged(resolved.components().as_path()))
     }
 
     /// Runs `work`, whose [shell commands](crate::shell::run) are for these nodes. Unless that is

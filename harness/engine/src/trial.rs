@@ -4,13 +4,13 @@
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use crate::clock::{self, Way};
-use crate::internal::tools::{Args, complain};
+use crate::clock::{self, ClockMethod};
+use crate::internal::tools::{Args, print_error};
 use crate::need::Unavailable;
 
 /// The exit status if it is not available. The reason and the fix, one line each, are on the
 /// standard output.
-pub(crate) const REFUSED: u8 = 3;
+pub(crate) const EXIT_UNAVAILABLE: u8 = 3;
 
 /// The helper's `main`.
 pub(crate) fn trial(args: Args) -> ExitCode {
@@ -18,7 +18,7 @@ pub(crate) fn trial(args: Args) -> ExitCode {
         Some("clock") => clock(),
         Some("disk") => crate::disk::probe(),
         _ => {
-            complain("trial: of what?");
+            print_error("trial: of what?");
             return ExitCode::from(254);
         }
     };
@@ -27,7 +27,7 @@ pub(crate) fn trial(args: Args) -> ExitCode {
         Err(Unavailable { reason, fix }) => {
             // If there is no reader, the exit status is enough.
             let _ = writeln!(io::stdout(), "{reason}\n{fix}");
-            ExitCode::from(REFUSED)
+            ExitCode::from(EXIT_UNAVAILABLE)
         }
     }
 }
@@ -35,8 +35,8 @@ pub(crate) fn trial(args: Args) -> ExitCode {
 /// The programs of nodes on other machines are not prepared for a preloaded library.
 fn clock() -> Result<(), Unavailable> {
     match clock::way()? {
-        Way::Relocated | Way::InPlace => Ok(()),
-        Way::Preloaded => Err(Unavailable::new(
+        ClockMethod::Relocated | ClockMethod::InPlace => Ok(()),
+        ClockMethod::Preloaded => Err(Unavailable::new(
             "processes there cannot be traced, which their clocks need",
             "allow ptrace of own children (kernel.yama.ptrace_scope below 2)",
         )),

@@ -18,7 +18,7 @@ use danso_testing::skip;
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Process, Rng, Schedule, Start, Value};
 
 /// The timeout for events that must happen, however loaded the machine is.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const N1: NodeId = NodeId(1);
 
 struct Script(&'static str);
@@ -95,7 +95,7 @@ impl World {
             args: Value::from_entries([]),
         };
         let start = Start::At(Duration::ZERO.into());
-        let injection = Injection { id: FaultId(0), fault, start, lasts: PATIENCE };
+        let injection = Injection { id: FaultId(0), fault, start, lasts: TIMEOUT };
         cluster.prepare(&Schedule::new(vec![injection])).unwrap();
         for node in &ids {
             std::fs::create_dir_all(site.node(*node)).unwrap();
@@ -108,7 +108,7 @@ impl World {
     async fn inject(&self, kind: &str, entries: &[(&str, Value)]) -> Active {
         let nodes = self.cluster.nodes();
         let context =
-            DrawContext { nodes: &nodes, capabilities: &self.capabilities, load: PATIENCE };
+            DrawContext { nodes: &nodes, capabilities: &self.capabilities, load: TIMEOUT };
         let nemesis = find(kind).unwrap();
         let asked = args(entries);
         available(nemesis, &asked, &context).unwrap();
@@ -139,7 +139,7 @@ impl World {
 
 /// Waits until `look` returns a value.
 async fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         if let Some(seen) = look() {
             return seen;
@@ -207,7 +207,7 @@ async fn a_rolling_restart_meets_everybody_one_at_a_time() {
     for node in world.cluster.nodes() {
         wait_for("all", || (world.count(node, "up") == 1).then_some(())).await;
     }
-    let active = world.inject("restart-rolling", &[("rest", "30ms".into())]).await;
+    let active = world.inject("restart-rolling", &[("interval", "30ms".into())]).await;
     let mut down_at_once = 0;
     wait_for("all of them again", || {
         let nodes = world.cluster.nodes();
@@ -238,7 +238,7 @@ async fn a_crash_loop_kills_again_and_again() {
 async fn a_node_can_be_killed_moments_after_each_start() {
     let world = World::new("echo up; sleep 0.2; echo grown; sleep 1000", "kill-on-start");
     wait_for("n1", || (world.count(N1, "grown") == 1).then_some(())).await;
-    let asked = [on_n1(), ("times", 3.into()), ("within", "1ms".into())];
+    let asked = [on_n1(), ("count", 3.into()), ("within", "1ms".into())];
     let active = world.inject("kill-on-start", &asked).await;
     tokio::time::sleep(Duration::from_millis(500)).await;
     let effect = world.heal(active).await;
@@ -252,11 +252,11 @@ async fn a_slow_start_takes_its_time() {
     let world = World::new(POLITE, "slow-start");
     wait_for("n1", || (world.count(N1, "up") == 1).then_some(())).await;
     let since = Instant::now();
-    let active = world.inject("slow-start", &[on_n1(), ("takes", "700ms".into())]).await;
+    let active = world.inject("slow-start", &[on_n1(), ("restart-delay", "700ms".into())]).await;
     wait_for("n1 again", || (world.count(N1, "up") == 2).then_some(())).await;
     assert!(since.elapsed() >= Duration::from_millis(700));
     assert!(world.heal(active).await.observed);
-    let active = world.inject("slow-start", &[on_n1(), ("takes", "1h".into())]).await;
+    let active = world.inject("slow-start", &[on_n1(), ("restart-delay", "1h".into())]).await;
     assert!(world.cluster.processes.is_delayed(N1));
     let effect = world.heal(active).await;
     assert!(effect.observed && effect.words.contains("not started before the end"), "{effect:?}");
@@ -342,17 +342,17 @@ async fn limits_of_files_take_effect_and_are_put_back() {
     };
     last(free).await;
     // A limit above the current one lowers nothing.
-    let vain = world.inject("limit-files", &[on_n1(), ("most", (1_i64 << 40).into())]).await;
+    let vain = world.inject("limit-files", &[on_n1(), ("max", (1_i64 << 40).into())]).await;
     assert!(!world.heal(vain).await.observed);
     let pid = world.cluster.processes.pid(N1).unwrap();
     let limits = || std::fs::read_to_string(format!("/proc/{pid}/limits")).unwrap();
     let before = limits();
-    let files = world.inject("limit-files", &[on_n1(), ("most", 20.into())]).await;
+    let files = world.inject("limit-files", &[on_n1(), ("max", 20.into())]).await;
     last("EMFILE").await;
-    let size = world.inject("limit-file-size", &[on_n1(), ("most", 55_000.into())]).await;
+    let size = world.inject("limit-file-size", &[on_n1(), ("max", 55_000.into())]).await;
     last("size 55000 EFBIG").await;
     // Two faults at once: the lower limit applies, and neither removes the other's.
-    let fewer = world.inject("limit-files", &[on_n1(), ("most", 10.into())]).await;
+    let fewer = world.inject("limit-files", &[on_n1(), ("max", 10.into())]).await;
     last("files 7 EMFILE").await;
     assert!(world.heal(files).await.observed);
     last("files 7 EMFILE").await;
@@ -362,7 +362,7 @@ async fn limits_of_files_take_effect_and_are_put_back() {
     last(free).await;
     assert_eq!(limits(), before, "as it was");
     // A node that is restarted in the meantime gets the limit too, and loses it too.
-    let files = world.inject("limit-files", &[on_n1(), ("most", 20.into())]).await;
+    let files = world.inject("limit-files", &[on_n1(), ("max", 20.into())]).await;
     let kill = world.inject("kill", &[on_n1()]).await;
     world.heal(kill).await;
     last("EMFILE").await;
@@ -426,8 +426,8 @@ async fn less_processor_time_and_less_memory() {
         let (tell, mut news) = tokio::sync::mpsc::unbounded_channel();
         let listener = move |news| tell.send(news).unwrap_or_default();
         world.cluster.processes.listen(Some(Box::new(listener)));
-        let active = world.inject("memory", &[on_n1(), ("most", 40.into())]).await;
-        let died = tokio::time::timeout(PATIENCE, news.recv()).await.unwrap().unwrap();
+        let active = world.inject("memory", &[on_n1(), ("max", 40.into())]).await;
+        let died = tokio::time::timeout(TIMEOUT, news.recv()).await.unwrap().unwrap();
         let killed = |what| matches!(what, NodeEventKind::Died { status, .. } if status == "signal 9 (SIGKILL)");
         assert!(died.node == N1 && killed(died.what));
         let effect = world.heal(active).await;

@@ -1,4 +1,4 @@
-//! Node processes started by their wardens, observed inside a node and from the machine.
+//! Node processes started by their supervisors, observed inside a node and from the machine.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 
 use danso_engine::process::cgroup::{Controller, Groups, probe_cpu, probe_memory};
 use danso_engine::process::{
-    Bounded, Isolation, Limit, NodeEvent, NodeEventKind, Order, Supervisor, clean, probe,
+    Isolation, LaunchSpec, Limit, LimitedResource, NodeEvent, NodeEventKind, ProcessManager, clean,
+    probe,
 };
 use danso_engine::target::NodeCommand;
 use danso_testing::{require, skip};
@@ -22,7 +23,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 const EXE: &str = env!("CARGO_BIN_EXE_danso-internal");
 const N1: NodeId = NodeId(1);
 /// The timeout for events that must happen, however loaded the machine is.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Every isolation that is available here.
 fn isolations() -> Vec<Isolation> {
@@ -39,11 +40,11 @@ fn isolations() -> Vec<Isolation> {
     all
 }
 
-fn sh(script: &str, dir: &Path) -> Order {
+fn sh(script: &str, dir: &Path) -> LaunchSpec {
     let args = vec!["-c".to_owned(), script.to_owned()];
     let command =
         NodeCommand { program: "/bin/sh".into(), args, env: Vec::new(), ..NodeCommand::default() };
-    Order { name: "n1".to_owned(), ..Order::new(command, dir.into()) }
+    LaunchSpec { name: "n1".to_owned(), ..LaunchSpec::new(command, dir.into()) }
 }
 
 fn read(path: impl AsRef<Path>) -> String {
@@ -53,7 +54,7 @@ fn read(path: impl AsRef<Path>) -> String {
 /// Waits until `look` returns a value.
 #[track_caller]
 fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         if let Some(seen) = look() {
             return seen;
@@ -97,7 +98,7 @@ fn state(process: &Path) -> Option<char> {
 }
 
 /// Receives all events from now on.
-fn news(nodes: &Supervisor) -> UnboundedReceiver<NodeEvent> {
+fn news(nodes: &ProcessManager) -> UnboundedReceiver<NodeEvent> {
     let (sender, reported) = unbounded_channel();
     nodes.listen(Some(Box::new(move |news| sender.send(news).unwrap_or_default())));
     reported
@@ -121,7 +122,7 @@ async fn death(news: &mut UnboundedReceiver<NodeEvent>) -> (String, String) {
 async fn killing_a_node_ends_all_of_it_and_it_can_start_again() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let mut news = news(&nodes);
         let word = unique();
         let start = || nodes.start(N1, sh(&family(&word), dir.path()), dir.path());
@@ -150,7 +151,7 @@ async fn killing_a_node_ends_all_of_it_and_it_can_start_again() {
 async fn pausing_stops_everybody_and_resuming_continues() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let word = unique();
         // A process that forks all the time is paused too.
         let script = format!("(while true; do sleep 0.001; done) & {}", family(&word));
@@ -168,7 +169,7 @@ async fn pausing_stops_everybody_and_resuming_continues() {
             assert!(family.iter().all(|p| state(p) != Some('T')), "{isolation:?}");
         }
         nodes.pause(N1).await.unwrap();
-        nodes.stop(N1, Signal::SIGTERM, PATIENCE).await.unwrap();
+        nodes.stop(N1, Signal::SIGTERM, TIMEOUT).await.unwrap();
         assert!(nodes.pid(N1).is_none(), "a paused node can be stopped");
         assert!(marked(&word).is_empty());
     }
@@ -178,12 +179,12 @@ async fn pausing_stops_everybody_and_resuming_continues() {
 async fn a_node_that_is_asked_to_stop_may_tidy_up() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let word = unique();
         let script = format!("trap 'echo bye >bye; exit 5' TERM; touch up; sleep {word} & wait");
         nodes.start(N1, sh(&script, dir.path()), dir.path()).unwrap();
         wait_for("up", || dir.path().join("up").exists().then_some(()));
-        let (_, status) = nodes.stop(N1, Signal::SIGTERM, PATIENCE).await.unwrap().unwrap();
+        let (_, status) = nodes.stop(N1, Signal::SIGTERM, TIMEOUT).await.unwrap().unwrap();
         assert_eq!((status.code(), read(dir.path().join("bye")).trim()), (Some(5), "bye"));
         assert!(marked(&word).is_empty());
         // A node that ignores the signal is killed.
@@ -201,7 +202,7 @@ async fn a_node_that_is_asked_to_stop_may_tidy_up() {
 async fn a_node_that_crashes_is_reported_with_its_last_words() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let mut news = news(&nodes);
         let mut lines = nodes.lines();
         let word = unique();
@@ -219,26 +220,26 @@ async fn a_node_that_crashes_is_reported_with_its_last_words() {
 async fn what_cannot_be_started_says_what_and_why() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
-        let program = |program: &str| Order { program: program.into(), ..sh("", dir.path()) };
-        let refused = |order: Order| nodes.start(N1, order, dir.path()).unwrap_err().to_string();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
+        let program = |program: &str| LaunchSpec { program: program.into(), ..sh("", dir.path()) };
+        let refused = |spec: LaunchSpec| nodes.start(N1, spec, dir.path()).unwrap_err().to_string();
         assert_eq!(
             refused(program("/no/such")),
             "/no/such cannot be started: no such file or directory"
         );
         assert!(refused(program("/etc/passwd")).contains("/etc/passwd cannot be started"));
-        let lost = Order { dir: dir.path().join("gone"), ..sh("true", dir.path()) };
+        let lost = LaunchSpec { dir: dir.path().join("gone"), ..sh("true", dir.path()) };
         assert!(refused(lost).contains("gone: no such file"));
-        let unheard = Order { cgroups: vec!["/no/group".into()], ..sh("true", dir.path()) };
+        let unheard = LaunchSpec { cgroups: vec!["/no/group".into()], ..sh("true", dir.path()) };
         assert!(refused(unheard).contains("open /no/group"));
         assert!(nodes.pid(N1).is_none());
         // Found in `PATH`, as by a shell.
         nodes
-            .start(N1, Order { args: vec!["60".to_owned()], ..program("sleep") }, dir.path())
+            .start(N1, LaunchSpec { args: vec!["60".to_owned()], ..program("sleep") }, dir.path())
             .unwrap();
         nodes.kill(N1).await.unwrap().unwrap();
     }
-    let unprivileged = Supervisor::new("/bin/false".into()).unwrap();
+    let unprivileged = ProcessManager::new("/bin/false".into()).unwrap();
     let error = unprivileged.start(N1, sh("true", Path::new("/")), Path::new("/")).unwrap_err();
     assert!(error.to_string().contains("/bin/false"), "{error}");
 }
@@ -247,7 +248,7 @@ async fn what_cannot_be_started_says_what_and_why() {
 async fn a_daemon_is_the_node_until_it_ends() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let mut news = news(&nodes);
         let daemon = "setsid sh -c 'sleep 0.3; touch on; read x <fifo; exit 4' </dev/null & exit 0";
         let script = format!("mkfifo fifo; {daemon}");
@@ -275,9 +276,9 @@ async fn a_daemon_is_the_node_until_it_ends() {
 async fn a_start_can_be_delayed_and_given_up() {
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let begun = dir.path().join("begun");
-        let late = |delay| Order { delay, ..sh("touch begun; exec sleep 60", dir.path()) };
+        let late = |delay| LaunchSpec { delay, ..sh("touch begun; exec sleep 60", dir.path()) };
         nodes.start(N1, late(Duration::from_secs(3600)), dir.path()).unwrap();
         assert!(nodes.pid(N1).is_some(), "its start is under way");
         nodes.kill(N1).await.unwrap().unwrap();
@@ -296,19 +297,19 @@ async fn a_node_has_a_world_of_its_own() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("hosts"), "10.9.8.7 n7\n").unwrap();
         std::fs::write(dir.path().join("empty"), "").unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let script = "echo $$; cat /etc/hosts; wc -c </etc/resolv.conf; uname -n; \
                       grep -c . /proc/$$/status; ls /proc/self/fd | wc -l; ulimit -n; \
                       grep -E 'CapInh|SigBlk' /proc/self/status; echo $DANSO_NODE; touch done; sleep 60";
-        let order = Order {
+        let spec = LaunchSpec {
             hosts: Some(dir.path().join("hosts")),
             resolv: Some(dir.path().join("empty")),
-            limits: vec![Limit { of: Bounded::Files, most: 77 }],
+            limits: vec![Limit { resource: LimitedResource::Files, max: 77 }],
             ..sh(script, dir.path())
         };
         let machine =
             (read("/etc/hosts"), read("/proc/self/mounts"), read("/proc/sys/kernel/hostname"));
-        nodes.start(N1, order, dir.path()).unwrap();
+        nodes.start(N1, spec, dir.path()).unwrap();
         wait_for("its words", || dir.path().join("done").exists().then_some(()));
         wait_for("its words", || {
             read(dir.path().join("stdout.log")).contains("danso-").then_some(())
@@ -316,9 +317,9 @@ async fn a_node_has_a_world_of_its_own() {
         let said = read(dir.path().join("stdout.log"));
         if isolation != Isolation::Tree {
             assert!(said.contains("10.9.8.7 n7\n0\nn1\n"), "{said}");
-            assert!(said.starts_with("2\n"), "behind the keeper: {said}");
+            assert!(said.starts_with("2\n"), "behind the init process: {said}");
         }
-        // As many descriptors as a child of this process has without a warden.
+        // As many descriptors as a child of this process has without a supervisor.
         let usual = Command::new("/bin/sh").args(["-c", "ls /proc/self/fd | wc -l"]).output();
         let usual = String::from_utf8(usual.unwrap().stdout).unwrap();
         assert!(said.contains(&format!("\n{}\n77\n", usual.trim())), "{said} {usual}");
@@ -342,17 +343,17 @@ fn hold() {
     };
     let dir = PathBuf::from(std::env::var("HOLD_DIR").unwrap());
     let exe = dir.join("danso");
-    let nodes = Supervisor::with(exe.clone(), isolation).unwrap();
-    let mut order = sh(&family(&word), &dir);
+    let nodes = ProcessManager::with(exe.clone(), isolation).unwrap();
+    let mut spec = sh(&family(&word), &dir);
     let mut held = None;
     if std::env::var_os("HOLD_GROUPS").is_some() {
         // The second group is never entered: its node is down when the controller is killed.
         let all = NodeId::all(2);
         let groups = Groups::new(&exe, &all, &[Controller::Cpu, Controller::Memory]).unwrap();
-        order.cgroups = groups.of(N1);
+        spec.cgroups = groups.for_node(N1);
         held = Some(groups);
     }
-    nodes.start(N1, order, &dir).unwrap();
+    nodes.start(N1, spec, &dir).unwrap();
     std::io::stdout().write_all(b"held\n").unwrap();
     let _ = std::io::stdin().read(&mut [0]);
     drop(held);
@@ -429,13 +430,15 @@ fn nothing_outlives_a_killed_controller() {
             held.kill().unwrap();
             held.wait().unwrap();
             wait_for("no process", || marked(&word).is_empty().then_some(()));
-            wait_for("no warden", || running(&dir.path().join("danso")).is_empty().then_some(()));
+            wait_for("no supervisor", || {
+                running(&dir.path().join("danso")).is_empty().then_some(())
+            });
         }
     }
 }
 
 #[test]
-fn nothing_outlives_a_killed_warden() {
+fn nothing_outlives_a_killed_supervisor() {
     for (isolation, unprivileged) in setups() {
         let dir = tempfile::tempdir().unwrap();
         let word = unique();
@@ -444,8 +447,8 @@ fn nothing_outlives_a_killed_warden() {
             assert!(held.try_wait().unwrap().is_none(), "{isolation:?} {unprivileged}");
             (marked(&word).len() == FAMILY).then_some(())
         });
-        for warden in running(&dir.path().join("danso")) {
-            let pid = warden.file_name().unwrap().to_str().unwrap().parse().unwrap();
+        for supervisor in running(&dir.path().join("danso")) {
+            let pid = supervisor.file_name().unwrap().to_str().unwrap().parse().unwrap();
             // One of them may have ended with the other.
             let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
         }
@@ -464,7 +467,7 @@ fn an_ordinary_user_sees_what_there_is() {
     let confined = Command::new("unshare")
         .args(["--user", "--map-root-user", "sh", "-c"])
         .arg("echo 0 >/proc/sys/user/max_pid_namespaces && exec \"$@\"")
-        .args(["sh", EXE, "internal", "warden", "try", "namespace"])
+        .args(["sh", EXE, "internal", "supervisor", "try", "namespace"])
         .output();
     match confined {
         Ok(said) => {
@@ -500,7 +503,7 @@ fn no_control_group_outlives_a_killed_controller() {
         return;
     }
     for isolation in isolations() {
-        for janitor_too in [false, true] {
+        for cleaner_too in [false, true] {
             let dir = tempfile::tempdir().unwrap();
             let word = unique();
             let mut held = spawn_controller(isolation, dir.path(), &word, false, true);
@@ -514,9 +517,9 @@ fn no_control_group_outlives_a_killed_controller() {
             let inside: usize =
                 groups.iter().map(|g| read(g.join("cgroup.procs")).lines().count()).sum();
             assert!(inside >= FAMILY, "the whole family is in them: {inside}");
-            if janitor_too {
+            if cleaner_too {
                 for helper in running(&dir.path().join("danso")) {
-                    if read(helper.join("cmdline")).contains("janitor") {
+                    if read(helper.join("cmdline")).contains("cgroup-cleaner") {
                         let pid = helper.file_name().unwrap().to_str().unwrap().parse().unwrap();
                         kill(Pid::from_raw(pid), Signal::SIGKILL).unwrap();
                     }
@@ -524,7 +527,7 @@ fn no_control_group_outlives_a_killed_controller() {
             }
             held.kill().unwrap();
             held.wait().unwrap();
-            if janitor_too {
+            if cleaner_too {
                 // Then only `doctor --clean` can remove the groups.
                 assert!(!groups_named(&part).is_empty());
                 wait_for("a clean machine", || {
@@ -540,7 +543,7 @@ fn no_control_group_outlives_a_killed_controller() {
 }
 
 #[test]
-fn cleaning_finds_what_a_dead_controller_and_its_warden_left() {
+fn cleaning_finds_what_a_dead_controller_and_its_supervisor_left() {
     let dir = tempfile::tempdir().unwrap();
     let word = unique();
     let mut held = controller(Isolation::Tree, dir.path(), &word, false);
@@ -554,8 +557,8 @@ fn cleaning_finds_what_a_dead_controller_and_its_warden_left() {
     wait_for("a controller that stands", || {
         std::fs::read_dir(&tasks).unwrap().flatten().all(stands).then_some(())
     });
-    for warden in running(&dir.path().join("danso")) {
-        stop(warden.file_name().unwrap().to_str().unwrap().parse().unwrap(), Signal::SIGKILL);
+    for supervisor in running(&dir.path().join("danso")) {
+        stop(supervisor.file_name().unwrap().to_str().unwrap().parse().unwrap(), Signal::SIGKILL);
     }
     wait_for("orphans", || running(&dir.path().join("danso")).is_empty().then_some(()));
     assert!(!marked(&word).is_empty(), "some have lost everybody who could kill them");
@@ -574,10 +577,10 @@ async fn a_node_can_run_as_another_user() {
     require!(geteuid().is_root(), "root: run the tests with sudo");
     for isolation in isolations() {
         let dir = tempfile::tempdir().unwrap();
-        let nodes = Supervisor::with(EXE.into(), isolation).unwrap();
+        let nodes = ProcessManager::with(EXE.into(), isolation).unwrap();
         let script = "id -u; id -g; id -G; grep CapEff /proc/self/status; exec sleep 1000";
-        let order = Order { user: Some(61_234), dir: "/".into(), ..sh(script, dir.path()) };
-        nodes.start(N1, order, dir.path()).unwrap();
+        let spec = LaunchSpec { user: Some(61_234), dir: "/".into(), ..sh(script, dir.path()) };
+        nodes.start(N1, spec, dir.path()).unwrap();
         let said = wait_for("its words", || {
             let said = read(dir.path().join("stdout.log"));
             said.contains("CapEff").then_some(said)

@@ -25,7 +25,7 @@ impl Call {
         Call { f: f.into(), key: None, arg: arg.into() }
     }
 
-    /// The same call on the object `key`.
+    /// This call, on the object `key`.
     #[must_use]
     pub fn on(mut self, key: impl Into<Value>) -> Self {
         self.key = Some(key.into());

@@ -167,7 +167,7 @@ impl Fingerprint {
         Fingerprint { ops: history.len() as u64, hash: hash.0.finish() }
     }
 
-    /// The same.
+    /// The former name of [`Fingerprint::new`].
     #[deprecated(note = "renamed to `new`")]
     pub fn of(history: &History) -> Fingerprint {
         Fingerprint::new(history)

@@ -54,7 +54,7 @@ pub trait Checker: Send + Sync {
         None
     }
 
-    /// The same, if its verdicts are about the isolation of transactions.
+    /// What proves its verdicts, if they are about the isolation of transactions.
     fn txn_certifier(&self) -> Option<&dyn TxnCertifier> {
         None
     }

@@ -79,14 +79,14 @@ impl Note {
         Note { f: f.into(), fault: None, nodes: Vec::new(), value: value.into() }
     }
 
-    /// The same note about these nodes.
+    /// This note, about these nodes.
     #[must_use]
     pub fn nodes(mut self, nodes: impl Into<Vec<NodeId>>) -> Self {
         self.nodes = nodes.into();
         self
     }
 
-    /// The same note about this injection.
+    /// This note, about this injection.
     #[must_use]
     pub fn fault(mut self, fault: FaultId) -> Self {
         self.fault = Some(fault);

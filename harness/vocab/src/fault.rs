@@ -45,12 +45,17 @@ impl Nodes {
     ];
 
     /// The role that a word of a test file or a stored file stands for.
-    pub fn of_word(word: &str) -> Option<Nodes> {
+    pub fn from_word(word: &str) -> Option<Nodes> {
         let mut roles = Nodes::ROLES.iter();
         roles.find(|(_, new, stored, _)| [*new, *stored].contains(&word)).map(|role| role.0.clone())
     }
 
-    /// The words for test files that [`Nodes::of_word`] accepts.
+    /// The former name of [`Nodes::from_word`].
+    pub fn of_word(word: &str) -> Option<Nodes> {
+        Nodes::from_word(word)
+    }
+
+    /// The words for test files that [`Nodes::from_word`] accepts.
     pub fn words() -> impl Iterator<Item = &'static str> {
         Nodes::ROLES.iter().map(|(_, word, _, _)| *word)
     }

@@ -35,7 +35,7 @@ pub(crate) mod values;
 
 pub use builder::HistoryBuilder;
 pub(crate) use builder::{Begin, End, ShortEvent, ShortWord};
-pub(crate) use events::{Moment, Part, Said, Scattered};
+pub(crate) use events::{EventBody, Moment, Part, Scattered};
 pub use ill_formed::IllFormed;
 pub(crate) use ill_formed::brief;
 pub use intern::Interner;
@@ -152,7 +152,7 @@ impl History {
         Ok(builder.finish())
     }
 
-    /// The same.
+    /// The former name of [`History::from_events`].
     ///
     /// # Errors
     /// If they are not a well-formed history.

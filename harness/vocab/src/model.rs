@@ -56,7 +56,7 @@ impl<V: Copy + PartialEq> RegisterAccess<V> {
         }
     }
 
-    /// The same access with numbers for the values. A swap that changes nothing becomes a read.
+    /// This access with numbers for the values. A swap that changes nothing becomes a read.
     pub fn numbered<N>(self, mut number: impl FnMut(V) -> N) -> RegisterAccess<N> {
         match self {
             RegisterAccess::Reads(value) => RegisterAccess::Reads(number(value)),

@@ -1,7 +1,7 @@
 //! Error messages for unknown names: the most similar known name, and all known ones.
 
 /// The number of known names up to which a message lists them even though it suggests one.
-const LISTED: usize = 12;
+const MAX_LISTED: usize = 12;
 
 /// The most similar known name, if `name` may be a misspelling of it or one of its words.
 pub fn similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
@@ -23,7 +23,7 @@ pub fn similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
 pub fn no_such(what: &str, name: &str, known: &[&str]) -> String {
     let all = known.join(", ");
     match similar(name, known) {
-        Some(similar) if (2..=LISTED).contains(&known.len()) => {
+        Some(similar) if (2..=MAX_LISTED).contains(&known.len()) => {
             format!("there is no {what} `{name}`; did you mean `{similar}`? There are: {all}")
         }
         Some(similar) => format!("there is no {what} `{name}`; did you mean `{similar}`?"),

@@ -28,8 +28,13 @@ impl Verdict {
     }
 
     /// The verdict that this word stands for.
-    pub fn of_word(word: &str) -> Option<Verdict> {
+    pub fn from_word(word: &str) -> Option<Verdict> {
         [Verdict::Valid, Verdict::Unknown, Verdict::Invalid].into_iter().find(|v| v.word() == word)
+    }
+
+    /// The former name of [`Verdict::from_word`].
+    pub fn of_word(word: &str) -> Option<Verdict> {
+        Verdict::from_word(word)
     }
 }
 
@@ -53,7 +58,7 @@ pub struct Anomaly {
     pub because: String,
     /// Further lines with the reasoning: states reached, orders tried.
     pub explain: Vec<String>,
-    /// The same reasoning as data, for drawing.
+    /// The explanation as data, for drawing.
     pub figure: Option<Figure>,
 }
 
@@ -95,7 +100,7 @@ impl Finding {
         finding
     }
 
-    /// The same with a figure.
+    /// Adds a statistic.
     #[must_use]
     pub fn stat(mut self, name: impl Into<Name>, value: u64) -> Self {
         self.stats.insert(name.into(), value);
@@ -123,8 +128,8 @@ mod tests {
         assert_eq!([Valid, Unknown].into_iter().max(), Some(Unknown));
         assert_eq!([Invalid, Unknown, Valid].into_iter().max(), Some(Invalid));
         for v in [Valid, Unknown, Invalid] {
-            assert_eq!(Verdict::of_word(v.word()), Some(v));
+            assert_eq!(Verdict::from_word(v.word()), Some(v));
         }
-        assert_eq!(Verdict::of_word("Valid"), None);
+        assert_eq!(Verdict::from_word("Valid"), None);
     }
 }

@@ -59,7 +59,7 @@ impl Image<'_> {
     /// information or, without a section table, the magic bytes at an aligned offset of writable
     /// data. Elsewhere the magic bytes prove nothing: every program that searches for them, danso
     /// included, contains them as a constant.
-    fn is_of_go(&self, headers: &[(u32, usize)]) -> bool {
+    fn is_go(&self, headers: &[(u32, usize)]) -> bool {
         let written = |at: usize| {
             let flags = self.u32(at.checked_add(4)?)?;
             let from =
@@ -103,7 +103,7 @@ impl Image<'_> {
         let mut functions = Vec::new();
         for index in 0..table.symbols {
             let symbol = table.symtab.checked_add(index.checked_mul(24)?)?;
-            let defined = self.u16(symbol + 6)? != 0;
+            let defined = self.u16(symbol.checked_add(6)?)? != 0;
             if self.0.get(symbol + 4)? & 15 != STT_FUNC || !defined {
                 continue;
             }
@@ -118,7 +118,7 @@ impl Image<'_> {
         Some(functions)
     }
 
-    fn dynamic(&self, mut at: usize, bias: u64) -> Option<Table> {
+    fn dynamic(&self, mut at: usize, bias: u64) -> Option<SymbolTable> {
         let (mut symtab, mut strtab, mut hash, mut gnu_hash) = (None, None, None, None);
         loop {
             let value = self.u64(at.checked_add(8)?)?.wrapping_sub(bias) as usize;
@@ -137,7 +137,7 @@ impl Image<'_> {
             // Some architectures have only the newer GNU hash table.
             None => self.gnu_hashed(gnu_hash?)?,
         };
-        Some(Table { symtab: symtab?, strtab: strtab?, symbols })
+        Some(SymbolTable { symtab: symtab?, strtab: strtab?, symbols })
     }
 
     /// The number of symbols that a GNU hash table covers: it ends where the last chain ends.
@@ -157,7 +157,7 @@ impl Image<'_> {
     }
 }
 
-struct Table {
+struct SymbolTable {
     symtab: usize,
     strtab: usize,
     symbols: usize,
@@ -198,7 +198,7 @@ pub(super) fn linking(file: &[u8]) -> Linking {
     if !headers.iter().any(|(kind, _)| *kind == PT_INTERP) {
         return Linking::Static;
     }
-    if image.is_of_go(&headers) { Linking::Go } else { Linking::Dynamic }
+    if image.is_go(&headers) { Linking::Go } else { Linking::Dynamic }
 }
 
 /// Reads any bytes as a vDSO and as a program.

@@ -1,4 +1,5 @@
-//! [`Follower`]: intercepts every later `execve` in a process tree, without tracing anything else.
+//! [`ExecFollower`]: intercepts every later `execve` in a process tree, without tracing anything
+//! else.
 //!
 //! A seccomp filter, inherited by all descendants, notifies us of `execve` and of no other call.
 //! The follower seizes the calling thread, lets the call proceed, and patches and releases the new
@@ -93,7 +94,7 @@ const WAIT_KILLABLE_RECV: libc::c_ulong = 1 << 5;
 
 /// The result of one `execve`.
 #[derive(Debug)]
-pub struct Met {
+pub struct ExecResult {
     /// The calling process.
     pub pid: Pid,
     /// How the new program was patched; `None` if the call failed and the old program continues.
@@ -102,24 +103,24 @@ pub struct Met {
 
 /// See the [module](self).
 #[derive(Debug)]
-pub struct Follower {
+pub struct ExecFollower {
     listener: OwnedFd,
     page: PathBuf,
     best: Method,
     /// Calls handled while waiting for a particular one, and not yet returned by
-    /// [`Follower::handle`].
-    met: VecDeque<Met>,
+    /// [`ExecFollower::handle`].
+    met: VecDeque<ExecResult>,
 }
 
-impl AsFd for Follower {
+impl AsFd for ExecFollower {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.listener.as_fd()
     }
 }
 
-impl Follower {
-    pub(super) fn new(listener: OwnedFd, page: PathBuf, best: Method) -> Follower {
-        Follower { listener, page, best, met: VecDeque::new() }
+impl ExecFollower {
+    pub(super) fn new(listener: OwnedFd, page: PathBuf, best: Method) -> ExecFollower {
+        ExecFollower { listener, page, best, met: VecDeque::new() }
     }
 
     /// Handles one `execve`. To be called when the listener is readable, always on the same thread.
@@ -128,14 +129,14 @@ impl Follower {
     /// # Errors
     /// `UnexpectedEof` if no process is left in the tree. Otherwise the listener has failed, and
     /// every later `execve` of the tree fails.
-    pub fn handle(&mut self) -> io::Result<Option<Met>> {
+    pub fn handle(&mut self) -> io::Result<Option<ExecResult>> {
         if let Some(met) = self.met.pop_front() {
             return Ok(Some(met));
         }
         self.handle_next()
     }
 
-    fn handle_next(&mut self) -> io::Result<Option<Met>> {
+    fn handle_next(&mut self) -> io::Result<Option<ExecResult>> {
         // Some kernels block forever in the receive call if no process is left.
         let mut ready = [PollFd::new(self.listener.as_fd(), PollFlags::POLLIN)];
         match poll(&mut ready, PollTimeout::ZERO) {
@@ -147,7 +148,7 @@ impl Follower {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let mut reported = Notification::default();
-        if let Err(error) = ioctl(self.listener.as_fd(), RECEIVE, &mut reported) {
+        if let Err(error) = ioctl(self.listener.as_fd(), NOTIF_RECV, &mut reported) {
             // The caller was killed before the notification was received.
             let vanished = matches!(error, Errno::ENOENT | Errno::EINTR | Errno::EAGAIN);
             return if vanished { Ok(None) } else { Err(error.into()) };
@@ -156,11 +157,12 @@ impl Follower {
         let options = Options::PTRACE_O_TRACEEXEC | Options::PTRACE_O_TRACESYSGOOD;
         let process = process_of(thread);
         let seized = ptrace::seize(thread, options).and_then(|()| ptrace::interrupt(thread));
-        let mut answer = Answer { id: reported.id, value: 0, error: 0, flags: GO_ON };
-        let answered = ioctl(self.listener.as_fd(), ANSWER, &mut answer);
+        let mut answer =
+            NotificationResponse { id: reported.id, value: 0, error: 0, flags: FLAG_CONTINUE };
+        let answered = ioctl(self.listener.as_fd(), NOTIF_SEND, &mut answer);
         if let Err(error) = seized {
             let result = Err(PatchError::new(process, "tracing a program about to start", error));
-            return Ok(Some(Met { pid: process, result }));
+            return Ok(Some(ExecResult { pid: process, result }));
         }
         if let Err(error) = answered
             && error != Errno::ENOENT
@@ -168,12 +170,12 @@ impl Follower {
             let _ = ptrace::detach(thread, None);
             return Err(error.into());
         }
-        let result = self.see_through(thread, process);
-        Ok(Some(Met { pid: process, result }))
+        let result = self.patch_after_exec(thread, process);
+        Ok(Some(ExecResult { pid: process, result }))
     }
 
     /// Waits for the end of the `execve` of a seized thread, then patches the new program.
-    fn see_through(&self, thread: Pid, process: Pid) -> Result<Option<Method>, PatchError> {
+    fn patch_after_exec(&self, thread: Pid, process: Pid) -> Result<Option<Method>, PatchError> {
         // If a thread other than the main thread calls `execve` and it succeeds, the thread takes
         // over the process ID of the main thread.
         let (pid, status) =
@@ -183,11 +185,15 @@ impl Follower {
             // The call failed, and the thread stopped before it returned to the program.
             WaitStatus::Stopped(_, signal) => {
                 let gone = ptrace::detach(pid, Some(signal));
-                return gone.map(|()| None).map_err(|e| PatchError::new(pid, "letting it go", e));
+                return gone
+                    .map(|()| None)
+                    .map_err(|e| PatchError::new(pid, "detaching from it", e));
             }
             _ => {
                 let gone = ptrace::detach(pid, None);
-                return gone.map(|()| None).map_err(|e| PatchError::new(pid, "letting it go", e));
+                return gone
+                    .map(|()| None)
+                    .map_err(|e| PatchError::new(pid, "detaching from it", e));
             }
         }
         // The process is still inside the call, whose result would overwrite our registers:
@@ -223,7 +229,7 @@ fn either(thread: Pid, process: Pid) -> Result<(Pid, WaitStatus), PatchError> {
 }
 
 /// Waits for the first successful `execve` of `pid` and handles it.
-pub(super) fn first(follower: &mut Follower, pid: Pid) -> Result<Method, PatchError> {
+pub(super) fn first(follower: &mut ExecFollower, pid: Pid) -> Result<Method, PatchError> {
     loop {
         let mut ready = [PollFd::new(follower.listener.as_fd(), PollFlags::POLLIN)];
         match poll(&mut ready, PollTimeout::from(20_u8)) {
@@ -246,7 +252,7 @@ pub(super) fn first(follower: &mut Follower, pid: Pid) -> Result<Method, PatchEr
             met => met.map_err(PatchError::io("its listener"))?,
         };
         match met {
-            Some(Met { pid: who, result }) if who == pid => {
+            Some(ExecResult { pid: who, result }) if who == pid => {
                 // `execvp` tries each directory of PATH: after a failure, either the next attempt
                 // or the exit of the process follows.
                 if let Some(method) = result? {
@@ -272,7 +278,7 @@ struct Notification {
 }
 
 #[repr(C)]
-struct Answer {
+struct NotificationResponse {
     id: u64,
     value: i64,
     error: i32,
@@ -280,9 +286,9 @@ struct Answer {
 }
 
 /// `SECCOMP_USER_NOTIF_FLAG_CONTINUE`.
-const GO_ON: u32 = 1;
-const RECEIVE: libc::Ioctl = request(0, size_of::<Notification>());
-const ANSWER: libc::Ioctl = request(1, size_of::<Answer>());
+const FLAG_CONTINUE: u32 = 1;
+const NOTIF_RECV: libc::Ioctl = request(0, size_of::<Notification>());
+const NOTIF_SEND: libc::Ioctl = request(1, size_of::<NotificationResponse>());
 
 /// `_IOWR('!', number, size)`.
 const fn request(number: u32, size: usize) -> libc::Ioctl {

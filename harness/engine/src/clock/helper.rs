@@ -16,10 +16,10 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, execvp, fork};
 
-use super::exec::Follower;
+use super::exec::ExecFollower;
 use super::launch::{Launch, Launched};
 use super::patch::Method;
-use crate::internal::tools::{Args, complain};
+use crate::internal::tools::{Args, print_error};
 
 /// Runs the helper. The process must have only one thread.
 pub(crate) fn clocked(args: Args) -> ExitCode {
@@ -33,7 +33,7 @@ pub(crate) fn clocked(args: Args) -> ExitCode {
 }
 
 fn say(words: &str) {
-    complain(&format!("clocked: {words}"));
+    print_error(&format!("clocked: {words}"));
 }
 
 fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
@@ -101,7 +101,7 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
 }
 
 /// Waits briefly for an `execve` and handles it. Returns whether more can follow.
-fn follow(follower: &mut Follower) -> bool {
+fn follow(follower: &mut ExecFollower) -> bool {
     let mut ready = [PollFd::new(follower.as_fd(), PollFlags::POLLIN)];
     match poll(&mut ready, PollTimeout::from(20_u8)) {
         Ok(0) | Err(Errno::EINTR) => return true,

@@ -32,17 +32,20 @@ pub struct Reading {
 
 /// The clock readings of the processes of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct ClockReadings {
     /// The processes that use the node's clock.
     pub readings: Vec<Reading>,
     /// The processes that do not, each with the reason.
     pub others: Vec<String>,
 }
 
-impl Seen {
+impl ClockReadings {
     /// Reads the clocks of these processes.
-    pub(super) fn take(pids: &[Pid], read: impl Fn(Pid) -> Result<Reading, String>) -> Seen {
-        let mut seen = Seen::default();
+    pub(super) fn take(
+        pids: &[Pid],
+        read: impl Fn(Pid) -> Result<Reading, String>,
+    ) -> ClockReadings {
+        let mut seen = ClockReadings::default();
         for pid in pids {
             match read(*pid) {
                 Ok(reading) => seen.readings.push(reading),
@@ -97,12 +100,12 @@ fn lines(dir: &Path) -> Result<Option<(u64, Lines)>, String> {
     let image = read(vdso, length)?;
     let functions = elf::functions(&image)?;
     let entry = functions.iter().find(|f| plain(&f.name) == "clock_gettime");
-    let entry = entry.ok_or("its vDSO tells no time")?.offset as usize;
+    let entry = entry.ok_or("its vDSO has no clock_gettime")?.offset as usize;
     let Some(target) = image.get(entry..).and_then(arch::jump_from) else { return Ok(None) };
     let shim = arch::shim().map_err(|e| e.to_string())?;
     let start = target.wrapping_sub(shim.clock_gettime);
     if read(start, shim.code.len())?[HEAD..] != shim.code[HEAD..] {
-        return Err("what answers for its clock is not our code".to_owned());
+        return Err("its clock functions are not those of danso".to_owned());
     }
     let page = read(start + PAGE as u64, PAGE)?;
     decode(&page).map(Some).ok_or_else(|| "its clock has no page".to_owned())

@@ -3,7 +3,7 @@
 //! The parent must have only one thread, or do all of this on one thread whose children no other
 //! thread waits for: it forks, calls [`Launch::in_child`] in the child just before `execve`, and
 //! [`Launch::in_parent`] in itself. From then on it polls the listener and calls
-//! [`Follower::handle`](super::exec::Follower::handle) whenever it is readable.
+//! [`ExecFollower::handle`](super::exec::Follower::handle) whenever it is readable.
 //!
 //! A child that cannot install the filter requests tracing instead: its first `execve` is
 //! intercepted, later ones are not.
@@ -18,7 +18,7 @@ use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 
-use super::exec::{self, Filter, Follower};
+use super::exec::{self, ExecFollower, Filter};
 use super::patch::{Method, detach, patch};
 use super::tracee::{PatchError, stop};
 
@@ -39,7 +39,7 @@ pub struct Launched {
     pub method: Method,
     /// Intercepts later `execve` calls in the process tree; without it, programs started by them
     /// have true clocks.
-    pub follower: Option<Follower>,
+    pub follower: Option<ExecFollower>,
     /// Why there is no follower, if one was requested.
     pub unfollowed: Option<io::Error>,
 }
@@ -106,7 +106,7 @@ impl Launch {
             Err(error) => return Err(PatchError::Refused { step: "its listener", error }),
         };
         if let Some(listener) = listener {
-            let mut follower = Follower::new(listener, page, best);
+            let mut follower = ExecFollower::new(listener, page, best);
             let method = exec::first(&mut follower, pid)?;
             return Ok(Launched { method, follower: Some(follower), unfollowed: None });
         }

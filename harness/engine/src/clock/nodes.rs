@@ -7,13 +7,13 @@ use std::sync::OnceLock;
 use danso_vocab::NodeId;
 use nix::unistd::Pid;
 
-use super::inside::{self, Reading, Seen};
+use super::inside::{self, ClockReadings, Reading};
 use super::preload::{self, Library};
-use super::probe::{Way, witness};
+use super::probe::{ClockMethod, witness};
 use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
-use crate::process::Order;
+use crate::process::LaunchSpec;
 use crate::site::Site;
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
@@ -33,7 +33,7 @@ impl Clocks {
     ///
     /// # Errors
     /// If a page or the library cannot be created.
-    pub fn create(site: &Site, nodes: &[NodeId], way: Way) -> io::Result<Clocks> {
+    pub fn create(site: &Site, nodes: &[NodeId], way: ClockMethod) -> io::Result<Clocks> {
         let clock = |node: &NodeId| {
             let path = site.node(*node).join("clock");
             let clock = Clock::create(&path);
@@ -41,7 +41,7 @@ impl Clocks {
             clock.map(|c| (*node, c)).map_err(named)
         };
         let clocks = nodes.iter().map(clock).collect::<Result<_, _>>()?;
-        let library = matches!(way, Way::Preloaded).then(|| Library::write(site.root()));
+        let library = matches!(way, ClockMethod::Preloaded).then(|| Library::write(site.root()));
         Ok(Clocks { clocks, library: library.transpose()?, remote: OnceLock::new() })
     }
 
@@ -59,13 +59,13 @@ impl Clocks {
     ///
     /// # Errors
     /// If the program's clock cannot be changed: the reason, in one line.
-    pub fn equip(&self, node: NodeId, order: &mut Order) -> Result<(), String> {
+    pub fn equip(&self, node: NodeId, spec: &mut LaunchSpec) -> Result<(), String> {
         let Some(clock) = self.clocks.get(&node) else { return Ok(()) };
         match &self.library {
-            None => order.clock = Some(clock.path()),
+            None => spec.clock = Some(clock.path()),
             Some(library) => {
-                preload::suits(&order.program)?;
-                order.env.extend(library.environment(&clock.path(), &order.env));
+                preload::check_compatible(&spec.program)?;
+                spec.env.extend(library.environment(&clock.path(), &spec.env));
             }
         }
         Ok(())
@@ -75,7 +75,7 @@ impl Clocks {
     ///
     /// # Errors
     /// If this run has none.
-    pub fn of(&self, node: NodeId) -> Result<&Clock, String> {
+    pub fn for_node(&self, node: NodeId) -> Result<&Clock, String> {
         self.clocks.get(&node).ok_or_else(|| format!("{node} has no clock of its own in this run"))
     }
 
@@ -91,7 +91,7 @@ impl Clocks {
     pub fn apply(&self, node: NodeId, skew: Skew) -> Result<Layer, String> {
         match self.remote(node) {
             Some(clock) => clock.apply(skew),
-            None => self.of(node)?.apply(skew),
+            None => self.for_node(node)?.apply(skew),
         }
     }
 
@@ -102,7 +102,7 @@ impl Clocks {
     pub fn lift(&self, node: NodeId, layer: Layer) -> Result<(), String> {
         match self.remote(node) {
             Some(clock) => clock.lift(layer),
-            None => self.of(node).map(|clock| clock.lift(layer)),
+            None => self.for_node(node).map(|clock| clock.lift(layer)),
         }
     }
 
@@ -113,7 +113,7 @@ impl Clocks {
     pub fn reset(&self, node: NodeId) -> Result<(), String> {
         match self.remote(node) {
             Some(clock) => clock.reset(),
-            None => self.of(node).map(Clock::reset),
+            None => self.for_node(node).map(Clock::reset),
         }
     }
 
@@ -122,12 +122,12 @@ impl Clocks {
     ///
     /// # Errors
     /// If this run has no clocks.
-    pub fn read(&self, node: NodeId, pids: &[Pid]) -> Result<Seen, String> {
+    pub fn read(&self, node: NodeId, pids: &[Pid]) -> Result<ClockReadings, String> {
         if let Some(clock) = self.remote(node) {
             return clock.read();
         }
-        let clock = self.of(node)?;
-        Ok(Seen::take(pids, |pid| match &self.library {
+        let clock = self.for_node(node)?;
+        Ok(ClockReadings::take(pids, |pid| match &self.library {
             None => inside::read(pid, clock.token()),
             Some(library) => preloaded(pid, library, clock),
         }))
@@ -142,7 +142,7 @@ impl Clocks {
         if let Some(clock) = self.remote(node) {
             return clock.witness();
         }
-        let page = self.of(node)?.path();
+        let page = self.for_node(node)?.path();
         match &self.library {
             None => witness(&page, libc::CLOCK_REALTIME).map_err(|e| e.to_string()),
             Some(library) => {
@@ -175,21 +175,21 @@ mod tests {
         let site = Site::open(dir.path());
         let node = NodeId(1);
         std::fs::create_dir_all(site.node(node)).unwrap();
-        let clocks = match Clocks::create(&site, &[node], Way::Preloaded) {
+        let clocks = match Clocks::create(&site, &[node], ClockMethod::Preloaded) {
             Ok(clocks) => clocks,
             Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };
-        let mut order = Order { program: "sleep".into(), ..Order::default() };
-        if let Err(reason) = clocks.equip(node, &mut order) {
+        let mut spec = LaunchSpec { program: "sleep".into(), ..LaunchSpec::default() };
+        if let Err(reason) = clocks.equip(node, &mut spec) {
             return danso_testing::skip(&format!("clock faults: {reason}"));
         }
-        assert_eq!(order.clock, None);
-        clocks.of(node).unwrap().apply(super::super::Skew::Bump(7_000_000_000)).unwrap();
+        assert_eq!(spec.clock, None);
+        clocks.for_node(node).unwrap().apply(super::super::Skew::Bump(7_000_000_000)).unwrap();
         let start = |env: &[(String, String)]| {
             let env = env.iter().map(|(k, v)| (k, v));
             std::process::Command::new("sleep").arg("60").envs(env).spawn().unwrap()
         };
-        let (mut with, mut without) = (start(&order.env), start(&[]));
+        let (mut with, mut without) = (start(&spec.env), start(&[]));
         let pid = |child: &std::process::Child| Pid::from_raw(child.id().cast_signed());
         let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
         let seen = loop {

@@ -112,7 +112,7 @@ pub(super) fn detach(pid: Pid, result: &Result<Method, PatchError>) -> Result<()
     }
     match ptrace::detach(pid, None) {
         Ok(()) | Err(nix::errno::Errno::ESRCH) => Ok(()),
-        Err(error) => Err(PatchError::new(pid, "letting it go", error)),
+        Err(error) => Err(PatchError::new(pid, "detaching from it", error)),
     }
 }
 
@@ -143,7 +143,7 @@ fn patch_by(tracee: &mut Tracee, page: &Path, best: Method) -> Result<Patched, P
         found.ok_or_else(|| PatchError::Unfit("its vDSO makes no system call".to_owned()))?;
     // The program's own code is not modified.
     let gadget = vdso.start + found as u64;
-    let work = Work {
+    let work = Patcher {
         shim: &shim,
         mappings: &mappings,
         vdso,
@@ -153,7 +153,7 @@ fn patch_by(tracee: &mut Tracee, page: &Path, best: Method) -> Result<Patched, P
     };
     if best == Method::Relocate {
         match work.relocate(tracee, page) {
-            Err(PatchError::Refused { step: MOVING, .. }) => {}
+            Err(PatchError::Refused { step: MOVE_STEP, .. }) => {}
             result => return result,
         }
     }
@@ -161,9 +161,9 @@ fn patch_by(tracee: &mut Tracee, page: &Path, best: Method) -> Result<Patched, P
 }
 
 /// The step that may fail while the other method can still work.
-const MOVING: &str = "moving the vDSO";
+const MOVE_STEP: &str = "moving the vDSO";
 
-struct Work<'a> {
+struct Patcher<'a> {
     shim: &'a Shim,
     mappings: &'a [Mapping],
     vdso: &'a Mapping,
@@ -172,20 +172,20 @@ struct Work<'a> {
     gadget: u64,
 }
 
-impl Work<'_> {
+impl Patcher<'_> {
     fn relocate(&self, tracee: &mut Tracee, page: &Path) -> Result<Patched, PatchError> {
         let low = self.mappings.iter().map(|m| m.start).min().unwrap_or(self.vdso.start);
         let span = self.vdso.end - low;
         if let Some(small) = self.functions.iter().find(|f| (f.size as usize) < jump_size()) {
             let error = std::io::Error::other(format!("its {} is too small", small.name));
-            return Err(PatchError::Refused { step: MOVING, error });
+            return Err(PatchError::Refused { step: MOVE_STEP, error });
         }
         let region = self.region(tracee, span)?;
         let moved = |address: u64| region + (address - low);
         let original = |name| self.function(name).map(|f| moved(self.vdso.start) + f.offset);
         let shim_at = region + span;
         let mapped = self
-            .lay_shim(tracee, shim_at, original("clock_gettime"), original("gettimeofday"))
+            .write_shim(tracee, shim_at, original("clock_gettime"), original("gettimeofday"))
             .and_then(|()| self.map_page(tracee, shim_at, page));
         if let Err(error) = mapped {
             self.forget(tracee, region, span)?;
@@ -196,7 +196,7 @@ impl Work<'_> {
             let length = mapping.end - mapping.start;
             let flags = (libc::MREMAP_MAYMOVE | libc::MREMAP_FIXED) as u64;
             let args = [mapping.start, length, length, flags, moved(mapping.start), 0];
-            match tracee.system_call(gadget, MOVING, libc::SYS_mremap, args) {
+            match tracee.system_call(gadget, MOVE_STEP, libc::SYS_mremap, args) {
                 Ok(_) => {}
                 Err(error @ PatchError::Gone(_)) => return Err(error),
                 // No mapping has moved yet: unmapping the region reverts everything.
@@ -207,14 +207,14 @@ impl Work<'_> {
                 Err(error) => return Err(broken(tracee, &error)),
             }
         }
-        self.lay_image(tracee, gadget, shim_at, moved(self.vdso.start))
+        self.write_image(tracee, gadget, shim_at, moved(self.vdso.start))
             .map_err(|error| broken(tracee, &error))?;
         self.patched(Method::Relocate, shim_at)
     }
 
     /// Places the copy of the vDSO at the old address; its functions jump to the shim or to the
     /// originals.
-    fn lay_image(
+    fn write_image(
         &self,
         tracee: &mut Tracee,
         gadget: u64,
@@ -226,7 +226,8 @@ impl Work<'_> {
         tracee.system_call(gadget, "the copy of the vDSO", libc::SYS_mmap, args)?;
         let mut image = self.image.to_vec();
         for function in self.functions {
-            let target = self.stand_in(function).map_or(moved + function.offset, |s| shim_at + s);
+            let target =
+                self.replacement(function).map_or(moved + function.offset, |s| shim_at + s);
             let (at, jump) = (function.offset as usize, arch::jump_to(target));
             image[at..at + jump.len()].copy_from_slice(&jump);
         }
@@ -234,17 +235,17 @@ impl Work<'_> {
     }
 
     fn in_place(&self, tracee: &mut Tracee, page: &Path) -> Result<Patched, PatchError> {
-        let clocks = || self.functions.iter().filter(|f| self.stand_in(f).is_some());
+        let clocks = || self.functions.iter().filter(|f| self.replacement(f).is_some());
         if let Some(small) = clocks().find(|f| (f.size as usize) < jump_size()) {
             let reason = format!("its vDSO's {} is too small", small.name);
             return Err(PatchError::Unfit(reason));
         }
         let shim_at = self.region(tracee, 0)?;
-        self.lay_shim(tracee, shim_at, None, None)?;
+        self.write_shim(tracee, shim_at, None, None)?;
         self.map_page(tracee, shim_at, page)?;
         for function in clocks() {
-            let stand_in = self.stand_in(function).unwrap_or_default();
-            let jump = arch::jump_to(shim_at + stand_in);
+            let replacement = self.replacement(function).unwrap_or_default();
+            let jump = arch::jump_to(shim_at + replacement);
             tracee
                 .write(self.vdso.start + function.offset, &jump)
                 .map_err(|error| broken(tracee, &error))?;
@@ -254,7 +255,8 @@ impl Work<'_> {
 
     fn patched(&self, method: Method, shim_at: u64) -> Result<Patched, PatchError> {
         let entry = self.function("clock_gettime");
-        let entry = entry.ok_or_else(|| PatchError::Unfit("its vDSO tells no time".to_owned()))?;
+        let entry =
+            entry.ok_or_else(|| PatchError::Unfit("its vDSO has no clock_gettime".to_owned()))?;
         Ok(Patched {
             method,
             clock_gettime: self.vdso.start + entry.offset,
@@ -274,7 +276,7 @@ impl Work<'_> {
     }
 
     /// Writes the shim, which calls these originals, or makes real system calls if there are none.
-    fn lay_shim(
+    fn write_shim(
         &self,
         tracee: &Tracee,
         at: u64,
@@ -326,7 +328,7 @@ impl Work<'_> {
     }
 
     /// The offset of the shim function that replaces a function, if any.
-    fn stand_in(&self, function: &Function) -> Option<u64> {
+    fn replacement(&self, function: &Function) -> Option<u64> {
         match plain(&function.name) {
             "clock_gettime" => Some(self.shim.clock_gettime),
             "gettimeofday" => Some(self.shim.gettimeofday),

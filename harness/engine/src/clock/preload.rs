@@ -84,7 +84,7 @@ impl Library {
 ///
 /// # Errors
 /// The reason why not, in one line.
-pub fn suits(program: &Path) -> Result<(), String> {
+pub fn check_compatible(program: &Path) -> Result<(), String> {
     let file = find(program, std::env::var_os("PATH").as_deref());
     let mut interpreted = file;
     // The interpreter of a script may be a script too, but the depth is limited.
@@ -112,7 +112,7 @@ pub fn suits(program: &Path) -> Result<(), String> {
             },
         }
     }
-    Err(format!("{} is a script of a script of a script", program.display()))
+    Err(format!("{} has too many levels of interpreters", program.display()))
 }
 
 /// The program a script names in its first line.
@@ -147,7 +147,7 @@ mod tests {
             Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };
         let date = find(Path::new("date"), std::env::var_os("PATH").as_deref());
-        if let Err(reason) = suits(&date) {
+        if let Err(reason) = check_compatible(&date) {
             return danso_testing::skip(&format!("clock faults: {reason}"));
         }
         let clock = Clock::create(&dir.path().join("clock")).unwrap();
@@ -179,10 +179,13 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let script = dir.path().join("script");
         std::fs::write(&script, "#!/bin/sh -e\ndate\n").unwrap();
-        assert_eq!(suits(&script).is_ok(), suits(Path::new("/bin/sh")).is_ok());
+        assert_eq!(
+            check_compatible(&script).is_ok(),
+            check_compatible(Path::new("/bin/sh")).is_ok()
+        );
         let text = dir.path().join("text");
         std::fs::write(&text, "no program").unwrap();
-        assert!(suits(&text).unwrap_err().contains("is not a program"));
-        assert!(suits(Path::new("/no/such")).unwrap_err().contains("/no/such"));
+        assert!(check_compatible(&text).unwrap_err().contains("is not a program"));
+        assert!(check_compatible(Path::new("/no/such")).unwrap_err().contains("/no/such"));
     }
 }

@@ -24,7 +24,7 @@ use crate::need::Unavailable;
 
 /// The methods to change the clocks of processes, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Way {
+pub enum ClockMethod {
     /// Processes are patched, and their vDSO is moved.
     Relocated,
     /// Processes are patched, and their vDSO is overwritten.
@@ -45,26 +45,26 @@ pub fn probe() -> Result<(), Unavailable> {
 ///
 /// # Errors
 /// The obstacle if no method works, and how to remove it.
-pub fn way() -> Result<Way, Unavailable> {
-    static FOUND: OnceLock<Result<Way, Unavailable>> = OnceLock::new();
+pub fn way() -> Result<ClockMethod, Unavailable> {
+    static FOUND: OnceLock<Result<ClockMethod, Unavailable>> = OnceLock::new();
     FOUND.get_or_init(|| find(true_page)).clone()
 }
 
 /// One hour, in nanoseconds: the offset of the trial clock.
-const AHEAD: i64 = 3_600 * 1_000_000_000;
+const PROBE_OFFSET_NS: i64 = 3_600 * 1_000_000_000;
 
 fn true_page() -> io::Result<Page> {
     let mut page = Page::anonymous()?;
     let mut lines = Lines::default();
-    lines[libc::CLOCK_REALTIME as usize].offset = AHEAD;
+    lines[libc::CLOCK_REALTIME as usize].offset = PROBE_OFFSET_NS;
     page.publish(&lines);
     Ok(page)
 }
 
-fn find(page: impl Fn() -> io::Result<Page>) -> Result<Way, Unavailable> {
+fn find(page: impl Fn() -> io::Result<Page>) -> Result<ClockMethod, Unavailable> {
     if !arch::SUPPORTED {
         return Err(Unavailable::new(
-            format!("clocks are not written for {} yet", std::env::consts::ARCH),
+            format!("clock faults are not supported on {}", std::env::consts::ARCH),
             "run on x86-64",
         ));
     }
@@ -76,13 +76,13 @@ fn find(page: impl Fn() -> io::Result<Page>) -> Result<Way, Unavailable> {
             asked.map(|a| (a.method, a.reading)).map_err(|e| e.to_string())
         };
         match ahead(asked) {
-            Ok(Method::Relocate) => return Ok(Way::Relocated),
-            Ok(Method::InPlace) => return Ok(Way::InPlace),
+            Ok(Method::Relocate) => return Ok(ClockMethod::Relocated),
+            Ok(Method::InPlace) => return Ok(ClockMethod::InPlace),
             Err(reason) => last = reason,
         }
     }
     match preloaded(&page) {
-        Ok(()) => Ok(Way::Preloaded),
+        Ok(()) => Ok(ClockMethod::Preloaded),
         Err(reason) => Err(Unavailable::new(
             format!(
                 "processes cannot be patched: {last}; nor can a library be preloaded: {reason}"
@@ -97,7 +97,7 @@ fn ahead<T>(ask: impl FnOnce() -> Result<(T, i64), String>) -> Result<T, String>
     let before = now(libc::CLOCK_REALTIME);
     let (said, reading) = ask()?;
     let after = now(libc::CLOCK_REALTIME);
-    if (before + AHEAD..=after + AHEAD).contains(&reading) {
+    if (before + PROBE_OFFSET_NS..=after + PROBE_OFFSET_NS).contains(&reading) {
         return Ok(said);
     }
     Err(format!("a process that should be an hour ahead is ahead by {} ns", reading - before))
@@ -143,7 +143,9 @@ fn witness_by(page: &Path, best: Method, clock: libc::clockid_t) -> Result<Answe
         // Uses a separate thread: ptrace binds a process to the tracing thread, and no other thread
         // waits for this child.
         let asking = scope.spawn(|| on_this_thread(page, best, clock));
-        asking.join().unwrap_or_else(|_| Err(PatchError::Unfit("asking it panicked".to_owned())))
+        asking.join().unwrap_or_else(|_| {
+            Err(PatchError::Unfit("the thread that reads its clock panicked".to_owned()))
+        })
     })
 }
 
@@ -185,8 +187,8 @@ mod tests {
                 Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
             };
             assert_eq!(method, best);
-            assert!((before + AHEAD..=after + AHEAD).contains(&reading));
-            assert!((before..=reading - AHEAD).contains(&asked));
+            assert!((before + PROBE_OFFSET_NS..=after + PROBE_OFFSET_NS).contains(&reading));
+            assert!((before..=reading - PROBE_OFFSET_NS).contains(&asked));
             let monotonic = witness_by(page.path(), best, libc::CLOCK_MONOTONIC).unwrap();
             assert!((monotonic.asked..=now(libc::CLOCK_MONOTONIC)).contains(&monotonic.reading));
         }

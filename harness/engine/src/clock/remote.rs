@@ -9,16 +9,16 @@ use std::process::{Command, ExitCode};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
-use super::inside::{self, Reading, Seen};
+use super::inside::{self, ClockReadings, Reading};
 use super::probe::witness;
 use super::skew::{Clock, Layer, Skew};
 use crate::helper::Helper;
-use crate::internal::tools::{Args, complain};
+use crate::internal::tools::{Args, print_error};
 use crate::process::tree;
 
 /// A question to the helper, one line of JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-enum Question {
+enum Request {
     Apply(Skew),
     Lift(Layer),
     Reset,
@@ -28,12 +28,12 @@ enum Question {
 
 /// Its answer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-enum Answer {
+enum Response {
     Done,
     Applied(Layer),
     /// Process IDs, with the nanoseconds by which their wall and monotonic clocks are ahead; and
     /// the reasons of processes without such a clock.
-    Seen(Vec<(i32, i64, i64)>, Vec<String>),
+    ClockReadings(Vec<(i32, i64, i64)>, Vec<String>),
     Ahead(i64),
 }
 
@@ -54,64 +54,64 @@ impl RemoteClock {
     }
 
     pub(super) fn apply(&self, skew: Skew) -> Result<Layer, String> {
-        match self.ask(Question::Apply(skew))? {
-            Answer::Applied(layer) => Ok(layer),
+        match self.ask(Request::Apply(skew))? {
+            Response::Applied(layer) => Ok(layer),
             other => Err(unexpected(&other)),
         }
     }
 
     pub(super) fn lift(&self, layer: Layer) -> Result<(), String> {
-        self.ask(Question::Lift(layer)).map(drop)
+        self.ask(Request::Lift(layer)).map(drop)
     }
 
     pub(super) fn reset(&self) -> Result<(), String> {
-        self.ask(Question::Reset).map(drop)
+        self.ask(Request::Reset).map(drop)
     }
 
-    pub(super) fn read(&self) -> Result<Seen, String> {
-        let Answer::Seen(readings, others) = self.ask(Question::Read)? else {
+    pub(super) fn read(&self) -> Result<ClockReadings, String> {
+        let Response::ClockReadings(readings, others) = self.ask(Request::Read)? else {
             return Err("its clock: no readings".to_owned());
         };
         let reading = |(pid, wall_ns, monotonic_ns)| {
             let pid = Pid::from_raw(pid);
             Reading { pid, wall_ns, monotonic_ns }
         };
-        Ok(Seen { readings: readings.into_iter().map(reading).collect(), others })
+        Ok(ClockReadings { readings: readings.into_iter().map(reading).collect(), others })
     }
 
     pub(super) fn witness(&self) -> Result<i64, String> {
-        match self.ask(Question::Witness)? {
-            Answer::Ahead(ns) => Ok(ns),
+        match self.ask(Request::Witness)? {
+            Response::Ahead(ns) => Ok(ns),
             other => Err(unexpected(&other)),
         }
     }
 
-    fn ask(&self, question: Question) -> Result<Answer, String> {
+    fn ask(&self, request: Request) -> Result<Response, String> {
         let wrong = |e: io::Error| format!("its clock: {e}");
-        let line = serde_json::to_string(&question).map_err(|e| wrong(e.into()))?;
+        let line = serde_json::to_string(&request).map_err(|e| wrong(e.into()))?;
         let answer = self.0.ask(&line).map_err(wrong)?;
-        let answer: Result<Answer, String> =
+        let answer: Result<Response, String> =
             serde_json::from_str(&answer).map_err(|e| wrong(e.into()))?;
         answer
     }
 }
 
-fn unexpected(answer: &Answer) -> String {
+fn unexpected(answer: &Response) -> String {
     format!("its clock: unexpected answer {answer:?}")
 }
 
 /// The helper's `main`: answers until its input ends.
 pub(crate) fn clocks(args: Args) -> ExitCode {
     let [page, mark] = args.as_slice() else {
-        complain("clocks: which page, and which mark?");
+        print_error("clocks: expected a page and a mark as arguments");
         return ExitCode::from(254);
     };
     let clock = Clock::create(Path::new(page)).map_err(|e| format!("{}: {e}", page.display()));
     for line in io::stdin().lock().lines() {
         let Ok(line) = line else { break };
-        let question = serde_json::from_str(&line).map_err(|e| e.to_string());
-        let answer = question.and_then(|question| match &clock {
-            Ok(clock) => answer(clock, question, mark.as_encoded_bytes()),
+        let request = serde_json::from_str(&line).map_err(|e| e.to_string());
+        let answer = request.and_then(|request| match &clock {
+            Ok(clock) => answer(clock, request, mark.as_encoded_bytes()),
             Err(reason) => Err(reason.clone()),
         });
         let said = serde_json::to_string(&answer).map_err(io::Error::from);
@@ -122,25 +122,25 @@ pub(crate) fn clocks(args: Args) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn answer(clock: &Clock, question: Question, mark: &[u8]) -> Result<Answer, String> {
-    Ok(match question {
-        Question::Apply(skew) => Answer::Applied(clock.apply(skew)?),
-        Question::Lift(layer) => {
+fn answer(clock: &Clock, request: Request, mark: &[u8]) -> Result<Response, String> {
+    Ok(match request {
+        Request::Apply(skew) => Response::Applied(clock.apply(skew)?),
+        Request::Lift(layer) => {
             clock.lift(layer);
-            Answer::Done
+            Response::Done
         }
-        Question::Reset => {
+        Request::Reset => {
             clock.reset();
-            Answer::Done
+            Response::Done
         }
-        Question::Read => {
-            let seen = Seen::take(&marked(mark), |pid| inside::read(pid, clock.token()));
+        Request::Read => {
+            let seen = ClockReadings::take(&marked(mark), |pid| inside::read(pid, clock.token()));
             let reading = |r: Reading| (r.pid.as_raw(), r.wall_ns, r.monotonic_ns);
-            Answer::Seen(seen.readings.into_iter().map(reading).collect(), seen.others)
+            Response::ClockReadings(seen.readings.into_iter().map(reading).collect(), seen.others)
         }
-        Question::Witness => {
+        Request::Witness => {
             let ahead = witness(&clock.path(), libc::CLOCK_REALTIME);
-            Answer::Ahead(ahead.map_err(|e| e.to_string())?)
+            Response::Ahead(ahead.map_err(|e| e.to_string())?)
         }
     })
 }
@@ -172,14 +172,15 @@ mod tests {
             Skew::Slew { by: 4, over: Duration::from_nanos(1_000_000_001) },
             Skew::Strobe { by: i64::MIN, every: Duration::from_millis(3) },
         ];
-        for question in skews.map(Question::Apply).into_iter().chain([Question::Reset]) {
-            let line = serde_json::to_string(&question).unwrap();
+        for request in skews.map(Request::Apply).into_iter().chain([Request::Reset]) {
+            let line = serde_json::to_string(&request).unwrap();
             assert!(!line.contains('\n'));
-            assert_eq!(serde_json::from_str::<Question>(&line).unwrap(), question);
+            assert_eq!(serde_json::from_str::<Request>(&line).unwrap(), request);
         }
-        let answer: Result<_, String> = Ok(Answer::Seen(vec![(1, -2, 3)], vec!["a\nb".into()]));
+        let answer: Result<_, String> =
+            Ok(Response::ClockReadings(vec![(1, -2, 3)], vec!["a\nb".into()]));
         let line = serde_json::to_string(&answer).unwrap();
-        assert_eq!(serde_json::from_str::<Result<Answer, String>>(&line).unwrap(), answer);
+        assert_eq!(serde_json::from_str::<Result<Response, String>>(&line).unwrap(), answer);
     }
 
     #[test]

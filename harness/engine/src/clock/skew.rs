@@ -23,15 +23,15 @@ pub const WALL: [usize; 4] = [0, 5, 8, 11];
 pub const MONOTONIC: [usize; 5] = [1, 4, 6, 7, 9];
 
 /// A rate of 1; a stopped clock loses this much.
-const ONE: i64 = 1 << 32;
+const RATE_ONE: i64 = 1 << 32;
 /// The maximum offset of a wall clock: 100 years, in nanoseconds.
-pub const FARTHEST: i64 = 100 * 366 * 86_400 * 1_000_000_000;
+pub const MAX_OFFSET_NS: i64 = 100 * 366 * 86_400 * 1_000_000_000;
 /// How far in the future a change of rate initially begins, in nanoseconds, so that no reader has
 /// read a later time at the old rate.
-const AHEAD: i64 = 300_000;
+const RATE_CHANGE_LEAD_NS: i64 = 300_000;
 
 /// The maximum difference between sums of rounded spans, in nanoseconds.
-const ROUNDING: i64 = 64;
+const MAX_ROUNDING_NS: i64 = 64;
 
 /// A clock fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,8 +75,8 @@ impl Skew {
     /// The rate of gain, times 2^32.
     fn rate(self) -> i64 {
         match self {
-            Skew::Drift { ppm, .. } => (i128::from(ppm) * i128::from(ONE) / 1_000_000) as i64,
-            Skew::Freeze { .. } => -ONE,
+            Skew::Drift { ppm, .. } => (i128::from(ppm) * i128::from(RATE_ONE) / 1_000_000) as i64,
+            Skew::Freeze { .. } => -RATE_ONE,
             _ => 0,
         }
     }
@@ -86,23 +86,23 @@ impl Skew {
     /// # Errors
     /// The reason why they are not.
     pub fn check(self) -> Result<(), String> {
-        let far = |by: i64| by.unsigned_abs() > FARTHEST.unsigned_abs();
+        let far = |by: i64| by.unsigned_abs() > MAX_OFFSET_NS.unsigned_abs();
         match self {
             Skew::Bump(by) | Skew::Slew { by, .. } | Skew::Strobe { by, .. } if far(by) => {
-                Err("a clock is set off by 100 years at most".to_owned())
+                Err("the offset of a clock must be at most 100 years".to_owned())
             }
             Skew::Drift { ppm, .. } if !(-1_000_000..=99_000_000).contains(&ppm) => {
                 Err("a rate is between 0 and 100".to_owned())
             }
             Skew::Slew { by, over } => match scale_of(by, over) {
-                None => Err("slewing that fast is a jump: lengthen its time".to_owned()),
-                Some(rate) if rate < -ONE => {
-                    Err("a clock that loses more than a second a second runs backwards: lengthen the slew".to_owned())
+                None => Err("this slew is too fast: lengthen `over`".to_owned()),
+                Some(rate) if rate < -RATE_ONE => {
+                    Err("this slew would make the clock run backwards: lengthen `over`".to_owned())
                 }
                 Some(_) => Ok(()),
             },
             Skew::Strobe { every, .. } if every < Duration::from_micros(1) => {
-                Err("a clock strobes once in a microsecond at most".to_owned())
+                Err("the period of a strobe must be at least 1 microsecond".to_owned())
             }
             _ => Ok(()),
         }
@@ -112,8 +112,8 @@ impl Skew {
 /// `by` over `over` as a rate times 2^32; `None` if it exceeds 1000.
 fn scale_of(by: i64, over: Duration) -> Option<i64> {
     let over = i128::try_from(over.as_nanos()).ok().filter(|n| *n > 0)?;
-    let rate = i128::from(by) * i128::from(ONE) / over;
-    i64::try_from(rate).ok().filter(|r| r.unsigned_abs() <= 1000 * ONE.unsigned_abs())
+    let rate = i128::from(by) * i128::from(RATE_ONE) / over;
+    i64::try_from(rate).ok().filter(|r| r.unsigned_abs() <= 1000 * RATE_ONE.unsigned_abs())
 }
 
 /// Identifies the effect of one fault on a clock.
@@ -171,7 +171,9 @@ impl Clock {
         }
         let id = state.next;
         state.next += 1;
-        state.change(AHEAD, |layers, since| layers.push(Applied { id, skew, since: *since }));
+        state.change(RATE_CHANGE_LEAD_NS, |layers, since| {
+            layers.push(Applied { id, skew, since: *since })
+        });
         Ok(Layer(id))
     }
 
@@ -180,13 +182,13 @@ impl Clock {
     pub fn lift(&self, layer: Layer) {
         let mut state = lock(&self.state);
         if state.layers.iter().any(|l| l.id == layer.0) {
-            state.change(AHEAD, |layers, _| layers.retain(|l| l.id != layer.0));
+            state.change(RATE_CHANGE_LEAD_NS, |layers, _| layers.retain(|l| l.id != layer.0));
         }
     }
 
     /// Removes all layers: the wall clock equals the machine's, and all rates are 1.
     pub fn reset(&self) {
-        lock(&self.state).change(AHEAD, |layers, _| layers.clear());
+        lock(&self.state).change(RATE_CHANGE_LEAD_NS, |layers, _| layers.clear());
     }
 
     /// Whether no fault is active.
@@ -278,12 +280,12 @@ fn wall(layers: &[Applied], id: usize, from: i64, old: &Line) -> Line {
         }
     }
     if frozen.is_some() {
-        (line.rate, line.slew, line.slew_for) = (-ONE, 0, 0);
+        (line.rate, line.slew, line.slew_for) = (-RATE_ONE, 0, 0);
     }
-    line.rate = line.rate.max(-ONE);
-    line.offset = line.offset.clamp(-FARTHEST, FARTHEST);
+    line.rate = line.rate.max(-RATE_ONE);
+    line.offset = line.offset.clamp(-MAX_OFFSET_NS, MAX_OFFSET_NS);
     // If only the rate changes, readers who read the true clock before the change see the old rate.
-    let continuous = (line.at(from) - old.at(from)).abs() < ROUNDING;
+    let continuous = (line.at(from) - old.at(from)).abs() < MAX_ROUNDING_NS;
     line.before = if continuous { old.slope(from) } else { line.rate };
     line
 }
@@ -292,7 +294,7 @@ fn wall(layers: &[Applied], id: usize, from: i64, old: &Line) -> Line {
 fn monotonic(layers: &[Applied], from: i64, old: &Line) -> Line {
     let rates = layers.iter().filter(|l| l.skew.monotonic()).map(|l| l.skew.rate());
     let frozen = layers.iter().any(|l| l.skew == Skew::Freeze { monotonic: true });
-    let rate = if frozen { -ONE } else { rates.sum::<i64>().max(-ONE) };
+    let rate = if frozen { -RATE_ONE } else { rates.sum::<i64>().max(-RATE_ONE) };
     if rate == 0 && *old == Line::default() {
         return Line::default();
     }

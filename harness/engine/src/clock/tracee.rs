@@ -34,7 +34,7 @@ pub enum PatchError {
     #[error("{0}")]
     Unfit(String),
     /// The process is half patched, and must not continue.
-    #[error("process {pid} cannot go on: {reason}")]
+    #[error("process {pid} cannot be resumed: {reason}")]
     Broken {
         /// The process.
         pid: Pid,
@@ -175,7 +175,11 @@ impl Tracee {
                 )
             };
             if sent < 0 {
-                return Err(PatchError::new(self.pid, "a signal it had missed", Errno::last()));
+                return Err(PatchError::new(
+                    self.pid,
+                    "delivering a pending signal",
+                    Errno::last(),
+                ));
             }
         }
         Ok(())
@@ -260,7 +264,7 @@ impl Tracee {
             WaitStatus::Stopped(_, Signal::SIGTRAP) => Ok(true),
             WaitStatus::Stopped(_, signal) => {
                 if matches!(signal, Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL) {
-                    let reason = format!("it met {signal} under our hands");
+                    let reason = format!("it received {signal} while it was traced");
                     return Err(PatchError::Broken { pid: self.pid, reason });
                 }
                 self.postponed.push(signal);

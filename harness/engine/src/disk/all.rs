@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use danso_vocab::NodeId;
 
-use super::{Disk, Way};
+use super::{Disk, DiskKind};
 use crate::mount_namespace::MountNamespace;
 
 /// The disks of a cluster. Those on other machines are added when these are ready.
@@ -23,7 +23,7 @@ impl Disks {
     /// Names the node whose disk cannot be opened, and the reason.
     pub(crate) fn open<'a>(
         exe: &Path,
-        way: Way,
+        way: DiskKind,
         nodes: impl IntoIterator<Item = (NodeId, PathBuf, PathBuf)>,
         parent: impl Fn(NodeId) -> Option<&'a MountNamespace>,
     ) -> io::Result<Disks> {
@@ -62,7 +62,7 @@ impl Disks {
     ///
     /// # Errors
     /// If the node has no disk of its own.
-    pub fn of(&self, node: NodeId) -> Result<Arc<Disk>, String> {
+    pub fn for_node(&self, node: NodeId) -> Result<Arc<Disk>, String> {
         self.get(node).cloned().ok_or_else(|| format!("{node} has no disk of its own"))
     }
 }

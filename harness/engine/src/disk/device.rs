@@ -43,7 +43,7 @@ const SHUTDOWN: u32 = 0x8004_587D;
 /// Do not write out the journal either.
 const NOLOGFLUSH: u32 = 2;
 /// How often to retry when another process takes the free device first.
-const TRIES: usize = 64;
+const MAX_ATTEMPTS: usize = 64;
 
 /// A loop device. It stays attached as long as this value exists or the device is mounted.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Device {
         let control = "/dev/loop-control";
         let open = |path: &str| OpenOptions::new().read(true).write(true).open(path);
         let control = open(control).map_err(|e| about(control, e))?;
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             let number = free(control.as_raw_fd()).map_err(|e| about("a free loop device", e))?;
             let path = format!("/dev/loop{number}");
             let writable = open(&path).map_err(|e| about(&path, e))?;
@@ -78,7 +78,7 @@ impl Device {
                 Err(error) => return Err(about(&path, error)),
             }
         }
-        Err(io::Error::other("others take every loop device that is free"))
+        Err(io::Error::other("other processes took each free loop device first"))
     }
 }
 

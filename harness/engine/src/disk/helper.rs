@@ -19,13 +19,13 @@ use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
 use nix::unistd::{getegid, geteuid, getppid};
 
-use super::during::While;
+use super::context::Context;
+use super::delay_queue::DelayQueue;
 use super::image::Image;
-use super::later::Later;
-use super::message::{Reply, Response, STARTER, Stats, Wish, receive, send};
+use super::message::{PARENT_PROCESS, Reply, Request, Response, Stats, receive, send};
 use super::mount::Mounted;
 use super::store::Store;
-use crate::internal::tools::{Args, complain};
+use crate::internal::tools::{Args, print_error};
 
 /// Threads that answer requests of the kernel.
 const THREADS: usize = 4;
@@ -35,70 +35,76 @@ pub(crate) fn helper(args: Args) -> ExitCode {
     match work(args.first().map(Path::new)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(reason) => {
-            complain(&format!("disk: {reason}"));
+            print_error(&format!("disk: {reason}"));
             ExitCode::FAILURE
         }
     }
 }
 
 fn work(announce: Option<&Path>) -> Result<(), String> {
-    let input = io::stdin().as_fd().try_clone_to_owned().during("take over the input")?;
+    let input = io::stdin().as_fd().try_clone_to_owned().context("duplicate stdin")?;
     let mut reader = BufReader::new(File::from(input));
-    let output = io::stdout().as_fd().try_clone_to_owned().during("take over the output")?;
+    let output = io::stdout().as_fd().try_clone_to_owned().context("duplicate stdout")?;
     let output = File::from(output);
-    let Some(first) = receive(&mut reader).during("read the first request")? else { return Ok(()) };
+    let Some(first) = receive(&mut reader).context("read the first request")? else {
+        return Ok(());
+    };
     let served = match first {
-        Wish::Serve { data, trash, controller } => {
-            serve(Path::new(&data), Path::new(&trash), controller).map(Served::Store)
+        Request::Serve { data, trash, controller } => {
+            serve(Path::new(&data), Path::new(&trash), controller).map(Backend::Store)
         }
-        Wish::Image { data, image, bytes, controller } => begin(false, controller)
+        Request::Image { data, image, bytes, controller } => begin(false, controller)
             .and_then(|()| Image::mount(Path::new(&data), Path::new(&image), bytes))
-            .map(Served::Image),
+            .map(Backend::Image),
         _ => return Err("the first request must be to serve a directory".to_owned()),
     };
     let server = match served {
         Ok(server) => server,
         Err(reason) => {
             let sent = send(&output, &Reply::Err(reason.clone()));
-            return sent.during("answer").and(Err(reason));
+            return sent.context("answer").and(Err(reason));
         }
     };
     if let Some(file) = announce {
-        std::fs::write(file, std::process::id().to_string()).during("announce the disk")?;
+        std::fs::write(file, std::process::id().to_string()).context("announce the disk")?;
     }
-    send(&output, &Reply::Ok(Response::Done)).during("answer")?;
-    while let Some(wish) = receive(&mut reader).during("read a request")? {
-        send(&output, &server.grant(wish)).during("answer")?;
+    send(&output, &Reply::Ok(Response::Done)).context("answer")?;
+    while let Some(request) = receive(&mut reader).context("read a request")? {
+        send(&output, &server.handle(request)).context("answer")?;
     }
     // The controller has finished or died. The kernel removes the mount when this process exits.
     Ok(())
 }
 
 /// The mounted file system.
-enum Served {
+enum Backend {
     Store(Server),
     Image(Image),
 }
 
-impl Served {
-    fn grant(&self, wish: Wish) -> Reply {
+impl Backend {
+    fn handle(&self, request: Request) -> Reply {
         let image = match self {
-            Served::Store(server) => return server.grant(wish),
-            Served::Image(image) => image,
+            Backend::Store(server) => return server.handle(request),
+            Backend::Image(image) => image,
         };
-        match wish {
-            Wish::Crash(keep, _) if keep.chance > 0 => {
+        match request {
+            Request::Crash(keep, _) if keep.chance > 0 => {
                 Err("a disk on a loop device does not support `keep`".to_owned())
             }
-            Wish::Crash(..) => image.crash().map(Response::Loss).during("crash"),
-            Wish::Settle | Wish::Sync => image.settle().map(|()| Response::Done).during("settle"),
-            Wish::MoveOut => image.move_out().map(|()| Response::Done).during("move the files out"),
+            Request::Crash(..) => image.crash().map(Response::Loss).context("crash"),
+            Request::Settle | Request::Sync => {
+                image.settle().map(|()| Response::Done).context("settle")
+            }
+            Request::MoveOut => {
+                image.move_out().map(|()| Response::Done).context("move the files out")
+            }
             // This kind of disk never delays operations.
-            Wish::Hurry(_) => Ok(Response::Done),
-            Wish::Serve { .. } | Wish::Image { .. } => {
+            Request::Hurry(_) => Ok(Response::Done),
+            Request::Serve { .. } | Request::Image { .. } => {
                 Err("a directory is served already".to_owned())
             }
-            Wish::Add(_) | Wish::Tally(_) | Wish::Lift(_) | Wish::Stats => {
+            Request::Add(_) | Request::RuleStats(_) | Request::Lift(_) | Request::Stats => {
                 Err("a disk on a loop device supports only power failures".to_owned())
             }
         }
@@ -109,7 +115,7 @@ struct Server {
     /// The directory as a path; opening it reaches the file system mounted over it.
     data: PathBuf,
     store: Arc<Store>,
-    later: Later,
+    later: DelayQueue,
     notifier: Notifier,
 }
 
@@ -117,31 +123,33 @@ struct Server {
 fn serve(data: &Path, trash: &Path, controller: i32) -> Result<Server, String> {
     begin(true, controller)?;
     nix::sys::stat::umask(Mode::empty());
-    let (_, most) = getrlimit(Resource::RLIMIT_NOFILE).during("read the limit of open files")?;
+    let (_, hard_limit) =
+        getrlimit(Resource::RLIMIT_NOFILE).context("read the limit of open files")?;
     // Each file in the kernel's inode cache needs a descriptor here.
-    setrlimit(Resource::RLIMIT_NOFILE, most, most).during("raise the limit of open files")?;
+    setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit)
+        .context("raise the limit of open files")?;
     let path = |fd| nix::fcntl::readlink(format!("/proc/self/fd/{fd}").as_str());
-    let how = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
-    let root = open(data, how, Mode::empty()).during("open the data directory")?;
-    let base = path(root.as_raw_fd()).during("name the data directory")?;
+    let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
+    let root = open(data, flags, Mode::empty()).context("open the data directory")?;
+    let base = path(root.as_raw_fd()).context("name the data directory")?;
     // Files that an earlier run left in the trash were never durable.
     if let Err(error) = std::fs::remove_dir_all(trash)
         && error.kind() != io::ErrorKind::NotFound
     {
         return Err(format!("empty {}: {error}", trash.display()));
     }
-    std::fs::create_dir(trash).during("make the trash")?;
-    let bin = File::open(trash).during("open the trash")?;
+    std::fs::create_dir(trash).context("make the trash")?;
+    let bin = File::open(trash).context("open the trash")?;
     let store = Arc::new(Store::new(root, Path::new(&base), bin.into()));
-    let later = Later::new().during("start a thread")?;
-    let device = attach(data).during("mount")?;
+    let later = DelayQueue::new().context("start a thread")?;
+    let device = attach(data).context("mount")?;
     let mut config = Config::default();
     config.n_threads = Some(THREADS);
     config.acl = SessionACL::All;
     let mounted = Mounted::new(store.clone(), later.clone());
     let session = Session::from_fd(mounted, device, SessionACL::All, config)
         .and_then(Session::spawn)
-        .during("talk to the kernel")?;
+        .context("start the FUSE session")?;
     let notifier = session.notifier();
     // The session serves until this process exits; no thread waits for it.
     std::mem::forget(session);
@@ -151,10 +159,10 @@ fn serve(data: &Path, trash: &Path, controller: i32) -> Result<Server, String> {
 /// Enters a separate mount namespace and ensures that this process dies with the controller.
 /// `or_user` allows a user namespace, in which block devices cannot be mounted.
 fn begin(or_user: bool, controller: i32) -> Result<(), String> {
-    crate::mount_namespace::create(or_user).during("make a mount namespace")?;
+    crate::mount_namespace::create(or_user).context("make a mount namespace")?;
     // Entering a new user namespace may have cleared the parent-death signal set before exec.
-    nix::sys::prctl::set_pdeathsig(Signal::SIGKILL).during("ask for a signal")?;
-    if controller != STARTER && getppid().as_raw() != controller {
+    nix::sys::prctl::set_pdeathsig(Signal::SIGKILL).context("set the parent-death signal")?;
+    if controller != PARENT_PROCESS && getppid().as_raw() != controller {
         return Err("the controller is gone".to_owned());
     }
     Ok(())
@@ -175,14 +183,14 @@ fn attach(path: &Path) -> io::Result<OwnedFd> {
 }
 
 impl Server {
-    fn grant(&self, wish: Wish) -> Reply {
+    fn handle(&self, request: Request) -> Reply {
         let none = |id| format!("there is no rule {id}");
-        match wish {
-            Wish::Serve { .. } | Wish::Image { .. } => {
+        match request {
+            Request::Serve { .. } | Request::Image { .. } => {
                 Err("a directory is served already".to_owned())
             }
-            Wish::MoveOut => Err("only the files of an image can be moved out".to_owned()),
-            Wish::Add(rule) => {
+            Request::MoveOut => Err("only the files of an image can be moved out".to_owned()),
+            Request::Add(rule) => {
                 let id = self.store.rules.add(rule)?;
                 if self.store.rules.reading() {
                     // Reads served from the page cache would bypass the rules.
@@ -190,37 +198,37 @@ impl Server {
                 }
                 Ok(Response::Rule(id))
             }
-            Wish::Tally(id) => {
-                self.store.rules.tally(id).map(Response::Tally).ok_or_else(|| none(id))
+            Request::RuleStats(id) => {
+                self.store.rules.rule_stats(id).map(Response::RuleStats).ok_or_else(|| none(id))
             }
-            Wish::Lift(id) => {
-                let tally = self.store.rules.lift(id).ok_or_else(|| none(id))?;
+            Request::Lift(id) => {
+                let rule_stats = self.store.rules.lift(id).ok_or_else(|| none(id))?;
                 self.revoke();
-                Ok(Response::Tally(tally))
+                Ok(Response::RuleStats(rule_stats))
             }
-            Wish::Hurry(on) => {
-                self.later.hurry(on);
+            Request::Hurry(on) => {
+                self.later.skip_delays(on);
                 Ok(Response::Done)
             }
-            Wish::Crash(keep, seed) => {
-                let loss = self.store.crash(keep, &mut Rng::new(seed)).during("crash")?;
+            Request::Crash(keep, seed) => {
+                let loss = self.store.crash(keep, &mut Rng::new(seed)).context("crash")?;
                 self.revoke();
                 Ok(Response::Loss(loss))
             }
-            Wish::Settle => {
-                self.store.settle().during("settle")?;
+            Request::Settle => {
+                self.store.settle().context("settle")?;
                 self.revoke();
                 Ok(Response::Done)
             }
-            Wish::Sync => {
-                self.store.settle().during("sync")?;
+            Request::Sync => {
+                self.store.settle().context("sync")?;
                 // Writes through memory maps may still be in the page cache. Other threads answer
                 // the requests that this call causes.
-                write_back(&self.data).during("sync")?;
-                self.store.settle().during("sync")?;
+                write_back(&self.data).context("sync")?;
+                self.store.settle().context("sync")?;
                 Ok(Response::Done)
             }
-            Wish::Stats => Ok(Response::Stats(self.stats())),
+            Request::Stats => Ok(Response::Stats(self.stats())),
         }
     }
 

@@ -21,13 +21,13 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::unistd::syncfs;
 
 use super::contents::Contents;
+use super::context::Context;
 use super::device::{Device, shut_down};
-use super::during::While;
 use super::offline;
 use super::store::Loss;
 
 /// How long to wait for processes to release the file system.
-const PATIENCE: Duration = Duration::from_secs(10);
+const UNMOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Mount options: the journal is not committed merely because time passes.
 const OPTIONS: &str = "commit=3600,noinit_itable";
 
@@ -49,13 +49,13 @@ impl Image {
     /// # Errors
     /// Names the step that failed.
     pub(super) fn mount(data: &Path, image: &Path, bytes: u64) -> Result<Image, String> {
-        format(image, bytes).during("make a file system")?;
-        let device = Device::attach(image).during("attach a loop device")?;
-        let under = File::open(data).during("open the data directory")?;
+        format(image, bytes).context("make a file system")?;
+        let device = Device::attach(image).context("attach a loop device")?;
+        let under = File::open(data).context("open the data directory")?;
         let plain = PathBuf::from(format!("/proc/self/fd/{}/.", under.as_raw_fd()));
         let image = Image { data: data.to_owned(), plain, _under: under, device };
-        image.up().during("mount")?;
-        image.move_in().during("copy what was there")?;
+        image.up().context("mount")?;
+        image.move_in().context("copy the existing files")?;
         Ok(image)
     }
 
@@ -92,7 +92,7 @@ impl Image {
     pub(super) fn crash(&self) -> io::Result<Loss> {
         let before = Contents::read(&self.data)?;
         shut_down(&File::open(&self.data)?)?;
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + UNMOUNT_TIMEOUT;
         loop {
             self.down(until)?;
             self.up()?;
@@ -132,7 +132,7 @@ pub(super) fn format(image: &Path, bytes: u64) -> io::Result<()> {
         _ => {}
     }
     File::create_new(image)?.set_len(bytes)?;
-    let program = mkfs().ok_or_else(|| io::Error::other("there is no program mkfs.ext4"))?;
+    let program = mkfs().ok_or_else(|| io::Error::other("mkfs.ext4 not found"))?;
     let mut command = Command::new(program);
     // A new file is all zeros, so no initialisation is necessary.
     command.args(["-q", "-F", "-b", "4096", "-i", "8192", "-m", "0"]);

@@ -1,5 +1,5 @@
-//! [`Inode`]: a file of the backing directory, referenced by descriptor, and [`Table`]: all inodes
-//! in use.
+//! [`Inode`]: a file of the backing directory, referenced by descriptor, and [`InodeTable`]: all
+//! inodes in use.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -88,15 +88,15 @@ impl AsFd for Inode {
 
 /// All inodes that the kernel or the undo log references.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(super) struct InodeTable {
     root: Arc<Inode>,
     inodes: Mutex<BTreeMap<u64, Arc<Inode>>>,
 }
 
-impl Table {
+impl InodeTable {
     /// Creates the table for one root directory.
-    pub(super) fn new(root: OwnedFd) -> Table {
-        Table { root: Arc::new(Inode::new(root, ROOT)), inodes: Mutex::default() }
+    pub(super) fn new(root: OwnedFd) -> InodeTable {
+        InodeTable { root: Arc::new(Inode::new(root, ROOT)), inodes: Mutex::default() }
     }
 
     /// The inode with this number in the FUSE protocol.
@@ -135,7 +135,7 @@ impl Table {
 
     /// Drops an inode that is no longer in use. To be called when it has become durable or left the
     /// trash.
-    pub(super) fn tidy(&self, inode: &Inode) {
+    pub(super) fn drop_if_unused(&self, inode: &Inode) {
         let mut inodes = lock(&self.inodes);
         if inode.idle() {
             inodes.remove(&inode.id);

@@ -7,15 +7,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::pages::Keep;
-use super::rules::{Rule, Tally};
+use super::rules::{Rule, RuleStats};
 use super::store::Loss;
 
 /// In place of the controller's process ID: the process that started the helper, whichever it is.
-pub(super) const STARTER: i32 = 0;
+pub(super) const PARENT_PROCESS: i32 = 0;
 
 /// A request of the controller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Wish {
+pub(super) enum Request {
     /// Serve this directory; `controller` is the process ID of the controller.
     Serve { data: String, trash: String, controller: i32 },
     /// Serve this directory from a file system in the file `image`, with a size of `bytes`.
@@ -25,7 +25,7 @@ pub(super) enum Wish {
     /// Activate a rule.
     Add(Rule),
     /// Report the observed effects of a rule.
-    Tally(u64),
+    RuleStats(u64),
     /// Remove a rule, and report its observed effects.
     Lift(u64),
     /// Complete delayed operations at once, or delay them again.
@@ -50,7 +50,7 @@ pub(super) enum Response {
     /// The number of the rule that was added.
     Rule(u64),
     /// The observed effects of a rule.
-    Tally(Tally),
+    RuleStats(RuleStats),
     /// The effects of a power failure.
     Loss(Loss),
     /// The statistics.
@@ -101,7 +101,7 @@ pub(super) fn receive<T: DeserializeOwned>(mut from: impl BufRead) -> io::Result
 mod tests {
     use std::time::Duration;
 
-    use super::super::rules::{Harm, Op};
+    use super::super::rules::{DiskFault, Op};
     use super::*;
 
     fn round_trip<T: DeserializeOwned>(message: &impl Serialize) -> T {
@@ -112,49 +112,49 @@ mod tests {
 
     #[test]
     fn messages_are_read_as_they_were_written() {
-        let rule = |harm| Rule {
+        let rule = |fault| Rule {
             ops: Op::ALL.to_vec(),
             files: vec!["*.wal".to_owned(), "é/\"\n".to_owned()],
-            harm,
+            fault,
             chance: 7,
             times: Some(3),
             seed: u64::MAX,
         };
-        let slow = Harm::Slow(Duration::from_nanos(5), Duration::from_secs(2));
-        for wish in [
-            Wish::Serve { data: "/a b".to_owned(), trash: "/t".to_owned(), controller: 7 },
-            Wish::Image {
+        let slow = DiskFault::Slow(Duration::from_nanos(5), Duration::from_secs(2));
+        for request in [
+            Request::Serve { data: "/a b".to_owned(), trash: "/t".to_owned(), controller: 7 },
+            Request::Image {
                 data: "/a".to_owned(),
                 image: "/i".to_owned(),
                 bytes: 1 << 28,
                 controller: 7,
             },
-            Wish::MoveOut,
-            Wish::Add(rule(slow)),
-            Wish::Add(rule(Harm::Fail(5))),
-            Wish::Add(rule(Harm::Lie)),
-            Wish::Add(rule(Harm::Flip)),
-            Wish::Add(rule(Harm::Full)),
-            Wish::Add(rule(Harm::ReadOnly)),
-            Wish::Tally(1),
-            Wish::Lift(2),
-            Wish::Hurry(true),
-            Wish::Crash(Keep { chance: 500_000, torn: true }, u64::MAX - 3),
-            Wish::Settle,
-            Wish::Sync,
-            Wish::Stats,
+            Request::MoveOut,
+            Request::Add(rule(slow)),
+            Request::Add(rule(DiskFault::Fail(5))),
+            Request::Add(rule(DiskFault::Lie)),
+            Request::Add(rule(DiskFault::Flip)),
+            Request::Add(rule(DiskFault::Full)),
+            Request::Add(rule(DiskFault::ReadOnly)),
+            Request::RuleStats(1),
+            Request::Lift(2),
+            Request::Hurry(true),
+            Request::Crash(Keep { chance: 500_000, torn: true }, u64::MAX - 3),
+            Request::Settle,
+            Request::Sync,
+            Request::Stats,
         ] {
-            assert_eq!(round_trip::<Wish>(&wish), wish);
+            assert_eq!(round_trip::<Request>(&request), request);
         }
-        assert!(receive::<Wish>(&b"\"dance\"\n"[..]).is_err());
-        assert_eq!(receive::<Wish>(&b""[..]).unwrap(), None);
-        let tally = Tally {
+        assert!(receive::<Request>(&b"\"dance\"\n"[..]).is_err());
+        assert_eq!(receive::<Request>(&b""[..]).unwrap(), None);
+        let rule_stats = RuleStats {
             hits: vec![(Op::Read, 3), (Op::Write, 4)],
             delayed: Duration::from_millis(7),
             longest: Duration::from_millis(5),
             places: vec!["a".to_owned()],
         };
-        assert_eq!(round_trip::<Tally>(&Response::Tally(tally.clone())), tally);
+        assert_eq!(round_trip::<RuleStats>(&Response::RuleStats(rule_stats.clone())), rule_stats);
         let loss = Loss { files: 1, lost: 2, kept: 3, torn: 4, bytes: 5, names: 6, changes: 7 };
         assert_eq!(round_trip::<Loss>(&Response::Loss(loss)), loss);
         let stats = Stats { reads: 1, held: 9, written_back: 4, ..Stats::default() };

@@ -15,21 +15,21 @@ use fuser::{
 use nix::sys::stat::{FileStat, SFlag};
 use nix::sys::time::TimeSpec;
 
+use super::delay_queue::DelayQueue;
 use super::inode::{kind, number};
-use super::later::Later;
-use super::rules::{Op, Verdict};
-use super::store::{New, Opened, Owner, Store};
+use super::rules::{Op, OpFault};
+use super::store::{NewEntry, Opened, Owner, Store};
 
 /// How long the kernel may cache attributes; a power failure invalidates them.
-const ATTRIBUTES: Duration = Duration::from_secs(1);
+const ATTR_TTL: Duration = Duration::from_secs(1);
 /// How long the kernel may cache names. Not at all: files also change without the kernel's
 /// knowledge.
-const NAMES: Duration = Duration::ZERO;
+const ENTRY_TTL: Duration = Duration::ZERO;
 
 /// The file system.
 pub(super) struct Mounted {
     pub(super) store: Arc<Store>,
-    pub(super) later: Later,
+    pub(super) later: DelayQueue,
     /// Whether the kernel supports memory maps of files that bypass the page cache.
     direct: AtomicBool,
 }
@@ -45,12 +45,12 @@ macro_rules! give {
 }
 
 impl Mounted {
-    pub(super) fn new(store: Arc<Store>, later: Later) -> Mounted {
+    pub(super) fn new(store: Arc<Store>, later: DelayQueue) -> Mounted {
         Mounted { store, later, direct: AtomicBool::new(false) }
     }
 
     /// Runs the job now, or after the delay that the rules impose.
-    fn run(&self, verdict: Verdict, job: impl FnOnce(&Store) + Send + 'static) {
+    fn run(&self, verdict: OpFault, job: impl FnOnce(&Store) + Send + 'static) {
         if verdict.delay.is_zero() {
             return job(&self.store);
         }
@@ -63,18 +63,25 @@ impl Mounted {
     }
 
     /// Creates a directory entry.
-    fn make(&self, request: &Request, dir: INodeNo, name: &OsStr, new: New, reply: ReplyEntry) {
-        let verdict = self.store.judge(Op::Create, dir.0, Some(name));
+    fn make(
+        &self,
+        request: &Request,
+        dir: INodeNo,
+        name: &OsStr,
+        new: NewEntry,
+        reply: ReplyEntry,
+    ) {
+        let verdict = self.store.fault_for(Op::Create, dir.0, Some(name));
         let (owner, name) = (owner(request), name.to_owned());
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
             let (id, stat) = give!(reply, store.make(dir.0, &name, &new, owner));
-            reply.entry_with_ttls(&ATTRIBUTES, &NAMES, &attr(id, &stat), Generation(0));
+            reply.entry_with_ttls(&ATTR_TTL, &ENTRY_TTL, &attr(id, &stat), Generation(0));
         });
     }
 
     fn remove(&self, dir: INodeNo, name: &OsStr, directory: bool, reply: ReplyEmpty) {
-        let verdict = self.store.judge(Op::Remove, dir.0, Some(name));
+        let verdict = self.store.fault_for(Op::Remove, dir.0, Some(name));
         let name = name.to_owned();
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
@@ -95,7 +102,7 @@ impl Filesystem for Mounted {
 
     fn lookup(&self, _: &Request, dir: INodeNo, name: &OsStr, reply: ReplyEntry) {
         let (id, stat) = give!(reply, self.store.lookup(dir.0, name));
-        reply.entry_with_ttls(&ATTRIBUTES, &NAMES, &attr(id, &stat), Generation(0));
+        reply.entry_with_ttls(&ATTR_TTL, &ENTRY_TTL, &attr(id, &stat), Generation(0));
     }
 
     fn forget(&self, _: &Request, id: INodeNo, lookups: u64) {
@@ -104,7 +111,7 @@ impl Filesystem for Mounted {
 
     fn getattr(&self, _: &Request, id: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         let stat = give!(reply, self.store.stat(id.0));
-        reply.attr(&ATTRIBUTES, &attr(id.0, &stat));
+        reply.attr(&ATTR_TTL, &attr(id.0, &stat));
     }
 
     fn setattr(
@@ -126,7 +133,7 @@ impl Filesystem for Mounted {
         reply: ReplyAttr,
     ) {
         let op = if size.is_some() { Op::Truncate } else { Op::Change };
-        let verdict = self.store.judge(op, id.0, None);
+        let verdict = self.store.fault_for(op, id.0, None);
         let times = (access.is_some() || change.is_some()).then(|| (spec(access), spec(change)));
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
@@ -135,7 +142,7 @@ impl Filesystem for Mounted {
                 give!(reply, store.truncate(id.0, size));
             }
             let stat = give!(reply, store.stat(id.0));
-            reply.attr(&ATTRIBUTES, &attr(id.0, &stat));
+            reply.attr(&ATTR_TTL, &attr(id.0, &stat));
         });
     }
 
@@ -154,7 +161,7 @@ impl Filesystem for Mounted {
         _: u32,
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, New::Node(mode), reply);
+        self.make(request, dir, name, NewEntry::Node(mode), reply);
     }
 
     fn mkdir(
@@ -166,7 +173,7 @@ impl Filesystem for Mounted {
         _: u32,
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, New::Directory(mode), reply);
+        self.make(request, dir, name, NewEntry::Directory(mode), reply);
     }
 
     fn symlink(
@@ -177,7 +184,7 @@ impl Filesystem for Mounted {
         target: &Path,
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, New::Link(target.as_os_str().to_owned()), reply);
+        self.make(request, dir, name, NewEntry::Link(target.as_os_str().to_owned()), reply);
     }
 
     fn unlink(&self, _: &Request, dir: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -198,7 +205,7 @@ impl Filesystem for Mounted {
         flags: RenameFlags,
         reply: ReplyEmpty,
     ) {
-        let verdict = self.store.judge(Op::Rename, new_dir.0, Some(new_name));
+        let verdict = self.store.fault_for(Op::Rename, new_dir.0, Some(new_name));
         let (name, new_name) = (name.to_owned(), new_name.to_owned());
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
@@ -209,19 +216,19 @@ impl Filesystem for Mounted {
     }
 
     fn link(&self, _: &Request, id: INodeNo, dir: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        let verdict = self.store.judge(Op::Create, dir.0, Some(name));
+        let verdict = self.store.fault_for(Op::Create, dir.0, Some(name));
         let name = name.to_owned();
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
             let (id, stat) = give!(reply, store.link(id.0, dir.0, &name));
-            reply.entry_with_ttls(&ATTRIBUTES, &NAMES, &attr(id, &stat), Generation(0));
+            reply.entry_with_ttls(&ATTR_TTL, &ENTRY_TTL, &attr(id, &stat), Generation(0));
         });
     }
 
     fn open(&self, _: &Request, id: INodeNo, flags: OpenFlags, reply: ReplyOpen) {
         let direct = self.direct();
         let writing = flags.0 & libc::O_ACCMODE != libc::O_RDONLY;
-        let verdict = self.store.judge_open(id.0, writing);
+        let verdict = self.store.fault_for_open(id.0, writing);
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
             let opened = give!(reply, store.open(id.0, flags.0, direct));
@@ -240,7 +247,7 @@ impl Filesystem for Mounted {
         reply: ReplyCreate,
     ) {
         let (direct, owner) = (self.direct(), owner(request));
-        let verdict = self.store.judge(Op::Create, dir.0, Some(name));
+        let verdict = self.store.fault_for(Op::Create, dir.0, Some(name));
         let name = name.to_owned();
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
@@ -248,7 +255,7 @@ impl Filesystem for Mounted {
             let (id, stat, opened) = give!(reply, made);
             let (attr, handle) = (attr(id, &stat), FileHandle(opened.handle));
             // This reply has only one timeout for names and attributes.
-            reply.created(&NAMES, &attr, Generation(0), handle, how(opened));
+            reply.created(&ENTRY_TTL, &attr, Generation(0), handle, how(opened));
         });
     }
 
@@ -263,7 +270,7 @@ impl Filesystem for Mounted {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        let verdict = self.store.judge_handle(Op::Read, handle.0, 0);
+        let verdict = self.store.fault_for_handle(Op::Read, handle.0, 0);
         self.run(verdict, move |store| {
             let bytes = give!(reply, store.read(handle.0, offset, size, verdict));
             reply.data(&bytes);
@@ -283,7 +290,7 @@ impl Filesystem for Mounted {
         reply: ReplyWrite,
     ) {
         let end = offset + data.len() as u64;
-        let verdict = self.store.judge_handle(Op::Write, handle.0, end);
+        let verdict = self.store.fault_for_handle(Op::Write, handle.0, end);
         let write = move |store: &Store, data: &[u8], reply: ReplyWrite| {
             give!(reply, store.write(handle.0, offset, data, flags.0, verdict));
             reply.written(data.len() as u32);
@@ -315,7 +322,7 @@ impl Filesystem for Mounted {
     }
 
     fn fsync(&self, _: &Request, _: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
-        let verdict = self.store.judge_handle(Op::Sync, handle.0, 0);
+        let verdict = self.store.fault_for_handle(Op::Sync, handle.0, 0);
         self.run(verdict, move |store| {
             give!(reply, store.sync(handle.0, verdict));
             reply.ok();
@@ -323,7 +330,7 @@ impl Filesystem for Mounted {
     }
 
     fn fsyncdir(&self, _: &Request, id: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        let verdict = self.store.judge(Op::Sync, id.0, None);
+        let verdict = self.store.fault_for(Op::Sync, id.0, None);
         self.run(verdict, move |store| {
             give!(reply, store.sync_names(verdict));
             reply.ok();
@@ -365,17 +372,17 @@ impl Filesystem for Mounted {
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
-        let room = give!(reply, self.store.room());
+        let free_space = give!(reply, self.store.free_space());
         let free = if self.store.rules.full() { 0 } else { 1 };
         reply.statfs(
-            room.blocks(),
-            room.blocks_free() * free,
-            room.blocks_available() * free,
-            room.files(),
-            room.files_free(),
-            room.block_size() as u32,
-            room.name_max() as u32,
-            room.fragment_size() as u32,
+            free_space.blocks(),
+            free_space.blocks_free() * free,
+            free_space.blocks_available() * free,
+            free_space.files(),
+            free_space.files_free(),
+            free_space.block_size() as u32,
+            free_space.name_max() as u32,
+            free_space.fragment_size() as u32,
         );
     }
 
@@ -389,7 +396,7 @@ impl Filesystem for Mounted {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let verdict = self.store.judge_handle(Op::Write, handle.0, offset + len);
+        let verdict = self.store.fault_for_handle(Op::Write, handle.0, offset + len);
         self.run(verdict, move |store| {
             give!(reply, store.allocate(handle.0, offset, len, mode, verdict));
             reply.ok();

@@ -155,16 +155,16 @@ impl Names {
                     if directory { UnlinkatFlags::RemoveDir } else { UnlinkatFlags::NoRemoveDir };
                 unlinkat(&*dir, name.as_bytes(), flag)
             }
-            Change::Removed { dir, name, trash } => self.bring_back(&trash, &dir, &name),
+            Change::Removed { dir, name, trash } => self.restore(&trash, &dir, &name),
             Change::Renamed { from, to, over } => {
                 renameat(&*to.0, to.1.as_bytes(), &*from.0, from.1.as_bytes())?;
-                over.map_or(Ok(()), |trash| self.bring_back(&trash, &to.0, &to.1))
+                over.map_or(Ok(()), |trash| self.restore(&trash, &to.0, &to.1))
             }
             Change::Exchanged { one, other } => exchange(&one, &other),
         }
     }
 
-    fn bring_back(&self, trash: &Trashed, dir: &Inode, name: &OsStr) -> Result<()> {
+    fn restore(&self, trash: &Trashed, dir: &Inode, name: &OsStr) -> Result<()> {
         renameat(&self.trash, trash.name.as_str(), dir, name.as_bytes())?;
         trash.inode.trashed.fetch_sub(1, Ordering::Relaxed);
         Ok(())

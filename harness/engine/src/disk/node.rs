@@ -7,9 +7,9 @@ use std::process::Command;
 
 use serde::de::DeserializeOwned;
 
-use super::message::{STARTER, Stats, Wish};
+use super::message::{PARENT_PROCESS, Request, Stats};
 use super::pages::Keep;
-use super::rules::{Rule, Tally};
+use super::rules::{Rule, RuleStats};
 use super::store::Loss;
 use crate::helper::Helper;
 use crate::mount_namespace::MountNamespace;
@@ -19,7 +19,7 @@ const IMAGE_SIZE: u64 = 256 << 20;
 
 /// The implementation of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum DiskKind {
     /// danso's own FUSE file system. Supports all disk faults.
     Fuse,
     /// An ext4 file system in a file, on a loop device. Supports power failures only, and requires
@@ -31,7 +31,7 @@ pub enum Way {
 #[derive(Debug)]
 pub struct Disk {
     data: PathBuf,
-    way: Way,
+    way: DiskKind,
     helper: Helper,
     /// `None` if the helper runs on another machine.
     namespace: Option<MountNamespace>,
@@ -48,14 +48,14 @@ impl Disk {
     /// # Errors
     /// If this machine does not support such a disk.
     pub fn open(exe: &Path, data: &Path, log: &Path) -> io::Result<Disk> {
-        Disk::open_as(exe, data, log, Way::Fuse)
+        Disk::open_as(exe, data, log, DiskKind::Fuse)
     }
 
     /// Like [`Disk::open`], with a choice of the implementation.
     ///
     /// # Errors
     /// As [`Disk::open`].
-    pub fn open_as(exe: &Path, data: &Path, log: &Path, way: Way) -> io::Result<Disk> {
+    pub fn open_as(exe: &Path, data: &Path, log: &Path, way: DiskKind) -> io::Result<Disk> {
         Disk::open_within(None, exe, data, log, way)
     }
 
@@ -65,7 +65,7 @@ impl Disk {
         exe: &Path,
         data: &Path,
         log: &Path,
-        way: Way,
+        way: DiskKind,
     ) -> io::Result<Disk> {
         let data = data.canonicalize()?;
         let mut command = Command::new(exe);
@@ -76,10 +76,10 @@ impl Disk {
         let helper = Helper::start(command, log)?;
         let controller = std::process::id().cast_signed();
         let serve = match way {
-            Way::Fuse => {
-                Wish::Serve { data: text(&data)?, trash: text(&trash(&data))?, controller }
+            DiskKind::Fuse => {
+                Request::Serve { data: text(&data)?, trash: text(&trash(&data))?, controller }
             }
-            Way::Loop => Wish::Image {
+            DiskKind::Loop => Request::Image {
                 data: text(&data)?,
                 image: text(&image(&data))?,
                 bytes: IMAGE_SIZE,
@@ -99,8 +99,11 @@ impl Disk {
     pub(crate) fn open_remote(command: Command, data: &Path, log: &Path) -> io::Result<Disk> {
         let helper = Helper::start(command, log)?;
         let (data, trash) = (data.to_owned(), text(&trash(data))?);
-        ask::<()>(&helper, &Wish::Serve { data: text(&data)?, trash, controller: STARTER })?;
-        Ok(Disk { data, way: Way::Fuse, helper, namespace: None })
+        ask::<()>(
+            &helper,
+            &Request::Serve { data: text(&data)?, trash, controller: PARENT_PROCESS },
+        )?;
+        Ok(Disk { data, way: DiskKind::Fuse, helper, namespace: None })
     }
 
     /// Whether the disk is on this machine.
@@ -126,8 +129,8 @@ impl Disk {
     /// The path where processes outside the mount namespace find the node's current files.
     pub fn seen(&self) -> PathBuf {
         match self.way {
-            Way::Fuse => self.data.clone(),
-            Way::Loop => {
+            DiskKind::Fuse => self.data.clone(),
+            DiskKind::Loop => {
                 let mut path = PathBuf::from(format!("/proc/{}/root", self.pid()));
                 // Joining an absolute path would replace the prefix.
                 path.extend(self.data.components().skip(1));
@@ -137,7 +140,7 @@ impl Disk {
     }
 
     /// The implementation of this disk.
-    pub fn way(&self) -> Way {
+    pub fn way(&self) -> DiskKind {
         self.way
     }
 
@@ -151,23 +154,23 @@ impl Disk {
     /// # Errors
     /// If a pattern is malformed, or the helper is gone.
     pub fn add(&self, rule: Rule) -> io::Result<RuleId> {
-        self.ask(&Wish::Add(rule)).map(RuleId)
+        self.ask(&Request::Add(rule)).map(RuleId)
     }
 
     /// The observed effects of a rule so far.
     ///
     /// # Errors
     /// If there is no such rule, or the helper is gone.
-    pub fn tally(&self, rule: RuleId) -> io::Result<Tally> {
-        self.ask(&Wish::Tally(rule.0))
+    pub fn rule_stats(&self, rule: RuleId) -> io::Result<RuleStats> {
+        self.ask(&Request::RuleStats(rule.0))
     }
 
     /// Removes a rule and returns its observed effects.
     ///
     /// # Errors
     /// If there is no such rule, or the helper is gone.
-    pub fn lift(&self, rule: RuleId) -> io::Result<Tally> {
-        self.ask(&Wish::Lift(rule.0))
+    pub fn lift(&self, rule: RuleId) -> io::Result<RuleStats> {
+        self.ask(&Request::Lift(rule.0))
     }
 
     /// While on, nothing is delayed: a killed process exits only when its disk has answered all its
@@ -175,8 +178,8 @@ impl Disk {
     ///
     /// # Errors
     /// If the helper is gone.
-    pub fn hurry(&self, on: bool) -> io::Result<()> {
-        self.ask(&Wish::Hurry(on))
+    pub fn skip_delays(&self, on: bool) -> io::Result<()> {
+        self.ask(&Request::Hurry(on))
     }
 
     /// Simulates a power failure: all unsynced data is lost, except for the part that `keep` lets
@@ -185,7 +188,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone, or files cannot be restored: then their state is undefined.
     pub fn crash(&self, keep: Keep, seed: u64) -> io::Result<Loss> {
-        self.ask(&Wish::Crash(keep, seed))
+        self.ask(&Request::Crash(keep, seed))
     }
 
     /// Treats the current state as durable. To be called when files were changed from outside.
@@ -193,7 +196,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone.
     pub fn settle(&self) -> io::Result<()> {
-        self.ask(&Wish::Settle)
+        self.ask(&Request::Settle)
     }
 
     /// Makes all writes of programs so far durable, as `sync` does.
@@ -201,7 +204,7 @@ impl Disk {
     /// # Errors
     /// If the helper is gone, or a file cannot be synced.
     pub fn sync(&self) -> io::Result<()> {
-        self.ask(&Wish::Sync)
+        self.ask(&Request::Sync)
     }
 
     /// The operations so far.
@@ -209,11 +212,11 @@ impl Disk {
     /// # Errors
     /// If the helper is gone.
     pub fn stats(&self) -> io::Result<Stats> {
-        self.ask(&Wish::Stats)
+        self.ask(&Request::Stats)
     }
 
-    fn ask<T: DeserializeOwned>(&self, wish: &Wish) -> io::Result<T> {
-        ask(&self.helper, wish)
+    fn ask<T: DeserializeOwned>(&self, request: &Request) -> io::Result<T> {
+        ask(&self.helper, request)
     }
 }
 
@@ -221,7 +224,7 @@ impl Drop for Disk {
     fn drop(&mut self) {
         match self.way {
             // On other machines everything is removed at the end of the run.
-            Way::Fuse if self.is_here() => {
+            DiskKind::Fuse if self.is_here() => {
                 self.helper.end();
                 if let Err(error) = std::fs::remove_dir_all(trash(&self.data))
                     && error.kind() != io::ErrorKind::NotFound
@@ -229,9 +232,9 @@ impl Drop for Disk {
                     tracing::warn!(%error, data = %self.data.display(), "removed files are left");
                 }
             }
-            Way::Fuse => {}
-            Way::Loop => {
-                let moved = self.ask::<()>(&Wish::MoveOut);
+            DiskKind::Fuse => {}
+            DiskKind::Loop => {
+                let moved = self.ask::<()>(&Request::MoveOut);
                 self.helper.end();
                 let image = image(&self.data);
                 if let Err(error) = moved.and_then(|()| std::fs::remove_file(&image)) {
@@ -265,9 +268,9 @@ fn text(path: &Path) -> io::Result<String> {
 }
 
 /// Sends a request; `T` is the type of its result.
-fn ask<T: DeserializeOwned>(helper: &Helper, wish: &Wish) -> io::Result<T> {
+fn ask<T: DeserializeOwned>(helper: &Helper, request: &Request) -> io::Result<T> {
     let named = |e: io::Error| io::Error::new(e.kind(), format!("the disk helper: {e}"));
-    let line = helper.ask(&serde_json::to_string(wish)?).map_err(named)?;
+    let line = helper.ask(&serde_json::to_string(request)?).map_err(named)?;
     let reply: Result<T, String> = serde_json::from_str(&line).map_err(|e| named(e.into()))?;
     reply.map_err(io::Error::other)
 }

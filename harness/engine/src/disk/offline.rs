@@ -12,7 +12,7 @@ use glob::Pattern;
 use super::rules::matches;
 
 /// The maximum size of a copy, in bytes.
-pub const LARGEST_COPY: u64 = 4 << 30;
+pub const MAX_COPY_BYTES: u64 = 4 << 30;
 /// Bytes in a chunk: the unit by which damage is assigned when no two nodes may lose the same data.
 pub const CHUNK: u64 = 64 << 10;
 /// Bytes read at a time.
@@ -165,10 +165,10 @@ pub fn cut(data: &Path, name: &Path, bytes: u64, align: u64) -> io::Result<Cut> 
 /// their owners and modes. Returns the number of bytes.
 ///
 /// # Errors
-/// If a file cannot be copied, or the total exceeds [`LARGEST_COPY`].
+/// If a file cannot be copied, or the total exceeds [`MAX_COPY_BYTES`].
 pub fn copy(from: &Path, to: &Path) -> io::Result<u64> {
     fs::create_dir_all(to)?;
-    copy_into(from, to, LARGEST_COPY)
+    copy_into(from, to, MAX_COPY_BYTES)
 }
 
 fn copy_into(from: &Path, to: &Path, most: u64) -> io::Result<u64> {
@@ -186,7 +186,7 @@ fn copy_into(from: &Path, to: &Path, most: u64) -> io::Result<u64> {
         } else if meta.is_file() {
             bytes += meta.len();
             if bytes > most {
-                return Err(io::Error::other(format!("more than {LARGEST_COPY} bytes")));
+                return Err(io::Error::other(format!("more than {MAX_COPY_BYTES} bytes")));
             }
             fs::copy(&source, &target)?;
             own(&target, &meta)?;
@@ -217,7 +217,7 @@ pub fn put_back(copy: &Path, data: &Path) -> io::Result<()> {
             fs::remove_file(entry.path())?;
         }
     }
-    copy_into(copy, data, LARGEST_COPY).map(drop)
+    copy_into(copy, data, MAX_COPY_BYTES).map(drop)
 }
 
 /// The files that differ between two directories or exist in only one of them.

@@ -14,7 +14,7 @@ pub(super) const PAGE: u64 = 4096;
 /// Bytes in a sector: the unit that a disk writes atomically.
 const SECTOR: usize = 512;
 /// Probabilities are in millionths.
-pub(super) const WHOLE: u64 = 1_000_000;
+pub(super) const MILLION: u64 = 1_000_000;
 
 /// The last durable state of a file that has changed since.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ pub struct Keep {
 
 /// The effects of a power failure on one file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Toll {
+pub(super) struct FileLoss {
     pub(super) lost: u64,
     pub(super) kept: u64,
     pub(super) torn: u64,
@@ -85,13 +85,13 @@ impl Unsynced {
     }
 
     /// Restores the last durable state, except for the part that `keep` lets survive.
-    pub(super) fn restore(self, file: &File, keep: Keep, rng: &mut Rng) -> io::Result<Toll> {
+    pub(super) fn restore(self, file: &File, keep: Keep, rng: &mut Rng) -> io::Result<FileLoss> {
         let now = file.metadata()?.len();
-        let mut toll = Toll::default();
+        let mut file_loss = FileLoss::default();
         // A truncation is a single change to the file's inode: it either reached the disk or did
         // not.
         let mut size = self.size;
-        if now < self.size && rng.chance(keep.chance, WHOLE) {
+        if now < self.size && rng.chance(keep.chance, MILLION) {
             size = now;
         }
         for page in self.touched {
@@ -104,7 +104,7 @@ impl Unsynced {
             let (mut survived, units) = (0, PAGE as usize / unit);
             for start in (0..PAGE as usize).step_by(unit) {
                 let sector = start..start + unit;
-                if rng.chance(keep.chance, WHOLE) {
+                if rng.chance(keep.chance, MILLION) {
                     survived += 1;
                     old[sector.clone()].copy_from_slice(&new[sector]);
                     if there > start {
@@ -112,19 +112,19 @@ impl Unsynced {
                     }
                 } else {
                     let differs = old[sector.clone()].iter().zip(&new[sector]);
-                    toll.bytes += differs.filter(|(a, b)| a != b).count() as u64;
+                    file_loss.bytes += differs.filter(|(a, b)| a != b).count() as u64;
                 }
             }
             match survived {
-                0 => toll.lost += 1,
-                n if n == units => toll.kept += 1,
-                _ => toll.torn += 1,
+                0 => file_loss.lost += 1,
+                n if n == units => file_loss.kept += 1,
+                _ => file_loss.torn += 1,
             }
             file.write_all_at(&old, at)?;
         }
-        toll.bytes = toll.bytes.max(now.saturating_sub(size));
+        file_loss.bytes = file_loss.bytes.max(now.saturating_sub(size));
         file.set_len(size)?;
-        Ok(toll)
+        Ok(file_loss)
     }
 }
 
@@ -166,10 +166,10 @@ mod tests {
         unsynced.keep(&file, 9_990, 9_000).unwrap();
         file.write_all_at(&[8; 9_000], 9_990).unwrap();
         assert_eq!(unsynced.held(), 10_000);
-        let toll = unsynced.restore(&file, Keep::default(), &mut Rng::new(1)).unwrap();
+        let file_loss = unsynced.restore(&file, Keep::default(), &mut Rng::new(1)).unwrap();
         assert_eq!(contents(&file), old);
-        assert_eq!((toll.lost, toll.kept, toll.torn), (5, 0, 0));
-        assert!(toll.bytes >= 8_990, "{toll:?}");
+        assert_eq!((file_loss.lost, file_loss.kept, file_loss.torn), (5, 0, 0));
+        assert!(file_loss.bytes >= 8_990, "{file_loss:?}");
     }
 
     #[test]
@@ -189,12 +189,12 @@ mod tests {
             let mut unsynced = Unsynced::read(&file).unwrap();
             unsynced.keep(&file, 0, 9 * PAGE).unwrap();
             file.write_all_at(&[2; 9 * 4096], 0).unwrap();
-            let keep = Keep { chance: WHOLE / 2, torn };
-            let toll = unsynced.restore(&file, keep, &mut Rng::new(seed)).unwrap();
+            let keep = Keep { chance: MILLION / 2, torn };
+            let file_loss = unsynced.restore(&file, keep, &mut Rng::new(seed)).unwrap();
             let bytes = contents(&file);
             assert!(bytes.len() >= 5 * 4096 + 100 && bytes.len() <= 9 * 4096);
-            assert_eq!(toll.lost + toll.kept + toll.torn, 9);
-            assert_eq!(toll.torn > 0, torn);
+            assert_eq!(file_loss.lost + file_loss.kept + file_loss.torn, 9);
+            assert_eq!(file_loss.torn > 0, torn);
             let unit = if torn { SECTOR } else { PAGE as usize };
             for (i, unit) in bytes.chunks(unit).enumerate() {
                 let old = if i * unit.len() < 5 * 4096 + 100 { 1 } else { 0 };

@@ -10,13 +10,13 @@ use glob::{MatchOptions, Pattern};
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
-use super::pages::WHOLE;
+use super::pages::MILLION;
 use crate::progress::lock;
 
 /// The longest delay of an operation: a node that is killed during it cannot exit before it ends.
-pub const LONGEST: Duration = Duration::from_secs(2);
+pub const MAX_DELAY: Duration = Duration::from_secs(2);
 /// The maximum number of places recorded per rule.
-const PLACES: usize = 32;
+const MAX_PLACES: usize = 32;
 
 /// An operation of a node on its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -78,10 +78,10 @@ impl Op {
 
 /// The fault to inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Harm {
+pub enum DiskFault {
     /// The operation fails with this error number, without effect.
     Fail(i32),
-    /// It takes longer by a random time between these bounds, at most [`LONGEST`].
+    /// It takes longer by a random time between these bounds, at most [`MAX_DELAY`].
     Slow(Duration, Duration),
     /// A sync reports success without making anything durable.
     Lie,
@@ -102,7 +102,7 @@ pub struct Rule {
     /// `wal/*`. Empty means all files.
     pub files: Vec<String>,
     /// The fault.
-    pub harm: Harm,
+    pub fault: DiskFault,
     /// The probability for each operation, in millionths.
     pub chance: u64,
     /// The maximum number of injections.
@@ -113,7 +113,7 @@ pub struct Rule {
 
 /// The observed effects of a rule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tally {
+pub struct RuleStats {
     /// The number of affected operations, by kind.
     pub hits: Vec<(Op, u64)>,
     /// The sum of all delays.
@@ -124,7 +124,7 @@ pub struct Tally {
     pub places: Vec<String>,
 }
 
-impl Tally {
+impl RuleStats {
     /// The total number of affected operations.
     pub fn total(&self) -> u64 {
         self.hits.iter().map(|(_, n)| n).sum()
@@ -140,7 +140,7 @@ impl Tally {
 
 /// The faults to apply to one operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Verdict {
+pub(super) struct OpFault {
     pub(super) errno: Option<Errno>,
     pub(super) delay: Duration,
     pub(super) lie: bool,
@@ -149,9 +149,9 @@ pub(super) struct Verdict {
     pub(super) flip: Option<(u64, u64)>,
 }
 
-impl Verdict {
+impl OpFault {
     /// Returns the injected error, if any.
-    pub(super) fn allow(self) -> nix::Result<Verdict> {
+    pub(super) fn allow(self) -> nix::Result<OpFault> {
         self.errno.map_or(Ok(self), Err)
     }
 }
@@ -162,7 +162,7 @@ struct Active {
     rule: Rule,
     files: Vec<Pattern>,
     rng: Rng,
-    tally: Tally,
+    rule_stats: RuleStats,
 }
 
 /// All active rules.
@@ -182,23 +182,23 @@ impl Rules {
         active.0 += 1;
         let id = active.0;
         let rng = Rng::new(rule.seed);
-        active.1.push(Active { id, rule, files, rng, tally: Tally::default() });
+        active.1.push(Active { id, rule, files, rng, rule_stats: RuleStats::default() });
         self.count.store(active.1.len(), Ordering::Release);
         Ok(id)
     }
 
     /// Removes a rule. Returns its observed effects.
-    pub(super) fn lift(&self, id: u64) -> Option<Tally> {
+    pub(super) fn lift(&self, id: u64) -> Option<RuleStats> {
         let mut active = lock(&self.active);
         let at = active.1.iter().position(|a| a.id == id)?;
         let rule = active.1.remove(at);
         self.count.store(active.1.len(), Ordering::Release);
-        Some(rule.tally)
+        Some(rule.rule_stats)
     }
 
     /// The observed effects of a rule so far.
-    pub(super) fn tally(&self, id: u64) -> Option<Tally> {
-        lock(&self.active).1.iter().find(|a| a.id == id).map(|a| a.tally.clone())
+    pub(super) fn rule_stats(&self, id: u64) -> Option<RuleStats> {
+        lock(&self.active).1.iter().find(|a| a.id == id).map(|a| a.rule_stats.clone())
     }
 
     /// Whether any rule is active.
@@ -213,35 +213,35 @@ impl Rules {
 
     /// Whether an active rule simulates a full disk.
     pub(super) fn full(&self) -> bool {
-        self.any() && lock(&self.active).1.iter().any(|a| a.rule.harm == Harm::Full)
+        self.any() && lock(&self.active).1.iter().any(|a| a.rule.fault == DiskFault::Full)
     }
 
     /// The faults to apply to an operation on the file at `path`. `grows` says whether the
     /// operation needs new space; for `Open`, whether the file is opened for writing.
-    pub(super) fn judge(&self, op: Op, path: &str, grows: bool) -> Verdict {
-        let mut verdict = Verdict::default();
+    pub(super) fn fault_for(&self, op: Op, path: &str, grows: bool) -> OpFault {
+        let mut verdict = OpFault::default();
         for active in &mut lock(&self.active).1 {
-            if !active.concerns(op, path, grows) {
+            if !active.applies_to(op, path, grows) {
                 continue;
             }
-            active.tally.hit(op);
+            active.rule_stats.hit(op);
             let mut place = path.to_owned();
-            match active.rule.harm {
-                Harm::Fail(errno) => verdict.errno = Some(Errno::from_raw(errno)),
-                Harm::Full => verdict.errno = Some(Errno::ENOSPC),
-                Harm::ReadOnly => verdict.errno = Some(Errno::EROFS),
-                Harm::Lie => verdict.lie = true,
-                Harm::Flip => {
+            match active.rule.fault {
+                DiskFault::Fail(errno) => verdict.errno = Some(Errno::from_raw(errno)),
+                DiskFault::Full => verdict.errno = Some(Errno::ENOSPC),
+                DiskFault::ReadOnly => verdict.errno = Some(Errno::EROFS),
+                DiskFault::Lie => verdict.lie = true,
+                DiskFault::Flip => {
                     verdict.flip = Some((active.id, active.rng.bits()));
                     // `flipped` records the place with its offset, once that is known.
                     place.clear();
                 }
-                Harm::Slow(least, most) => {
+                DiskFault::Slow(least, most) => {
                     let nanos = active.rng.between(least.as_nanos() as u64, most.as_nanos() as u64);
-                    let delay = Duration::from_nanos(nanos).min(LONGEST);
-                    verdict.delay = (verdict.delay + delay).min(LONGEST);
-                    active.tally.delayed += delay;
-                    active.tally.longest = active.tally.longest.max(delay);
+                    let delay = Duration::from_nanos(nanos).min(MAX_DELAY);
+                    verdict.delay = (verdict.delay + delay).min(MAX_DELAY);
+                    active.rule_stats.delayed += delay;
+                    active.rule_stats.longest = active.rule_stats.longest.max(delay);
                 }
             }
             active.place(place);
@@ -260,13 +260,13 @@ impl Rules {
 impl Active {
     /// Whether the rule affects the operation. Draws a random number only if all other conditions
     /// hold.
-    fn concerns(&mut self, op: Op, path: &str, grows: bool) -> bool {
+    fn applies_to(&mut self, op: Op, path: &str, grows: bool) -> bool {
         if !self.rule.ops.contains(&op)
             || self.rule.times == Some(0)
-            || (self.rule.harm == Harm::Full && !grows)
-            || (self.rule.harm == Harm::ReadOnly && op == Op::Open && !grows)
+            || (self.rule.fault == DiskFault::Full && !grows)
+            || (self.rule.fault == DiskFault::ReadOnly && op == Op::Open && !grows)
             || !matches(&self.files, path)
-            || !self.rng.chance(self.rule.chance, WHOLE)
+            || !self.rng.chance(self.rule.chance, MILLION)
         {
             return false;
         }
@@ -277,8 +277,8 @@ impl Active {
     }
 
     fn place(&mut self, place: String) {
-        let places = &mut self.tally.places;
-        if !place.is_empty() && places.len() < PLACES && !places.contains(&place) {
+        let places = &mut self.rule_stats.places;
+        if !place.is_empty() && places.len() < MAX_PLACES && !places.contains(&place) {
             places.push(place);
         }
     }
@@ -304,12 +304,12 @@ pub(super) fn matches(patterns: &[Pattern], path: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn rule(harm: Harm, ops: &[Op], files: &[&str]) -> Rule {
+    fn rule(fault: DiskFault, ops: &[Op], files: &[&str]) -> Rule {
         Rule {
             ops: ops.to_vec(),
             files: files.iter().map(|f| (*f).to_owned()).collect(),
-            harm,
-            chance: WHOLE,
+            fault,
+            chance: MILLION,
             times: None,
             seed: 1,
         }
@@ -319,46 +319,53 @@ mod tests {
     fn rules_affect_only_what_they_name() {
         let rules = Rules::default();
         assert!(!rules.any());
-        let id = rules.add(rule(Harm::Fail(5), &[Op::Write, Op::Sync], &["*.wal", "a/*"])).unwrap();
-        assert_eq!(rules.judge(Op::Write, "x/1.wal", false).errno, Some(Errno::EIO));
-        assert_eq!(rules.judge(Op::Sync, "a/data", false).errno, Some(Errno::EIO));
-        assert_eq!(rules.judge(Op::Read, "1.wal", false), Verdict::default());
-        assert_eq!(rules.judge(Op::Write, "a/b/data", false), Verdict::default());
-        let tally = rules.lift(id).unwrap();
-        assert_eq!(tally.hits, [(Op::Write, 1), (Op::Sync, 1)]);
-        assert_eq!(tally.places, ["x/1.wal", "a/data"]);
+        let id =
+            rules.add(rule(DiskFault::Fail(5), &[Op::Write, Op::Sync], &["*.wal", "a/*"])).unwrap();
+        assert_eq!(rules.fault_for(Op::Write, "x/1.wal", false).errno, Some(Errno::EIO));
+        assert_eq!(rules.fault_for(Op::Sync, "a/data", false).errno, Some(Errno::EIO));
+        assert_eq!(rules.fault_for(Op::Read, "1.wal", false), OpFault::default());
+        assert_eq!(rules.fault_for(Op::Write, "a/b/data", false), OpFault::default());
+        let rule_stats = rules.lift(id).unwrap();
+        assert_eq!(rule_stats.hits, [(Op::Write, 1), (Op::Sync, 1)]);
+        assert_eq!(rule_stats.places, ["x/1.wal", "a/data"]);
         assert!(!rules.any() && rules.lift(id).is_none());
     }
 
     #[test]
     fn a_full_disk_can_be_overwritten() {
         let rules = Rules::default();
-        rules.add(rule(Harm::Full, &[Op::Write, Op::Create], &[])).unwrap();
-        assert_eq!(rules.judge(Op::Write, "f", true).errno, Some(Errno::ENOSPC));
-        assert_eq!(rules.judge(Op::Write, "f", false).errno, None);
+        rules.add(rule(DiskFault::Full, &[Op::Write, Op::Create], &[])).unwrap();
+        assert_eq!(rules.fault_for(Op::Write, "f", true).errno, Some(Errno::ENOSPC));
+        assert_eq!(rules.fault_for(Op::Write, "f", false).errno, None);
     }
 
     #[test]
     fn chances_counts_and_delays_are_kept() {
         let rules = Rules::default();
-        let mut few = rule(Harm::Fail(28), &[Op::Write], &[]);
+        let mut few = rule(DiskFault::Fail(28), &[Op::Write], &[]);
         few.times = Some(3);
         rules.add(few).unwrap();
-        let hits = (0..10).filter(|_| rules.judge(Op::Write, "f", true).errno.is_some()).count();
+        let hits =
+            (0..10).filter(|_| rules.fault_for(Op::Write, "f", true).errno.is_some()).count();
         assert_eq!(hits, 3);
-        let mut some = rule(Harm::Fail(5), &[Op::Read], &[]);
-        some.chance = WHOLE / 4;
+        let mut some = rule(DiskFault::Fail(5), &[Op::Read], &[]);
+        some.chance = MILLION / 4;
         rules.add(some).unwrap();
-        let hits = (0..1000).filter(|_| rules.judge(Op::Read, "f", false).errno.is_some()).count();
+        let hits =
+            (0..1000).filter(|_| rules.fault_for(Op::Read, "f", false).errno.is_some()).count();
         assert!((150..350).contains(&hits), "{hits}");
         let (least, most) = (Duration::from_millis(1), Duration::from_secs(60));
-        let slow = rules.add(rule(Harm::Slow(least, most), &[Op::Sync], &[])).unwrap();
+        let slow = rules.add(rule(DiskFault::Slow(least, most), &[Op::Sync], &[])).unwrap();
         for _ in 0..100 {
-            let delay = rules.judge(Op::Sync, "f", false).delay;
-            assert!(delay >= least && delay <= LONGEST);
+            let delay = rules.fault_for(Op::Sync, "f", false).delay;
+            assert!(delay >= least && delay <= MAX_DELAY);
         }
-        let tally = rules.lift(slow).unwrap();
-        assert!(tally.longest == LONGEST && tally.delayed > tally.longest && tally.total() == 100);
-        assert!(rules.add(rule(Harm::Lie, &[Op::Sync], &["[a"])).is_err());
+        let rule_stats = rules.lift(slow).unwrap();
+        assert!(
+            rule_stats.longest == MAX_DELAY
+                && rule_stats.delayed > rule_stats.longest
+                && rule_stats.total() == 100
+        );
+        assert!(rules.add(rule(DiskFault::Lie, &[Op::Sync], &["[a"])).is_err());
     }
 }

@@ -17,23 +17,23 @@ use nix::Result;
 use nix::errno::Errno;
 use nix::sys::stat::SFlag;
 
-use super::inode::{Inode, Table};
+use super::inode::{Inode, InodeTable};
 use super::names::Names;
-use super::rules::{Op, Rules, Verdict};
+use super::rules::{Op, OpFault, Rules};
 use crate::progress::lock;
 
 pub use self::crash::Loss;
 pub(super) use self::data::Opened;
-pub(super) use self::tree::{New, Owner};
+pub(super) use self::tree::{NewEntry, Owner};
 
 /// The maximum number of bytes of old pages held. Beyond that a file becomes durable without a
 /// sync, just as the kernel writes back pages under memory pressure.
-const MOST_HELD: u64 = 256 << 20;
+const MAX_UNSYNCED_BYTES: u64 = 256 << 20;
 
 /// The file system.
 #[derive(Debug)]
 pub(super) struct Store {
-    pub(super) table: Table,
+    pub(super) table: InodeTable,
     pub(super) rules: Rules,
     /// The path of the backing directory, to match the patterns of rules.
     base: PathBuf,
@@ -93,14 +93,14 @@ pub(super) struct Entry {
 }
 
 /// Prevents a power failure while an operation is in progress.
-pub(super) type Power<'a> = RwLockReadGuard<'a, u64>;
+pub(super) type PowerGuard<'a> = RwLockReadGuard<'a, u64>;
 
 impl Store {
     /// Creates the store for the directory `root`, whose path is `base`, with a trash directory on
     /// the same file system.
     pub(super) fn new(root: OwnedFd, base: &Path, trash: OwnedFd) -> Store {
         Store {
-            table: Table::new(root),
+            table: InodeTable::new(root),
             rules: Rules::default(),
             base: base.to_owned(),
             handles: RwLock::default(),
@@ -114,40 +114,40 @@ impl Store {
     }
 
     /// Prevents a power failure while the returned guard exists.
-    pub(super) fn power(&self) -> Power<'_> {
+    pub(super) fn power(&self) -> PowerGuard<'_> {
         self.age.read().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     /// The faults to apply to an operation on this file.
-    pub(super) fn judge(&self, op: Op, id: u64, name: Option<&std::ffi::OsStr>) -> Verdict {
+    pub(super) fn fault_for(&self, op: Op, id: u64, name: Option<&std::ffi::OsStr>) -> OpFault {
         if !self.rules.any() {
-            return Verdict::default();
+            return OpFault::default();
         }
-        let Ok(inode) = self.table.get(id) else { return Verdict::default() };
-        self.judge_inode(op, &inode, name, true)
+        let Ok(inode) = self.table.get(id) else { return OpFault::default() };
+        self.fault_for_inode(op, &inode, name, true)
     }
 
     /// The faults to apply to opening a file.
-    pub(super) fn judge_open(&self, id: u64, writing: bool) -> Verdict {
+    pub(super) fn fault_for_open(&self, id: u64, writing: bool) -> OpFault {
         if !self.rules.any() {
-            return Verdict::default();
+            return OpFault::default();
         }
-        let Ok(inode) = self.table.get(id) else { return Verdict::default() };
-        self.judge_inode(Op::Open, &inode, None, writing)
+        let Ok(inode) = self.table.get(id) else { return OpFault::default() };
+        self.fault_for_inode(Op::Open, &inode, None, writing)
     }
 
-    fn judge_inode(
+    fn fault_for_inode(
         &self,
         op: Op,
         inode: &Inode,
         name: Option<&std::ffi::OsStr>,
         grows: bool,
-    ) -> Verdict {
+    ) -> OpFault {
         // A file with no name left is matched by the path that the kernel reports.
         let mut path = inode.path().unwrap_or_default();
         path.extend(name);
         let path = path.strip_prefix(&self.base).unwrap_or(&path);
-        self.rules.judge(op, &path.to_string_lossy(), grows)
+        self.rules.fault_for(op, &path.to_string_lossy(), grows)
     }
 
     fn names(&self) -> MutexGuard<'_, Names> {
@@ -181,14 +181,14 @@ impl Store {
             lock(&self.unsynced).remove(&inode.id);
         }
         drop(unsynced);
-        self.table.tidy(inode);
+        self.table.drop_if_unused(inode);
     }
 
     /// Marks all directory changes so far as durable.
     fn commit_names(&self) -> Result<()> {
         let out = self.names().commit()?;
         for inode in out {
-            self.table.tidy(&inode);
+            self.table.drop_if_unused(&inode);
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use nix::errno::Errno;
 use nix::unistd::{getegid, geteuid};
 
-use super::Way;
+use super::DiskKind;
 use crate::need::{Need, Unavailable};
 
 /// The requirements of disk faults, each with the obstacle if it is not met.
@@ -48,7 +48,7 @@ const STEPS: [&str; 4] = ["user namespaces", "mount namespaces", "/dev/fuse", "m
 
 /// The implementation of the disks for these needs, or `None` if no fault needs a disk: FUSE where
 /// it is available, unless a loop device is required.
-pub(crate) fn way(needed: impl Fn(Need) -> bool) -> io::Result<Option<Way>> {
+pub(crate) fn way(needed: impl Fn(Need) -> bool) -> io::Result<Option<DiskKind>> {
     Ok(match (needed(Need::Disk), needed(Need::Loop), needed(Need::PowerLoss)) {
         (true, true, _) => {
             return Err(io::Error::other(
@@ -56,10 +56,10 @@ pub(crate) fn way(needed: impl Fn(Need) -> bool) -> io::Result<Option<Way>> {
                  more of them: leave disk = \"loop\" out",
             ));
         }
-        (true, false, _) => Some(Way::Fuse),
-        (false, true, _) => Some(Way::Loop),
-        (false, false, true) if probe().is_ok() => Some(Way::Fuse),
-        (false, false, true) => Some(Way::Loop),
+        (true, false, _) => Some(DiskKind::Fuse),
+        (false, true, _) => Some(DiskKind::Loop),
+        (false, false, true) if probe().is_ok() => Some(DiskKind::Fuse),
+        (false, false, true) => Some(DiskKind::Loop),
         (false, false, false) => None,
     })
 }
@@ -81,7 +81,7 @@ fn attempt(folder: &std::path::Path) -> Result<(), Unavailable> {
         maps.map(|(file, line)| (std::ffi::CString::new(file).unwrap_or_default(), line)).collect();
     // The device gets a fixed descriptor number, because formatting between fork and exec is not
     // allowed.
-    let options = format!("fd={DEVICE},rootmode=40000,user_id={user},group_id={group}");
+    let options = format!("fd={DEVICE_FD},rootmode=40000,user_id={user},group_id={group}");
     let options = std::ffi::CString::new(options).map_err(|e| sorry(e.to_string()))?;
     // SAFETY: between fork and exec only async-signal-safe calls are made: unshare, open, write,
     // dup2, mount and _exit; nothing allocates, no lock is taken. The child never execs.
@@ -100,19 +100,19 @@ fn attempt(folder: &std::path::Path) -> Result<(), Unavailable> {
         Ok(status) => Err(sorry(format!("a trial mount ended with {status}"))),
         Err(error) => {
             let code = error.raw_os_error().unwrap_or(libc::EIO);
-            let step = STEPS.get((code / STEP) as usize).unwrap_or(&"a trial mount");
-            Err(sorry(format!("{step}: {}", Errno::from_raw(code % STEP).desc())))
+            let step = STEPS.get((code / STEP_FACTOR) as usize).unwrap_or(&"a trial mount");
+            Err(sorry(format!("{step}: {}", Errno::from_raw(code % STEP_FACTOR).desc())))
         }
     }
 }
 
 /// The descriptor number of the device in a trial.
-const DEVICE: i32 = 200;
+const DEVICE_FD: i32 = 200;
 /// The factor that combines step and error number into one number.
-const STEP: i32 = 1_000;
+const STEP_FACTOR: i32 = 1_000;
 
 fn code(step: i32, errno: i32) -> io::Error {
-    io::Error::from_raw_os_error(step * STEP + errno)
+    io::Error::from_raw_os_error(step * STEP_FACTOR + errno)
 }
 
 /// Mounts the file system; runs between fork and exec.
@@ -141,7 +141,7 @@ fn trial(
         check(1, libc::mount(none, root, none, slave, none.cast()))?;
         let how = libc::O_RDWR | libc::O_CLOEXEC;
         let device = check(2, libc::open(c"/dev/fuse".as_ptr(), how))?;
-        check(2, libc::dup2(device, DEVICE))?;
+        check(2, libc::dup2(device, DEVICE_FD))?;
         let (source, kind) = (c"danso".as_ptr(), c"fuse".as_ptr());
         let flags = libc::MS_NOSUID | libc::MS_NODEV;
         check(3, libc::mount(source, path.as_ptr(), kind, flags, options.as_ptr().cast()))?;

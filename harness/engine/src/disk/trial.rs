@@ -20,7 +20,7 @@ const SIZE: u64 = 16 << 20;
 pub fn probe_image() -> Result<(), Unavailable> {
     if mkfs().is_none() {
         let fix = "install e2fsprogs";
-        return Err(Unavailable::new("there is no program mkfs.ext4", fix));
+        return Err(Unavailable::new("mkfs.ext4 not found", fix));
     }
     let folder = super::survey::tempfile_name();
     let tried = std::fs::create_dir(&folder).and_then(|()| {

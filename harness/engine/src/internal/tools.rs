@@ -28,7 +28,7 @@ pub fn binary() -> io::Result<PathBuf> {
 pub(crate) type Args = Vec<OsString>;
 
 /// Reports an error on a helper's stderr.
-pub(crate) fn complain(words: &str) {
+pub(crate) fn print_error(words: &str) {
     // A closed stderr is not a reason to fail.
     let _ = writeln!(io::stderr(), "danso internal: {words}");
 }

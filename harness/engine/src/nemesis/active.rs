@@ -55,7 +55,7 @@ impl Effect {
         Effect { observed, words }
     }
 
-    /// The same, with more to say.
+    /// Appends more evidence to its description.
     pub(super) fn and(mut self, more: Vec<String>) -> Effect {
         for words in more {
             self.words += &format!("; {words}");

@@ -14,9 +14,9 @@ use crate::need::Need;
 const ONE_AT_A_TIME: &[&str] = &["membership"];
 
 /// The pause between the end of a fault and the start of one that had to wait for it.
-const BREATH: Duration = Duration::from_millis(100);
-/// The same if danso chooses the times: on a busy machine a fault heals later than planned.
-pub(super) const LONG_BREATH: Duration = Duration::from_millis(300);
+const MIN_GAP: Duration = Duration::from_millis(100);
+/// That pause if danso chooses the times: on a busy machine a fault heals later than planned.
+pub(super) const MIN_DRAWN_GAP: Duration = Duration::from_millis(300);
 
 /// The argument with the node to affect if no node leads.
 pub(super) const WITHOUT_LEADER: &str = "without-leader";
@@ -43,10 +43,12 @@ pub fn arrange(
                 None => break Err("no free window is left for it"),
             };
             injection.start = Start::At(Time::from(at));
-            match in_the_way(&injection, &placed, 0, style, context.nodes) {
-                Way::Free => break Ok(()),
-                Way::Until(end) => at = end + if style.apart { LONG_BREATH } else { BREATH },
-                Way::Never => break Err("it would break the quorum on its own"),
+            match find_conflict(&injection, &placed, 0, style, context.nodes) {
+                Conflict::Free => break Ok(()),
+                Conflict::Until(end) => {
+                    at = end + if style.apart { MIN_DRAWN_GAP } else { MIN_GAP }
+                }
+                Conflict::Never => break Err("it would break the quorum on its own"),
             }
         };
         match outcome {
@@ -86,7 +88,7 @@ pub(super) fn in_storm(
 }
 
 /// Whether an injection can take place at its current time.
-pub(super) enum Way {
+pub(super) enum Conflict {
     Free,
     /// A conflicting fault ends then.
     Until(Duration),
@@ -95,13 +97,13 @@ pub(super) enum Way {
 
 /// Whether other faults prevent this injection at its current time. `reserved` more faults are in
 /// force at the same time.
-pub(super) fn in_the_way(
+pub(super) fn find_conflict(
     injection: &Injection,
     placed: &[Injection],
     reserved: u64,
     style: &Style,
     nodes: &[NodeId],
-) -> Way {
+) -> Conflict {
     let begin = injection.start.earliest().since_start();
     let end = begin + injection.lasts;
     let over = |i: &&Injection| {
@@ -111,7 +113,7 @@ pub(super) fn in_the_way(
     let others: Vec<&Injection> = placed.iter().filter(over).collect();
     let first_end = || {
         let ends = others.iter().map(|i| i.start.earliest().since_start() + i.lasts);
-        ends.filter(|e| *e > begin).min().map_or(Way::Never, Way::Until)
+        ends.filter(|e| *e > begin).min().map_or(Conflict::Never, Conflict::Until)
     };
     if style.at_once.is_some_and(|most| others.len() as u64 + reserved >= most) {
         return first_end();
@@ -128,20 +130,20 @@ pub(super) fn in_the_way(
     if others.iter().any(|o| clash(o)) {
         return first_end();
     }
-    if style.apart && others.iter().any(|o| meet(&o.fault, &injection.fault, nodes.len())) {
+    if style.apart && others.iter().any(|o| interfere(&o.fault, &injection.fault, nodes.len())) {
         return first_end();
     }
     let faults = others.iter().copied().chain([injection]).map(|i| (&i.fault, impairs(i)));
     if style.keep_quorum && !quorum::left(nodes, faults) {
         return first_end();
     }
-    Way::Free
+    Conflict::Free
 }
 
 /// Whether one of them may prevent the other from taking effect: both remove the same node from the
 /// quorum, or one does and the other needs that node to be busy or connected, or one leaves too few
 /// nodes for links to carry anything.
-fn meet(one: &Fault, other: &Fault, members: usize) -> bool {
+fn interfere(one: &Fault, other: &Fault, members: usize) -> bool {
     let impairs = |f: &Fault| find(&f.kind).map_or(Impairs::Nodes, |n| n.impairs(f));
     let needs = |f: &Fault| {
         let args = f.args.map().cloned().unwrap_or_default();

@@ -1,7 +1,7 @@
 //! [`auto`]: draws a whole schedule.
 //!
-//! Two series of faults run side by side. One consists of [`Sequence`]s, which affect the nodes on
-//! which most depends. The other one has all kinds in turn. Once there is no fault for a while, so
+//! Two series of faults run side by side. One consists of [`Sequence`]s, which target the leader
+//! and the quorum. The other one has all kinds in turn. Once there is no fault for a while, so
 //! that whatever was interrupted ends. The load ends while a node is isolated, so that nothing
 //! overwrites what is lost before it is read back.
 //!
@@ -19,21 +19,21 @@ use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start
 
 use self::sequence::Sequence;
 use self::times::{Range, Times, between};
-use super::arrange::{LONG_BREATH, WITHOUT_LEADER, Way, in_storm, in_the_way};
+use super::arrange::{Conflict, MIN_DRAWN_GAP, WITHOUT_LEADER, find_conflict, in_storm};
 use super::style::Style;
 use super::{DrawContext, DrawError, Impairs, Nemesis, quorum};
 use crate::need::Need;
 
 /// A shorter load has no time for faults.
-const LEAST_LOAD: Duration = Duration::from_millis(500);
+const MIN_LOAD: Duration = Duration::from_millis(500);
 /// A load of this duration has time to spend without faults.
 const LONG_LOAD: Duration = Duration::from_secs(5);
 /// How many times a fault that would cost the quorum is drawn again.
-const REDRAWS: u32 = 8;
+const MAX_REDRAWS: u32 = 8;
 /// A series ends when this many faults in a row have found no place.
-const MISSES: u32 = 10;
+const MAX_MISSES: u32 = 10;
 /// The kinds that sequences consist of.
-const PRINCIPAL: [&str; 4] = ["partition", "kill", "pause", "power-failure"];
+const SEQUENCE_KINDS: [&str; 4] = ["partition", "kill", "pause", "power-failure"];
 
 /// Draws a schedule of these kinds. Without settings in `style`, up to two faults are in force at a
 /// time. It is empty if the load is too short for any.
@@ -55,7 +55,7 @@ fn draw_schedule(
     context: &DrawContext<'_>,
     rng: &mut Rng,
 ) -> Result<Schedule, String> {
-    if context.load < LEAST_LOAD {
+    if context.load < MIN_LOAD {
         return Ok(Schedule::new(Vec::new()));
     }
     let (style, mut kinds) = style.swarm(kinds, rng);
@@ -63,14 +63,14 @@ fn draw_schedule(
     let most = style.at_once.unwrap_or(kinds.len().clamp(1, 2) as u64);
     let style = Style { apart: true, at_once: Some(most), ..style };
     let times = Times::new(&style, context);
-    let principal = kinds.iter().any(|kind| PRINCIPAL.contains(&kind.kind()));
+    let principal = kinds.iter().any(|kind| SEQUENCE_KINDS.contains(&kind.kind()));
     let sequences = principal && style.weights.is_empty();
     let quiet = (sequences && style.phases.is_none() && context.load >= LONG_LOAD).then(|| {
         let mut rng = rng.split("quiet");
         let from = between(&mut rng, (context.load * 2 / 5, context.load * 3 / 5));
         (from, from + between(&mut rng, times.quiet))
     });
-    let drawing = Drawing { kinds: &kinds, style: &style, times, quiet, context };
+    let drawing = Planner { kinds: &kinds, style: &style, times, quiet, context };
     let mut placed = Vec::new();
     if sequences && most > 1 && style.phases.is_none() {
         let last = drawing.ending(&mut rng.split("ending"))?;
@@ -89,7 +89,8 @@ fn draw_schedule(
         Series { at: between(&mut rng, drawing.times.first), turns, misses: 0, rng }
     };
     let mut series: Vec<_> = (0..most).map(series).collect();
-    while let Some(next) = series.iter_mut().filter(|s| s.misses < MISSES).min_by_key(|s| s.at) {
+    while let Some(next) = series.iter_mut().filter(|s| s.misses < MAX_MISSES).min_by_key(|s| s.at)
+    {
         let rng = &mut next.rng;
         let steps = match &mut next.turns {
             Turns::Sequences(order) => order.next(rng).map(|s| drawing.sequence(s, rng)),
@@ -125,7 +126,7 @@ enum Turns {
 
 /// The conditions for which faults are drawn. The start of a drawn fault is relative to the first
 /// one of its sequence.
-struct Drawing<'a> {
+struct Planner<'a> {
     kinds: &'a [&'static Nemesis],
     style: &'a Style,
     times: Times,
@@ -134,7 +135,7 @@ struct Drawing<'a> {
     context: &'a DrawContext<'a>,
 }
 
-impl Drawing<'_> {
+impl Planner<'_> {
     /// Each kind as often as it is drawn in a round. Those that are not chosen automatically are
     /// there because the user wants them: they are drawn as often as all others together.
     fn by_weight(&self) -> Vec<&'static Nemesis> {
@@ -155,7 +156,7 @@ impl Drawing<'_> {
     fn any(&self, nemesis: &'static Nemesis, rng: &mut Rng) -> Result<Vec<Injection>, String> {
         let mut draw = || nemesis.draw(&BTreeMap::new(), self.context, rng);
         let mut fault = draw()?;
-        for _ in 0..REDRAWS {
+        for _ in 0..MAX_REDRAWS {
             let impairs = nemesis.impairs(&fault);
             if !self.style.keep_quorum
                 || quorum::left(self.context.nodes, [(&fault, impairs)].into_iter())
@@ -168,7 +169,7 @@ impl Drawing<'_> {
             return Ok(vec![step(Duration::ZERO, between(rng, self.times.long), fault)]);
         }
         if nemesis.nodes == Some("one") {
-            let nodes = match (of_links(nemesis), rng.chance(1, 2)) {
+            let nodes = match (affects_links(nemesis), rng.chance(1, 2)) {
                 (true, _) => "all",
                 (false, true) => "primaries",
                 (false, false) => "one",
@@ -183,7 +184,7 @@ impl Drawing<'_> {
         self.fault_with(nemesis, &[("nodes".to_owned(), nodes)].into(), rng)
     }
 
-    /// The same with other arguments.
+    /// Draws a fault with these arguments.
     fn fault_with(
         &self,
         nemesis: &Nemesis,
@@ -229,10 +230,12 @@ impl Drawing<'_> {
                         && offset < begin(other) + other.lasts
                 };
                 let reserved = u64::from(steps.iter().any(beside));
-                match in_the_way(&moved, placed, reserved, self.style, self.context.nodes) {
-                    Way::Free => {}
-                    Way::Until(end) => next = next.max((end + LONG_BREATH).saturating_sub(offset)),
-                    Way::Never => return None,
+                match find_conflict(&moved, placed, reserved, self.style, self.context.nodes) {
+                    Conflict::Free => {}
+                    Conflict::Until(end) => {
+                        next = next.max((end + MIN_DRAWN_GAP).saturating_sub(offset))
+                    }
+                    Conflict::Never => return None,
                 }
             }
             if next == at {
@@ -248,7 +251,7 @@ impl Drawing<'_> {
 }
 
 /// Whether faults of this kind affect links.
-fn of_links(nemesis: &Nemesis) -> bool {
+fn affects_links(nemesis: &Nemesis) -> bool {
     nemesis.needs(&BTreeMap::new()).iter().any(|need| matches!(need, Need::Link(_)))
 }
 

@@ -55,7 +55,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
 async fn begin(cluster: Arc<Cluster>, nodes: Vec<NodeId>, mode: &str) -> Result<Active, String> {
     for node in &nodes {
         if let Err(error) = cluster.hook(mode, *node).await {
-            tracing::warn!(%error, "it stays honest");
+            tracing::warn!(%error, "the node cannot be made Byzantine");
         }
     }
     Ok(Active::new(nodes.clone(), Value::Nil, async move {

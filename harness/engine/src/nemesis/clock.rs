@@ -10,7 +10,7 @@ use super::active::{Active, Effect, inject};
 use super::args::{duration, time};
 use super::choices::Choices;
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
-use crate::clock::{Layer, Skew, inside::Seen};
+use crate::clock::{Layer, Skew, inside::ClockReadings};
 use crate::cluster::Cluster;
 use crate::need::Need;
 use crate::task;
@@ -68,7 +68,7 @@ pub(super) static CLOCK: Nemesis = Nemesis {
 const MODES: [&str; 7] = ["bump", "jump-back", "strobe", "drift", "freeze", "slew", "reset"];
 /// How many times a node's clocks are read: a process that has just started may not have its clock
 /// yet.
-const LOOKS: u32 = 40;
+const MAX_READ_ATTEMPTS: u32 = 40;
 
 /// Reads how the clocks are changed; `None` is a reset.
 fn read(args: &mut Choices<'_>) -> Result<Option<Skew>, String> {
@@ -149,20 +149,23 @@ async fn change(
     }
     // A change of rate takes effect a moment after the request.
     tokio::time::sleep(Duration::from_millis(1)).await;
-    let first = look_at(&cluster, &nodes, skew).await;
-    let seen = nodes.iter().zip(&first).map(|(n, look)| (n.to_string(), look.words().into()));
+    let first = observe_all(&cluster, &nodes, skew).await;
+    let seen = nodes
+        .iter()
+        .zip(&first)
+        .map(|(n, observation)| (n.to_string(), observation.words().into()));
     let detail = Value::from_entries([("seen", Value::Map(seen.collect()))]);
     Ok(Active::new(nodes.clone(), detail, async move {
-        let last = look_at(&cluster, &nodes, skew).await;
+        let last = observe_all(&cluster, &nodes, skew).await;
         for (node, layer) in &layers {
             cluster.clocks.lift(*node, *layer)?;
         }
-        let healed = look_at(&cluster, &nodes, None).await;
+        let healed = observe_all(&cluster, &nodes, None).await;
         let mut words = Vec::new();
         let mut observed = true;
         for (i, node) in nodes.iter().enumerate() {
             observed &= first[i].shows(skew) || last[i].shows(skew);
-            let [last, healed] = [&last[i], &healed[i]].map(Look::words);
+            let [last, healed] = [&last[i], &healed[i]].map(Observation::words);
             words.push(format!("{node} was {last}; healed: {healed}"));
         }
         Ok(Effect { observed, words: words.join("; ") })
@@ -222,48 +225,58 @@ fn rate_ppm(value: &Value) -> Result<i64, String> {
 
 /// Looks at each node. A failed observation is not an error: the skew is active and must still be
 /// healed.
-async fn look_at(cluster: &Arc<Cluster>, nodes: &[NodeId], skew: Option<Skew>) -> Vec<Look> {
-    let looks = join_all(nodes.iter().map(|n| look(cluster, *n, skew))).await;
-    let why =
-        |reason| Look { seen: Seen { others: vec![reason], ..Seen::default() }, witness: None };
-    looks.into_iter().map(|look| look.unwrap_or_else(why)).collect()
+async fn observe_all(
+    cluster: &Arc<Cluster>,
+    nodes: &[NodeId],
+    skew: Option<Skew>,
+) -> Vec<Observation> {
+    let observations = join_all(nodes.iter().map(|n| observation(cluster, *n, skew))).await;
+    let why = |reason| Observation {
+        seen: ClockReadings { others: vec![reason], ..ClockReadings::default() },
+        witness: None,
+    };
+    observations.into_iter().map(|observation| observation.unwrap_or_else(why)).collect()
 }
 
 /// What was observed of one node at one time.
 #[derive(Clone, Debug, Default)]
-struct Look {
-    seen: Seen,
+struct Observation {
+    seen: ClockReadings,
     /// How far ahead a process started at that time was, in ns, or why it could not be read.
     witness: Option<Result<i64, String>>,
 }
 
 /// Reads the clocks of all processes of `node`, and of a new one. A strobing clock is read at a
 /// moment when it differs from the true time, if possible.
-async fn look(cluster: &Arc<Cluster>, node: NodeId, skew: Option<Skew>) -> Result<Look, String> {
-    let mut look = Look::default();
-    for _ in 0..LOOKS {
+async fn observation(
+    cluster: &Arc<Cluster>,
+    node: NodeId,
+    skew: Option<Skew>,
+) -> Result<Observation, String> {
+    let mut observation = Observation::default();
+    for _ in 0..MAX_READ_ATTEMPTS {
         let pids = cluster.processes.processes(node);
-        look.seen = cluster.clocks.read(node, &pids)?;
+        observation.seen = cluster.clocks.read(node, &pids)?;
         let caught = match skew {
-            Some(Skew::Strobe { .. }) => look.seen.readings.iter().any(|r| r.wall_ns != 0),
+            Some(Skew::Strobe { .. }) => observation.seen.readings.iter().any(|r| r.wall_ns != 0),
             _ => true,
         };
-        if pids.is_empty() || (caught && look.seen.others.is_empty()) {
+        if pids.is_empty() || (caught && observation.seen.others.is_empty()) {
             break;
         }
         // A process is between exec and its clock, or a strobing clock shows the true time now.
         tokio::time::sleep(Duration::from_micros(730)).await;
     }
-    if look.seen.readings.is_empty() {
-        return Ok(look);
+    if observation.seen.readings.is_empty() {
+        return Ok(observation);
     }
     let asking = cluster.clone();
     let asked = task::spawn_blocking(move || asking.clocks.witness(node));
-    look.witness = Some(asked.await.map_err(|e| format!("asking for the time: {e}"))?);
-    Ok(look)
+    observation.witness = Some(asked.await.map_err(|e| format!("asking for the time: {e}"))?);
+    Ok(observation)
 }
 
-impl Look {
+impl Observation {
     /// Whether a reading shows the requested change.
     fn shows(&self, skew: Option<Skew>) -> bool {
         let monotonic = skew.is_some_and(Skew::monotonic);

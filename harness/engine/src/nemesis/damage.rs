@@ -8,7 +8,7 @@ use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
-use super::ends::{all_down, revive};
+use super::lifecycle::{all_down, restart_crashed};
 use super::outage::Outage;
 use super::storage::FILES;
 use super::{Arg, ArgKind, Nemesis};
@@ -58,7 +58,7 @@ pub(super) static FLIP: Nemesis = damaging(
             let flips = offline::flip(data, &files, count, allowed, rng)?;
             let place = |f: &Flip| format!("{} byte {} bit {}", f.file.display(), f.offset, f.bit);
             let words = flips.iter().map(place).collect();
-            Ok(Done { flips, words })
+            Ok(Damage { flips, words })
         })
     },
 );
@@ -98,7 +98,7 @@ pub(super) static TRUNCATE: Nemesis = damaging(
             let files = offline::files(data, &area.files)?.into_iter();
             let mut files: Vec<PathBuf> = files.filter(|f| area.may(f, 0, node)).collect();
             rng.shuffle(&mut files);
-            let mut done = Done::default();
+            let mut done = Damage::default();
             for file in files {
                 let cut = offline::cut(data, &file, bytes, align)?;
                 if cut.contents > cut.now {
@@ -172,7 +172,7 @@ impl Area {
 
 /// The damage done to the files of a node.
 #[derive(Default)]
-struct Done {
+struct Damage {
     flips: Vec<Flip>,
     words: Vec<String>,
 }
@@ -182,7 +182,7 @@ struct Done {
 fn damage(
     seed: u64,
     repair: bool,
-    work: impl Fn(&Path, u64, &mut Rng) -> std::io::Result<Done> + Send + Sync + 'static,
+    work: impl Fn(&Path, u64, &mut Rng) -> std::io::Result<Damage> + Send + Sync + 'static,
 ) -> Result<Inject, String> {
     inject(async move |cluster: Arc<Cluster>, nodes: Vec<NodeId>| {
         let work = Arc::new(work);
@@ -206,7 +206,7 @@ fn damage(
             if repair {
                 let mut done: BTreeMap<_, _> = done.into_iter().collect();
                 let back = |node, data: PathBuf| {
-                    let Done { flips, .. } = done.remove(&node).unwrap_or_default();
+                    let Damage { flips, .. } = done.remove(&node).unwrap_or_default();
                     move || offline::flip_back(&data, &flips)
                 };
                 let outage = Outage::begin(&cluster, nodes, false).await;
@@ -214,7 +214,7 @@ fn damage(
                 let back: usize = back.iter().map(|(_, count)| count).sum();
                 words.push(format!("{back} flipped back"));
             } else {
-                words.extend(revive(&cluster, &nodes).await?);
+                words.extend(restart_crashed(&cluster, &nodes).await?);
                 words.push("left so".to_owned());
             }
             Ok(Effect { observed, words: words.join("; ") })
@@ -222,7 +222,7 @@ fn damage(
     })
 }
 
-fn summary((node, done): &(NodeId, Done)) -> String {
+fn summary((node, done): &(NodeId, Damage)) -> String {
     match done.words.as_slice() {
         [] => format!("{node} had no file to damage"),
         [one] => format!("{node}: {one}"),

@@ -5,8 +5,8 @@ use std::time::Duration;
 use danso_vocab::{NodeId, Value};
 
 use super::active::inject;
-use super::ends::working;
-use super::links::{DIRECTION, Reach, Shaped, WITH, one_way, pairs_of};
+use super::lifecycle::working;
+use super::links::{DIRECTION, LinkSelector, ShapedLinks, WITH, one_way, pairs_of};
 use super::{Arg, ArgKind, Nemesis, packets::NODES};
 use crate::need::Need;
 use crate::network::{Ability, Policy};
@@ -38,11 +38,11 @@ pub(super) static FLAP: Nemesis = Nemesis {
             if down.is_zero() || up.is_zero() {
                 return Err("down and up must be longer than 0".to_owned());
             }
-            let reach = Reach::parse(args.args)?;
+            let reach = LinkSelector::parse(args.args)?;
             reach.keep(args);
             inject(async move |cluster, nodes: Vec<NodeId>| {
                 let links = reach.links(&nodes, &cluster.nodes());
-                let shaped = Shaped::begin(cluster, links, Policy::CUT)?;
+                let shaped = ShapedLinks::begin(cluster, links, Policy::CUT)?;
                 let detail = Value::from_entries([("links", pairs_of(&shaped.links))]);
                 Ok(working(nodes, detail, async move |mut over| {
                     let (mut cut, mut set) = (true, Ok(()));

@@ -10,7 +10,7 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, Inject, inject};
 use super::args::Args;
 use super::choices::Choices;
-use super::ends::{How, all_down, let_up, not_kept_down, take_down};
+use super::lifecycle::{Termination, all_down, bring_up, not_kept_down, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
@@ -36,7 +36,7 @@ pub(super) static KILL: Nemesis = Nemesis {
         "kill",
         "kills nodes (SIGKILL) and starts them again with the same data",
         &[NODES, RESTART, WIPE],
-        |args| read(args, |_| Ok(How::Kill)),
+        |args| read(args, |_| Ok(Termination::Kill)),
     )
 };
 
@@ -54,7 +54,7 @@ pub(super) static STOP: Nemesis = Nemesis {
                 .default(r#""5s""#)
                 .example(r#""1s""#),
         ],
-        |args| read(args, |args| Ok(How::Stop(args.time("grace", |_| GRACE)?))),
+        |args| read(args, |args| Ok(Termination::Stop(args.time("grace", |_| GRACE)?))),
     )
 };
 
@@ -64,25 +64,25 @@ fn needs(args: Args<'_>) -> Vec<Need> {
 
 fn read(
     args: &mut Choices<'_>,
-    how: fn(&mut Choices<'_>) -> Result<How, String>,
+    termination: fn(&mut Choices<'_>) -> Result<Termination, String>,
 ) -> Result<Inject, String> {
     let (restart, wipe) = (args.option("restart", true)?, args.option("wipe", false)?);
-    let how = how(args)?;
-    inject(move |cluster, nodes| terminate(cluster, nodes, how, restart, wipe))
+    let termination = termination(args)?;
+    inject(move |cluster, nodes| terminate(cluster, nodes, termination, restart, wipe))
 }
 
 async fn terminate(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    how: How,
+    termination: Termination,
     restart: bool,
     wipe: bool,
 ) -> Result<Active, String> {
-    let mut ended = take_down(&cluster, &nodes, how).await;
+    let mut ended = take_down(&cluster, &nodes, termination).await;
     if wipe {
         let down = all_down(&cluster, &nodes);
         if let Err(error) = down.and_then(|()| nodes.iter().try_for_each(|n| cluster.wipe(*n))) {
-            let_up(&cluster, &nodes).await?;
+            bring_up(&cluster, &nodes).await?;
             return Err(error);
         }
         ended.iter_mut().for_each(|words| words.push_str(", disk emptied"));
@@ -92,7 +92,7 @@ async fn terminate(
     Ok(Active::new(nodes.clone(), detail, async move {
         // Without a restart they stay held; nodes that are down after the load are started then.
         if restart {
-            let_up(&cluster, &nodes).await?;
+            bring_up(&cluster, &nodes).await?;
         }
         Ok(Effect::on(&hit, &ended))
     }))

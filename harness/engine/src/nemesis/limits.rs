@@ -8,14 +8,14 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::arg::MAX_INTEGER;
 use super::choices::Choices;
-use super::ends::revive;
+use super::lifecycle::restart_crashed;
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
-use crate::process::{Bounded, LoweredLimit, open_files};
+use crate::process::{LimitedResource, LoweredLimit, open_files};
 
 /// The default size of the largest file, in bytes.
-const LARGEST: u64 = 1 << 20;
+const DEFAULT_FILE_SIZE: u64 = 1 << 20;
 
 /// No more files.
 pub(super) static FILES: Nemesis = Nemesis {
@@ -35,7 +35,7 @@ pub(super) static FILES: Nemesis = Nemesis {
             .computed("as many as the main process has open")
             .example("32"),
         ],
-        |args| read(args, Bounded::Files, None),
+        |args| read(args, LimitedResource::Files, None),
     )
 };
 
@@ -53,26 +53,30 @@ pub(super) static FILE_SIZE: Nemesis = Nemesis {
                 .default("1048576")
                 .example("4096"),
         ],
-        |args| read(args, Bounded::FileSize, Some(LARGEST)),
+        |args| read(args, LimitedResource::FileSize, Some(DEFAULT_FILE_SIZE)),
     )
 };
 
-fn read(args: &mut Choices<'_>, of: Bounded, default: Option<u64>) -> Result<Inject, String> {
+fn read(
+    args: &mut Choices<'_>,
+    resource: LimitedResource,
+    default: Option<u64>,
+) -> Result<Inject, String> {
     let max = args.optional("max", 0..=MAX_INTEGER, default)?;
-    inject(move |cluster, nodes| lower(cluster, nodes, of, max))
+    inject(move |cluster, nodes| lower(cluster, nodes, resource, max))
 }
 
 async fn lower(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    of: Bounded,
+    resource: LimitedResource,
     max: Option<u64>,
 ) -> Result<Active, String> {
     let (mut limits, mut seen) = (Vec::new(), Vec::new());
     for node in &nodes {
         let main = cluster.processes.pid(*node);
-        let max = max.or_else(|| main.and_then(open_files)).unwrap_or(LARGEST);
-        match cluster.tight.lower(&cluster.processes, *node, of, max) {
+        let max = max.or_else(|| main.and_then(open_files)).unwrap_or(DEFAULT_FILE_SIZE);
+        match cluster.lowered_limits.lower(&cluster.processes, *node, resource, max) {
             Ok((limit, soft)) => {
                 limits.push(limit);
                 // If all processes had lower limits already, nothing was lowered.
@@ -89,12 +93,12 @@ async fn lower(
     let detail = Value::from_entries([("limits", seen.clone().into())]);
     Ok(Active::new(nodes.clone(), detail, async move {
         restore(&cluster, &limits)?;
-        Ok(Effect::on(&nodes, &seen).and(revive(&cluster, &nodes).await?))
+        Ok(Effect::on(&nodes, &seen).and(restart_crashed(&cluster, &nodes).await?))
     }))
 }
 
 fn restore(cluster: &Cluster, limits: &[LoweredLimit]) -> Result<(), String> {
-    let released = limits.iter().map(|l| cluster.tight.release(&cluster.processes, l));
+    let released = limits.iter().map(|l| cluster.lowered_limits.release(&cluster.processes, l));
     let failed: Vec<_> = released.filter_map(Result::err).map(|e| e.to_string()).collect();
     none_failed(&failed)
 }

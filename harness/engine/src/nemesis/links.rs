@@ -33,23 +33,23 @@ pub(super) const DIRECTION: Arg = Arg::new(
 
 /// A choice of links around nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Reach {
+pub(super) struct LinkSelector {
     with: &'static str,
     pub(super) direction: &'static str,
 }
 
-impl Reach {
+impl LinkSelector {
     /// Reads the arguments.
-    pub(super) fn parse(args: Args<'_>) -> Result<Reach, String> {
-        Ok(Reach {
+    pub(super) fn parse(args: Args<'_>) -> Result<LinkSelector, String> {
+        Ok(LinkSelector {
             with: args.word("with", PARTIES)?.unwrap_or("peers"),
             direction: args.word("direction", DIRECTIONS)?.unwrap_or("both"),
         })
     }
 
     /// All links, in both directions.
-    pub(super) fn everything() -> Reach {
-        Reach { with: "all", direction: "both" }
+    pub(super) fn everything() -> LinkSelector {
+        LinkSelector { with: "all", direction: "both" }
     }
 
     /// Keeps the choice in the plan.
@@ -88,7 +88,7 @@ pub(super) fn one_way(args: Args<'_>) -> bool {
 }
 
 /// The longest possible delay: sums of such delays are still valid times.
-const LATEST: Duration = Duration::from_secs(3_600);
+const MAX_DELAY: Duration = Duration::from_secs(3_600);
 
 /// Applies `policy` to the links that the arguments describe, until the fault heals.
 pub(super) fn apply(args: &mut Choices<'_>, policy: Policy) -> Result<Inject, String> {
@@ -97,15 +97,15 @@ pub(super) fn apply(args: &mut Choices<'_>, policy: Policy) -> Result<Inject, St
         _ => Duration::ZERO,
     };
     let times = [policy.delay.mean, policy.delay.jitter, policy.linger, response];
-    if times.iter().any(|t| *t > LATEST) {
-        return Err(format!("the longest possible delay is {LATEST:?}"));
+    if times.iter().any(|t| *t > MAX_DELAY) {
+        return Err(format!("the longest possible delay is {MAX_DELAY:?}"));
     }
-    let reach = Reach::parse(args.args)?;
+    let reach = LinkSelector::parse(args.args)?;
     reach.keep(args);
     args.links = Some((Box::new(move |nodes, members| reach.links(nodes, members)), policy));
     inject(async move |cluster, nodes: Vec<NodeId>| {
         let links = reach.links(&nodes, &cluster.nodes());
-        let shaped = Shaped::begin(cluster, links, policy)?;
+        let shaped = ShapedLinks::begin(cluster, links, policy)?;
         let detail = Value::from_entries([("links", pairs_of(&shaped.links))]);
         Ok(Active::new(nodes, detail, async move { shaped.end() }))
     })
@@ -118,7 +118,7 @@ pub(super) fn pairs_of(links: &[Link]) -> Value {
 }
 
 /// Links to which a policy applies.
-pub(super) struct Shaped {
+pub(super) struct ShapedLinks {
     pub(super) links: Vec<Link>,
     cluster: Arc<Cluster>,
     policy: Policy,
@@ -126,17 +126,17 @@ pub(super) struct Shaped {
     before: LinkStats,
 }
 
-impl Shaped {
+impl ShapedLinks {
     /// Applies `policy`, in addition to those of other faults.
     pub(super) fn begin(
         cluster: Arc<Cluster>,
         links: Vec<Link>,
         policy: Policy,
-    ) -> Result<Shaped, String> {
+    ) -> Result<ShapedLinks, String> {
         let before = cluster.network.total(&links);
         let policies = links.iter().map(|l| (*l, policy)).collect();
         let guard = cluster.shaper.shape(policies).map_err(|e| e.to_string())?;
-        Ok(Shaped { links, cluster, policy, guard, before })
+        Ok(ShapedLinks { links, cluster, policy, guard, before })
     }
 
     /// Suspends the policy, or applies it again.
@@ -179,7 +179,7 @@ mod tests {
 
     fn links(side: u16, with: &'static str, direction: &'static str) -> usize {
         let nodes = NodeId::all(3);
-        Reach { with, direction }.links(&nodes[..usize::from(side)], &nodes).len()
+        LinkSelector { with, direction }.links(&nodes[..usize::from(side)], &nodes).len()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
-use super::ends::{How, all_down, let_up, take_down};
+use super::lifecycle::{Termination, all_down, bring_up, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
@@ -68,7 +68,7 @@ async fn leave(cluster: Arc<Cluster>, nodes: Vec<NodeId>, empty: bool) -> Result
 
 /// Kills `node`, empties its disk and starts it again, unless another fault keeps it down.
 async fn replace(cluster: &Cluster, node: NodeId) -> Result<(), String> {
-    take_down(cluster, &[node], How::Kill).await;
+    take_down(cluster, &[node], Termination::Kill).await;
     let emptied = all_down(cluster, &[node]).and_then(|()| cluster.wipe(node));
-    let_up(cluster, &[node]).await.and(emptied)
+    bring_up(cluster, &[node]).await.and(emptied)
 }

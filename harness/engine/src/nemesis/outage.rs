@@ -7,10 +7,10 @@ use std::sync::Arc;
 use danso_vocab::NodeId;
 
 use super::active::none_failed;
-use super::ends::{How, all_down, let_up, take_down};
-use super::links::Reach;
+use super::lifecycle::{Termination, all_down, bring_up, take_down};
+use super::links::LinkSelector;
 use crate::cluster::Cluster;
-use crate::disk::{Loss, Tally};
+use crate::disk::{Loss, RuleStats};
 use crate::network::Policy;
 use crate::shaping::ShapeGuard;
 use crate::task;
@@ -34,7 +34,7 @@ impl Outage {
             // Including links among themselves: none of them may notice the end of another.
             let mut links = Vec::new();
             for node in &nodes {
-                links.extend(Reach::everything().links(&[*node], &cluster.nodes()));
+                links.extend(LinkSelector::everything().links(&[*node], &cluster.nodes()));
             }
             links.sort();
             links.dedup();
@@ -44,9 +44,9 @@ impl Outage {
             }
         }
         // A process can end only after its disk has answered.
-        hurry(cluster, &nodes, true).await;
-        let killed = take_down(cluster, &nodes, How::Kill).await;
-        hurry(cluster, &nodes, false).await;
+        skip_delays(cluster, &nodes, true).await;
+        let killed = take_down(cluster, &nodes, Termination::Kill).await;
+        skip_delays(cluster, &nodes, false).await;
         Outage { nodes, killed, shape, not_cut_off }
     }
 
@@ -56,7 +56,7 @@ impl Outage {
             Some(shape) => shape.remove().map_err(|e| e.to_string()),
             None => Ok(()),
         };
-        let_up(cluster, &self.nodes).await.and(joined)
+        bring_up(cluster, &self.nodes).await.and(joined)
     }
 
     /// Does blocking work on the data directory of each node, then ends the outage. A node that
@@ -75,7 +75,7 @@ impl Outage {
         let (mut done, mut failed) = (Vec::new(), Vec::new());
         for node in &self.nodes {
             let result = match all_down(cluster, &[*node]) {
-                Ok(()) => off(work(*node, cluster.data(*node))).await,
+                Ok(()) => run_blocking(work(*node, cluster.data(*node))).await,
                 Err(reason) => Err(reason),
             };
             match result {
@@ -86,7 +86,7 @@ impl Outage {
         // Changes from outside become as durable as the rest of the disk.
         for disk in self.nodes.iter().filter_map(|n| cluster.disks.get(*n)) {
             let disk = disk.clone();
-            failed.extend(off(move || disk.settle()).await.err());
+            failed.extend(run_blocking(move || disk.settle()).await.err());
         }
         failed.extend(self.end(cluster).await.err());
         none_failed(&failed)?;
@@ -95,18 +95,18 @@ impl Outage {
 }
 
 /// Makes disks answer without delay, or ends that.
-async fn hurry(cluster: &Arc<Cluster>, nodes: &[NodeId], on: bool) {
+async fn skip_delays(cluster: &Arc<Cluster>, nodes: &[NodeId], on: bool) {
     let disks = &cluster.disks;
     for disk in nodes.iter().filter_map(|n| disks.get(*n)) {
         let disk = disk.clone();
-        if let Err(error) = off(move || disk.hurry(on)).await {
+        if let Err(error) = run_blocking(move || disk.skip_delays(on)).await {
             tracing::warn!(error, "a disk does not answer");
         }
     }
 }
 
 /// Runs blocking file operations outside the async runtime.
-pub(super) async fn off<T: Send + 'static>(
+pub(super) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
 ) -> Result<T, String> {
     match task::spawn_blocking(work).await {
@@ -116,7 +116,7 @@ pub(super) async fn off<T: Send + 'static>(
 }
 
 /// What was lost in a power failure, in words.
-pub(super) fn loss_words(loss: &Loss) -> String {
+pub(super) fn describe_loss(loss: &Loss) -> String {
     if loss.files + loss.changes == 0 {
         return "nothing was lost".to_owned();
     }
@@ -131,19 +131,19 @@ pub(super) fn loss_words(loss: &Loss) -> String {
 }
 
 /// The effects of a rule, in words; `what` happened to each operation.
-pub(super) fn tally_words(tally: &Tally, what: &str) -> String {
-    if tally.total() == 0 {
+pub(super) fn describe_rule_stats(rule_stats: &RuleStats, what: &str) -> String {
+    if rule_stats.total() == 0 {
         return "no operation matched".to_owned();
     }
-    let hits: Vec<_> = tally.hits.iter().map(|(op, n)| format!("{n} {}", op.word())).collect();
+    let hits: Vec<_> = rule_stats.hits.iter().map(|(op, n)| format!("{n} {}", op.word())).collect();
     let mut words = format!("{} {what}", hits.join(", "));
-    if !tally.delayed.is_zero() {
+    if !rule_stats.delayed.is_zero() {
         let millis = |d: std::time::Duration| d.as_secs_f64() * 1e3;
-        let mean = millis(tally.delayed) / tally.total() as f64;
-        words += &format!(" by {mean:.1} ms, {:.1} ms at most", millis(tally.longest));
+        let mean = millis(rule_stats.delayed) / rule_stats.total() as f64;
+        words += &format!(" by {mean:.1} ms, {:.1} ms at most", millis(rule_stats.longest));
     }
-    if let Some(first) = tally.places.first() {
-        let more = tally.places.len() - 1;
+    if let Some(first) = rule_stats.places.first() {
+        let more = rule_stats.places.len() - 1;
         words += &format!(
             " ({first}{})",
             if more > 0 { format!(" and {more} more") } else { String::new() }

@@ -6,7 +6,7 @@ use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
 use super::choices::Choices;
-use super::links::{DIRECTION, Reach, Shaped, WITH, one_way, pairs_of};
+use super::links::{DIRECTION, LinkSelector, ShapedLinks, WITH, one_way, pairs_of};
 use super::select::{node, select};
 use super::{Arg, ArgDefault, ArgKind, DrawContext, Impairs, Nemesis};
 use crate::need::Need;
@@ -84,7 +84,7 @@ enum Cut {
     /// These links.
     Links(Vec<Link>),
     /// The links around the nodes that are selected later.
-    Around(Reach),
+    Around(LinkSelector),
     /// The selected nodes connect two halves of the others, which cannot reach each other.
     Bridged,
 }
@@ -126,7 +126,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
         if links.is_empty() {
             return Err("there is no link to cut".to_owned());
         }
-        let shaped = Shaped::begin(cluster, links, Policy::blocked(block))?;
+        let shaped = ShapedLinks::begin(cluster, links, Policy::blocked(block))?;
         let detail = Value::from_entries([("cut", pairs_of(&shaped.links))]);
         Ok(Active::new(nodes, detail, async move { shaped.end() }))
     })
@@ -165,14 +165,14 @@ fn planned<'a>(args: &Choices<'a>) -> Result<(&'a str, Cut), String> {
     let cut = match args.args.get("cut") {
         Some(cut) => Cut::Links(pairs(cut, args.members)?),
         None if shape == "bridge" => Cut::Bridged,
-        None => Cut::Around(Reach::parse(args.args)?),
+        None => Cut::Around(LinkSelector::parse(args.args)?),
     };
     Ok((shape, cut))
 }
 
 fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), String> {
     let (given, nodes, rng) = (args.args, args.members, &mut *args.rng);
-    let mut reach = Reach::parse(given)?;
+    let mut reach = LinkSelector::parse(given)?;
     if shape == "one-way" && given.get("direction").is_none() {
         reach.direction = ["in", "out"][rng.below(2) as usize];
     }

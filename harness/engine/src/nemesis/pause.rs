@@ -5,7 +5,7 @@ use std::sync::Arc;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
-use super::ends::not_kept_down;
+use super::lifecycle::not_kept_down;
 use super::{Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 

@@ -9,12 +9,12 @@ use danso_vocab::{NodeId, Rng, Value};
 use super::active::{Active, Effect, inject};
 use super::args::Args;
 use super::choices::Choices;
-use super::ends::{all_down, not_kept_down};
-use super::outage::{Outage, loss_words, off, tally_words};
-use super::storage::{FILES, SHARE, lift, put};
+use super::lifecycle::{all_down, not_kept_down};
+use super::outage::{Outage, describe_loss, describe_rule_stats, run_blocking};
+use super::storage::{FILES, SHARE, add_rules, lift};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::disk::{Harm, Keep, Loss, Op, Rule, Way};
+use crate::disk::{DiskFault, DiskKind, Keep, Loss, Op, Rule};
 use crate::need::Need;
 
 const KEEP: Arg = Arg::new(
@@ -36,11 +36,11 @@ const TORN: Arg = Arg::new(
 pub(super) static POWER_FAILURE: Nemesis = Nemesis {
     needs: |args| {
         // Invalid arguments are rejected when the fault is drawn.
-        let disk = match made_of(args) {
+        let disk = match disk_kind(args) {
             _ if matches!(args.share("keep"), Ok(Some(share)) if share > 0.0) => Need::Disk,
             Ok(None) | Err(_) => Need::PowerLoss,
-            Ok(Some(Way::Fuse)) => Need::Disk,
-            Ok(Some(Way::Loop)) => Need::Loop,
+            Ok(Some(DiskKind::Fuse)) => Need::Disk,
+            Ok(Some(DiskKind::Loop)) => Need::Loop,
         };
         vec![Need::Processes, disk]
     },
@@ -61,13 +61,13 @@ pub(super) static POWER_FAILURE: Nemesis = Nemesis {
         ],
         |args| {
             let (keep, rng) = survival(args)?;
-            if let Some(way) = made_of(args.args)? {
-                if way == Way::Loop && keep.chance > 0 {
+            if let Some(way) = disk_kind(args.args)? {
+                if way == DiskKind::Loop && keep.chance > 0 {
                     return Err("disk = \"loop\" loses all that was not synced: remove keep, \
                                 or use disk = \"fuse\""
                         .to_owned());
                 }
-                args.keep("disk", if way == Way::Loop { "loop" } else { "fuse" });
+                args.keep("disk", if way == DiskKind::Loop { "loop" } else { "fuse" });
             }
             inject(move |cluster, nodes| fail(cluster, nodes, keep, rng))
         },
@@ -92,12 +92,12 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
                 let rule = |node: NodeId| Rule {
                     ops: vec![Op::Sync],
                     files: files.clone(),
-                    harm: Harm::Lie,
+                    fault: DiskFault::Lie,
                     chance,
                     times: None,
                     seed: rng.split(&format!("lie {node}")).bits(),
                 };
-                let rules = put(&cluster, &nodes, rule).await?;
+                let rules = add_rules(&cluster, &nodes, rule).await?;
                 Ok(Active::new(nodes.clone(), Value::from_entries([]), async move {
                     let outage = Outage::begin(&cluster, nodes.clone(), true).await;
                     let losses = crash(&cluster, &nodes, keep, &rng).await;
@@ -107,7 +107,8 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
                     let lies: u64 = tallies.iter().map(|(_, t)| t.total()).sum();
                     let lost = losses.iter().any(|(_, l)| l.lost + l.torn + l.names > 0);
                     let lied = tallies.iter();
-                    let lied = lied.map(|(n, t)| format!("{n}: {}", tally_words(t, "lied about")));
+                    let lied =
+                        lied.map(|(n, t)| format!("{n}: {}", describe_rule_stats(t, "lied about")));
                     let lied = lied.collect::<Vec<_>>().join("; ");
                     let words = format!("{lied}; then the power failed: {}", words(&losses));
                     Ok(Effect { observed: lies > 0 && lost, words })
@@ -118,11 +119,11 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
 };
 
 /// The kind of disk that is requested, if any.
-fn made_of(args: Args<'_>) -> Result<Option<Way>, String> {
+fn disk_kind(args: Args<'_>) -> Result<Option<DiskKind>, String> {
     match args.get("disk").map(|value| (value, value.str())) {
         None | Some((_, Some("auto"))) => Ok(None),
-        Some((_, Some("fuse"))) => Ok(Some(Way::Fuse)),
-        Some((_, Some("loop"))) => Ok(Some(Way::Loop)),
+        Some((_, Some("fuse"))) => Ok(Some(DiskKind::Fuse)),
+        Some((_, Some("loop"))) => Ok(Some(DiskKind::Loop)),
         Some((value, _)) => {
             Err(format!("disk = {value} is not one of \"auto\", \"fuse\", \"loop\""))
         }
@@ -134,7 +135,7 @@ fn survival(args: &mut Choices<'_>) -> Result<(Keep, Rng), String> {
     let share = args.share("keep", 0.0)?;
     let torn = args.flag("torn")?;
     if torn && share == 0.0 {
-        return Err("torn = true tears nothing where keep is 0%: add keep = \"50%\"".to_owned());
+        return Err("torn = true has no effect if keep is 0%: add keep = \"50%\"".to_owned());
     }
     Ok((Keep { chance: (share * 1e6).round() as u64, torn }, Rng::new(args.seed())))
 }
@@ -181,13 +182,13 @@ async fn crash(
     all_down(cluster, nodes)?;
     let mut losses = Vec::new();
     for node in nodes {
-        let (disk, seed) = (cluster.disks.of(*node)?, rng.split(&node.to_string()).bits());
-        losses.push((*node, off(move || disk.crash(keep, seed)).await?));
+        let (disk, seed) = (cluster.disks.for_node(*node)?, rng.split(&node.to_string()).bits());
+        losses.push((*node, run_blocking(move || disk.crash(keep, seed)).await?));
     }
     Ok(losses)
 }
 
 fn words(losses: &[(NodeId, Loss)]) -> String {
-    let words = losses.iter().map(|(node, loss)| format!("{node} {}", loss_words(loss)));
+    let words = losses.iter().map(|(node, loss)| format!("{node} {}", describe_loss(loss)));
     words.collect::<Vec<_>>().join("; ")
 }

@@ -1,4 +1,9 @@
 //! Whether a majority of the nodes runs and is connected while certain faults are active.
+//!
+//! This is the vertex cover problem: the nodes that a majority can spare must cover all cut links.
+//! It is decided by a bounded search tree, which branches on a node of maximum degree. Each step
+//! keeps the answer; the cost is exponential in the number of spare nodes, so it is limited by
+//! [`MAX_BRANCHES`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +14,9 @@ use super::Impairs;
 /// Nodes, each with those from which it is cut off in any direction.
 type Cuts = BTreeMap<NodeId, BTreeSet<NodeId>>;
 
-/// The number of nodes to decide on by trying both. More are needed only for elaborate lists of
+/// The maximum number of branches of the search. More are needed only for elaborate lists of
 /// links in large clusters; then the majority counts as lost.
-const TRIALS: u32 = 20_000;
+const MAX_BRANCHES: u32 = 20_000;
 
 /// Whether some majority of `nodes` is left in which all nodes run and reach each other, whichever
 /// nodes the faults' roles resolve to.
@@ -45,7 +50,7 @@ pub(super) fn left<'a>(
             cuts.entry(b).or_default().insert(a);
         }
     }
-    connected_without(spare, cuts, &mut TRIALS.clone())
+    connected_without(spare, cuts, &mut MAX_BRANCHES.clone())
 }
 
 /// The nodes at the ends of a link; `None` if one end is the clients.

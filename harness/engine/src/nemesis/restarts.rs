@@ -10,13 +10,15 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, inject, none_failed};
 use super::args::{duration, time};
 use super::choices::Choices;
-use super::ends::{How, Over, end, let_up, start, start_unless, take_down, task};
 use super::kill::GRACE;
+use super::lifecycle::{
+    HealSignal, Termination, bring_up, end, start, start_unless, take_down, task,
+};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 
 /// How long a restarted node may take to become ready before the next is restarted anyway.
-const SERVES: Duration = Duration::from_secs(15);
+const READY_TIMEOUT: Duration = Duration::from_secs(15);
 
 const MODES: &[&str] = &["stop", "kill"];
 
@@ -38,12 +40,12 @@ pub(super) static ROLLING: Nemesis = Nemesis {
                 .example(r#""1s""#),
         ],
         |args| {
-            let how = match args.word("mode", MODES, |_| "stop")? {
-                "kill" => How::Kill,
-                _ => How::Stop(GRACE),
+            let termination = match args.word("mode", MODES, |_| "stop")? {
+                "kill" => Termination::Kill,
+                _ => Termination::Stop(GRACE),
             };
             let interval = args.time("interval", |_| Duration::from_millis(100))?;
-            task(move |cluster, nodes, over| roll(cluster, nodes, over, how, interval))
+            task(move |cluster, nodes, over| roll(cluster, nodes, over, termination, interval))
         },
     )
 };
@@ -106,7 +108,7 @@ pub(super) static SLOW: Nemesis = Nemesis::new(
     |args| {
         let drawn = Duration::from_millis(args.rng.between(1_000, 5_000));
         let delay = args.time("restart-delay", |_| drawn)?;
-        inject(move |cluster, nodes| start_late(cluster, nodes, delay))
+        inject(move |cluster, nodes| start_delayed(cluster, nodes, delay))
     },
 );
 
@@ -130,8 +132,8 @@ fn moments(args: &mut Choices<'_>) -> Result<Vec<Duration>, String> {
 async fn roll(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    mut over: Over,
-    how: How,
+    mut over: HealSignal,
+    termination: Termination,
     interval: Duration,
 ) -> Result<Effect, String> {
     let (mut ended, mut reached) = (Vec::new(), 0);
@@ -140,15 +142,15 @@ async fn roll(
             break;
         }
         reached += 1;
-        ended.extend(take_down(&cluster, &[*node], how).await);
-        let_up(&cluster, &[*node]).await?;
+        ended.extend(take_down(&cluster, &[*node], termination).await);
+        bring_up(&cluster, &[*node]).await?;
         tokio::select! {
-            served = cluster.ready(*node, SERVES.max(cluster.target.node_ready_timeout(*node))) => {
+            served = cluster.ready(*node, READY_TIMEOUT.max(cluster.target.node_ready_timeout(*node))) => {
                 if let Err(reason) = served {
-                    tracing::info!(%node, reason, "goes on to the next all the same");
+                    tracing::info!(%node, reason, "not ready; restarting the next node");
                 }
             }
-            () = over.come() => {}
+            () = over.wait_for_heal() => {}
         }
         over.wait(interval).await;
     }
@@ -164,16 +166,16 @@ async fn roll(
 async fn crash(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    mut over: Over,
+    mut over: HealSignal,
     period: Duration,
 ) -> Result<Effect, String> {
     let mut kills: BTreeMap<NodeId, u32> = BTreeMap::new();
     loop {
         let begun = Instant::now();
         for node in &nodes {
-            let killed = take_down(&cluster, &[*node], How::Kill).await;
+            let killed = take_down(&cluster, &[*node], Termination::Kill).await;
             *kills.entry(*node).or_default() += killed.len() as u32;
-            let_up(&cluster, &[*node]).await?;
+            bring_up(&cluster, &[*node]).await?;
         }
         if over.wait(period.saturating_sub(begun.elapsed())).await {
             break;
@@ -187,10 +189,10 @@ async fn crash(
 async fn kill_on_start(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    mut over: Over,
+    mut over: HealSignal,
     after: Vec<Duration>,
 ) -> Result<Effect, String> {
-    let first = take_down(&cluster, &nodes, How::Kill).await;
+    let first = take_down(&cluster, &nodes, Termination::Kill).await;
     let mut again = 0;
     let mut failed = None;
     for moment in &after {
@@ -205,14 +207,14 @@ async fn kill_on_start(
         }
         let ended = over.wait(*moment).await;
         for node in &ours {
-            again += u32::from(end(&cluster, *node, How::Kill).await.is_some());
+            again += u32::from(end(&cluster, *node, Termination::Kill).await.is_some());
         }
         if ended || failed.is_some() {
             break;
         }
     }
-    over.come().await;
-    let_up(&cluster, &nodes).await?;
+    over.wait_for_heal().await;
+    bring_up(&cluster, &nodes).await?;
     if let Some(error) = failed {
         return Err(error);
     }
@@ -221,12 +223,12 @@ async fn kill_on_start(
 }
 
 /// Kills nodes, and starts each after `delay`.
-async fn start_late(
+async fn start_delayed(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
     delay: Duration,
 ) -> Result<Active, String> {
-    let ended = take_down(&cluster, &nodes, How::Kill).await;
+    let ended = take_down(&cluster, &nodes, Termination::Kill).await;
     let mut failed = Vec::new();
     // No node stays held down because another cannot be started.
     for node in &nodes {
@@ -243,7 +245,7 @@ async fn start_late(
         for node in &nodes {
             if cluster.processes.is_delayed(*node) {
                 // It has been down the whole time; now it may start as usual.
-                let _ = end(&cluster, *node, How::Kill).await;
+                let _ = end(&cluster, *node, Termination::Kill).await;
                 start(&cluster, *node, Duration::ZERO).await?;
                 effect.words += &format!(", {node} not started before the end");
             }

@@ -28,7 +28,7 @@ pub(super) fn select(
     };
     let all = nodes.len() as u64;
     let majority = all / 2 + 1;
-    if let Some(role) = Nodes::of_word(word) {
+    if let Some(role) = Nodes::from_word(word) {
         return Ok(role);
     }
     let count = match word {

@@ -8,7 +8,7 @@ use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject};
 use super::damage::{NODES, damaging, guard};
-use super::outage::{Outage, off};
+use super::outage::{Outage, run_blocking};
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
 use crate::disk::offline;
@@ -75,7 +75,7 @@ async fn copy_one(
     // Held, so that the end of another pause does not resume the node during the copy.
     cluster.hold(node, Hold::Paused);
     let copied = match cluster.processes.pause(node).await {
-        Ok(_) => off(move || offline::copy(&data, &to)).await,
+        Ok(_) => run_blocking(move || offline::copy(&data, &to)).await,
         Err(error) => Err(error.to_string()),
     };
     if cluster.release(node, Hold::Paused) {
@@ -101,7 +101,7 @@ fn beside(data: &Path) -> PathBuf {
 
 async fn remove(copies: BTreeMap<NodeId, PathBuf>) {
     for (node, copy) in copies {
-        if let Err(error) = off(move || std::fs::remove_dir_all(copy)).await {
+        if let Err(error) = run_blocking(move || std::fs::remove_dir_all(copy)).await {
             tracing::warn!(%node, error, "a copy is left");
         }
     }

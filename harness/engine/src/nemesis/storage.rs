@@ -9,11 +9,11 @@ use danso_vocab::{NodeId, Rng, Value};
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::arg::MAX_INTEGER;
 use super::choices::Choices;
-use super::ends::revive;
-use super::outage::{off, tally_words};
+use super::lifecycle::restart_crashed;
+use super::outage::{describe_rule_stats, run_blocking};
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::disk::{Harm, LONGEST, Op, Rule, RuleId, Tally};
+use crate::disk::{DiskFault, MAX_DELAY, Op, Rule, RuleId, RuleStats};
 use crate::need::Need;
 
 /// The argument for the affected files.
@@ -83,7 +83,7 @@ pub(super) static ERROR: Nemesis = failing(
         let rule = rule(args, &Op::ALL, usual, None)?;
         let name = args.word("errno", &ERROR_NAMES, |_| "EIO")?;
         let errno = ERRORS.iter().find(|(known, _)| *known == name).map_or(libc::EIO, |e| e.1);
-        apply(Rule { harm: Harm::Fail(errno), ..rule }, "failed")
+        apply(Rule { fault: DiskFault::Fail(errno), ..rule }, "failed")
     },
 );
 
@@ -95,7 +95,7 @@ pub(super) static FULL: Nemesis = failing(
     |args| {
         let ops = [Op::Create, Op::Write];
         let rule = rule(args, &ops, |_| ops.to_vec(), None)?;
-        apply(Rule { harm: Harm::Full, ..rule }, "refused")
+        apply(Rule { fault: DiskFault::Full, ..rule }, "refused")
     },
 );
 
@@ -123,13 +123,13 @@ pub(super) static SLOW: Nemesis = Nemesis {
             let rule = rule(args, &Op::ALL, |_| vec![Op::Write, Op::Sync], None)?;
             let by = args.time("by", |rng| Duration::from_millis(rng.between(5, 200)))?;
             let jitter = args.time("jitter", |_| by / 2)?;
-            if by.is_zero() || by + jitter > LONGEST {
+            if by.is_zero() || by + jitter > MAX_DELAY {
                 return Err(format!(
-                    "by and jitter must add up to more than 0 and at most {LONGEST:?}: a node that is killed waits for its disk"
+                    "by and jitter must add up to more than 0 and at most {MAX_DELAY:?}: a node that is killed waits for its disk"
                 ));
             }
-            let harm = Harm::Slow(by.saturating_sub(jitter), by + jitter);
-            apply(Rule { harm, ..rule }, "delayed")
+            let fault = DiskFault::Slow(by.saturating_sub(jitter), by + jitter);
+            apply(Rule { fault, ..rule }, "delayed")
         },
     )
 };
@@ -141,7 +141,7 @@ pub(super) static READ_ONLY: Nemesis = failing(
     &[NODES, FILES],
     |args| {
         let rule = rule(args, &CHANGING, |_| CHANGING.to_vec(), None)?;
-        apply(Rule { harm: Harm::ReadOnly, ..rule }, "refused")
+        apply(Rule { fault: DiskFault::ReadOnly, ..rule }, "refused")
     },
 );
 
@@ -159,7 +159,7 @@ pub(super) static CORRUPTION: Nemesis = failing(
     |args| {
         let ops = [Op::Read, Op::Write];
         let rule = rule(args, &ops, |rng| vec![ops[rng.below(2) as usize]], Some(1))?;
-        apply(Rule { harm: Harm::Flip, ..rule }, "with a bit flipped")
+        apply(Rule { fault: DiskFault::Flip, ..rule }, "with a bit flipped")
     },
 );
 
@@ -202,7 +202,7 @@ fn rule(
     args.keep("op", ops.iter().map(|op| op.word()).collect::<Vec<_>>());
     let chance = (args.share("share", 1.0)? * 1e6).round() as u64;
     let times = args.optional("count", 1..=MAX_INTEGER, count)?;
-    Ok(Rule { ops, files: args.files()?, harm: Harm::Flip, chance, times, seed: args.seed() })
+    Ok(Rule { ops, files: args.files()?, fault: DiskFault::Flip, chance, times, seed: args.seed() })
 }
 
 /// Applies a rule to the disks of nodes until the fault heals; `what` happens to operations.
@@ -210,29 +210,30 @@ fn apply(rule: Rule, what: &'static str) -> Result<Inject, String> {
     inject(async move |cluster: Arc<Cluster>, nodes: Vec<NodeId>| {
         let rng = Rng::new(rule.seed);
         let of = |node: NodeId| Rule { seed: rng.split(&node.to_string()).bits(), ..rule.clone() };
-        let rules = put(&cluster, &nodes, of).await?;
+        let rules = add_rules(&cluster, &nodes, of).await?;
         Ok(Active::new(nodes.clone(), Value::from_entries([]), async move {
             let tallies = lift(&cluster, rules).await?;
-            let observed = tallies.iter().any(|(_, tally)| tally.total() > 0);
-            let words = tallies.iter().map(|(n, t)| format!("{n}: {}", tally_words(t, what)));
+            let observed = tallies.iter().any(|(_, rule_stats)| rule_stats.total() > 0);
+            let words =
+                tallies.iter().map(|(n, t)| format!("{n}: {}", describe_rule_stats(t, what)));
             let words: Vec<_> = words.collect();
             let effect = Effect { observed, words: words.join("; ") };
-            Ok(effect.and(revive(&cluster, &nodes).await?))
+            Ok(effect.and(restart_crashed(&cluster, &nodes).await?))
         }))
     })
 }
 
 /// Applies a rule on each node; if one node fails, on none.
-pub(super) async fn put(
+pub(super) async fn add_rules(
     cluster: &Arc<Cluster>,
     nodes: &[NodeId],
     rule: impl Fn(NodeId) -> Rule,
 ) -> Result<Vec<(NodeId, RuleId)>, String> {
     let mut rules = Vec::new();
     for node in nodes {
-        let (disk, rule) = (cluster.disks.of(*node), rule(*node));
+        let (disk, rule) = (cluster.disks.for_node(*node), rule(*node));
         let added = match disk {
-            Ok(disk) => off(move || disk.add(rule)).await,
+            Ok(disk) => run_blocking(move || disk.add(rule)).await,
             Err(reason) => Err(reason),
         };
         match added {
@@ -250,12 +251,12 @@ pub(super) async fn put(
 pub(super) async fn lift(
     cluster: &Arc<Cluster>,
     rules: Vec<(NodeId, RuleId)>,
-) -> Result<Vec<(NodeId, Tally)>, String> {
+) -> Result<Vec<(NodeId, RuleStats)>, String> {
     let (mut tallies, mut failed) = (Vec::new(), Vec::new());
     for (node, id) in rules {
-        let disk = cluster.disks.of(node)?;
-        match off(move || disk.lift(id)).await {
-            Ok(tally) => tallies.push((node, tally)),
+        let disk = cluster.disks.for_node(node)?;
+        match run_blocking(move || disk.lift(id)).await {
+            Ok(rule_stats) => tallies.push((node, rule_stats)),
             Err(reason) => failed.push(format!("{node}: {reason}")),
         }
     }

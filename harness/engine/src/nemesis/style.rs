@@ -145,7 +145,7 @@ impl Style {
             swarm: args.flag("swarm")?,
         };
         if style.lasts.is_some_and(|(low, _)| low.is_zero()) {
-            return Err("lasts begins at 0: a fault needs a duration".to_owned());
+            return Err("lasts must be longer than 0".to_owned());
         }
         Ok(style)
     }
@@ -205,7 +205,7 @@ fn phases(args: Args<'_>) -> Result<Option<Phases>, String> {
             Ok(Some(Phases { calm, storm, recover }))
         }
         None if calm.is_some() || recover.is_some() => {
-            Err("calm and recover go with storm, the time with faults".to_owned())
+            Err("calm and recover need storm, the time with faults".to_owned())
         }
         None => Ok(None),
     }

@@ -35,7 +35,7 @@ pub(super) fn windows(
     };
     let (offset, delay) = (get("offset")?.unwrap_or_default(), get("delay")?.unwrap_or_default());
     if on.is_none() && args.contains_key("delay") {
-        return Err("delay goes with on; offset shifts plain starts".to_owned());
+        return Err("delay needs on; to shift other starts, use offset".to_owned());
     }
     let lasts = lasts.unwrap_or_else(|| every.map_or(Duration::from_secs(2), |e| e / 2));
     let mut starts = match args.get("at") {

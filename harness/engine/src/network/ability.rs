@@ -149,7 +149,7 @@ impl Backend {
     }
 
     /// The backends that support the ability, for error messages: `switch or proxy`.
-    pub fn who_can(ability: Ability) -> String {
+    pub fn supporting(ability: Ability) -> String {
         let can = Backend::ALL.into_iter().filter(|b| b.can(ability));
         can.map(Backend::word).collect::<Vec<_>>().join(" or ")
     }
@@ -161,7 +161,7 @@ pub fn table() -> [(Ability, [bool; Backend::ALL.len()]); Ability::ALL.len()] {
     Ability::ALL.map(|ability| (ability, Backend::ALL.map(|backend| backend.can(ability))))
 }
 
-/// The same table as text, with aligned columns.
+/// The table of abilities as text, with aligned columns.
 pub fn table_text() -> String {
     let first = Ability::ALL.map(|ability| ability.word().len()).into_iter().max().unwrap_or(0);
     let mut text = format!("{:first$}", "");
@@ -199,7 +199,7 @@ mod tests {
     #[test]
     fn what_cannot_be_done_to_streams_is_refused_there() {
         assert!(!Backend::Proxy.can(Ability::OneWay));
-        assert_eq!(Backend::who_can(Ability::OneWay), "switch or nft");
-        assert_eq!(Backend::who_can(Ability::Http), "proxy");
+        assert_eq!(Backend::supporting(Ability::OneWay), "switch or nft");
+        assert_eq!(Backend::supporting(Ability::Http), "proxy");
     }
 }

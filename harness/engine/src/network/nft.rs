@@ -19,7 +19,7 @@ use nix::errno::Errno;
 use tokio::runtime::Handle;
 
 pub use self::message::fuzz;
-use self::ruleset::{Member, Ruleset, Way};
+use self::ruleset::{LinkEnds, Member, Ruleset};
 use super::loopback::Slice;
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
@@ -28,7 +28,7 @@ use crate::need::Unavailable;
 
 /// The maximum number of nodes. The kernel checks the positions of all rules in a single pass, so
 /// hundreds of nodes are too many.
-const MOST_NODES: usize = 64;
+const MAX_NODES: usize = 64;
 
 /// A running network.
 pub(super) struct Nft {
@@ -45,9 +45,9 @@ impl Nft {
     /// Reserves addresses and creates the table.
     pub(super) fn open(spec: &Spec) -> Result<Nft, NetworkError> {
         let roster = Roster::new(spec)?;
-        if spec.nodes.len() > MOST_NODES {
+        if spec.nodes.len() > MAX_NODES {
             return Err(NetworkError(format!(
-                "network nft: {} nodes are too many, it has room for {MOST_NODES}; use switch or \
+                "network nft: {} nodes are too many, it has room for {MAX_NODES}; use switch or \
                  proxy",
                 spec.nodes.len()
             )));
@@ -75,7 +75,7 @@ impl Nft {
     }
 
     /// Tries everything a network needs, including a dropped packet, and removes it again.
-    pub(super) fn rehearse() -> Result<(), Failure> {
+    pub(super) fn probe_setup() -> Result<(), Failure> {
         let nodes = NodeId::all(2);
         let link = Link::nodes(nodes[0], nodes[1]);
         let spec = Spec::new(nodes, Vec::new());
@@ -121,7 +121,7 @@ fn member(slice: &Slice, groups: u32, party: Party) -> Member {
 fn ruleset(roster: &Roster, slice: &Slice, groups: u32) -> Result<Ruleset, Failure> {
     let ways: Vec<_> = roster
         .all()
-        .map(|link| Way {
+        .map(|link| LinkEnds {
             link,
             from: member(slice, groups, link.from),
             to: member(slice, groups, link.to),
@@ -187,23 +187,25 @@ impl fmt::Display for Failure {
 }
 
 /// Runs `work` on a separate thread: changing the group of a thread does not affect other threads.
-fn on_own_thread<E: Send + From<Lost>>(
+fn on_own_thread<E: Send + From<ThreadPanic>>(
     work: impl FnOnce() -> Result<(), E> + Send,
 ) -> Result<(), E> {
-    std::thread::scope(|scope| scope.spawn(work).join().unwrap_or_else(|_| Err(E::from(Lost))))
+    std::thread::scope(|scope| {
+        scope.spawn(work).join().unwrap_or_else(|_| Err(E::from(ThreadPanic)))
+    })
 }
 
 /// A thread panicked.
-struct Lost;
+struct ThreadPanic;
 
-impl From<Lost> for Errno {
-    fn from(_: Lost) -> Errno {
+impl From<ThreadPanic> for Errno {
+    fn from(_: ThreadPanic) -> Errno {
         Errno::ECANCELED
     }
 }
 
-impl From<Lost> for Failure {
-    fn from(_: Lost) -> Failure {
+impl From<ThreadPanic> for Failure {
+    fn from(_: ThreadPanic) -> Failure {
         Failure(Step::Group, Errno::ECANCELED)
     }
 }

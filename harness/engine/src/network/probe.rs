@@ -15,18 +15,18 @@ use super::Spec;
 use super::loopback::Slice;
 use super::nft::{self, Nft};
 use super::switch::namespace::threads;
-use super::switch::{Variant, Wire};
+use super::switch::{PortKind, Variant};
 use crate::need::Unavailable;
 
 /// The time limit of an attempt in milliseconds; it normally takes a few.
-const PATIENCE_MS: u16 = 10_000;
+const TIMEOUT_MS: u16 = 10_000;
 
 /// The variants of the switch with their names, best first.
 pub(super) const VARIANTS: [(&str, Variant); 4] = [
-    ("switch (TUN, as root)", Variant { wire: Wire::Tun, rootless: false }),
-    ("switch (TUN, rootless)", Variant { wire: Wire::Tun, rootless: true }),
-    ("switch (veth, as root)", Variant { wire: Wire::Veth, rootless: false }),
-    ("switch (veth, rootless)", Variant { wire: Wire::Veth, rootless: true }),
+    ("switch (TUN, as root)", Variant { wire: PortKind::Tun, rootless: false }),
+    ("switch (TUN, rootless)", Variant { wire: PortKind::Tun, rootless: true }),
+    ("switch (veth, as root)", Variant { wire: PortKind::Veth, rootless: false }),
+    ("switch (veth, rootless)", Variant { wire: PortKind::Veth, rootless: true }),
 ];
 
 /// The name of the backend that needs only a packet filter.
@@ -61,15 +61,17 @@ pub fn probe() -> Vec<Capability> {
 /// Whether this variant works on this machine. A variant that does not move the process may be
 /// tried in this process, even if it has several threads.
 pub(super) fn attempt(variant: Variant) -> Result<(), Unavailable> {
-    let rehearse = || {
-        variant.rehearse().map_err(|failure| Unavailable::new(failure.to_string(), failure.fix()))
+    let probe_setup = || {
+        variant
+            .probe_setup()
+            .map_err(|failure| Unavailable::new(failure.to_string(), failure.fix()))
     };
-    if threads() > 1 && !variant.rootless { rehearse() } else { in_child(rehearse) }
+    if threads() > 1 && !variant.rootless { probe_setup() } else { in_child(probe_setup) }
 }
 
 /// Whether the packet filter supports everything that the backend `nft` needs.
 pub(super) fn attempt_nft() -> Result<(), Unavailable> {
-    in_child(|| Nft::rehearse().map_err(nft::Failure::unavailable))
+    in_child(|| Nft::probe_setup().map_err(nft::Failure::unavailable))
 }
 
 fn broken(error: impl fmt::Display) -> Unavailable {
@@ -110,7 +112,7 @@ fn in_child(work: impl FnOnce() -> Result<(), Unavailable>) -> Result<(), Unavai
                 Some((reason, fix)) => {
                     Err(Unavailable { reason: reason.to_owned(), fix: fix.to_owned() })
                 }
-                None => Err(broken("the attempt died or hung")),
+                None => Err(broken("the probe crashed or timed out")),
             }
         }
     }
@@ -119,7 +121,7 @@ fn in_child(work: impl FnOnce() -> Result<(), Unavailable>) -> Result<(), Unavai
 /// Reads the child's output until it exits; kills it if there is no output in time.
 fn listen(from_child: std::os::fd::OwnedFd, child: Pid) -> String {
     let mut ready = [PollFd::new(from_child.as_fd(), PollFlags::POLLIN)];
-    if !poll(&mut ready, PollTimeout::from(PATIENCE_MS)).is_ok_and(|count| count > 0) {
+    if !poll(&mut ready, PollTimeout::from(TIMEOUT_MS)).is_ok_and(|count| count > 0) {
         let _ = kill(child, Signal::SIGKILL);
     }
     let mut answer = String::new();

@@ -111,7 +111,7 @@ impl Network for Proxy {
                 && !(200..=599).contains(&status)
             {
                 return Err(NetworkError(format!(
-                    "HTTP status {status} ends no response: choose one of 200 to 599"
+                    "HTTP status {status} is not a final status: choose one of 200 to 599"
                 )));
             }
         }

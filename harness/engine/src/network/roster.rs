@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
 /// The maximum number of nodes in one network: one byte of the address identifies the party.
-const MOST_NODES: u16 = 250;
+const MAX_NODES: u16 = 250;
 const CLIENTS: u8 = 254;
 const CONTROL: u8 = 253;
 
@@ -25,9 +25,9 @@ impl Roster {
     pub(super) fn new(spec: &Spec) -> Result<Roster, NetworkError> {
         let mut parties = Vec::with_capacity(spec.nodes.len() + 2);
         for node in &spec.nodes {
-            if !(1..=MOST_NODES).contains(&node.0) {
+            if !(1..=MAX_NODES).contains(&node.0) {
                 return Err(NetworkError(format!(
-                    "node {node} does not fit this network: nodes are n1 to n{MOST_NODES}"
+                    "node {node} does not fit this network: nodes are n1 to n{MAX_NODES}"
                 )));
             }
             parties.push(Party::Node(*node));
@@ -35,7 +35,7 @@ impl Roster {
         parties.extend([Party::Clients, Party::Control]);
         let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).collect();
         if index.len() != parties.len() {
-            return Err(NetworkError("a node is named twice; each has its own number".to_owned()));
+            return Err(NetworkError("a node is listed twice".to_owned()));
         }
         Ok(Roster { parties, index })
     }

@@ -6,8 +6,8 @@
 
 mod address;
 mod checksum;
-mod damage;
-mod ending;
+mod close;
+mod corrupt;
 pub(super) mod failure;
 mod forward;
 pub(super) mod fuzz;
@@ -40,7 +40,7 @@ use self::failure::Failure;
 use self::forward::Forwarder;
 use self::gate::Port;
 use self::namespace::{Namespace, NamespaceRole};
-use self::table::Table;
+use self::table::LinkTable;
 use self::tap::Files;
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
@@ -53,19 +53,19 @@ const QUEUE: u32 = 5000;
 
 /// How the parties' interfaces are connected to the switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wire {
+pub(super) enum PortKind {
     /// TUN interfaces.
     Tun,
     /// veth pairs and packet sockets.
     Veth,
 }
 
-impl Wire {
+impl PortKind {
     /// The offset of the IP packet in a frame.
     fn offset(self) -> usize {
         match self {
-            Wire::Tun => packet::VNET_HEADER,
-            Wire::Veth => packet::VNET_HEADER + packet::ETHERNET_HEADER,
+            PortKind::Tun => packet::VNET_HEADER,
+            PortKind::Veth => packet::VNET_HEADER + packet::ETHERNET_HEADER,
         }
     }
 }
@@ -74,18 +74,18 @@ impl Wire {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Variant {
     /// How the parties are connected.
-    pub(super) wire: Wire,
+    pub(super) wire: PortKind,
     /// Whether it runs in a separate user namespace, without privileges outside of it.
     pub(super) rootless: bool,
 }
 
 impl Variant {
     /// Tries everything a network needs, in this process, and removes it again.
-    pub(super) fn rehearse(self) -> Result<(), Failure> {
+    pub(super) fn probe_setup(self) -> Result<(), Failure> {
         if self.rootless {
             namespace::enter_user()?;
         }
-        lay(self.wire, &[Party::Clients]).map(drop)
+        create_ports(self.wire, &[Party::Clients]).map(drop)
     }
 }
 
@@ -100,10 +100,10 @@ struct Ports {
 }
 
 /// Creates a namespace with an interface for every party.
-fn lay(wire: Wire, parties: &[Party]) -> Result<Ports, Failure> {
+fn create_ports(wire: PortKind, parties: &[Party]) -> Result<Ports, Failure> {
     let near = match wire {
-        Wire::Tun => None,
-        Wire::Veth => Some(Namespace::new(NamespaceRole::Switch)?),
+        PortKind::Tun => None,
+        PortKind::Veth => Some(Namespace::new(NamespaceRole::Switch)?),
     };
     let mut cables =
         Ports { namespaces: Vec::new(), ports: Vec::new(), _near: None, no_ipv6: None };
@@ -112,7 +112,7 @@ fn lay(wire: Wire, parties: &[Party]) -> Result<Ports, Failure> {
             Party::Node(_) => NamespaceRole::Node,
             Party::Clients | Party::Control => NamespaceRole::Opener,
         })?;
-        let addresses = address::of(party);
+        let addresses = address::for_party(party);
         let (fd, no_ipv6) = match &near {
             None => namespace.run(|| tun::create(addresses))?,
             Some(near) => veth::create(near, &namespace, number, addresses)?,
@@ -129,7 +129,7 @@ fn lay(wire: Wire, parties: &[Party]) -> Result<Ports, Failure> {
 pub(super) struct Switch {
     variant: Variant,
     roster: Roster,
-    table: Arc<Table>,
+    table: Arc<LinkTable>,
     ip: Ip,
     has_ipv6: bool,
     clients: PartyRuntime,
@@ -154,13 +154,13 @@ impl Switch {
         let refused = |failure: Failure| {
             NetworkError(format!("network switch: {failure}; {}", failure.fix()))
         };
-        let cables = lay(variant.wire, roster.parties()).map_err(refused)?;
+        let cables = create_ports(variant.wire, roster.parties()).map_err(refused)?;
         if let Some(failure) = cables.no_ipv6
             && spec.ip == Ip::V6
         {
             return Err(refused(failure));
         }
-        let table = Arc::new(Table::new(roster.links()));
+        let table = Arc::new(LinkTable::new(roster.links()));
         let rng = Rng::new(spec.seed).split("network");
         let ports = Arc::new(cables.ports);
         let unread = roster.parties().iter().map(|_| AtomicU64::new(0)).collect();
@@ -201,7 +201,7 @@ impl Switch {
             0
         });
         let total = &self.unread[party];
-        if self.variant.wire == Wire::Veth
+        if self.variant.wire == PortKind::Veth
             && let Some(ports) = self.ports.upgrade()
         {
             match unread::by_socket(&ports[party].fd) {
@@ -220,8 +220,8 @@ impl Network for Switch {
 
     fn describe(&self) -> String {
         let wire = match self.variant.wire {
-            Wire::Tun => "TUN interfaces",
-            Wire::Veth => "veth pairs and packet sockets",
+            PortKind::Tun => "TUN interfaces",
+            PortKind::Veth => "veth pairs and packet sockets",
         };
         let user = if self.variant.rootless { "rootless in a user namespace" } else { "as root" };
         let ip = if self.has_ipv6 { "IPv4 and IPv6" } else { "IPv4 only" };
@@ -229,7 +229,7 @@ impl Network for Switch {
     }
 
     fn listen(&self, node: NodeId, port: u16) -> SocketAddr {
-        (address::of(Party::Node(node)).ip(self.ip), port).into()
+        (address::for_party(Party::Node(node)).ip(self.ip), port).into()
     }
 
     fn address(&self, _from: Party, to: NodeId, port: u16) -> SocketAddr {
@@ -250,7 +250,7 @@ impl Network for Switch {
 
     fn set(&self, changes: &[(Link, Policy)]) -> Result<(), NetworkError> {
         self.table.set(&self.roster.numbered(Backend::Switch, changes)?);
-        self.forwarder.nudge()
+        self.forwarder.wake()
     }
 
     fn stats(&self, link: Link) -> LinkStats {

@@ -1,5 +1,5 @@
 //! Capabilities across exec. A controller in a user namespace that keeps its own user id has
-//! capabilities there, which exec removes for all users but root: a warden needs them, the node
+//! capabilities there, which exec removes for all users but root: a supervisor needs them, the node
 //! must not have them. Nothing here allocates, so all functions may be called between fork and
 //! exec.
 

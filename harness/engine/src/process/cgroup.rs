@@ -1,11 +1,11 @@
 //! Control groups: they limit the processor time and the memory of a node.
 //!
 //! Groups outlive their processes, so they are the only thing a killed controller could leave
-//! behind: their names carry its mark, and a janitor process waits for its end and removes them.
+//! behind: their names carry its mark, and a cleaner process waits for its end and removes them.
 //! They are created only for runs whose plan contains such faults.
 
+mod cleaner;
 mod home;
-mod janitor;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,14 +16,14 @@ use std::sync::Mutex;
 
 use danso_vocab::NodeId;
 
-use self::home::{Home, Version};
-use self::janitor::Janitor;
+use self::cleaner::CgroupCleaner;
+use self::home::{CgroupParent, Version};
 use super::mark;
 use crate::need::Unavailable;
 use crate::progress::lock;
 
-pub(crate) use self::janitor::serve;
-pub(super) use self::janitor::sweep;
+pub(crate) use self::cleaner::serve;
+pub(super) use self::cleaner::sweep;
 
 /// What a group can limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,22 +93,22 @@ fn attempt(controller: Controller) -> io::Result<()> {
 
 /// The groups of a run's nodes.
 pub struct Groups {
-    homes: BTreeMap<Controller, Home>,
+    homes: BTreeMap<Controller, CgroupParent>,
     /// The limits requested by active faults; the lowest applies.
-    asked: Mutex<Asked>,
+    asked: Mutex<RequestedLimits>,
     /// Removes the groups when it is dropped, or when this process is killed.
-    _janitor: Janitor,
+    _cleaner: CgroupCleaner,
 }
 
 #[derive(Debug, Default)]
-struct Asked {
+struct RequestedLimits {
     next: u64,
     limits: BTreeMap<(NodeId, Controller), BTreeMap<u64, u64>>,
 }
 
 /// Identifies the limit requested by one fault: see [`Groups::limit`].
 #[derive(Debug)]
-pub struct Held {
+pub struct LimitId {
     node: NodeId,
     controller: Controller,
     id: u64,
@@ -126,8 +126,8 @@ impl Groups {
         }
         let dirs: Vec<&Path> = homes.values().map(|h| h.dir.as_path()).collect();
         // Started first, so that no group is created without a process that removes it.
-        let janitor = Janitor::start(exe, &dirs)?;
-        let groups = Groups { homes, asked: Mutex::default(), _janitor: janitor };
+        let cleaner = CgroupCleaner::start(exe, &dirs)?;
+        let groups = Groups { homes, asked: Mutex::default(), _cleaner: cleaner };
         for node in nodes {
             for controller in controllers {
                 groups.group(*node, *controller)?.make()?;
@@ -137,7 +137,7 @@ impl Groups {
     }
 
     /// The directories of the groups in which `node` is started.
-    pub fn of(&self, node: NodeId) -> Vec<PathBuf> {
+    pub fn for_node(&self, node: NodeId) -> Vec<PathBuf> {
         let mut dirs: Vec<_> =
             self.homes.keys().filter_map(|c| Some(self.group(node, *c).ok()?.dir)).collect();
         // One hierarchy may have both controllers.
@@ -153,7 +153,7 @@ impl Groups {
         Ok(Group { dir, home, controller })
     }
 
-    /// Limits `node` to `most`, in addition to the limits requested by other faults. Returns the
+    /// Limits `node` to `max`, in addition to the limits requested by other faults. Returns the
     /// limit that the kernel reports afterwards.
     ///
     /// # Errors
@@ -162,16 +162,16 @@ impl Groups {
         &self,
         node: NodeId,
         controller: Controller,
-        most: u64,
-    ) -> io::Result<(Held, u64)> {
+        max: u64,
+    ) -> io::Result<(LimitId, u64)> {
         let group = self.group(node, controller)?;
         let mut asked = lock(&self.asked);
         asked.next += 1;
         let id = asked.next;
         let limits = asked.limits.entry((node, controller)).or_default();
-        limits.insert(id, most);
+        limits.insert(id, max);
         match group.set(limits.values().min().copied()) {
-            Ok(()) => Ok((Held { node, controller, id }, group.get()?)),
+            Ok(()) => Ok((LimitId { node, controller, id }, group.get()?)),
             Err(error) => {
                 limits.remove(&id);
                 group.set(limits.values().min().copied())?;
@@ -184,7 +184,7 @@ impl Groups {
     ///
     /// # Errors
     /// If the limit cannot be changed.
-    pub fn release(&self, held: &Held) -> io::Result<()> {
+    pub fn release(&self, held: &LimitId) -> io::Result<()> {
         let mut asked = lock(&self.asked);
         let limits = asked.limits.entry((held.node, held.controller)).or_default();
         limits.remove(&held.id);
@@ -195,7 +195,7 @@ impl Groups {
     ///
     /// # Errors
     /// If the kernel does not report them.
-    pub fn seen(&self, node: NodeId, controller: Controller) -> io::Result<Seen> {
+    pub fn seen(&self, node: NodeId, controller: Controller) -> io::Result<CgroupEvents> {
         self.group(node, controller)?.seen()
     }
 
@@ -210,7 +210,7 @@ impl Groups {
 
 /// The events a group has counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct CgroupEvents {
     /// How often it was throttled, or refused memory.
     pub times: u64,
     /// How many processes were killed because the group ran out of memory.
@@ -220,12 +220,12 @@ pub struct Seen {
 /// A node's group for one controller.
 struct Group {
     dir: PathBuf,
-    home: Home,
+    home: CgroupParent,
     controller: Controller,
 }
 
 /// The period after which the quota of processor time is renewed, in microseconds.
-const PERIOD: u64 = 100_000;
+const CPU_PERIOD_US: u64 = 100_000;
 
 impl Group {
     fn make(&self) -> io::Result<()> {
@@ -238,34 +238,34 @@ impl Group {
     }
 
     /// Sets the limit; `None` removes it.
-    fn set(&self, most: Option<u64>) -> io::Result<()> {
+    fn set(&self, max: Option<u64>) -> io::Result<()> {
         match (self.home.version, self.controller) {
             (Version::V1, Controller::Cpu) => {
-                let quota = most.map_or("-1".to_owned(), |p| (p * PERIOD / 100).to_string());
-                self.write("cpu.cfs_period_us", &PERIOD.to_string())?;
+                let quota = max.map_or("-1".to_owned(), |p| (p * CPU_PERIOD_US / 100).to_string());
+                self.write("cpu.cfs_period_us", &CPU_PERIOD_US.to_string())?;
                 self.write("cpu.cfs_quota_us", &quota)
             }
             (Version::V2, Controller::Cpu) => {
-                let quota = most.map_or("max".to_owned(), |p| (p * PERIOD / 100).to_string());
-                self.write("cpu.max", &format!("{quota} {PERIOD}"))
+                let quota = max.map_or("max".to_owned(), |p| (p * CPU_PERIOD_US / 100).to_string());
+                self.write("cpu.max", &format!("{quota} {CPU_PERIOD_US}"))
             }
             (Version::V1, Controller::Memory) => {
                 let file = "memory.limit_in_bytes";
-                let Some(mut most) = most else { return self.write(file, "-1") };
+                let Some(mut max) = max else { return self.write(file, "-1") };
                 for _ in 0..50 {
-                    match self.write(file, &most.to_string()) {
+                    match self.write(file, &max.to_string()) {
                         // The group uses more than that and cannot free it: limit it to its current
                         // usage.
                         Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {
-                            most = most.max(self.usage()?) + (64 << 10);
+                            max = max.max(self.usage()?) + (64 << 10);
                         }
                         done => return done,
                     }
                 }
-                Err(io::Error::other("the memory it has cannot be limited"))
+                Err(io::Error::other("its current memory cannot be limited"))
             }
             (Version::V2, Controller::Memory) => {
-                self.write("memory.max", &most.map_or("max".to_owned(), |m| m.to_string()))
+                self.write("memory.max", &max.map_or("max".to_owned(), |m| m.to_string()))
             }
         }
     }
@@ -292,7 +292,7 @@ impl Group {
         self.read(file)?.trim().parse().map_err(io::Error::other)
     }
 
-    fn seen(&self) -> io::Result<Seen> {
+    fn seen(&self) -> io::Result<CgroupEvents> {
         let entry = |text: &str, name: &str| {
             let lines = text.lines().filter_map(|l| l.split_once(' '));
             let mut named = lines.filter(|(n, _)| *n == name);
@@ -300,15 +300,15 @@ impl Group {
         };
         Ok(match (self.home.version, self.controller) {
             (_, Controller::Cpu) => {
-                Seen { times: entry(&self.read("cpu.stat")?, "nr_throttled"), killed: 0 }
+                CgroupEvents { times: entry(&self.read("cpu.stat")?, "nr_throttled"), killed: 0 }
             }
-            (Version::V1, Controller::Memory) => Seen {
+            (Version::V1, Controller::Memory) => CgroupEvents {
                 times: self.read("memory.failcnt")?.trim().parse().map_err(io::Error::other)?,
                 killed: entry(&self.read("memory.oom_control")?, "oom_kill"),
             },
             (Version::V2, Controller::Memory) => {
                 let events = self.read("memory.events")?;
-                Seen { times: entry(&events, "max"), killed: entry(&events, "oom_kill") }
+                CgroupEvents { times: entry(&events, "max"), killed: entry(&events, "oom_kill") }
             }
         })
     }
@@ -328,7 +328,7 @@ impl Group {
 
 /// Converts microseconds per period to percent of one processor.
 fn percent(quota: u64) -> u64 {
-    quota.checked_mul(100).map_or(u64::MAX, |q| q / PERIOD)
+    quota.checked_mul(100).map_or(u64::MAX, |q| q / CPU_PERIOD_US)
 }
 
 /// Removes a group that has no processes any more.

@@ -1,4 +1,4 @@
-//! Messages from wardens to the controller: datagrams on a socket. The kernel adds the sender's
+//! Messages from supervisors to the controller: datagrams on a socket. The kernel adds the sender's
 //! pid, translated for the controller, whatever namespace the sender is in. There are no messages
 //! in the other direction: when the controller closes its half, the whole node is killed.
 
@@ -16,14 +16,14 @@ use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
 /// The longest message in bytes; longer notes are truncated.
-const MOST: usize = 4 << 10;
+const MAX_MESSAGE_BYTES: usize = 4 << 10;
 
-/// A message from a warden, or from the process it is about to turn into a node.
+/// A message from a supervisor, or from the process it is about to turn into a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum WardenEvent {
-    /// The sender is the keeper: the parent of the node's processes.
-    Keeper,
+pub(super) enum SupervisorEvent {
+    /// The sender is the init process: the parent of the node's processes.
+    Init,
     /// The start is being delayed.
     Delayed,
     /// The sender is about to become the node's main process.
@@ -33,7 +33,7 @@ pub(super) enum WardenEvent {
     /// A problem that does not prevent the node from running.
     Note(String),
     /// The node cannot be started.
-    Failed(Failure),
+    Failed(LaunchError),
     /// The main process exited successfully and left others running: the node continues to run.
     Daemonised,
     /// The node ended; the wait status of its main process.
@@ -42,7 +42,7 @@ pub(super) enum WardenEvent {
 
 /// A step that failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Failure {
+pub(super) struct LaunchError {
     /// The step that failed.
     pub(super) step: String,
     /// The error message.
@@ -51,9 +51,11 @@ pub(super) struct Failure {
     pub(super) errno: Option<i32>,
 }
 
-impl Failure {
+impl LaunchError {
     /// A failure of `step`, for use in `map_err`.
-    pub(super) fn during<E: Into<io::Error>>(step: impl Into<String>) -> impl FnOnce(E) -> Failure {
+    pub(super) fn at_step<E: Into<io::Error>>(
+        step: impl Into<String>,
+    ) -> impl FnOnce(E) -> LaunchError {
         let step = step.into();
         |error| {
             let error = error.into();
@@ -62,20 +64,20 @@ impl Failure {
                 .map_or_else(|| error.to_string(), |n| Errno::from_raw(n).desc().to_lowercase());
             // Paths may be longer than a message.
             let short = |text: String| text.chars().take(300).collect();
-            Failure { step: short(step), error: short(words), errno }
+            LaunchError { step: short(step), error: short(words), errno }
         }
     }
 }
 
-impl From<Failure> for io::Error {
-    fn from(failure: Failure) -> io::Error {
+impl From<LaunchError> for io::Error {
+    fn from(failure: LaunchError) -> io::Error {
         let kind =
             failure.errno.map_or(io::ErrorKind::Other, |n| io::Error::from_raw_os_error(n).kind());
         io::Error::new(kind, format!("{}: {}", failure.step, failure.error))
     }
 }
 
-/// Creates the two ends of a connection: the controller's and the warden's.
+/// Creates the two ends of a connection: the controller's and the supervisor's.
 pub(super) fn pair() -> io::Result<(EventReceiver, OwnedFd)> {
     let (receiver, sender) =
         socketpair(AddressFamily::Unix, SockType::SeqPacket, None, SockFlag::SOCK_CLOEXEC)?;
@@ -95,14 +97,14 @@ impl EventReceiver {
     pub(super) fn receive(
         &self,
         deadline: Option<Instant>,
-    ) -> io::Result<Option<(WardenEvent, Pid)>> {
-        let mut buffer = [0; MOST];
+    ) -> io::Result<Option<(SupervisorEvent, Pid)>> {
+        let mut buffer = [0; MAX_MESSAGE_BYTES];
         let mut space = nix::cmsg_space!(libc::ucred);
         let length;
         let mut sender = None;
         loop {
             let left = deadline.map(|d| d.saturating_duration_since(Instant::now()));
-            let patience = match left {
+            let timeout = match left {
                 None => PollTimeout::NONE,
                 Some(left) => {
                     // Rounded up, so that the last fraction is not a busy loop.
@@ -110,7 +112,7 @@ impl EventReceiver {
                     PollTimeout::try_from(left).unwrap_or(PollTimeout::MAX)
                 }
             };
-            match poll(&mut [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)], patience) {
+            match poll(&mut [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)], timeout) {
                 Ok(0) if left.is_some_and(|l| l.is_zero()) => {
                     return Err(io::ErrorKind::TimedOut.into());
                 }
@@ -124,14 +126,14 @@ impl EventReceiver {
                 Ok(message) => {
                     length = message.bytes;
                     for control in message.cmsgs()? {
-                        if let ControlMessageOwned::ScmCredentials(who) = control {
-                            sender = Some(Pid::from_raw(who.pid()));
+                        if let ControlMessageOwned::ScmCredentials(credentials) = control {
+                            sender = Some(Pid::from_raw(credentials.pid()));
                         }
                     }
                     break;
                 }
                 Err(Errno::EINTR) => {}
-                // A warden that ends with unread data in its socket resets the connection.
+                // A supervisor that ends with unread data in its socket resets the connection.
                 Err(Errno::ECONNRESET) => return Ok(None),
                 Err(errno) => return Err(errno.into()),
             }
@@ -146,13 +148,13 @@ impl EventReceiver {
     }
 
     /// Requests that the whole node is killed.
-    pub(super) fn condemn(&self) {
-        // It fails only if the warden is gone already.
+    pub(super) fn request_kill(&self) {
+        // It fails only if the supervisor is gone already.
         let _ = shutdown(self.0.as_raw_fd(), Shutdown::Write);
     }
 }
 
-/// The warden's end.
+/// The supervisor's end.
 #[derive(Debug)]
 pub(super) struct EventSender(OwnedFd);
 
@@ -163,11 +165,11 @@ impl EventSender {
 
     /// Sends a message. A closed connection is not a failure: the process that watches this socket
     /// notices the end of the controller.
-    pub(super) fn say(&self, event: &WardenEvent) {
+    pub(super) fn send(&self, event: &SupervisorEvent) {
         let cut;
         let event = match event {
-            WardenEvent::Note(words) if words.len() > MOST / 8 => {
-                cut = WardenEvent::Note(words.chars().take(MOST / 8).collect());
+            SupervisorEvent::Note(words) if words.len() > MAX_MESSAGE_BYTES / 8 => {
+                cut = SupervisorEvent::Note(words.chars().take(MAX_MESSAGE_BYTES / 8).collect());
                 &cut
             }
             event => event,
@@ -193,16 +195,16 @@ mod tests {
         let sender = EventSender::new(sender);
         let soon = Some(Instant::now() + Duration::from_millis(5));
         assert_eq!(receiver.receive(soon).unwrap_err().kind(), io::ErrorKind::TimedOut);
-        sender.say(&WardenEvent::Keeper);
-        sender.say(&WardenEvent::Note("ü".repeat(MOST)));
+        sender.send(&SupervisorEvent::Init);
+        sender.send(&SupervisorEvent::Note("ü".repeat(MAX_MESSAGE_BYTES)));
         assert_eq!(
             receiver.receive(None).unwrap(),
-            Some((WardenEvent::Keeper, nix::unistd::getpid()))
+            Some((SupervisorEvent::Init, nix::unistd::getpid()))
         );
         assert!(
-            matches!(receiver.receive(None).unwrap(), Some((WardenEvent::Note(n), _)) if n.len() >= 512)
+            matches!(receiver.receive(None).unwrap(), Some((SupervisorEvent::Note(n), _)) if n.len() >= 512)
         );
-        receiver.condemn();
+        receiver.request_kill();
         drop(sender);
         assert_eq!(receiver.receive(None).unwrap(), None);
     }

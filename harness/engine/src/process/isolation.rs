@@ -11,7 +11,7 @@ use super::caps;
 use crate::need::Unavailable;
 
 /// The exit status of a trial that found that something is not available.
-pub(super) const REFUSED: u8 = 3;
+pub(super) const EXIT_UNAVAILABLE: u8 = 3;
 
 /// How a node's processes are kept together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,10 +19,10 @@ pub(super) const REFUSED: u8 = 3;
 pub enum Isolation {
     /// In a PID namespace: when its first process ends, the kernel kills all others.
     Namespace,
-    /// The same, in the node's own user namespace, as an ordinary user.
+    /// A PID namespace in the node's own user namespace, as an ordinary user.
     UserNamespace,
-    /// Process trees: orphans are reparented to the warden, which kills all processes before it
-    /// ends. A warden that is killed with SIGKILL together with its controller cannot do that.
+    /// Process trees: orphans are reparented to the supervisor, which kills all processes before it
+    /// ends. A supervisor that is killed with SIGKILL together with its controller cannot do that.
     #[default]
     Tree,
 }
@@ -47,7 +47,7 @@ impl Isolation {
     }
 
     /// The isolation that a trial tests.
-    pub(super) fn of_trial(word: &str) -> Option<Isolation> {
+    pub(super) fn from_trial(word: &str) -> Option<Isolation> {
         let all = [Isolation::Namespace, Isolation::UserNamespace, Isolation::Tree];
         all.into_iter().find(|i| i.trial() == word)
     }
@@ -61,14 +61,14 @@ pub fn probe(exe: &Path) -> io::Result<(Isolation, Option<Unavailable>)> {
     let mut reason = String::new();
     for isolation in [Isolation::Namespace, Isolation::UserNamespace] {
         let mut trial = Command::new(exe);
-        trial.args([crate::internal::tools::WORD, "warden", "try", isolation.trial()]);
+        trial.args([crate::internal::tools::WORD, "supervisor", "try", isolation.trial()]);
         trial.stdin(Stdio::null()).stderr(Stdio::piped()).stdout(Stdio::null());
         // SAFETY: makes two system calls and allocates nothing.
         unsafe { trial.pre_exec(caps::keep_across_exec) };
         let event = trial.output()?;
         match event.status.code() {
             Some(0) => return Ok((isolation, None)),
-            Some(code) if code == i32::from(REFUSED) => {}
+            Some(code) if code == i32::from(EXIT_UNAVAILABLE) => {}
             _ => return Err(io::Error::other(format!("{} is not danso", exe.display()))),
         }
         let words = String::from_utf8_lossy(&event.stderr);

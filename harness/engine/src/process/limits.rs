@@ -8,24 +8,24 @@ use std::sync::Mutex;
 use danso_vocab::NodeId;
 use nix::unistd::Pid;
 
-use super::order::{Bounded, Limit};
-use super::supervisor::Supervisor;
+use super::launch_spec::{Limit, LimitedResource};
+use super::manager::ProcessManager;
 use super::tree;
 use crate::progress::lock;
 
 /// Identifies a process by pid and start time, because pids are reused.
-type Born = (Pid, Option<u64>);
+type ProcessKey = (Pid, Option<u64>);
 
 /// The limits that active faults have lowered.
 #[derive(Debug, Default)]
 pub struct LoweredLimits {
-    held: Mutex<Held>,
+    held: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Held {
+struct State {
     next: u64,
-    limits: BTreeMap<(NodeId, Bounded), Lowered>,
+    limits: BTreeMap<(NodeId, LimitedResource), Lowered>,
 }
 
 /// A limit of a node that one or more faults have lowered.
@@ -34,7 +34,7 @@ struct Lowered {
     /// The values requested by the faults; the lowest applies.
     asked: BTreeMap<u64, u64>,
     /// The limits of the processes before the first of these faults.
-    before: BTreeMap<Born, u64>,
+    before: BTreeMap<ProcessKey, u64>,
     /// The original limit of the node's main process.
     usual: Option<u64>,
 }
@@ -43,40 +43,40 @@ struct Lowered {
 #[derive(Debug)]
 pub struct LoweredLimit {
     node: NodeId,
-    of: Bounded,
+    resource: LimitedResource,
     id: u64,
 }
 
 impl LoweredLimits {
     /// The limits with which `node` must be started.
-    pub(crate) fn of(&self, node: NodeId) -> Vec<Limit> {
+    pub(crate) fn for_node(&self, node: NodeId) -> Vec<Limit> {
         let held = lock(&self.held);
         let limits = held.limits.iter().filter(|((n, _), _)| *n == node);
-        let limit = |((_, of), l): (&(NodeId, Bounded), &Lowered)| {
-            Some(Limit { of: *of, most: *l.asked.values().min()? })
+        let limit = |((_, resource), l): (&(NodeId, LimitedResource), &Lowered)| {
+            Some(Limit { resource: *resource, max: *l.asked.values().min()? })
         };
         limits.filter_map(limit).collect()
     }
 
-    /// Lowers a limit of all processes of `node`, and of those it will start, to `most`. Returns
+    /// Lowers a limit of all processes of `node`, and of those it will start, to `max`. Returns
     /// the limit that the kernel then reports for each process.
     ///
     /// # Errors
     /// If the limit cannot be lowered; then nothing is changed.
     pub fn lower(
         &self,
-        nodes: &Supervisor,
+        nodes: &ProcessManager,
         node: NodeId,
-        of: Bounded,
-        most: u64,
+        resource: LimitedResource,
+        max: u64,
     ) -> io::Result<(LoweredLimit, Vec<(Pid, u64)>)> {
         let mut held = lock(&self.held);
         held.next += 1;
         let id = held.next;
-        let lowered = held.limits.entry((node, of)).or_default();
-        lowered.asked.insert(id, most);
-        let grip = LoweredLimit { node, of, id };
-        match lowered.apply(nodes, node, of) {
+        let lowered = held.limits.entry((node, resource)).or_default();
+        lowered.asked.insert(id, max);
+        let grip = LoweredLimit { node, resource, id };
+        match lowered.apply(nodes, node, resource) {
             Ok(seen) => Ok((grip, seen)),
             Err(error) => {
                 let back = held.release(nodes, &grip);
@@ -91,17 +91,25 @@ impl LoweredLimits {
     ///
     /// # Errors
     /// If the limit cannot be changed.
-    pub fn release(&self, nodes: &Supervisor, grip: &LoweredLimit) -> io::Result<Vec<(Pid, u64)>> {
+    pub fn release(
+        &self,
+        nodes: &ProcessManager,
+        grip: &LoweredLimit,
+    ) -> io::Result<Vec<(Pid, u64)>> {
         lock(&self.held).release(nodes, grip)
     }
 }
 
-impl Held {
-    fn release(&mut self, nodes: &Supervisor, grip: &LoweredLimit) -> io::Result<Vec<(Pid, u64)>> {
-        let key = (grip.node, grip.of);
+impl State {
+    fn release(
+        &mut self,
+        nodes: &ProcessManager,
+        grip: &LoweredLimit,
+    ) -> io::Result<Vec<(Pid, u64)>> {
+        let key = (grip.node, grip.resource);
         let Some(lowered) = self.limits.get_mut(&key) else { return Ok(Vec::new()) };
         lowered.asked.remove(&grip.id);
-        let seen = lowered.apply(nodes, grip.node, grip.of)?;
+        let seen = lowered.apply(nodes, grip.node, grip.resource)?;
         if lowered.asked.is_empty() {
             self.limits.remove(&key);
         }
@@ -113,50 +121,50 @@ impl Lowered {
     /// Sets the limit of all processes, including those started in the meantime.
     fn apply(
         &mut self,
-        nodes: &Supervisor,
+        nodes: &ProcessManager,
         node: NodeId,
-        of: Bounded,
+        resource: LimitedResource,
     ) -> io::Result<Vec<(Pid, u64)>> {
-        let most = self.asked.values().min().copied();
+        let max = self.asked.values().min().copied();
         if self.usual.is_none()
             && let Some(main) = nodes.pid(node)
         {
-            self.usual = get(main, of)?.map(|(soft, _)| soft);
+            self.usual = get(main, resource)?.map(|(soft, _)| soft);
         }
-        // Without the fault, a node started under the limit would have inherited its keeper's
+        // Without the fault, a node started under the limit would have inherited its init process's
         // limit.
-        let given = match nodes.keeper(node) {
-            Some(keeper) => get(keeper, of)?.map(|(soft, _)| soft),
+        let given = match nodes.init(node) {
+            Some(init) => get(init, resource)?.map(|(soft, _)| soft),
             None => None,
         };
-        let mut seen: BTreeMap<Born, u64> = BTreeMap::new();
+        let mut seen: BTreeMap<ProcessKey, u64> = BTreeMap::new();
         loop {
-            let fresh: Vec<Born> = nodes
+            let fresh: Vec<ProcessKey> = nodes
                 .processes(node)
                 .into_iter()
-                .map(|pid| (pid, tree::born(pid)))
-                .filter(|born| !seen.contains_key(born))
+                .map(|pid| (pid, tree::start_time(pid)))
+                .filter(|start_time| !seen.contains_key(start_time))
                 .collect();
             if fresh.is_empty() {
                 return Ok(seen.into_iter().map(|((pid, _), soft)| (pid, soft)).collect());
             }
-            for born in fresh {
-                let Some((soft, hard)) = get(born.0, of)? else { continue };
-                let target = match most {
-                    Some(most) => {
-                        let before = *self.before.entry(born).or_insert(match self.usual {
+            for start_time in fresh {
+                let Some((soft, hard)) = get(start_time.0, resource)? else { continue };
+                let target = match max {
+                    Some(max) => {
+                        let before = *self.before.entry(start_time).or_insert(match self.usual {
                             // Inherited from a lowered parent: without the fault it would have the
                             // usual limit.
                             Some(usual) if self.asked.values().any(|asked| *asked == soft) => usual,
                             _ => soft,
                         });
-                        most.min(before)
+                        max.min(before)
                     }
-                    None => self.before.get(&born).copied().or(given).unwrap_or(soft),
+                    None => self.before.get(&start_time).copied().or(given).unwrap_or(soft),
                 };
-                set(born.0, of, target.min(hard), hard)?;
-                if let Some((soft, _)) = get(born.0, of)? {
-                    seen.insert(born, soft);
+                set(start_time.0, resource, target.min(hard), hard)?;
+                if let Some((soft, _)) = get(start_time.0, resource)? {
+                    seen.insert(start_time, soft);
                 }
             }
         }
@@ -168,26 +176,27 @@ pub(crate) fn open_files(pid: Pid) -> Option<u64> {
     Some(fs::read_dir(format!("/proc/{pid}/fd")).ok()?.count() as u64)
 }
 
-fn number(of: Bounded) -> libc::__rlimit_resource_t {
-    match of {
-        Bounded::Files => libc::RLIMIT_NOFILE,
-        Bounded::FileSize => libc::RLIMIT_FSIZE,
+fn number(resource: LimitedResource) -> libc::__rlimit_resource_t {
+    match resource {
+        LimitedResource::Files => libc::RLIMIT_NOFILE,
+        LimitedResource::FileSize => libc::RLIMIT_FSIZE,
     }
 }
 
 /// Soft and hard limit; `None` if the process is gone.
-fn get(pid: Pid, of: Bounded) -> io::Result<Option<(u64, u64)>> {
+fn get(pid: Pid, resource: LimitedResource) -> io::Result<Option<(u64, u64)>> {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: the kernel fills a live value of the type it expects and reads nothing.
-    let done = unsafe { libc::prlimit(pid.as_raw(), number(of), std::ptr::null(), &mut limit) };
+    let done =
+        unsafe { libc::prlimit(pid.as_raw(), number(resource), std::ptr::null(), &mut limit) };
     gone(done).map(|there| there.then_some((limit.rlim_cur, limit.rlim_max)))
 }
 
 /// Sets both; the hard limit to its current value, since it can never be raised again.
-fn set(pid: Pid, of: Bounded, soft: u64, hard: u64) -> io::Result<bool> {
+fn set(pid: Pid, resource: LimitedResource, soft: u64, hard: u64) -> io::Result<bool> {
     let limit = libc::rlimit { rlim_cur: soft, rlim_max: hard };
     // SAFETY: the kernel reads a live value of the type it expects and writes nothing.
-    gone(unsafe { libc::prlimit(pid.as_raw(), number(of), &limit, std::ptr::null_mut()) })
+    gone(unsafe { libc::prlimit(pid.as_raw(), number(resource), &limit, std::ptr::null_mut()) })
 }
 
 fn gone(done: libc::c_int) -> io::Result<bool> {

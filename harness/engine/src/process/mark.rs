@@ -17,7 +17,7 @@ pub(super) fn ours() -> &'static str {
     static OURS: OnceLock<String> = OnceLock::new();
     OURS.get_or_init(|| {
         let pid = getpid();
-        format!("{}{pid}-{}", prefix(), tree::born(pid).unwrap_or_default())
+        format!("{}{pid}-{}", prefix(), tree::start_time(pid).unwrap_or_default())
     })
 }
 
@@ -41,11 +41,11 @@ pub(super) fn is_orphaned(mark: &str) -> bool {
     ) else {
         return false;
     };
-    tree::born(Pid::from_raw(pid)) != Some(birth)
+    tree::start_time(Pid::from_raw(pid)) != Some(birth)
 }
 
 /// The mark of a process, if it has one and its environment is readable.
-fn of(pid: Pid) -> Option<String> {
+fn read_mark(pid: Pid) -> Option<String> {
     let environment = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
     let mut variables = environment.split(|b| *b == 0);
     let value = variables.find_map(|v| {
@@ -58,8 +58,8 @@ fn of(pid: Pid) -> Option<String> {
 pub(super) fn kill_marked(which: impl Fn(&str) -> bool) -> usize {
     let mut killed = 0;
     for _ in 0..1_000 {
-        let marked = tree::pids().into_iter().filter(|p| of(*p).is_some_and(|m| which(&m)));
-        let marked: Vec<_> = marked.filter(|p| tree::lives(*p)).collect();
+        let marked = tree::pids().into_iter().filter(|p| read_mark(*p).is_some_and(|m| which(&m)));
+        let marked: Vec<_> = marked.filter(|p| tree::is_alive(*p)).collect();
         if marked.is_empty() {
             break;
         }

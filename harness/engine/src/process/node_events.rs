@@ -72,7 +72,7 @@ pub(super) struct EventReporter<'a>(MutexGuard<'a, Inner>);
 
 impl EventReporter<'_> {
     /// Reports an event.
-    pub(super) fn tell(&mut self, node: NodeId, what: NodeEventKind) {
+    pub(super) fn report(&mut self, node: NodeId, what: NodeEventKind) {
         let stale = self.0.closing && matches!(what, NodeEventKind::Down(_));
         if let Some(listener) = self.0.listener.as_mut().filter(|_| !stale) {
             listener(NodeEvent { node, what });

@@ -13,21 +13,21 @@ use std::sync::mpsc;
 use super::caps;
 use super::event::{EventReceiver, pair};
 use super::isolation::Isolation;
-use super::order::{Brief, Order};
+use super::launch_spec::{LaunchRequest, LaunchSpec};
 use crate::task;
 
-/// A running warden.
+/// A running supervisor.
 #[derive(Debug)]
-pub(super) struct Warden {
+pub(super) struct Supervisor {
     /// Its process; its output is the node's output.
     pub(super) child: Child,
     /// Receives its messages.
     pub(super) receiver: EventReceiver,
 }
 
-type Request = (Order, Isolation, mpsc::Sender<io::Result<Warden>>);
+type Request = (LaunchSpec, Isolation, mpsc::Sender<io::Result<Supervisor>>);
 
-/// Starts wardens from one thread that runs as long as this value exists.
+/// Starts supervisors from one thread that runs as long as this value exists.
 #[derive(Debug)]
 pub(super) struct Spawner {
     orders: Option<mpsc::Sender<Request>>,
@@ -42,28 +42,28 @@ impl Spawner {
     pub(super) fn new(exe: PathBuf) -> io::Result<Spawner> {
         let (orders, inbox) = mpsc::channel::<Request>();
         let thread = task::spawn_thread("spawner", move || {
-            for (order, isolation, reply) in inbox {
-                // The caller no longer waits for this warden, so end it.
-                if let Err(mpsc::SendError(Ok(mut warden))) =
-                    reply.send(spawn(&exe, order, isolation))
+            for (spec, isolation, reply) in inbox {
+                // The caller no longer waits for this supervisor, so end it.
+                if let Err(mpsc::SendError(Ok(mut supervisor))) =
+                    reply.send(spawn(&exe, spec, isolation))
                 {
-                    let _ = warden.child.kill();
-                    let _ = warden.child.wait();
+                    let _ = supervisor.child.kill();
+                    let _ = supervisor.child.wait();
                 }
             }
         })?;
         Ok(Spawner { orders: Some(orders), thread: Some(thread) })
     }
 
-    /// Starts a warden. Takes a few milliseconds.
+    /// Starts a supervisor. Takes a few milliseconds.
     ///
     /// # Errors
     /// If it cannot be started.
-    pub(super) fn spawn(&self, order: Order, isolation: Isolation) -> io::Result<Warden> {
+    pub(super) fn spawn(&self, spec: LaunchSpec, isolation: Isolation) -> io::Result<Supervisor> {
         let gone = || io::Error::other("the spawner thread is gone");
         let (reply, answer) = mpsc::channel();
         let orders = self.orders.as_ref().ok_or_else(gone)?;
-        orders.send((order, isolation, reply)).map_err(|_| gone())?;
+        orders.send((spec, isolation, reply)).map_err(|_| gone())?;
         answer.recv().map_err(|_| gone())?
     }
 }
@@ -78,18 +78,18 @@ impl Drop for Spawner {
     }
 }
 
-fn spawn(exe: &PathBuf, order: Order, isolation: Isolation) -> io::Result<Warden> {
+fn spawn(exe: &PathBuf, spec: LaunchSpec, isolation: Isolation) -> io::Result<Supervisor> {
     let parent = nix::unistd::getpid().as_raw();
-    let mut open = vec![order.network, order.users, order.mounts];
-    let order = Brief { order, isolation, parent }.write()?;
+    let mut open = vec![spec.network, spec.users, spec.mounts];
+    let spec = LaunchRequest { spec, isolation, parent }.write()?;
     let (receiver, sender) = pair()?;
-    let (order_fd, mouth_fd) = (order.as_raw_fd(), sender.as_raw_fd());
+    let (order_fd, mouth_fd) = (spec.as_raw_fd(), sender.as_raw_fd());
     open.extend([Some(order_fd), Some(mouth_fd)]);
     let mut command = Command::new(exe);
     command
         .args([
             crate::internal::tools::WORD,
-            "warden",
+            "supervisor",
             &order_fd.to_string(),
             &mouth_fd.to_string(),
         ])
@@ -118,5 +118,5 @@ fn spawn(exe: &PathBuf, order: Order, isolation: Isolation) -> io::Result<Warden
         });
     }
     let child = command.spawn()?;
-    Ok(Warden { child, receiver })
+    Ok(Supervisor { child, receiver })
 }

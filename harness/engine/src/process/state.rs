@@ -1,5 +1,5 @@
-//! [`NodeProcess`]: the state of a node as reported by its warden; [`End`]: handles messages until the
-//! end.
+//! [`NodeProcess`]: the state of a node as reported by its supervisor; [`ExitHandler`]: handles
+//! messages until the end.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -12,20 +12,20 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use tokio::sync::watch;
 
-use super::event::{EventReceiver, WardenEvent};
+use super::event::{EventReceiver, SupervisorEvent};
 use super::isolation::Isolation;
 use super::mark;
 use super::node_events::{NodeEventKind, NodeEvents};
 use super::output::Tail;
 use crate::progress::lock;
 
-/// How long a warden may take until its node runs, or its start is known to be delayed.
-const START: Duration = Duration::from_secs(20);
+/// How long a supervisor may take until its node runs, or its start is known to be delayed.
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The state reported by the warden so far.
+/// The state reported by the supervisor so far.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeProcess {
-    pub(super) keeper: Option<Pid>,
+    pub(super) init: Option<Pid>,
     pub(super) main: Option<Pid>,
     pub(super) started: bool,
     delayed: bool,
@@ -34,18 +34,18 @@ pub(super) struct NodeProcess {
 }
 
 impl NodeProcess {
-    fn receive(&mut self, node: NodeId, event: WardenEvent, sender: Pid) {
+    fn receive(&mut self, node: NodeId, event: SupervisorEvent, sender: Pid) {
         match event {
-            WardenEvent::Keeper => self.keeper = Some(sender),
-            WardenEvent::Main => self.main = Some(sender),
-            WardenEvent::Delayed => self.delayed = true,
-            WardenEvent::Started => self.started = true,
-            WardenEvent::Note(words) => tracing::info!(%node, "{words}"),
-            WardenEvent::Daemonised => {
-                tracing::info!(%node, "its first process ended, others of it go on");
+            SupervisorEvent::Init => self.init = Some(sender),
+            SupervisorEvent::Main => self.main = Some(sender),
+            SupervisorEvent::Delayed => self.delayed = true,
+            SupervisorEvent::Started => self.started = true,
+            SupervisorEvent::Note(words) => tracing::info!(%node, "{words}"),
+            SupervisorEvent::Daemonised => {
+                tracing::info!(%node, "its main process exited; its other processes continue");
             }
-            WardenEvent::Ended(raw) => self.ended = Some(ExitStatus::from_raw(raw)),
-            WardenEvent::Failed(failure) => {
+            SupervisorEvent::Ended(raw) => self.ended = Some(ExitStatus::from_raw(raw)),
+            SupervisorEvent::Failed(failure) => {
                 self.failed = Some(io::Error::from(failure).to_string());
             }
         }
@@ -60,16 +60,18 @@ impl NodeProcess {
         node: NodeId,
         receiver: &EventReceiver,
     ) -> io::Result<()> {
-        let deadline = Instant::now() + START;
+        let deadline = Instant::now() + START_TIMEOUT;
         while !self.started && !self.delayed {
             let heard = receiver.receive(Some(deadline)).map_err(|e| match e.kind() {
-                io::ErrorKind::TimedOut => io::Error::other(format!("no start after {START:?}")),
+                io::ErrorKind::TimedOut => {
+                    io::Error::other(format!("no start after {START_TIMEOUT:?}"))
+                }
                 _ => e,
             })?;
             let Some((event, sender)) = heard else {
-                return Err(io::Error::other("its warden ended without a word"));
+                return Err(io::Error::other("its supervisor exited without a message"));
             };
-            if let WardenEvent::Failed(failure) = event {
+            if let SupervisorEvent::Failed(failure) = event {
                 return Err(failure.into());
             }
             self.receive(node, event, sender);
@@ -79,7 +81,7 @@ impl NodeProcess {
 }
 
 /// What is needed to handle the end of a node.
-pub(super) struct End {
+pub(super) struct ExitHandler {
     pub(super) node: NodeId,
     pub(super) marked: String,
     pub(super) isolation: Isolation,
@@ -93,38 +95,38 @@ pub(super) struct End {
     pub(super) events: NodeEvents,
 }
 
-impl End {
-    /// Receives the warden's messages until it ends, lets the node's output drain, and reports the
-    /// end.
-    pub(super) fn wait(mut self, tell: &watch::Sender<Option<ExitStatus>>) {
+impl ExitHandler {
+    /// Receives the supervisor's messages until it ends, lets the node's output drain, and reports
+    /// the end.
+    pub(super) fn wait(mut self, report: &watch::Sender<Option<ExitStatus>>) {
         // If the node ended on its own, a later request to end it does not count.
         let mut unasked = false;
         loop {
             match self.receiver.receive(None) {
                 Ok(Some((event, sender))) => {
-                    unasked |= matches!(event, WardenEvent::Ended(_)) && !*lock(&self.expected);
-                    let starts = matches!(event, WardenEvent::Started);
+                    unasked |= matches!(event, SupervisorEvent::Ended(_)) && !*lock(&self.expected);
+                    let starts = matches!(event, SupervisorEvent::Started);
                     let mut reporter = self.events.hold();
                     lock(&self.state).receive(self.node, event, sender);
                     if starts {
-                        reporter.tell(self.node, NodeEventKind::Up);
+                        reporter.report(self.node, NodeEventKind::Up);
                     }
                 }
                 Ok(None) => break,
                 Err(error) => {
-                    tracing::warn!(node = %self.node, %error, "its warden cannot be understood");
+                    tracing::warn!(node = %self.node, %error, "invalid message from its supervisor");
                     break;
                 }
             }
         }
         let killed = ExitStatus::from_raw(Signal::SIGKILL as i32);
-        let warden = self.child.wait().unwrap_or(killed);
-        if warden.signal().is_some() && self.isolation == Isolation::Tree {
+        let supervisor = self.child.wait().unwrap_or(killed);
+        if supervisor.signal().is_some() && self.isolation == Isolation::Tree {
             // The processes it should have killed are orphans now, but still carry the node's mark.
             mark::kill_marked(|mark| mark == self.marked);
         }
         let state = lock(&self.state).clone();
-        // The keeper was killed together with its namespace and could not report the status.
+        // The init process was killed together with its namespace and could not report the status.
         let status = state.ended.unwrap_or(killed);
         // The last output may still be in the pipe, which no process of the node holds open any
         // more.
@@ -137,12 +139,12 @@ impl End {
         let expected = *lock(&self.expected) && !unasked;
         let mut reporter = self.events.hold();
         // First, so that a listener that learns of the end can start the node again.
-        tell.send_replace(Some(status));
+        report.send_replace(Some(status));
         if !expected {
             let status = state.failed.unwrap_or_else(|| words(status));
-            reporter.tell(self.node, NodeEventKind::Died { status, stderr: self.stderr.text() });
+            reporter.report(self.node, NodeEventKind::Died { status, stderr: self.stderr.text() });
         } else if state.started {
-            reporter.tell(self.node, NodeEventKind::Down(words(status)));
+            reporter.report(self.node, NodeEventKind::Down(words(status)));
         }
     }
 }
@@ -155,6 +157,6 @@ pub(crate) fn words(status: ExitStatus) -> String {
             Ok(signal) => format!("signal {number} ({signal})"),
             Err(_) => format!("signal {number}"),
         },
-        (None, None) => "an unknown end".to_owned(),
+        (None, None) => "an unknown exit status".to_owned(),
     }
 }

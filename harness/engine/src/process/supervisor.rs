@@ -1,287 +1,199 @@
-//! [`Supervisor`]: starts all nodes of a run through their wardens and tracks their state.
+//! The node supervisor: a process between controller and node, one for each start of a node. It is
+//! a newly executed program with one thread, so it may fork, enter namespaces and trace without
+//! restrictions. It ensures that no process of the node outlives the controller, not even one that
+//! has left its session or lost its parent.
+//!
+//! ```text
+//! controller ── supervisor ── init (pid 1 of the node's namespace) ── main process ── …
+//! controller ── supervisor (also the init process, without such namespaces) ── main process ── …
+//! ```
+//!
+//! [`enter`] creates the node's environment, [`launch`] starts its main process, [`init`] handles
+//! everything after that.
 
-use std::collections::BTreeMap;
-use std::io;
-use std::path::{Path, PathBuf};
-use std::process::{Child, ExitStatus};
-use std::sync::{Arc, Mutex, OnceLock};
-use std::time::{Duration, Instant};
+mod enter;
+mod init;
+mod launch;
 
-use danso_vocab::NodeId;
-use nix::unistd::Pid;
-use tokio::sync::{broadcast, watch};
+use std::fs::File;
+use std::os::fd::{AsFd, FromRawFd, OwnedFd, RawFd};
+use std::process::ExitCode;
 
-use super::event::EventReceiver;
-use super::isolation::{self, Isolation};
-use super::node_events::{Listener, NodeEventKind, NodeEvents};
-use super::order::Order;
-use super::output::{LogFile, LogLine, Tail, pump};
-use super::spawn::{Spawner, Warden};
-use super::state::{End, NodeProcess};
-use super::{mark, tree};
-use crate::machines::Remote;
-use crate::need::Unavailable;
-use crate::progress::lock;
-use crate::task;
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, FdFlag, OFlag, fcntl};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sys::prctl::{set_child_subreaper, set_dumpable, set_pdeathsig};
+use nix::sys::signal::{SigSet, Signal};
+use nix::sys::signalfd::{SfdFlags, SignalFd};
+use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::unistd::{ForkResult, Gid, Pid, fork, getppid, pipe2, setgid};
 
-mod control;
+use super::event::{EventSender, LaunchError, SupervisorEvent};
+use super::isolation::{EXIT_UNAVAILABLE, Isolation};
+use super::launch_spec::LaunchRequest;
+use super::tree;
+use crate::internal::tools::{Args, print_error};
 
-/// How long it may take until all processes of a killed node are gone.
-const KILL: Duration = Duration::from_secs(5);
-
-/// A node that runs, is paused, or is about to start.
-struct Running {
-    warden: Pid,
-    receiver: Arc<EventReceiver>,
-    state: Arc<Mutex<NodeProcess>>,
-    /// Set once all its processes are gone: how its main process ended.
-    gone: watch::Receiver<Option<ExitStatus>>,
-    /// Set when the node is ended on purpose.
-    expected: Arc<Mutex<bool>>,
-    /// Whether it was paused.
-    paused: bool,
-    stderr: Tail,
-}
-
-impl Running {
-    fn is_gone(&self) -> bool {
-        self.gone.borrow().is_some()
-    }
-
-    /// Its main process; before that is started, the process that will start it.
-    fn pid(&self) -> Pid {
-        let state = lock(&self.state);
-        state.main.or(state.keeper).unwrap_or(self.warden)
-    }
-
-    fn processes(&self) -> Vec<Pid> {
-        lock(&self.state).keeper.map(tree::below).unwrap_or_default()
-    }
-}
-
-/// Starts, watches, pauses and kills the processes of a run.
-pub struct Supervisor {
-    exe: PathBuf,
-    spawner: Spawner,
-    isolation: OnceLock<(Isolation, Option<Unavailable>)>,
-    /// The machines of the nodes' own processes, if the local processes only represent them.
-    remote: Option<Arc<dyn Remote>>,
-    running: Mutex<BTreeMap<NodeId, Running>>,
-    events: NodeEvents,
-    lines: broadcast::Sender<LogLine>,
-}
-
-impl Supervisor {
-    /// Creates a supervisor without processes. `exe` is the danso binary, which also runs the
-    /// wardens. The best available isolation is determined at the first start.
-    ///
-    /// # Errors
-    /// If the thread cannot be created.
-    pub fn new(exe: PathBuf) -> io::Result<Supervisor> {
-        Ok(Supervisor {
-            spawner: Spawner::new(exe.clone())?,
-            exe,
-            isolation: OnceLock::new(),
-            remote: None,
-            running: Mutex::default(),
-            events: NodeEvents::default(),
-            lines: broadcast::Sender::new(1024),
-        })
-    }
-
-    /// The same, with this isolation, even if a better one is available.
-    ///
-    /// # Errors
-    /// If the thread cannot be created.
-    pub fn with(exe: PathBuf, isolation: Isolation) -> io::Result<Supervisor> {
-        let supervisor = Supervisor::new(exe)?;
-        supervisor.isolation.get_or_init(|| (isolation, None));
-        Ok(supervisor)
-    }
-
-    /// The same for nodes on other machines.
-    #[must_use]
-    pub fn elsewhere(mut self, remote: Option<Arc<dyn Remote>>) -> Supervisor {
-        self.remote = remote;
-        self
-    }
-
-    /// The isolation that keeps nodes' processes together, and why no better one is available.
-    ///
-    /// # Errors
-    /// If that cannot be determined.
-    pub fn isolation(&self) -> io::Result<(Isolation, Option<Unavailable>)> {
-        if let Some(known) = self.isolation.get() {
-            return Ok(known.clone());
+/// `danso internal supervisor SPEC SOCKET`, two descriptors; or `… supervisor try ISOLATION`.
+pub(crate) fn supervisor(args: Args) -> ExitCode {
+    let words: Vec<_> = args.iter().filter_map(|a| a.to_str()).collect();
+    match words.as_slice() {
+        ["try", word] => match Isolation::from_trial(word).map(enter::attempt) {
+            Some(Ok(())) => ExitCode::SUCCESS,
+            Some(Err(failure)) => {
+                print_error(&format!("{}: {}", failure.step, failure.error));
+                ExitCode::from(EXIT_UNAVAILABLE)
+            }
+            None => ExitCode::from(254),
+        },
+        [spec, sender] => {
+            let (Ok(spec), Ok(sender)) = (spec.parse(), sender.parse()) else {
+                print_error("supervisor: the arguments must be two file descriptors");
+                return ExitCode::from(254);
+            };
+            let sender = EventSender::new(inherited(sender));
+            if let Err(failure) = supervise(File::from(inherited(spec)), &sender) {
+                sender.send(&SupervisorEvent::Failed(failure));
+                return ExitCode::FAILURE;
+            }
+            ExitCode::SUCCESS
         }
-        let found = isolation::probe(&self.exe)?;
-        if let Some(unavailable) = &found.1 {
-            tracing::info!(%unavailable, "no PID namespaces");
+        _ => {
+            print_error("supervisor: expected SPEC SOCKET, or try ISOLATION");
+            ExitCode::from(254)
         }
-        Ok(self.isolation.get_or_init(|| found).clone())
-    }
-
-    /// Reports all further events of nodes to `listener`, which replaces the previous one.
-    pub fn listen(&self, listener: Option<Listener>) {
-        self.events.listen(listener);
-    }
-
-    /// Reports an event of a node whose processes are not danso's own.
-    pub(crate) fn report(&self, node: NodeId, what: NodeEventKind) {
-        self.events.hold().tell(node, what);
-    }
-
-    /// Passes on a line that such a node has printed.
-    pub(crate) fn pass_on(&self, line: LogLine) {
-        // No listener is not an error.
-        let _ = self.lines.send(line);
-    }
-
-    /// Called before all nodes are stopped for good: their end is not reported as an event.
-    pub(crate) fn close(&self) {
-        self.events.close();
-    }
-
-    /// Subscribes to everything nodes print from now on.
-    pub fn lines(&self) -> broadcast::Receiver<LogLine> {
-        self.lines.subscribe()
-    }
-
-    /// Starts `node` and returns the pid of its main process once it runs, or of its keeper if the
-    /// start is delayed. Its output goes to `logs`. Takes a few milliseconds.
-    ///
-    /// # Errors
-    /// If it runs already or cannot be started.
-    pub fn start(&self, node: NodeId, mut order: Order, logs: &Path) -> io::Result<Pid> {
-        if self.pid(node).is_some() {
-            return Err(io::Error::other(format!("{node} runs already")));
-        }
-        let isolation = match self.isolation()?.0 {
-            // That namespace maps only the controller's own user id.
-            Isolation::UserNamespace if order.user.is_some() => Isolation::Tree,
-            isolation => isolation,
-        };
-        let marked = format!("{}-{node}", mark::ours());
-        order.env.push((mark::VARIABLE.to_owned(), marked.clone()));
-        let Warden { mut child, receiver } = self.spawner.spawn(order, isolation)?;
-        let mut state = NodeProcess::default();
-        if let Err(error) = state.receive_start(node, &receiver) {
-            receiver.condemn();
-            dismiss(&mut child)?;
-            return Err(error);
-        }
-        // Locked until the start is reported, because the node may end before that.
-        let mut reporter = self.events.hold();
-        let started = state.started;
-        let (tell, gone) = watch::channel(None);
-        let running = Running {
-            warden: Pid::from_raw(child.id().cast_signed()),
-            receiver: Arc::new(receiver),
-            state: Arc::new(Mutex::new(state)),
-            gone,
-            expected: Arc::default(),
-            paused: false,
-            stderr: Tail::default(),
-        };
-        let pid = running.pid();
-        let pumps = self.pump(node, &mut child, logs, &running.stderr)?;
-        let end = End {
-            node,
-            marked,
-            isolation,
-            child,
-            receiver: running.receiver.clone(),
-            state: running.state.clone(),
-            expected: running.expected.clone(),
-            stderr: running.stderr.clone(),
-            pumps,
-            events: self.events.clone(),
-        };
-        task::spawn_thread(format!("{node}-wait"), move || end.wait(&tell))?;
-        lock(&self.running).insert(node, running);
-        if started {
-            reporter.tell(node, NodeEventKind::Up);
-        }
-        Ok(pid)
-    }
-
-    /// Starts the threads that copy a child's output.
-    fn pump(
-        &self,
-        node: NodeId,
-        child: &mut Child,
-        logs: &Path,
-        stderr: &Tail,
-    ) -> io::Result<Vec<std::thread::JoinHandle<()>>> {
-        let mut pumps = Vec::new();
-        let err = child.stderr.take().map(|p| Box::new(p) as Box<dyn io::Read + Send>);
-        let out = child.stdout.take().map(|p| Box::new(p) as Box<dyn io::Read + Send>);
-        let outputs = [("stderr", err, stderr.clone()), ("stdout", out, Tail::default())];
-        for (name, pipe, tail) in outputs {
-            let Some(pipe) = pipe else { continue };
-            let file = Mutex::new(LogFile::open(&logs.join(format!("{name}.log")))?);
-            let lines = self.lines.clone();
-            pumps.push(task::spawn_thread(format!("{node}-{name}"), move || {
-                pump(pipe, &file, &tail, |text| {
-                    // No listener is not an error.
-                    let _ = lines.send(LogLine { node, text: text.to_owned() });
-                });
-            })?);
-        }
-        Ok(pumps)
-    }
-
-    /// Applies `of` to `node`, if it runs.
-    fn running<T>(&self, node: NodeId, of: impl FnOnce(&Running) -> T) -> Option<T> {
-        let running = lock(&self.running);
-        running.get(&node).filter(|r| !r.is_gone()).map(of)
-    }
-
-    /// The pid of `node`'s main process, if it runs; if its start is delayed, the pid of the
-    /// process that will start it.
-    pub fn pid(&self, node: NodeId) -> Option<Pid> {
-        self.running(node, Running::pid)
-    }
-
-    /// The pids of all processes of `node`; none if it does not run.
-    pub fn processes(&self, node: NodeId) -> Vec<Pid> {
-        self.running(node, Running::processes).unwrap_or_default()
-    }
-
-    /// The process that started `node` and whose own limits are never changed, if it runs.
-    pub(super) fn keeper(&self, node: NodeId) -> Option<Pid> {
-        self.running(node, |r| lock(&r.state).keeper).flatten()
-    }
-
-    /// Whether the start of `node` is under way and its program has not been started yet.
-    pub fn is_delayed(&self, node: NodeId) -> bool {
-        // The warden's message about it may not have arrived yet.
-        self.running(node, |r| !lock(&r.state).started && r.processes().is_empty()).unwrap_or(false)
-    }
-
-    /// The last lines `node` printed to stderr since its last start.
-    pub fn stderr(&self, node: NodeId) -> String {
-        lock(&self.running).get(&node).map(|p| p.stderr.text()).unwrap_or_default()
     }
 }
 
-/// Waits until a warden has ended everything it started, and itself; kills it after [`KILL`].
-fn dismiss(child: &mut Child) -> io::Result<()> {
-    let deadline = Instant::now() + KILL;
-    while child.try_wait()?.is_none() {
-        if Instant::now() > deadline {
-            child.kill()?;
-        }
-        std::thread::sleep(Duration::from_millis(1));
-    }
-    Ok(())
+/// A descriptor that the parent process left open for this one.
+fn inherited(fd: RawFd) -> OwnedFd {
+    // SAFETY: the parent opened it for this process under this number; no other code in this new
+    // process uses it. If it is not open, its first use fails.
+    unsafe { OwnedFd::from_raw_fd(fd) }
 }
 
-impl Drop for Supervisor {
-    fn drop(&mut self) {
-        for process in lock(&self.running).values() {
-            *lock(&process.expected) = true;
-            process.receiver.condemn();
+/// Starts a node and returns when all its processes are gone.
+fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
+    let request =
+        LaunchRequest::read(spec).map_err(LaunchError::at_step("read the launch specification"))?;
+    let spec = &request.spec;
+    fcntl(sender.as_fd(), FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))
+        .map_err(LaunchError::at_step("set close-on-exec for the socket"))?;
+    let mut signals = Signals::block()?;
+    if let Some(group) = spec.group {
+        // Before any setting that a change of group would reset.
+        setgid(Gid::from_raw(group))
+            .map_err(LaunchError::at_step(format!("enter group {group}")))?;
+        set_dumpable(true).map_err(LaunchError::at_step("make the process dumpable"))?;
+    }
+    // From here on, the end of the controller sends a signal that allows a cleanup; until here it
+    // would have killed this process.
+    set_pdeathsig(Signal::SIGTERM).map_err(LaunchError::at_step("set the parent-death signal"))?;
+    if getppid().as_raw() != request.parent {
+        return Ok(());
+    }
+    enter::namespaces(spec)?;
+    match request.isolation {
+        Isolation::Tree => {
+            set_child_subreaper(true).map_err(LaunchError::at_step("adopt orphans"))?;
+            init::run(spec, sender, signals, init::InitMode::Tree)
         }
+        isolation => {
+            enter::begin(isolation)?;
+            // The init process cannot see the supervisor's pid; the end of this pipe shows that the
+            // supervisor is gone.
+            let (supervisor_pipe, ours) =
+                pipe2(OFlag::O_CLOEXEC).map_err(LaunchError::at_step("make a pipe"))?;
+            // SAFETY: this process has one thread, so the child may do anything.
+            match unsafe { fork() }.map_err(LaunchError::at_step("fork the init process"))? {
+                ForkResult::Child => {
+                    drop(ours);
+                    let failed = set_pdeathsig(Signal::SIGKILL)
+                        .map_err(LaunchError::at_step("set the parent-death signal"))
+                        .and_then(|()| exit_if_orphaned(&supervisor_pipe))
+                        .and_then(|()| enter::inside(spec, sender))
+                        .and_then(|()| init::run(spec, sender, signals, init::InitMode::Namespace));
+                    if let Err(failure) = failed {
+                        sender.send(&SupervisorEvent::Failed(failure));
+                        std::process::exit(1);
+                    }
+                    std::process::exit(0);
+                }
+                ForkResult::Parent { child } => watch(child, sender, &mut signals),
+            }
+        }
+    }
+}
+
+/// Ends this process if the supervisor ended before its end could be reported by a signal.
+fn exit_if_orphaned(supervisor_pipe: &OwnedFd) -> Result<(), LaunchError> {
+    let mut watched = [PollFd::new(supervisor_pipe.as_fd(), PollFlags::POLLIN)];
+    match poll(&mut watched, PollTimeout::ZERO) {
+        Ok(0) => Ok(()),
+        Ok(_) => std::process::exit(1),
+        Err(errno) => Err(LaunchError::at_step("look for the supervisor")(errno)),
+    }
+}
+
+/// Waits for the init process's end, or causes it.
+fn watch(init: Pid, sender: &EventSender, signals: &mut Signals) -> Result<(), LaunchError> {
+    let mut kill_requested = false;
+    loop {
+        let mut watched = vec![PollFd::new(signals.as_fd(), PollFlags::POLLIN)];
+        if !kill_requested {
+            watched.push(PollFd::new(sender.as_fd(), PollFlags::POLLIN));
+        }
+        match poll(&mut watched, PollTimeout::NONE) {
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(errno) => return Err(LaunchError::at_step("wait")(errno)),
+        }
+        let ended = watched.get(1).is_some_and(is_readable);
+        let state = signals.take();
+        if !kill_requested && (ended || state.contains(&Signal::SIGTERM)) {
+            kill_requested = true;
+            tree::signal(init, Signal::SIGKILL)
+                .map_err(LaunchError::at_step("kill the init process"))?;
+        }
+        match waitpid(init, Some(WaitPidFlag::WNOHANG)) {
+            Ok(status) if status.pid().is_some() => return Ok(()),
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(errno) => return Err(LaunchError::at_step("wait for the init process")(errno)),
+        }
+    }
+}
+
+/// Whether a descriptor has data to read; a closed connection counts.
+fn is_readable(watched: &PollFd<'_>) -> bool {
+    watched.any() != Some(false)
+}
+
+/// Signals as data to read: none interrupts this process, none is lost.
+struct Signals(SignalFd);
+
+impl Signals {
+    /// Blocks the signals that matter here; they stay blocked in forked processes until exec.
+    fn block() -> Result<Signals, LaunchError> {
+        let mut set = SigSet::empty();
+        for signal in [Signal::SIGCHLD, Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP] {
+            set.add(signal);
+        }
+        set.thread_block().map_err(LaunchError::at_step("block signals"))?;
+        let flags = SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK;
+        SignalFd::with_flags(&set, flags).map(Signals).map_err(LaunchError::at_step("read signals"))
+    }
+
+    /// The signals received since the last call.
+    fn take(&mut self) -> Vec<Signal> {
+        let mut came = Vec::new();
+        while let Ok(Some(info)) = self.0.read_signal() {
+            came.extend(Signal::try_from(info.ssi_signo.cast_signed()));
+        }
+        came
+    }
+}
+
+impl AsFd for Signals {
+    fn as_fd(&self) -> std::os::fd::BorrowedFd<'_> {
+        self.0.as_fd()
     }
 }

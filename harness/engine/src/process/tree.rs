@@ -15,12 +15,12 @@ pub(crate) fn below(root: Pid) -> Vec<Pid> {
     let mut todo = vec![root];
     let mut everybody = None;
     while let Some(parent) = todo.pop() {
-        let born = match children(parent) {
-            Some(born) => born,
+        let start_time = match children(parent) {
+            Some(start_time) => start_time,
             None => everybody.get_or_insert_with(families).remove(&parent).unwrap_or_default(),
         };
-        found.extend(&born);
-        todo.extend(born);
+        found.extend(&start_time);
+        todo.extend(start_time);
     }
     found
 }
@@ -28,11 +28,11 @@ pub(crate) fn below(root: Pid) -> Vec<Pid> {
 /// The children of a process; `None` if this kernel does not list them.
 fn children(parent: Pid) -> Option<Vec<Pid>> {
     let Ok(tasks) = fs::read_dir(format!("/proc/{parent}/task")) else { return Some(Vec::new()) };
-    let mut born = Vec::new();
+    let mut start_time = Vec::new();
     for task in tasks.flatten() {
         match fs::read_to_string(task.path().join("children")) {
             Ok(list) => {
-                born.extend(
+                start_time.extend(
                     list.split_whitespace().filter_map(|p| p.parse().ok().map(Pid::from_raw)),
                 );
             }
@@ -41,7 +41,7 @@ fn children(parent: Pid) -> Option<Vec<Pid>> {
             Err(_) => return None,
         }
     }
-    Some(born)
+    Some(start_time)
 }
 
 /// The children of every process.
@@ -76,12 +76,12 @@ pub(crate) fn state(pid: Pid) -> Option<char> {
 }
 
 /// The start time of a process in the kernel's ticks since boot: with its pid, an identity.
-pub(crate) fn born(pid: Pid) -> Option<u64> {
+pub(crate) fn start_time(pid: Pid) -> Option<u64> {
     stat(pid)?.get(19)?.parse().ok()
 }
 
 /// Whether a process can still do anything: it exists and is not a zombie.
-pub(crate) fn lives(pid: Pid) -> bool {
+pub(crate) fn is_alive(pid: Pid) -> bool {
     !matches!(state(pid), None | Some('Z' | 'X'))
 }
 

@@ -13,9 +13,9 @@ use crate::target::Fut;
 use crate::{observe, redact, task};
 
 /// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
-const LONGEST_SILENCE: Duration = Duration::from_secs(120);
+const TCP_RTO_MAX: Duration = Duration::from_secs(120);
 /// How long the target's setup may take, and how long its teardown.
-const SETUP: Duration = Duration::from_secs(120);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Controller {
     /// Performs the whole run, and stops the cluster however it ends.
@@ -64,8 +64,8 @@ impl Controller {
 
     /// Runs the target's setup or teardown.
     async fn for_cluster(&self, work: Fut<'_, Result<(), String>>) -> Result<(), String> {
-        let done = tokio::time::timeout(SETUP, self.cluster.for_nodes(&[], work)).await;
-        done.unwrap_or_else(|_| Err(format!("timed out after {SETUP:?}")))
+        let done = tokio::time::timeout(SETUP_TIMEOUT, self.cluster.for_nodes(&[], work)).await;
+        done.unwrap_or_else(|_| Err(format!("timed out after {SETUP_TIMEOUT:?}")))
     }
 
     async fn phases(&self) -> Result<Facts, RunError> {
@@ -186,7 +186,7 @@ impl Controller {
     /// the time between retransmissions, up to two minutes.
     fn recovery(&self, node: NodeId) -> Duration {
         let lasted = self.plan.schedule.injections.iter().map(|i| i.lasts).max();
-        self.setup.target.node_ready_timeout(node) + lasted.unwrap_or_default().min(LONGEST_SILENCE)
+        self.setup.target.node_ready_timeout(node) + lasted.unwrap_or_default().min(TCP_RTO_MAX)
     }
 }
 

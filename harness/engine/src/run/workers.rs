@@ -12,12 +12,12 @@ use tokio::task::{JoinHandle, JoinSet};
 use super::{CLOSING, Controller, Generators, RunError};
 use crate::interpreter::{Pace, Worker, WorkerContext};
 use crate::network::Party;
-use crate::schedule::{self, Context};
+use crate::schedule::{self, InjectionContext};
 use crate::target::Startup;
 use crate::task;
 
 /// How long operations may still run after the end of the load, even if their timeout is longer.
-const LAST_ANSWERS: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Controller {
     /// Creates the workers of the plan.
@@ -40,7 +40,7 @@ impl Controller {
         let (workers, startups) = self.start_clients(workers).await?;
         let (end, over) = watch::channel(false);
         let pace =
-            Pace { rate: self.plan.load.rate, over: over.clone(), grace: Some(LAST_ANSWERS) };
+            Pace { rate: self.plan.load.rate, over: over.clone(), grace: Some(DRAIN_TIMEOUT) };
         let timer = async {
             // A client that does not announce that it is ready shows it by its first answer, so
             // workers run already. The time of the load and of its faults begins after that.
@@ -81,7 +81,7 @@ impl Controller {
 
     /// Injects the faults of the schedule, whose times count from now, until `over` is true.
     fn inject_faults(&self, over: watch::Receiver<bool>) -> JoinHandle<()> {
-        let context = Context {
+        let context = InjectionContext {
             cluster: self.cluster.clone(),
             recorder: self.recorder.clone(),
             undo: self.undo.clone(),

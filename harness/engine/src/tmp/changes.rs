@@ -9,7 +9,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use super::files::{self, at, remove};
-use crate::internal::tools::complain;
+use crate::internal::tools::print_error;
 
 /// One path in the folders of a node or of the machine.
 #[derive(Clone)]
@@ -106,7 +106,7 @@ fn replace(from: &Path, file: &Metadata, to: &Path) -> io::Result<()> {
         nix::unistd::mkfifo(to, nix::sys::stat::Mode::empty())?;
         fs::set_permissions(to, file.permissions())
     } else {
-        complain(&format!("{} is a socket or device, and cannot be copied", to.display()));
+        print_error(&format!("{} is a socket or device, and cannot be copied", to.display()));
         Ok(())
     }
 }

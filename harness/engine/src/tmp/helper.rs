@@ -30,7 +30,7 @@ use super::changes::{Changes, Destination};
 use super::files::{self, below};
 use super::layout::{Layout, MACHINE, Mount};
 use super::tree::{NODES, Tree, bind, mount_tmpfs};
-use crate::internal::tools::{Args, complain};
+use crate::internal::tools::{Args, print_error};
 use crate::mount_namespace;
 
 /// The folder of a command's [`Tree`].
@@ -55,7 +55,7 @@ pub(crate) fn helper(_: Args) -> ExitCode {
     match serve() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            complain(&format!("tmp: {error}"));
+            print_error(&format!("tmp: {error}"));
             ExitCode::FAILURE
         }
     }
@@ -141,7 +141,7 @@ impl Server {
     fn create(&mut self, nodes: u16) -> io::Result<Vec<i32>> {
         mount_tmpfs(Path::new(NODES))?;
         for node in 1..=nodes {
-            let tree = Tree::of_node(node);
+            let tree = Tree::for_node(node);
             tree.mount(&self.layout, |_, _| Ok(Vec::new()))?;
             let namespace = self.derive(|| {
                 tree.activate(&self.layout)?;
@@ -156,7 +156,8 @@ impl Server {
         let others: Vec<_> = (1..=self.nodes.len() as u16).filter(|n| !order.contains(n)).collect();
         order.extend(others);
         let mounts = self.layout.mounts.len();
-        order.retain(|node| (0..mounts).any(|index| has_files(&Tree::of_node(*node).upper(index))));
+        order
+            .retain(|node| (0..mounts).any(|index| has_files(&Tree::for_node(*node).upper(index))));
         if order.is_empty() {
             return Ok(Vec::new());
         }
@@ -176,7 +177,7 @@ impl Server {
         let links = PathBuf::from(format!("{COMMAND}/{index}/links"));
         fs::create_dir_all(&links)?;
         let mut layers = vec![links.clone()];
-        for tree in nodes.iter().map(|node| Tree::of_node(*node)) {
+        for tree in nodes.iter().map(|node| Tree::for_node(*node)) {
             let (upper, real) = (tree.upper(index), self.layout.home.join(tree.merged(path)));
             for (file, kind) in files::walk(&upper, |_| false) {
                 if kind.is_socket() || kind.is_fifo() {
@@ -195,7 +196,7 @@ impl Server {
             self.enter(&self.own)?;
         }
         self.layout.update()?;
-        (1..=self.nodes.len() as u16).for_each(|node| Tree::of_node(node).refresh(&self.layout));
+        (1..=self.nodes.len() as u16).for_each(|node| Tree::for_node(node).refresh(&self.layout));
         applied.map(|()| Vec::new())
     }
 
@@ -206,11 +207,11 @@ impl Server {
             if let Mount::Overlay { path, .. } = step
                 && has_files(&upper)
             {
-                let of_node = |node: &u16| {
-                    let tree = Tree::of_node(*node);
+                let for_node = |node: &u16| {
+                    let tree = Tree::for_node(*node);
                     Destination { path: tree.merged(path), upper: Some(tree.upper(index)) }
                 };
-                let mut folders: Vec<_> = nodes.iter().map(of_node).collect();
+                let mut folders: Vec<_> = nodes.iter().map(for_node).collect();
                 folders.push(Destination { path: below(MACHINE, path), upper: None });
                 changes.copy(&upper, &folders)?;
             }

@@ -9,7 +9,7 @@ use nix::mount::{MsFlags, mount};
 
 use super::files::{self, at, below, unless_removed};
 use super::layout::{Layout, MACHINE, Mount};
-use crate::internal::tools::complain;
+use crate::internal::tools::print_error;
 
 /// The folder with the trees of all nodes.
 pub(super) const NODES: &str = "nodes";
@@ -33,7 +33,7 @@ pub(super) fn bind(from: &Path, to: &Path) -> io::Result<()> {
 pub(super) struct Tree(pub(super) PathBuf);
 
 impl Tree {
-    pub(super) fn of_node(node: u16) -> Tree {
+    pub(super) fn for_node(node: u16) -> Tree {
         Tree(format!("{NODES}/{node}").into())
     }
 
@@ -66,7 +66,7 @@ impl Tree {
                 Mount::Bind(path) => {
                     // As for a mount that only another user may access.
                     if let Err(error) = unless_removed(share(path)) {
-                        complain(&format!("not visible to nodes: {error}"));
+                        print_error(&format!("not visible to nodes: {error}"));
                     }
                 }
             }
@@ -108,7 +108,7 @@ impl Tree {
             if let Mount::Overlay { path, .. } = step
                 && let Err(errno) = mount(NONE, &self.merged(path), NONE, MsFlags::MS_REMOUNT, NONE)
             {
-                complain(&format!("remount {}: {}", path.display(), errno.desc()));
+                print_error(&format!("remount {}: {}", path.display(), errno.desc()));
             }
         }
     }

@@ -6,13 +6,13 @@ use std::time::Duration;
 use danso_engine::clock::Skew;
 use danso_testing::require;
 
-use super::node::{How, Node, SECOND, build, can, folder, has, page, words};
+use super::node::{Node, SECOND, StartMode, build, can, folder, has, page, words};
 
 /// Starts the program in a shell, changes its clock while it runs, and compares.
-fn follows(program: &[String], how: How) {
+fn follows(program: &[String], start_mode: StartMode) {
     let (_dir, clock) = page();
     let wrapped = [words(&["/bin/sh", "-c", "\"$0\" \"$@\"; exit $?"]), program.to_vec()].concat();
-    let mut node = Node::start(&clock, &wrapped, how);
+    let mut node = Node::start(&clock, &wrapped, start_mode);
     node.ask().check(&clock);
     clock.apply(Skew::Bump(86_400 * SECOND + 250_000_123)).unwrap();
     node.ask().check(&clock);
@@ -26,8 +26,8 @@ fn follows(program: &[String], how: How) {
 }
 
 fn follows_both_ways(program: &[String]) {
-    follows(program, How::default());
-    follows(program, How { in_place: true, ..How::default() });
+    follows(program, StartMode::default());
+    follows(program, StartMode { in_place: true, ..StartMode::default() });
 }
 
 fn built(
@@ -113,7 +113,7 @@ fn java() {
     let (classes, source) = (built.display().to_string(), sources.join("Clocks.java"));
     let args = ["-d", &classes, &source.display().to_string()];
     if can() && has("java") && build("javac", &args, &[]).is_some() {
-        follows(&words(&["java", "-Xshare:auto", "-cp", &classes, "Clocks"]), How::default());
+        follows(&words(&["java", "-Xshare:auto", "-cp", &classes, "Clocks"]), StartMode::default());
     }
 }
 
@@ -134,7 +134,7 @@ fn erlang() {
     if can() && has("erl") && build("erlc", &args, &[]).is_some() {
         follows(
             &words(&["erl", "-noshell", "-pa", &beams, "-s", "clocks", "main"]),
-            How::default(),
+            StartMode::default(),
         );
     }
 }
@@ -151,11 +151,11 @@ fn bash() {
 #[test]
 fn as_a_user_without_any_privilege() {
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
-    let how = How { user: Some(65_534), ..How::default() };
+    let start_mode = StartMode { user: Some(65_534), ..StartMode::default() };
     if can()
         && let Some(program) = built("cc", "dynamic-nobody", "clocks.c", &["-pthread"], &[])
     {
-        follows(&program, how);
-        follows(&program, How { in_place: true, ..how });
+        follows(&program, start_mode);
+        follows(&program, StartMode { in_place: true, ..start_mode });
     }
 }

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use danso_engine::clock::{Clock, Way};
+use danso_engine::clock::{Clock, ClockMethod};
 use danso_testing::skip;
 use nix::time::{ClockId, clock_gettime};
 
@@ -28,24 +28,24 @@ pub(super) fn page() -> (tempfile::TempDir, Clock) {
 
 /// How a program is started.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct How {
+pub(super) struct StartMode {
     pub(super) user: Option<u32>,
     pub(super) in_place: bool,
     pub(super) first_only: bool,
 }
 
 /// `program` under the helper, with the clocks of `clock`.
-pub(super) fn command(clock: &Clock, program: &[String], how: How) -> Command {
+pub(super) fn command(clock: &Clock, program: &[String], start_mode: StartMode) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_danso-internal"));
     command.args(["internal", "clocked"]);
-    if how.in_place {
+    if start_mode.in_place {
         command.arg("--in-place");
     }
-    if how.first_only {
+    if start_mode.first_only {
         command.arg("--first-only");
     }
     command.arg(clock.path()).args(program);
-    if let Some(user) = how.user {
+    if let Some(user) = start_mode.user {
         command.uid(user).gid(user).current_dir("/");
     }
     command
@@ -66,8 +66,8 @@ pub(super) struct Answer {
 }
 
 impl Node {
-    pub(super) fn start(clock: &Clock, program: &[String], how: How) -> Node {
-        let mut command = command(clock, program, how);
+    pub(super) fn start(clock: &Clock, program: &[String], start_mode: StartMode) -> Node {
+        let mut command = command(clock, program, start_mode);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let stdin = child.stdin.take().unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
@@ -178,7 +178,7 @@ pub(super) fn has(program: &str) -> bool {
 /// Whether processes can be patched.
 pub(super) fn can() -> bool {
     match danso_engine::clock::way() {
-        Ok(Way::Preloaded) => {
+        Ok(ClockMethod::Preloaded) => {
             skip("permission to use ptrace");
             false
         }
@@ -194,7 +194,10 @@ pub(super) fn can() -> bool {
 pub(super) fn can_somehow() -> bool {
     let way = danso_engine::clock::way();
     let denied = std::env::var_os(super::denied::DENIED).is_some();
-    assert!(!denied || !matches!(way, Ok(Way::Relocated | Way::InPlace)), "ptrace is forbidden");
+    assert!(
+        !denied || !matches!(way, Ok(ClockMethod::Relocated | ClockMethod::InPlace)),
+        "ptrace is forbidden"
+    );
     match way {
         Ok(way) => println!("clocks by {way:?}"),
         Err(unavailable) => {

@@ -9,14 +9,14 @@ use danso_engine::clock::{Clock, Skew};
 use danso_vocab::Timestamp;
 use nix::time::ClockId;
 
-use super::node::{How, SECOND, can, command, has, page, true_clock, words};
+use super::node::{SECOND, StartMode, can, command, has, page, true_clock, words};
 
 /// A server under the helper; it ends with the helper.
 struct Server(Child);
 
 impl Server {
     fn start(clock: &Clock, program: &[&str], dir: &std::path::Path) -> Server {
-        let mut command = command(clock, &words(program), How::default());
+        let mut command = command(clock, &words(program), StartMode::default());
         command.current_dir(dir).stdin(Stdio::null());
         Server(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
     }

@@ -9,7 +9,9 @@ use danso_vocab::Rng;
 use nix::time::ClockId;
 use nix::unistd::Pid;
 
-use super::node::{How, Node, SECOND, build, can, command, folder, has, page, true_clock, words};
+use super::node::{
+    Node, SECOND, StartMode, build, can, command, folder, has, page, true_clock, words,
+};
 
 fn built(source: &str) -> Option<String> {
     let (built, sources) = folder();
@@ -22,7 +24,7 @@ fn built(source: &str) -> Option<String> {
 
 /// The output and the exit code of a program that runs with the clocks of `clock`.
 fn output(clock: &danso_engine::clock::Clock, program: &[&str]) -> (String, Option<i32>) {
-    let output = command(clock, &words(program), How::default()).output().unwrap();
+    let output = command(clock, &words(program), StartMode::default()).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     (text + &String::from_utf8_lossy(&output.stderr), output.status.code())
 }
@@ -31,7 +33,7 @@ fn output(clock: &danso_engine::clock::Clock, program: &[&str]) -> (String, Opti
 fn a_frozen_clock_stands_still_and_a_drifting_one_gains() {
     let Some(program) = built("clocks.c").filter(|_| can()) else { return };
     let (_dir, clock) = page();
-    let mut node = Node::start(&clock, &[program], How::default());
+    let mut node = Node::start(&clock, &[program], StartMode::default());
     let layer = clock.apply(Skew::Freeze { monotonic: true }).unwrap();
     std::thread::sleep(Duration::from_millis(2));
     let first = node.ask();
@@ -58,7 +60,7 @@ fn a_frozen_clock_stands_still_and_a_drifting_one_gains() {
 fn slewing_and_strobing_are_seen() {
     let Some(program) = built("clocks.c").filter(|_| can()) else { return };
     let (_dir, clock) = page();
-    let mut node = Node::start(&clock, &[program], How::default());
+    let mut node = Node::start(&clock, &[program], StartMode::default());
     clock.apply(Skew::Slew { by: -SECOND / 50, over: Duration::from_millis(50) }).unwrap();
     node.ask().check(&clock);
     std::thread::sleep(Duration::from_millis(55));
@@ -93,7 +95,7 @@ fn no_clock_is_ever_malformed_and_no_monotonic_one_goes_back() {
         let (_dir, clock) = page();
         // All drifts together are smaller than this during the test.
         let args = [program.clone(), "2000".to_owned()];
-        let mut command = command(&clock, &args, How { in_place, ..How::default() });
+        let mut command = command(&clock, &args, StartMode { in_place, ..StartMode::default() });
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let mut rng = Rng::new(11);
         let mut layers = vec![
@@ -172,9 +174,9 @@ fn without_a_follower_the_first_program_is_met_and_later_ones_are_not() {
     }
     let (_dir, clock) = page();
     clock.apply(Skew::Bump(86_400 * SECOND)).unwrap();
-    let how = How { first_only: true, ..How::default() };
+    let start_mode = StartMode { first_only: true, ..StartMode::default() };
     let run = |program: &[&str]| {
-        let output = command(&clock, &words(program), how).output().unwrap();
+        let output = command(&clock, &words(program), start_mode).output().unwrap();
         assert!(output.status.success());
         String::from_utf8(output.stdout).unwrap().trim().parse::<i64>().unwrap()
     };
@@ -189,7 +191,7 @@ fn a_program_dies_with_its_helper_and_is_seen_from_outside_until_then() {
         return;
     }
     let (_dir, clock) = page();
-    let mut helper = command(&clock, &words(&["sleep", "60"]), How::default())
+    let mut helper = command(&clock, &words(&["sleep", "60"]), StartMode::default())
         .stdout(Stdio::null())
         .spawn()
         .unwrap();

@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use danso_engine::disk::{self, Disk, Way};
+use danso_engine::disk::{self, Disk, DiskKind};
 use danso_testing::skip;
 use nix::sched::{CloneFlags, setns, unshare};
 
@@ -49,7 +49,7 @@ impl Bench {
         std::fs::create_dir(&data).unwrap();
         fill(&data);
         let log = folder.path().join("log");
-        let disk = Disk::open_as(Path::new(EXE), &data, &log, Way::Loop).unwrap();
+        let disk = Disk::open_as(Path::new(EXE), &data, &log, DiskKind::Loop).unwrap();
         Some(Bench { disk, data, folder })
     }
 

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use danso_engine::capabilities::Capabilities;
-use danso_engine::disk::{self, Disk, Harm, Keep, Op, Rule, Way};
+use danso_engine::disk::{self, Disk, DiskFault, DiskKind, Keep, Op, Rule};
 use danso_engine::nemesis::{DrawContext, Request, draw};
 use danso_engine::network::Backend;
 use danso_testing::{require, skip};
@@ -98,7 +98,7 @@ fn what_it_cannot_do_is_refused() {
     let rule = Rule {
         ops: vec![Op::Sync],
         files: Vec::new(),
-        harm: Harm::Lie,
+        fault: DiskFault::Lie,
         chance: 1_000_000,
         times: None,
         seed: 1,
@@ -154,7 +154,8 @@ fn what_is_invalid_is_refused_when_drawn() {
 fn controller() {
     let Ok(folder) = std::env::var("DANSO_TEST_LOOP_FOLDER") else { return };
     let (folder, exe) = (Path::new(&folder), Path::new(EXE));
-    let disk = Disk::open_as(exe, &folder.join("data"), &folder.join("log"), Way::Loop).unwrap();
+    let disk =
+        Disk::open_as(exe, &folder.join("data"), &folder.join("log"), DiskKind::Loop).unwrap();
     // It ends with this process, as nodes do.
     let mut node = inside::command(&disk, "sh", &["-c", "while true; do echo x >>busy; done"]);
     let mut child = node.stderr(Stdio::null()).spawn().unwrap();

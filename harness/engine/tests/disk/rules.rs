@@ -6,15 +6,15 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use danso_engine::disk::{Harm, Keep, Op, Rule};
+use danso_engine::disk::{DiskFault, Keep, Op, Rule};
 
 use crate::inside::Bench;
 
-fn rule(harm: Harm, ops: &[Op], files: &[&str]) -> Rule {
+fn rule(fault: DiskFault, ops: &[Op], files: &[&str]) -> Rule {
     Rule {
         ops: ops.to_vec(),
         files: files.iter().map(|f| (*f).to_owned()).collect(),
-        harm,
+        fault,
         chance: 1_000_000,
         times: None,
         seed: 3,
@@ -53,10 +53,13 @@ fn every_operation_can_fail_and_then_works_again() {
         }),
     ];
     for (op, act) in acts {
-        let id = bench.disk.add(rule(Harm::Fail(libc::EIO), &[op], &[])).unwrap();
+        let id = bench.disk.add(rule(DiskFault::Fail(libc::EIO), &[op], &[])).unwrap();
         assert_eq!(errno(bench.inside(act)), libc::EIO, "{op:?}");
-        let tally = bench.disk.lift(id).unwrap();
-        assert!(tally.total() >= 1 && tally.hits.iter().all(|(o, _)| *o == op), "{tally:?}");
+        let rule_stats = bench.disk.lift(id).unwrap();
+        assert!(
+            rule_stats.total() >= 1 && rule_stats.hits.iter().all(|(o, _)| *o == op),
+            "{rule_stats:?}"
+        );
         bench.inside(act).unwrap();
     }
     assert_eq!(bench.inside(|_| fs::read(path("b"))).unwrap().len(), 8000);
@@ -65,7 +68,7 @@ fn every_operation_can_fail_and_then_works_again() {
 #[test]
 fn only_named_files_and_only_so_many_times() {
     let Some(bench) = Bench::new() else { return };
-    let mut three = rule(Harm::Fail(libc::ENOSPC), &[Op::Write], &["*.wal"]);
+    let mut three = rule(DiskFault::Fail(libc::ENOSPC), &[Op::Write], &["*.wal"]);
     three.times = Some(3);
     let id = bench.disk.add(three).unwrap();
     bench.inside(|root| {
@@ -76,8 +79,8 @@ fn only_named_files_and_only_so_many_times() {
         }
         fs::write(root.join("wal/1.wal"), "x").unwrap();
     });
-    let tally = bench.disk.tally(id).unwrap();
-    assert_eq!((tally.total(), tally.places), (3, vec!["wal/1.wal".to_owned()]));
+    let rule_stats = bench.disk.rule_stats(id).unwrap();
+    assert_eq!((rule_stats.total(), rule_stats.places), (3, vec!["wal/1.wal".to_owned()]));
 }
 
 #[test]
@@ -85,7 +88,7 @@ fn a_full_disk_is_full_until_it_is_not() {
     let Some(bench) = Bench::new() else { return };
     bench.inside(|root| fs::write(root.join("old"), [1; 5000]).unwrap());
     let ops = [Op::Create, Op::Write];
-    let id = bench.disk.add(rule(Harm::Full, &ops, &[])).unwrap();
+    let id = bench.disk.add(rule(DiskFault::Full, &ops, &[])).unwrap();
     bench.inside(|root| {
         assert_eq!(errno(fs::write(root.join("new"), "x")), libc::ENOSPC);
         let file = open(&root.join("old")).unwrap();
@@ -106,7 +109,7 @@ fn a_read_only_disk_can_be_read() {
     bench.inside(|root| fs::write(root.join("old"), "here").unwrap());
     let ops: Vec<Op> =
         Op::ALL.into_iter().filter(|op| !matches!(op, Op::Read | Op::Sync)).collect();
-    let id = bench.disk.add(rule(Harm::ReadOnly, &ops, &[])).unwrap();
+    let id = bench.disk.add(rule(DiskFault::ReadOnly, &ops, &[])).unwrap();
     bench.inside(|root| {
         assert_eq!(errno(fs::write(root.join("new"), "x")), libc::EROFS);
         assert_eq!(errno(open(&root.join("old"))), libc::EROFS);
@@ -121,7 +124,7 @@ fn a_read_only_disk_can_be_read() {
 fn a_slow_disk_is_slow_for_many_at_once_and_hurries_for_the_dying() {
     let Some(bench) = Bench::new() else { return };
     let (least, most) = (Duration::from_millis(200), Duration::from_millis(300));
-    let id = bench.disk.add(rule(Harm::Slow(least, most), &[Op::Sync], &[])).unwrap();
+    let id = bench.disk.add(rule(DiskFault::Slow(least, most), &[Op::Sync], &[])).unwrap();
     let sync = |name: String| {
         bench.inside(|root| {
             let file = File::create(root.join(name)).unwrap();
@@ -137,17 +140,21 @@ fn a_slow_disk_is_slow_for_many_at_once_and_hurries_for_the_dying() {
         threads.into_iter().map(|t| t.join().unwrap()).collect()
     });
     assert!(waits.iter().all(|w| *w >= least), "{waits:?}");
-    let tally = bench.disk.lift(id).unwrap();
-    assert_eq!(tally.total(), 12);
-    assert!(tally.longest >= least && tally.longest <= most && tally.delayed >= least * 12);
+    let rule_stats = bench.disk.lift(id).unwrap();
+    assert_eq!(rule_stats.total(), 12);
+    assert!(
+        rule_stats.longest >= least
+            && rule_stats.longest <= most
+            && rule_stats.delayed >= least * 12
+    );
     // One after the other they would take as long as all delays together.
-    assert!(since.elapsed() < tally.delayed, "{:?}", since.elapsed());
+    assert!(since.elapsed() < rule_stats.delayed, "{:?}", since.elapsed());
     let long = Duration::from_secs(2);
-    let id = bench.disk.add(rule(Harm::Slow(long, long), &[Op::Sync], &[])).unwrap();
-    bench.disk.hurry(true).unwrap();
+    let id = bench.disk.add(rule(DiskFault::Slow(long, long), &[Op::Sync], &[])).unwrap();
+    bench.disk.skip_delays(true).unwrap();
     let quick: Vec<_> = (0..20).map(|i| sync(format!("g{i}"))).collect();
     assert!(quick.iter().sum::<Duration>() < long * 20);
-    bench.disk.hurry(false).unwrap();
+    bench.disk.skip_delays(false).unwrap();
     assert_eq!(bench.disk.lift(id).unwrap().total(), 20);
 }
 
@@ -163,7 +170,7 @@ fn a_lying_disk_loses_what_it_said_was_safe() {
         });
     };
     append("true ");
-    let id = bench.disk.add(rule(Harm::Lie, &[Op::Sync], &[])).unwrap();
+    let id = bench.disk.add(rule(DiskFault::Lie, &[Op::Sync], &[])).unwrap();
     append("lie ");
     append("lie ");
     let loss = bench.disk.crash(Keep::default(), 1).unwrap();
@@ -181,12 +188,12 @@ fn bits_flip_in_what_is_read_and_in_what_is_written() {
     let zeros = vec![0; 20_000];
     bench.inside(|root| fs::write(root.join("a"), &zeros).unwrap());
     let ones = |bytes: &[u8]| bytes.iter().map(|b| b.count_ones()).sum::<u32>();
-    let mut once = rule(Harm::Flip, &[Op::Read], &["a"]);
+    let mut once = rule(DiskFault::Flip, &[Op::Read], &["a"]);
     once.times = Some(1);
     let id = bench.disk.add(once.clone()).unwrap();
     assert_eq!(ones(&bench.inside(|root| fs::read(root.join("a"))).unwrap()), 1);
-    let tally = bench.disk.lift(id).unwrap();
-    assert!(tally.places[0].starts_with("a byte "), "{tally:?}");
+    let rule_stats = bench.disk.lift(id).unwrap();
+    assert!(rule_stats.places[0].starts_with("a byte "), "{rule_stats:?}");
     assert_eq!(ones(&bench.inside(|root| fs::read(root.join("a"))).unwrap()), 0, "only read so");
     once.ops = vec![Op::Write];
     let id = bench.disk.add(once).unwrap();

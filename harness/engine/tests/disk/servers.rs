@@ -6,7 +6,7 @@ use std::process::{Child, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use danso_engine::disk::{Harm, Keep, Op, Rule};
+use danso_engine::disk::{DiskFault, Keep, Op, Rule};
 use danso_testing::skip;
 
 use crate::inside::Bench;
@@ -266,7 +266,7 @@ fn etcd_loses_nothing_unless_its_disk_lies() {
     let lie = Rule {
         ops: vec![Op::Sync],
         files: Vec::new(),
-        harm: Harm::Lie,
+        fault: DiskFault::Lie,
         chance: 1_000_000,
         times: None,
         seed: 1,
@@ -279,8 +279,8 @@ fn etcd_loses_nothing_unless_its_disk_lies() {
     child.kill().unwrap();
     child.wait().unwrap();
     let loss = bench.disk.crash(Keep::default(), 1).unwrap();
-    let tally = bench.disk.lift(lie).unwrap();
-    assert!(tally.total() > 0 && loss.lost > 0, "{tally:?} {loss:?}");
+    let rule_stats = bench.disk.lift(lie).unwrap();
+    assert!(rule_stats.total() > 0 && loss.lost > 0, "{rule_stats:?} {loss:?}");
     let mut child = etcd.start(&bench);
     let now = serving(&etcd, &mut child);
     child.kill().unwrap();

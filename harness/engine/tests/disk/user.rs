@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use danso_engine::disk::{self, Disk, Harm, Keep, Op, Rule};
+use danso_engine::disk::{self, Disk, DiskFault, Keep, Op, Rule};
 use danso_testing::{require, skip};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
@@ -100,7 +100,7 @@ fn disk_of_an_ordinary_user() {
     let rule = Rule {
         ops: vec![Op::Sync],
         files: Vec::new(),
-        harm: Harm::Fail(libc::EIO),
+        fault: DiskFault::Fail(libc::EIO),
         chance: 1_000_000,
         times: None,
         seed: 1,

@@ -46,7 +46,7 @@ const SHAPED: [(&str, Case); 26] = [
     ("changes_reach_what_is_under_way", datagrams::changes_reach_what_is_under_way),
     ("refused", datagrams::refused),
     ("a_bad_line_is_survived", streams::a_bad_line_is_survived),
-    ("believable_corruption_arrives", streams::believable_corruption_arrives),
+    ("corruption_with_checksums_arrives", streams::corruption_with_checksums_arrives),
     ("resets", streams::resets),
     ("rejects", streams::rejects),
     ("long_segments_vanish", streams::long_segments_vanish),
@@ -164,8 +164,8 @@ fn reach_over(net: &Net) {
     for to in 1..=3 {
         let incoming = accept(listen(net, to));
         for from in [node(1), node(2), node(3), Party::Clients, Party::Control] {
-            let near = dial(net, from, to, PATIENCE).unwrap();
-            let far = incoming.recv_timeout(PATIENCE).unwrap();
+            let near = dial(net, from, to, TIMEOUT).unwrap();
+            let far = incoming.recv_timeout(TIMEOUT).unwrap();
             passes(&near, &far, b"there");
             passes(&far, &near, b"and back");
             if net.backend() != Backend::None && from != node(to) {
@@ -194,8 +194,8 @@ fn cut_stalls_and_heal_recovers(setup: Setup) {
     assert_eq!(stats(&net, node(3), node(1)).1, 0);
     heal(&net, &both);
     (&near).write_all(b"after").unwrap();
-    assert_eq!(receive(&far, 12, PATIENCE), b"held-1 after");
-    assert_eq!(receive(&near, 7, PATIENCE), b"held-2 ");
+    assert_eq!(receive(&far, 12, TIMEOUT), b"held-1 after");
+    assert_eq!(receive(&near, 7, TIMEOUT), b"held-2 ");
     passes(&near, &far, b"as ever");
 }
 
@@ -211,7 +211,7 @@ fn clients_can_be_cut_off(setup: Setup) {
     let (other, bystander) = pair(&net, Party::Clients, 1);
     passes(&other, &bystander, b"not concerned");
     heal(&net, &both);
-    assert_eq!(receive(&far, 4, PATIENCE), b"held");
+    assert_eq!(receive(&far, 4, TIMEOUT), b"held");
 }
 
 fn one_way(setup: Setup) {
@@ -226,7 +226,7 @@ fn one_way(setup: Setup) {
     assert!(stats(&net, node(1), node(2)).1 > 0);
     assert_eq!(stats(&net, node(2), node(1)).1, 0);
     heal(&net, &[(node(1), node(2))]);
-    assert_eq!(receive(&far, 9, PATIENCE), b"not heard");
+    assert_eq!(receive(&far, 9, TIMEOUT), b"not heard");
     passes(&near, &far, b"again");
 }
 
@@ -244,7 +244,7 @@ fn new_connections_wait(setup: Setup) {
     let patient = std::thread::spawn({
         let net = net.clone();
         move || {
-            let stream = dial(&net, node(1), 2, PATIENCE).unwrap();
+            let stream = dial(&net, node(1), 2, TIMEOUT).unwrap();
             (&stream).write_all(b"at last").unwrap();
             stream
         }
@@ -252,8 +252,8 @@ fn new_connections_wait(setup: Setup) {
     assert!(incoming.recv_timeout(QUIET).is_err(), "a connection went through a cut");
     assert!(stats(&net, node(1), node(2)).1 > 0);
     heal(&net, &both);
-    let far = incoming.recv_timeout(PATIENCE).unwrap();
-    assert_eq!(receive(&far, 7, PATIENCE), b"at last");
+    let far = incoming.recv_timeout(TIMEOUT).unwrap();
+    assert_eq!(receive(&far, 7, TIMEOUT), b"at last");
     drop(patient.join().unwrap());
     assert!(incoming.recv_timeout(QUIET).is_err(), "the one given up arrived late");
 }
@@ -286,7 +286,7 @@ fn bulk_survives_cuts(setup: Setup) {
         }
     });
     let mut got = vec![0; SIZE];
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     far.read_exact(&mut got).unwrap();
     assert!(got.iter().enumerate().all(|(i, &got)| got == byte(i)), "the stream is damaged");
     cutter.join().unwrap();
@@ -306,9 +306,9 @@ fn ends_pass_in_order(setup: Setup) {
     assert_eq!(receive(&far, 1, QUIET), b"", "nothing may arrive, not even the end");
     assert_eq!(receive(&deaf, 1, QUIET), b"", "nor an end without anything before it");
     heal(&net, &links);
-    deaf.set_read_timeout(Some(PATIENCE)).unwrap();
+    deaf.set_read_timeout(Some(TIMEOUT)).unwrap();
     assert_eq!(deaf.read(&mut [0]).unwrap(), 0);
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut said = String::new();
     far.read_to_string(&mut said).unwrap();
     assert_eq!(said, "last words");

@@ -112,7 +112,7 @@ impl Line {
 
     /// Waits until the switch has counted what was sent.
     fn await_stats(&self, counted: impl Fn(LinkStats) -> bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !counted(self.stats()) {
             assert!(Instant::now() < deadline, "{:?}", self.stats());
             std::thread::sleep(Duration::from_millis(1));
@@ -224,10 +224,10 @@ pub(crate) fn corruption(setup: Setup) {
         let reported = errors(line);
         assert!(reported <= lost && reported * 10 >= lost * 8, "{reported} of {lost}");
 
-        let believably =
+        let undetectable =
             Policy { corrupt: Chance::new(0.2), fix_checksum: true, ..Policy::default() };
         let (first, before) = (line.sent, line.stats().touched);
-        line.set(believably);
+        line.set(undetectable);
         line.send(1000, 400);
         let arrivals = line.receive(QUIET);
         assert_eq!(arrivals.len(), 1000, "from {first}");
@@ -405,7 +405,7 @@ pub(crate) fn refused(setup: Setup) {
     lines(setup, |line, _| {
         line.set(Policy::blocked(Block::Reject));
         line.near.send(b"anyone?").unwrap();
-        line.near.set_read_timeout(Some(PATIENCE)).unwrap();
+        line.near.set_read_timeout(Some(TIMEOUT)).unwrap();
         let error = line.near.recv(&mut [0; 8]).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
         assert_eq!(line.stats().stopped, 1);

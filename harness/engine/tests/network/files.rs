@@ -31,7 +31,7 @@ fn set(net: &Net, policy: Policy) {
 fn bulk(net: &Net) {
     let (near, far) = pair(net, node(1), 2);
     let sender = std::thread::spawn(move || (&near).write_all(&[7; BULK]).map(|()| near));
-    assert_eq!(receive(&far, BULK, PATIENCE).len(), BULK);
+    assert_eq!(receive(&far, BULK, TIMEOUT).len(), BULK);
     drop(sender.join().unwrap().unwrap());
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn captures_are_what_passed(setup: Setup) {
             socket.send(b"vanishes").unwrap();
         }
         let link = Link { from: node(1), to: node(2) };
-        let deadline = std::time::Instant::now() + PATIENCE;
+        let deadline = std::time::Instant::now() + TIMEOUT;
         while net.stats(link).stopped < 20 && std::time::Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -178,7 +178,7 @@ pub(crate) fn shortfalls_are_counted(setup: Setup) {
     let from = net.listen(n(1), 0);
     let socket = inside(&net, node(1), move || UdpSocket::bind(from).unwrap());
     socket.send_to(b"nobody", "[fd77::99]:1").unwrap();
-    let deadline = std::time::Instant::now() + PATIENCE;
+    let deadline = std::time::Instant::now() + TIMEOUT;
     while net.shortfall().strays == 0 {
         assert!(std::time::Instant::now() < deadline);
         std::thread::sleep(Duration::from_millis(5));

@@ -22,7 +22,7 @@ use setup::Setup;
 
 /// The number of cases that run at once; a case mostly waits for retransmissions.
 const AT_ONCE: usize = 8;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -84,7 +84,7 @@ fn run_all(args: &[String]) -> ExitCode {
         }
         for mut case in std::mem::take(&mut running) {
             let ended = case.child.try_wait().expect("a child can be waited for").is_some();
-            if !ended && case.since.elapsed() < PATIENCE {
+            if !ended && case.since.elapsed() < TIMEOUT {
                 running.push(case);
                 continue;
             }

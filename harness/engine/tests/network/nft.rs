@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use danso_engine::network::{
     Ability, Backend, Block, Chance, Choice, Delay, Link, LinkStats, Party, Policy, choose, prepare,
 };
-use danso_engine::process::{Order, Supervisor};
+use danso_engine::process::{LaunchSpec, ProcessManager};
 use danso_engine::target::NodeCommand;
 use danso_testing::skip;
 use nix::errno::Errno;
@@ -64,8 +64,8 @@ fn either_end_of_a_connection(setup: Setup) {
     assert!(stats(&net, node(3), Party::Clients).stopped > 0);
     assert_eq!(stats(&net, node(1), node(2)).stopped, 0);
     set(&net, &[(node(2), node(1)), (node(3), Party::Clients)], Policy::default());
-    assert_eq!(receive(&caller, 9, PATIENCE), b"not heard");
-    assert_eq!(receive(&client, 9, PATIENCE), b"not heard");
+    assert_eq!(receive(&caller, 9, TIMEOUT), b"not heard");
+    assert_eq!(receive(&client, 9, TIMEOUT), b"not heard");
 }
 
 /// The kernel answers a handshake, without a socket of any process: its answer must be cut too.
@@ -77,24 +77,24 @@ fn handshakes_one_way(setup: Setup) {
     assert_eq!(error.kind(), ErrorKind::TimedOut);
     assert!(stats(&net, node(2), node(1)).stopped > 0);
     assert!(stats(&net, node(1), node(2)).passed > 0);
-    drop(dial(&net, node(3), 2, PATIENCE).unwrap());
+    drop(dial(&net, node(3), 2, TIMEOUT).unwrap());
     set(&net, &[(node(2), node(1))], Policy::default());
-    drop(dial(&net, node(1), 2, PATIENCE).unwrap());
+    drop(dial(&net, node(1), 2, TIMEOUT).unwrap());
 }
 
 fn rejected(setup: Setup) {
     let net = open(setup);
     let incoming = accept(listen(&net, 2));
-    let mut near = dial(&net, node(1), 2, PATIENCE).unwrap();
-    let far = incoming.recv_timeout(PATIENCE).unwrap();
+    let mut near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+    let far = incoming.recv_timeout(TIMEOUT).unwrap();
     passes(&near, &far, b"before");
     std::thread::sleep(Duration::from_millis(100));
     let both = [(node(1), node(2)), (node(2), node(1))];
     set(&net, &both, Policy::blocked(Block::Reject));
     near.write_all(b"refused").unwrap();
-    near.set_read_timeout(Some(PATIENCE)).unwrap();
+    near.set_read_timeout(Some(TIMEOUT)).unwrap();
     assert_eq!(near.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
-    let error = dial(&net, node(1), 2, PATIENCE).unwrap_err();
+    let error = dial(&net, node(1), 2, TIMEOUT).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
     assert!(stats(&net, node(1), node(2)).stopped >= 2);
     let (socket, to) = (datagram(&net, node(1), 0), net.listen(n(2), PORT));
@@ -102,8 +102,8 @@ fn rejected(setup: Setup) {
     socket.send(b"refused").unwrap();
     assert_eq!(socket.recv(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionRefused);
     set(&net, &both, Policy::default());
-    let near = dial(&net, node(1), 2, PATIENCE).unwrap();
-    passes(&near, &incoming.recv_timeout(PATIENCE).unwrap(), b"again");
+    let near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+    passes(&near, &incoming.recv_timeout(TIMEOUT).unwrap(), b"again");
 }
 
 /// A socket of `party` on this port of 127.0.0.1; a node's own port if it is `PORT`.
@@ -113,13 +113,13 @@ fn datagram(net: &Net, party: Party, port: u16) -> UdpSocket {
         _ => ([127, 0, 0, 1], port).into(),
     };
     let socket = inside(net, party, move || UdpSocket::bind(at).unwrap());
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     socket
 }
 
-/// The next datagram and its sender, if one arrives within `patience`.
-fn hear(socket: &UdpSocket, patience: Duration) -> Option<(Vec<u8>, SocketAddr)> {
-    socket.set_read_timeout(Some(patience)).unwrap();
+/// The next datagram and its sender, if one arrives within `timeout`.
+fn hear(socket: &UdpSocket, timeout: Duration) -> Option<(Vec<u8>, SocketAddr)> {
+    socket.set_read_timeout(Some(timeout)).unwrap();
     let mut buffer = vec![0; 65_536];
     match socket.recv_from(&mut buffer) {
         Ok((length, from)) => Some((buffer[..length].to_vec(), from)),
@@ -134,9 +134,9 @@ fn datagrams(setup: Setup) {
     let to = net.address(node(1), n(2), PORT);
     let there_and_back = || {
         client.send_to(b"there", to).unwrap();
-        let (_, from) = hear(&server, PATIENCE).unwrap();
+        let (_, from) = hear(&server, TIMEOUT).unwrap();
         server.send_to(b"back", from).unwrap();
-        assert_eq!(hear(&client, PATIENCE).unwrap().0, b"back");
+        assert_eq!(hear(&client, TIMEOUT).unwrap().0, b"back");
         from
     };
     let from = there_and_back();
@@ -145,7 +145,7 @@ fn datagrams(setup: Setup) {
     client.send_to(b"lost", to).unwrap();
     assert!(hear(&server, QUIET).is_none());
     server.send_to(b"still heard", from).unwrap();
-    assert!(hear(&client, PATIENCE).is_some());
+    assert!(hear(&client, TIMEOUT).is_some());
     assert_eq!(stats(&net, node(1), node(2)).stopped, 1);
     set(&net, &[(node(1), node(2))], Policy::default());
     set(&net, &[(node(2), node(1))], Policy::CUT);
@@ -167,14 +167,14 @@ fn a_port_used_again(setup: Setup) {
     let first = datagram(&net, node(1), 0);
     let port = first.local_addr().unwrap().port();
     first.send_to(b"from n1", to).unwrap();
-    assert!(hear(&server, PATIENCE).is_some());
+    assert!(hear(&server, TIMEOUT).is_some());
     drop(first);
     let second = datagram(&net, node(3), port);
     set(&net, &[(node(1), node(2)), (node(2), node(1))], Policy::CUT);
     second.send_to(b"from n3", to).unwrap();
-    let (_, from) = hear(&server, PATIENCE).expect("n3 is not cut off");
+    let (_, from) = hear(&server, TIMEOUT).expect("n3 is not cut off");
     server.send_to(b"to n3", from).unwrap();
-    assert!(hear(&second, PATIENCE).is_some());
+    assert!(hear(&second, TIMEOUT).is_some());
     assert_eq!(stats(&net, node(3), node(2)).passed, 1);
     assert_eq!(stats(&net, node(1), node(2)).stopped, 0);
 }
@@ -195,13 +195,13 @@ fn lossy(setup: Setup) {
             client.send_to(&i.to_be_bytes(), to).unwrap();
         }
         // No more than any queue can hold, however busy the machine is.
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while counted().0 + counted().1 <= *batch.last().unwrap() {
             assert!(Instant::now() < deadline, "packets are not counted: {:?}", counted());
             std::thread::sleep(Duration::from_micros(100));
         }
         while got < counted().0 {
-            assert!(hear(&server, PATIENCE).is_some(), "a packet that passed did not arrive");
+            assert!(hear(&server, TIMEOUT).is_some(), "a packet that passed did not arrive");
             got += 1;
         }
     }
@@ -217,7 +217,7 @@ fn lossy(setup: Setup) {
     std::thread::scope(|scope| {
         scope.spawn(|| near.write_all(&text).unwrap());
         let mut got = vec![0; text.len()];
-        far.set_read_timeout(Some(PATIENCE)).unwrap();
+        far.set_read_timeout(Some(TIMEOUT)).unwrap();
         far.read_exact(&mut got).unwrap();
         assert!(got == text);
     });
@@ -231,11 +231,11 @@ fn long_packets_vanish(setup: Setup) {
     // The headers add 28 bytes.
     client.send_to(&[1; 973], to).unwrap();
     client.send_to(&[2; 972], to).unwrap();
-    assert_eq!(hear(&server, PATIENCE).unwrap().0, [2; 972]);
+    assert_eq!(hear(&server, TIMEOUT).unwrap().0, [2; 972]);
     assert_eq!(stats(&net, node(1), node(2)).stopped, 1);
     set(&net, &[(node(1), node(2))], Policy::default());
     client.send_to(&[3; 60_000], to).unwrap();
-    assert_eq!(hear(&server, PATIENCE).unwrap().0.len(), 60_000);
+    assert_eq!(hear(&server, TIMEOUT).unwrap().0.len(), 60_000);
 }
 
 fn narrow(setup: Setup) {
@@ -247,7 +247,7 @@ fn narrow(setup: Setup) {
     let start = Instant::now();
     std::thread::scope(|scope| {
         scope.spawn(|| near.write_all(&vec![7; 4_000_000]).unwrap());
-        far.set_read_timeout(Some(PATIENCE)).unwrap();
+        far.set_read_timeout(Some(TIMEOUT)).unwrap();
         far.read_exact(&mut vec![0; 4_000_000]).unwrap();
     });
     let took = start.elapsed();
@@ -319,17 +319,17 @@ fn processes_of_nodes(setup: Setup) {
         ..NodeCommand::default()
     };
     let danso = env!("CARGO_BIN_EXE_danso-internal");
-    let nodes = Supervisor::new(danso.into()).unwrap();
-    let mut order = Order::new(command, dir.path().into());
+    let nodes = ProcessManager::new(danso.into()).unwrap();
+    let mut order = LaunchSpec::new(command, dir.path().into());
     order.group = net.group(n(1));
     nodes.start(n(1), order, dir.path()).unwrap();
-    let mut far = incoming.recv_timeout(PATIENCE).unwrap();
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut far = incoming.recv_timeout(TIMEOUT).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     far.read_exact(&mut [0; 10]).unwrap();
     assert!(stats(&net, node(1), node(2)).passed > 0);
     assert_eq!(stats(&net, Party::Control, node(2)).passed, 0);
     set(&net, &[(node(1), node(2))], Policy::CUT);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while stats(&net, node(1), node(2)).stopped < 3 {
         assert!(Instant::now() < deadline, "nothing of the node's is stopped");
         std::thread::sleep(Duration::from_millis(10));
@@ -405,7 +405,7 @@ fn the_nft_program_reads_it(setup: Setup) {
 
 pub(crate) fn no_table_is_left() {
     // The kernel removes a table in the background.
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while tables().unwrap() > 0 {
         assert!(Instant::now() < deadline, "a table is left");
         std::thread::sleep(Duration::from_millis(10));

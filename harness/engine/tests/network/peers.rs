@@ -15,7 +15,7 @@ pub(crate) const PORT: u16 = 7411;
 /// Longer than any kernel takes to forward a packet, shorter than the time until it first
 /// retransmits a connection attempt.
 pub(crate) const QUIET: Duration = Duration::from_millis(400);
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) type Net = Arc<dyn Network>;
 
@@ -64,16 +64,16 @@ pub(crate) fn listen(net: &Net, id: u16) -> TcpListener {
     inside(net, node(id), move || TcpListener::bind(at).unwrap())
 }
 
-/// Connects, waiting no longer than `patience`.
+/// Connects, waiting no longer than `timeout`.
 pub(crate) fn dial(
     net: &Net,
     from: Party,
     to: u16,
-    patience: Duration,
+    timeout: Duration,
 ) -> std::io::Result<TcpStream> {
     let at: SocketAddr = net.address(from, n(to), PORT);
     inside(net, from, move || {
-        let stream = TcpStream::connect_timeout(&at, patience)?;
+        let stream = TcpStream::connect_timeout(&at, timeout)?;
         stream.set_nodelay(true)?;
         Ok(stream)
     })
@@ -96,16 +96,16 @@ pub(crate) fn accept(listener: TcpListener) -> Receiver<TcpStream> {
 /// Opens a connection from `from` to node `to`; returns both ends.
 pub(crate) fn pair(net: &Net, from: Party, to: u16) -> (TcpStream, TcpStream) {
     let incoming = accept(listen(net, to));
-    let near = dial(net, from, to, PATIENCE).unwrap();
-    let far = incoming.recv_timeout(PATIENCE).unwrap();
+    let near = dial(net, from, to, TIMEOUT).unwrap();
+    let far = incoming.recv_timeout(TIMEOUT).unwrap();
     (near, far)
 }
 
-/// What arrives within `patience`; a closed or broken connection is a failure.
-pub(crate) fn receive(mut stream: &TcpStream, most: usize, patience: Duration) -> Vec<u8> {
+/// What arrives within `timeout`; a closed or broken connection is a failure.
+pub(crate) fn receive(mut stream: &TcpStream, most: usize, timeout: Duration) -> Vec<u8> {
     let (start, mut got) = (Instant::now(), Vec::new());
     while got.len() < most {
-        let left = patience.saturating_sub(start.elapsed());
+        let left = timeout.saturating_sub(start.elapsed());
         if left.is_zero() {
             break;
         }
@@ -124,7 +124,7 @@ pub(crate) fn receive(mut stream: &TcpStream, most: usize, patience: Duration) -
 /// Sends bytes and checks that they arrive.
 pub(crate) fn passes(mut from: &TcpStream, to: &TcpStream, bytes: &[u8]) {
     from.write_all(bytes).unwrap();
-    assert_eq!(receive(to, bytes.len(), PATIENCE), bytes);
+    assert_eq!(receive(to, bytes.len(), TIMEOUT), bytes);
 }
 
 /// Sends bytes and checks that they do not arrive.

@@ -98,7 +98,7 @@ fn jitter_keeps_the_order(setup: Setup) {
         sent.extend([i, i]);
         std::thread::sleep(Duration::from_micros(500));
     }
-    assert_eq!(receive(&far, sent.len(), PATIENCE), sent);
+    assert_eq!(receive(&far, sent.len(), TIMEOUT), sent);
 }
 
 fn healing_ends_a_delay(setup: Setup) {
@@ -108,7 +108,7 @@ fn healing_ends_a_delay(setup: Setup) {
     stalls(&near, &far, b"an hour ");
     near.write_all(b"later").unwrap();
     set(&net, node(1), node(2), Policy::default());
-    assert_eq!(receive(&far, 13, PATIENCE), b"an hour later");
+    assert_eq!(receive(&far, 13, TIMEOUT), b"an hour later");
 }
 
 fn narrow(setup: Setup) {
@@ -140,7 +140,7 @@ fn narrow(setup: Setup) {
         scope.spawn(|| send(&near));
         std::thread::sleep(Duration::from_millis(300));
         set(&net, node(1), node(2), Policy::default());
-        far.set_read_timeout(Some(PATIENCE)).unwrap();
+        far.set_read_timeout(Some(TIMEOUT)).unwrap();
         far.read_exact(&mut vec![0; SIZE]).unwrap();
     });
 }
@@ -155,12 +155,12 @@ fn held_and_released_in_order(setup: Setup) {
     assert!(stats(&net, node(1), node(2)).stopped > 0);
     set(&net, node(1), node(2), Policy::default());
     (&near).write_all(b"third").unwrap();
-    assert_eq!(receive(&far, 18, PATIENCE), b"first second third");
+    assert_eq!(receive(&far, 18, TIMEOUT), b"first second third");
 }
 
 /// Reads until the connection breaks; returns the kind of error.
 fn broken(mut stream: &TcpStream) -> ErrorKind {
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     loop {
         match stream.read(&mut [0; 64]) {
             Ok(0) => panic!("closed, not broken"),
@@ -173,8 +173,8 @@ fn broken(mut stream: &TcpStream) -> ErrorKind {
 fn rejected(setup: Setup) {
     let net = open(setup);
     let incoming = accept(listen(&net, 2));
-    let mut near = dial(&net, node(1), 2, PATIENCE).unwrap();
-    let far = incoming.recv_timeout(PATIENCE).unwrap();
+    let mut near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+    let far = incoming.recv_timeout(TIMEOUT).unwrap();
     let (quiet, deaf) = pair(&net, node(1), 3);
     let reject = Policy::blocked(Block::Reject);
     let links = [(node(1), node(2)), (node(2), node(1)), (node(1), node(3))];
@@ -186,7 +186,7 @@ fn rejected(setup: Setup) {
     assert_eq!(broken(&far), ErrorKind::ConnectionReset);
     assert_eq!(stats(&net, node(1), node(2)).stopped, 1);
     // New connections are rejected too, and the listener gets none.
-    let refused = match dial(&net, node(1), 2, PATIENCE) {
+    let refused = match dial(&net, node(1), 2, TIMEOUT) {
         Ok(stream) => broken(&stream),
         Err(error) => error.kind(),
     };
@@ -197,8 +197,8 @@ fn rejected(setup: Setup) {
         set(&net, from, to, Policy::default());
     }
     passes(&quiet, &deaf, b"who said nothing heard nothing");
-    let near = dial(&net, node(1), 2, PATIENCE).unwrap();
-    passes(&near, &incoming.recv_timeout(PATIENCE).unwrap(), b"again");
+    let near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+    passes(&near, &incoming.recv_timeout(TIMEOUT).unwrap(), b"again");
 }
 
 fn reset_by_chance(setup: Setup) {
@@ -208,9 +208,9 @@ fn reset_by_chance(setup: Setup) {
     set(&net, node(1), node(2), policy);
     let mut lengths = Vec::new();
     for _ in 0..40 {
-        let mut near = dial(&net, node(1), 2, PATIENCE).unwrap();
-        let mut far = incoming.recv_timeout(PATIENCE).unwrap();
-        far.set_read_timeout(Some(PATIENCE)).unwrap();
+        let mut near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+        let mut far = incoming.recv_timeout(TIMEOUT).unwrap();
+        far.set_read_timeout(Some(TIMEOUT)).unwrap();
         let length = (0..).find(|_| {
             near.write_all(b"x").unwrap();
             far.read_exact(&mut [0]).is_err()
@@ -223,8 +223,8 @@ fn reset_by_chance(setup: Setup) {
     assert!((2.0..7.0).contains(&mean), "{lengths:?}");
     assert_eq!(stats(&net, node(1), node(2)).touched, 40);
     set(&net, node(1), node(2), Policy::default());
-    let near = dial(&net, node(1), 2, PATIENCE).unwrap();
-    let far = incoming.recv_timeout(PATIENCE).unwrap();
+    let near = dial(&net, node(1), 2, TIMEOUT).unwrap();
+    let far = incoming.recv_timeout(TIMEOUT).unwrap();
     for _ in 0..50 {
         round_trip(&near, &far);
     }
@@ -238,10 +238,10 @@ fn closed_late(setup: Setup) {
     let start = Instant::now();
     near.write_all(b"bye").unwrap();
     near.shutdown(Shutdown::Write).unwrap();
-    assert_eq!(receive(&far, 3, PATIENCE), b"bye");
+    assert_eq!(receive(&far, 3, TIMEOUT), b"bye");
     let data = start.elapsed();
     passes(&far, &near, b"half open: still heard");
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     assert_eq!(far.read(&mut [0]).unwrap(), 0);
     assert!(start.elapsed() >= lag, "{:?}", start.elapsed());
     println!("data after {data:?}, the end after {:?}", start.elapsed());
@@ -252,7 +252,7 @@ fn closed_late(setup: Setup) {
     drop(near);
     assert_eq!(receive(&far, 1, QUIET), b"");
     set(&net, node(1), node(3), Policy::default());
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     assert_eq!(far.read(&mut [0]).unwrap(), 0);
 }
 
@@ -295,7 +295,7 @@ fn head(stream: &mut TcpStream) -> Option<String> {
 /// Requests `path` over a connection that is kept; returns the status, the body as far as it
 /// arrived before the connection ended, and whether it is complete.
 fn get(stream: &mut TcpStream, path: &str) -> (u16, String, bool) {
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(format!("GET {path} HTTP/1.1\r\nhost: n2\r\n\r\n").as_bytes()).unwrap();
     let head = head(stream).expect("an answer has a head");
     let status = head[9..12].parse().unwrap();
@@ -323,7 +323,7 @@ fn wrong(fault: HttpFault) -> Policy {
 /// A connection from the clients to the HTTP server, and the link that its responses use.
 fn client(net: &Net) -> (TcpStream, (Party, Party)) {
     serve(net);
-    (dial(net, Party::Clients, 2, PATIENCE).unwrap(), (node(2), Party::Clients))
+    (dial(net, Party::Clients, 2, TIMEOUT).unwrap(), (node(2), Party::Clients))
 }
 
 fn another_status(setup: Setup) {
@@ -367,14 +367,14 @@ fn body_cut_short(setup: Setup) {
     let (from, to) = (node(2), Party::Clients);
     set(&net, from, to, wrong(HttpFault::Truncate(9)));
     for (path, rest) in [("/", "hello, wo"), ("/chunked", "7\r\nhello, \r\n5\r\nwo")] {
-        let mut stream = dial(&net, to, 2, PATIENCE).unwrap();
+        let mut stream = dial(&net, to, 2, TIMEOUT).unwrap();
         assert_eq!(get(&mut stream, path), (200, rest.to_owned(), false));
         assert_eq!(stream.read(&mut [0]).unwrap(), 0);
     }
     assert_eq!(stats(&net, from, to).touched, 2);
     // A limit of the whole length truncates nothing.
     set(&net, from, to, wrong(HttpFault::Truncate(12)));
-    let mut stream = dial(&net, to, 2, PATIENCE).unwrap();
+    let mut stream = dial(&net, to, 2, TIMEOUT).unwrap();
     assert!(get(&mut stream, "/").2 && get(&mut stream, "/chunked").2);
     assert_eq!(stats(&net, from, to).touched, 2);
 }
@@ -382,7 +382,7 @@ fn body_cut_short(setup: Setup) {
 fn only_http_is_touched(setup: Setup) {
     let net = open(setup);
     let (near, far) = pair(&net, Party::Clients, 2);
-    for fault in [HttpFault::Status(500), HttpFault::Truncate(0), HttpFault::Delay(PATIENCE)] {
+    for fault in [HttpFault::Status(500), HttpFault::Truncate(0), HttpFault::Delay(TIMEOUT)] {
         set(&net, node(2), Party::Clients, wrong(fault));
         set(&net, Party::Clients, node(2), wrong(fault));
         for said in [b"HELLO 1\r\n\r\n".as_slice(), b"\0\xff\r\n\r\nHTTP/1.1 200 OK\r\n\r\n"] {

@@ -27,7 +27,7 @@ pub(crate) fn dropped_is_gone(setup: Setup) {
     }
     // The quickest, because the machine may be busy.
     assert!(quickest < Duration::from_millis(500), "took {quickest:?}");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while (count("fd"), count("task")) != before {
         assert!(Instant::now() < deadline, "{before:?} {:?}", (count("fd"), count("task")));
         std::thread::sleep(Duration::from_millis(10));
@@ -49,7 +49,7 @@ pub(crate) fn nothing_remains(setup: Setup) {
     }
     for _ in 0..8 {
         // The kernel removes them in the background, one after the other.
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let (mut child, spoken) = loop {
             let name = Setup::ALL.iter().find(|(_, s)| *s == setup).unwrap().0;
             let mut child = std::process::Command::new("/proc/self/exe")

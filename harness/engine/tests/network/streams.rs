@@ -38,7 +38,7 @@ fn transfer(near: &TcpStream, mut far: &TcpStream, size: usize) -> usize {
         near.write_all(&bytes).unwrap();
     });
     let mut got = vec![0; size];
-    far.set_read_timeout(Some(PATIENCE)).unwrap();
+    far.set_read_timeout(Some(TIMEOUT)).unwrap();
     far.read_exact(&mut got).unwrap();
     sender.join().unwrap();
     got.iter().enumerate().filter(|(i, got)| **got != byte(*i)).count()
@@ -70,7 +70,7 @@ pub(crate) fn a_bad_line_is_survived(setup: Setup) {
     });
 }
 
-pub(crate) fn believable_corruption_arrives(setup: Setup) {
+pub(crate) fn corruption_with_checksums_arrives(setup: Setup) {
     connections(setup, |net, near, far| {
         set(net, Policy { corrupt: Chance::new(0.1), fix_checksum: true, ..Policy::default() });
         let wrong = transfer(&near, &far, 1 << 20);
@@ -83,7 +83,7 @@ pub(crate) fn believable_corruption_arrives(setup: Setup) {
 }
 
 fn broken(mut stream: &TcpStream) -> ErrorKind {
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.read(&mut [0]).unwrap_err().kind()
 }
 
@@ -113,13 +113,13 @@ pub(crate) fn rejects(setup: Setup) {
     connections(setup, |net, near, far| {
         passes(&near, &far, b"before");
         set(net, Policy::blocked(Block::Reject));
-        let error = dial(net, node(1), 2, PATIENCE).unwrap_err();
+        let error = dial(net, node(1), 2, TIMEOUT).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
         (&near).write_all(b"last words").unwrap();
         assert_eq!(broken(&near), ErrorKind::ConnectionReset);
         assert!(net.stats(Link { from: node(1), to: node(2) }).stopped >= 2);
         set(net, Policy::default());
-        let stream = dial(net, node(1), 2, PATIENCE).unwrap();
+        let stream = dial(net, node(1), 2, TIMEOUT).unwrap();
         (&stream).write_all(b"again").unwrap();
     });
 }
@@ -132,7 +132,7 @@ pub(crate) fn long_segments_vanish(setup: Setup) {
         passes(&far, &near, &[1; 500]);
         stalls(&near, &far, &[2; 5000]);
         set(net, Policy::default());
-        assert_eq!(receive(&far, 5000, PATIENCE), [2; 5000]);
+        assert_eq!(receive(&far, 5000, TIMEOUT), [2; 5000]);
     });
 }
 
@@ -156,7 +156,7 @@ pub(crate) fn held_connections_go_on(setup: Setup) {
         set(net, Policy::blocked(Block::Hold));
         stalls(&near, &far, b"held");
         set(net, Policy::default());
-        assert_eq!(receive(&far, 4, PATIENCE), b"held");
+        assert_eq!(receive(&far, 4, TIMEOUT), b"held");
         passes(&far, &near, b"after");
     });
 }
@@ -170,8 +170,8 @@ pub(crate) fn ends_linger(setup: Setup) {
         let start = Instant::now();
         (&near).write_all(b"last words").unwrap();
         near.shutdown(Shutdown::Write).unwrap();
-        assert_eq!(receive(&far, 10, PATIENCE), b"last words");
-        far.set_read_timeout(Some(PATIENCE)).unwrap();
+        assert_eq!(receive(&far, 10, TIMEOUT), b"last words");
+        far.set_read_timeout(Some(TIMEOUT)).unwrap();
         assert_eq!(far.read(&mut [0]).unwrap(), 0);
         assert!(start.elapsed() >= LINGER, "{:?}", start.elapsed());
         set(net, Policy::default());

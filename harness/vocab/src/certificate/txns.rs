@@ -92,7 +92,7 @@ pub enum DependencyKind {
     Wr,
     /// It writes a later version than the other one read.
     Rw,
-    /// The same process executed it later.
+    /// One process executed both, this one later.
     Process,
     /// It began after the other one had ended.
     RealTime,
@@ -134,7 +134,7 @@ pub trait TxnCertifier {
     /// With the reason if nothing was decided or there is no proof.
     fn prove(&self, history: &History, limits: &Limits) -> Result<TxnProof, String>;
 
-    /// The same for a history that has been checked, which may save a second check.
+    /// Proves the finding of a history that has been checked, which may save a second check.
     ///
     /// # Errors
     /// As [`TxnCertifier::prove`].

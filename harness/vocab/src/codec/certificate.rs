@@ -104,7 +104,7 @@ pub fn read(bytes: &[u8]) -> Result<Certificate, ReadError> {
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
     check_format(stored.format)?;
     let ids = |ops: Vec<u32>| ops.into_iter().map(OpId).collect::<Vec<_>>();
-    let proof = match (Verdict::of_word(&stored.verdict), stored.orders, stored.core) {
+    let proof = match (Verdict::from_word(&stored.verdict), stored.orders, stored.core) {
         (Some(Verdict::Valid), Some(orders), None) => {
             Proof::Valid(orders.into_iter().map(ids).collect())
         }

@@ -1,6 +1,6 @@
 //! Integers as they are written almost everywhere.
 
-/// The same byte eight times.
+/// A word that consists of eight copies of `byte`.
 const fn repeated(byte: u8) -> u64 {
     u64::from_ne_bytes([byte; 8])
 }

@@ -20,11 +20,11 @@ use crate::history::ints;
 use crate::history::token::{Token, Tokens};
 
 /// How deep forms may be nested.
-const DEPTH: u32 = 128;
+const MAX_DEPTH: u32 = 128;
 
 /// Why no form can be read.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Fault {
+pub(super) enum EdnError {
     /// The bytes end inside the form.
     Incomplete,
     /// The form is malformed.
@@ -36,7 +36,7 @@ pub(super) enum Fault {
     },
 }
 
-type Read<T> = Result<T, Fault>;
+type Read<T> = Result<T, EdnError>;
 
 /// A cursor over EDN.
 pub(super) struct Edn<'a> {
@@ -61,11 +61,11 @@ impl<'a> Edn<'a> {
     /// Counts values towards the limit of one event.
     #[inline]
     fn count(&mut self, values: usize) -> Read<()> {
-        self.quota.take(values).map_err(|message| Fault::Wrong { at: self.at, message })
+        self.quota.take(values).map_err(|message| EdnError::Wrong { at: self.at, message })
     }
 
     pub(super) fn wrong<T>(&self, at: usize, message: impl Into<String>) -> Read<T> {
-        Err(Fault::Wrong { at, message: message.into() })
+        Err(EdnError::Wrong { at, message: message.into() })
     }
 
     /// Skips insignificant text: white space, commas, comments, discarded forms. Returns the next
@@ -73,21 +73,21 @@ impl<'a> Edn<'a> {
     pub(super) fn blank(&mut self) -> Read<Option<u8>> {
         loop {
             let Some(byte) = self.bytes.get(self.at) else {
-                return if self.last { Ok(None) } else { Err(Fault::Incomplete) };
+                return if self.last { Ok(None) } else { Err(EdnError::Incomplete) };
             };
             match CLASSES[*byte as usize] {
                 BLANK => self.at += 1,
                 _ if *byte == b';' => match memchr::memchr(b'\n', &self.bytes[self.at..]) {
                     Some(end) => self.at += end + 1,
                     None if self.last => self.at = self.bytes.len(),
-                    None => return Err(Fault::Incomplete),
+                    None => return Err(EdnError::Incomplete),
                 },
                 _ if *byte == b'#' => match self.bytes.get(self.at + 1) {
                     Some(b'_') => {
                         self.at += 2;
                         self.form(&mut Vec::new())?;
                     }
-                    None if !self.last => return Err(Fault::Incomplete),
+                    None if !self.last => return Err(EdnError::Incomplete),
                     _ => return Ok(Some(*byte)),
                 },
                 _ => return Ok(Some(*byte)),
@@ -98,12 +98,12 @@ impl<'a> Edn<'a> {
     /// Reads one form.
     pub(super) fn form(&mut self, out: &mut Vec<Token<'a>>) -> Read<()> {
         // Discarded forms nest too, so every form counts.
-        if self.depth == DEPTH {
-            return self.wrong(self.at, format!("forms are nested deeper than {DEPTH}"));
+        if self.depth == MAX_DEPTH {
+            return self.wrong(self.at, format!("forms are nested deeper than {MAX_DEPTH}"));
         }
         self.depth += 1;
         self.count(1)?;
-        let Some(byte) = self.blank()? else { return Err(Fault::Incomplete) };
+        let Some(byte) = self.blank()? else { return Err(EdnError::Incomplete) };
         match byte {
             b'0'..=b'9' | b'+' | b'-' => out.push(self.number()?),
             b':' => {
@@ -144,7 +144,7 @@ impl<'a> Edn<'a> {
         let end = match rest.iter().position(|b| delimits(*b)) {
             Some(end) => end,
             None if self.last => rest.len(),
-            None => return Err(Fault::Incomplete),
+            None => return Err(EdnError::Incomplete),
         };
         let word = self.slice(self.at, self.at + end);
         if word.is_empty() {
@@ -178,7 +178,7 @@ impl<'a> Edn<'a> {
         let word = self.word()?;
         match number::read(word) {
             Err(_) if self.tagged => Ok(Token::Str(word)),
-            read => read.map_err(|message| Fault::Wrong { at, message }),
+            read => read.map_err(|message| EdnError::Wrong { at, message }),
         }
     }
 
@@ -210,7 +210,7 @@ impl<'a> Edn<'a> {
     #[inline]
     fn integers(&mut self, close: u8, out: &mut Vec<Token<'a>>) -> (u32, bool) {
         let mut count = 0;
-        while count as usize <= Quota::VALUES {
+        while count as usize <= Quota::MAX_VALUES {
             let rest = &self.bytes[self.at..];
             let Some((int, len)) = integer(rest) else { return (count, false) };
             let ended = match rest.get(len) {
@@ -238,7 +238,7 @@ impl<'a> Edn<'a> {
     fn rest_until(&mut self, close: u8, mut each: impl FnMut(&mut Self) -> Read<()>) -> Read<()> {
         loop {
             match self.blank()? {
-                None => return Err(Fault::Incomplete),
+                None => return Err(EdnError::Incomplete),
                 Some(byte) if byte == close => {
                     self.at += 1;
                     return Ok(());
@@ -255,7 +255,7 @@ impl<'a> Edn<'a> {
     }
 
     fn map(&mut self) -> Read<Value> {
-        self.count(Quota::MAP)?;
+        self.count(Quota::MAP_WEIGHT)?;
         let mut map = BTreeMap::new();
         let mut form = Vec::new();
         self.until(b'}', |edn| {
@@ -281,7 +281,7 @@ impl<'a> Edn<'a> {
     /// What follows `#`.
     fn tagged(&mut self, out: &mut Vec<Token<'a>>) -> Read<()> {
         match self.bytes.get(self.at + 1) {
-            None => Err(Fault::Incomplete),
+            None => Err(EdnError::Incomplete),
             Some(b'{') => {
                 self.at += 1;
                 let mut elements = Vec::new();
@@ -343,7 +343,7 @@ impl<'a> Edn<'a> {
                 return Ok(());
             }
         }
-        Err(Fault::Incomplete)
+        Err(EdnError::Incomplete)
     }
 
     /// Skips a tag: `#inst`.
@@ -351,7 +351,7 @@ impl<'a> Edn<'a> {
         let at = self.at;
         self.at += 1;
         match self.word() {
-            Err(Fault::Wrong { .. }) => self.wrong(at, "`#` needs a tag after it"),
+            Err(EdnError::Wrong { .. }) => self.wrong(at, "`#` needs a tag after it"),
             other => other.map(drop),
         }
     }

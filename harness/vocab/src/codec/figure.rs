@@ -92,8 +92,8 @@ pub(super) fn load(stored: StoredFigure) -> Result<Figure, ReadError> {
             let count = vertices.len();
             if let Some(edge) = edges.iter().find(|e| e.from.max(e.to) as usize >= count) {
                 let (from, to) = (edge.from, edge.to);
-                let said = format!("edge {from} to {to} in a graph of {count} vertices");
-                return Err(ReadError::whole(said));
+                let body = format!("edge {from} to {to} in a graph of {count} vertices");
+                return Err(ReadError::whole(body));
             }
             let vertices = vertices.into_iter().map(load_vertex).collect();
             Figure::Graph(Graph { vertices, edges: edges.into_iter().map(load_edge).collect() })

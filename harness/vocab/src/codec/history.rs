@@ -48,7 +48,7 @@ use std::io::Read;
 
 use fields::Fields;
 use independent::Shape;
-use intake::{Finished, Intake};
+use intake::{EventLoader, Finished};
 use repair::Remark;
 use row::Row;
 use source::{Counted, Source};
@@ -97,7 +97,7 @@ pub struct Loaded {
 }
 
 /// After this many bytes, lines are read in blocks of this size, which two threads share.
-const MUCH: usize = if cfg!(test) { 512 } else { 4 << 20 };
+const PARALLEL_BLOCK_BYTES: usize = if cfg!(test) { 512 } else { 4 << 20 };
 
 /// A reader of one format.
 trait Chunks {
@@ -109,9 +109,9 @@ trait Chunks {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
+        intake: &mut EventLoader<'_>,
         idle: &mut dyn FnMut() -> bool,
-    ) -> Result<usize, Trouble>;
+    ) -> Result<usize, ParseError>;
 
     /// The first lines that the last call of [`Chunks::chunk`] consumed, if it has counted them.
     fn counted(&self) -> Counted {
@@ -120,7 +120,7 @@ trait Chunks {
 }
 
 /// Why a reader cannot continue.
-struct Trouble {
+struct ParseError {
     /// The offset in the block.
     at: usize,
     message: String,
@@ -128,9 +128,9 @@ struct Trouble {
     torn: Option<usize>,
 }
 
-impl Trouble {
+impl ParseError {
     fn at(at: usize, message: impl Into<String>) -> Self {
-        Trouble { at, message: message.into(), torn: None }
+        ParseError { at, message: message.into(), torn: None }
     }
 }
 
@@ -188,7 +188,7 @@ fn read_events(
         Format::Txt => Box::new(text::Lines::new(false)),
         Format::Log => Box::new(text::Lines::new(true)),
     };
-    let mut intake = Intake::new(options.clone(), format != Format::Jsonl, fields);
+    let mut intake = EventLoader::new(options.clone(), format != Format::Jsonl, fields);
     let (comments, first) = comment::leading(source.peek()?);
     comments.into_iter().for_each(|at| intake.remark(Remark::Comment, at));
     intake.settle(|at| source.line(at));
@@ -212,8 +212,8 @@ fn read_events(
             let rest = source.rest().get(at..).unwrap_or_default();
             let line = memchr::memchr(b'\n', rest).map_or(rest, |end| &rest[..end]);
             let named = !matches!(format, Format::Txt | Format::Log);
-            let trouble = refusal.within(at, if named { line } else { &[] });
-            refused = Some(source.error(trouble.at, trouble.message));
+            let parse_error = refusal.within(at, if named { line } else { &[] });
+            refused = Some(source.error(parse_error.at, parse_error.message));
         }
         match result {
             Ok(_) if last => break,
@@ -225,17 +225,19 @@ fn read_events(
                 let rest = source.rest().len();
                 source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
                 consumed += done;
-                if format == Format::Jsonl && consumed > MUCH {
-                    source.fill_to(MUCH)?;
+                if format == Format::Jsonl && consumed > PARALLEL_BLOCK_BYTES {
+                    source.fill_to(PARALLEL_BLOCK_BYTES)?;
                 }
             }
-            Err(Trouble { torn: Some(from), .. }) if last && options.tail == Tail::Torn => {
+            Err(ParseError { torn: Some(from), .. }) if last && options.tail == Tail::Torn => {
                 torn_bytes = source.rest().len() - from;
                 break;
             }
-            Err(trouble) => {
+            Err(parse_error) => {
                 let earlier = refused.filter(|_| !intake.steps_back());
-                return Err(earlier.unwrap_or_else(|| source.error(trouble.at, trouble.message)));
+                return Err(
+                    earlier.unwrap_or_else(|| source.error(parse_error.at, parse_error.message))
+                );
             }
         }
     }

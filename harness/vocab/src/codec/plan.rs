@@ -194,7 +194,7 @@ pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     for injection in stored.schedule {
         injections.push(load_injection(injection)?);
     }
-    let verdict = Verdict::of_word(&stored.expect.verdict).ok_or_else(|| {
+    let verdict = Verdict::from_word(&stored.expect.verdict).ok_or_else(|| {
         let got = &stored.expect.verdict;
         ReadError::whole(format!(
             "expect.verdict is `{got}`, but must be valid, unknown or invalid"
@@ -234,7 +234,7 @@ pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
 
 fn load_injection(stored: StoredInjection<FromJson>) -> Result<Injection, ReadError> {
     let nodes = match stored.nodes {
-        StoredNodes::Role(role) => Nodes::of_word(&role).ok_or_else(|| {
+        StoredNodes::Role(role) => Nodes::from_word(&role).ok_or_else(|| {
             let known: Vec<_> = Nodes::words().collect();
             ReadError::whole(format!(
                 "injection {}: nodes are `{role}`, but must be a list or one of {}",

@@ -9,9 +9,9 @@ pub(super) struct Quota {
 
 impl Quota {
     /// The greatest number of values. They take about 256 MiB, and readers hold a few copies.
-    pub(super) const VALUES: usize = if cfg!(test) { 200_000 } else { 8_000_000 };
+    pub(super) const MAX_VALUES: usize = if cfg!(test) { 200_000 } else { 8_000_000 };
     /// A map takes as much memory as this many values, however few entries it has.
-    pub(super) const MAP: usize = 16;
+    pub(super) const MAP_WEIGHT: usize = 16;
 
     /// Counts more values.
     ///
@@ -20,15 +20,15 @@ impl Quota {
     #[inline]
     pub(super) fn take(&mut self, values: usize) -> Result<(), String> {
         self.used += values;
-        if self.used <= Quota::VALUES { Ok(()) } else { Err(Quota::exceeded()) }
+        if self.used <= Quota::MAX_VALUES { Ok(()) } else { Err(Quota::exceeded()) }
     }
 
     #[cold]
     fn exceeded() -> String {
         format!(
             "there are more than {} values in one event (a map counts as {}): split it, or record large values as text or as a hash",
-            Quota::VALUES,
-            Quota::MAP
+            Quota::MAX_VALUES,
+            Quota::MAP_WEIGHT
         )
     }
 }

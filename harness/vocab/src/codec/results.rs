@@ -248,7 +248,7 @@ fn load_anomaly(stored: StoredAnomaly<FromJson>) -> Result<Anomaly, ReadError> {
 }
 
 fn verdict(word: &str) -> Result<Verdict, ReadError> {
-    Verdict::of_word(word).ok_or_else(|| {
+    Verdict::from_word(word).ok_or_else(|| {
         ReadError::whole(format!("verdict `{word}` is none of valid, unknown, invalid"))
     })
 }

@@ -249,7 +249,7 @@ impl HistoryBuilder {
     }
 
     /// The collected events: a history whose operations have an invocation or a completion, and
-    /// that only [`History::moments`] and [`History::said`] can interpret.
+    /// that only [`History::moments`] and [`History::body`] can interpret.
     pub(crate) fn into_scattered(self) -> (History, Scattered) {
         (self.history, self.scattered.unwrap_or_default())
     }

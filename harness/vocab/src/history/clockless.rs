@@ -14,7 +14,7 @@ impl History {
         !self.clockless
     }
 
-    /// The same operations without their real-time order; see [`History::has_real_time`].
+    /// These operations without their real-time order; see [`History::has_real_time`].
     #[must_use]
     pub fn without_real_time(mut self) -> History {
         self.clockless = true;

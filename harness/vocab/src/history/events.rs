@@ -28,7 +28,7 @@ pub(crate) enum Part {
 }
 
 /// The content of an event.
-pub(crate) enum Said<'h> {
+pub(crate) enum EventBody<'h> {
     Begin(Begin<'h, Datum<'static, 'static>>),
     End(Begin<'h, Datum<'static, 'static>>, End<'h, Datum<'static, 'static>>),
     Alone(Begin<'h, Datum<'static, 'static>>, End<'h, Datum<'static, 'static>>),
@@ -91,10 +91,10 @@ impl History {
     }
 
     /// The content of the event at one of the [`History::moments`].
-    pub(crate) fn said(&self, moment: &Moment) -> Said<'_> {
+    pub(crate) fn body(&self, moment: &Moment) -> EventBody<'_> {
         let row = moment.row as usize;
         if moment.part == Part::Note {
-            return Said::Note(&self.notes[row].2);
+            return EventBody::Note(&self.notes[row].2);
         }
         let op = self.row(row);
         let given = |id| Datum::Given(self.values.copy(id));
@@ -106,7 +106,7 @@ impl History {
             arg: given(self.rows[row].arg),
         };
         if moment.part == Part::Begin {
-            return Said::Begin(call);
+            return EventBody::Begin(call);
         }
         let end = match op.status() {
             Status::Ok => End::Ok(given(self.rows[row].ret)),
@@ -116,10 +116,10 @@ impl History {
         match moment.part {
             // Only a completion without an invocation has a key of its own to compare.
             Part::End if self.events[row].inv_index != NONE => {
-                Said::End(Begin { key: None, ..call }, end)
+                EventBody::End(Begin { key: None, ..call }, end)
             }
-            Part::End => Said::End(call, end),
-            _ => Said::Alone(call, end),
+            Part::End => EventBody::End(call, end),
+            _ => EventBody::Alone(call, end),
         }
     }
 
@@ -153,7 +153,7 @@ impl History {
         }
     }
 
-    /// The same operations in the order of their timestamps: events get new numbers, and those with
+    /// These operations in the order of their timestamps: events get new numbers, and those with
     /// equal timestamps are concurrent.
     ///
     /// # Errors
@@ -166,12 +166,12 @@ impl History {
         let (mut open, mut regrouped) = (FxHashMap::default(), false);
         for moment in &moments {
             let time = Time(moment.time);
-            match self.said(moment) {
-                Said::Begin(call) => {
+            match self.body(moment) {
+                EventBody::Begin(call) => {
                     open.insert(call.process, moment.row);
                     builder.begin(time, call).map(drop)?;
                 }
-                Said::End(call, end) => {
+                EventBody::End(call, end) => {
                     let Begin { process, f, .. } = call;
                     regrouped |= open.get(&process) != Some(&moment.row);
                     if self.completed && regrouped {
@@ -179,8 +179,8 @@ impl History {
                     }
                     builder.end(time, process, Some(f), None, end)?;
                 }
-                Said::Alone(call, end) => builder.end_alone(time, call, end)?,
-                Said::Note(note) => builder.note(time, note.clone())?,
+                EventBody::Alone(call, end) => builder.end_alone(time, call, end)?,
+                EventBody::Note(note) => builder.note(time, note.clone())?,
             }
             // In this order a completion may belong to another operation than before.
             if moment.part != Part::End {

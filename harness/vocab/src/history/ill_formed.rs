@@ -85,9 +85,9 @@ pub enum IllFormed {
 
 /// A value, shortened to fit into a sentence.
 pub(crate) fn brief(value: &Value) -> String {
-    const LENGTH: usize = 60;
+    const MAX_CHARS: usize = 60;
     let text = value.str().map_or_else(|| value.to_string(), str::to_owned);
-    match text.char_indices().nth(LENGTH) {
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }

@@ -25,7 +25,7 @@ impl<T: Eq + Hash> Interner<T> {
         u32::try_from(id).ok().filter(|id| *id != u32::MAX)
     }
 
-    /// The same from a borrowed form: allocates only when the item is new.
+    /// Interns an item from its borrowed form: allocates only when the item is new.
     pub fn intern_ref<Q>(&mut self, thing: &Q) -> Option<u32>
     where
         Q: Hash + Equivalent<T> + ToOwned<Owned = T> + ?Sized,

@@ -2,7 +2,7 @@
 //! compared as text, and its numbers are never parsed.
 
 /// Shorter lists are parsed at once. In tests, most lists are short.
-const SHORT: usize = if cfg!(test) { 8 } else { 32 };
+const MIN_LIST_BYTES: usize = if cfg!(test) { 8 } else { 32 };
 
 /// The elements of the list that ends with the first `close` in this text, and their number. `None`
 /// unless they are at least three plain integers with a `separator` between them.
@@ -11,7 +11,7 @@ pub(crate) fn list(text: &str, separator: u8, close: u8) -> Option<(&str, u32)> 
     if !text.as_bytes().first()?.is_ascii_digit() {
         return None;
     }
-    let end = memchr::memchr(close, text.as_bytes()).filter(|end| *end >= SHORT)?;
+    let end = memchr::memchr(close, text.as_bytes()).filter(|end| *end >= MIN_LIST_BYTES)?;
     let text = &text[..end];
     let separators = memchr::memchr_iter(separator, text.as_bytes()).count() as u32;
     let fits = separators > 1 && are_plain(text.as_bytes(), separator);

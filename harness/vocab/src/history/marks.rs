@@ -21,7 +21,7 @@ impl Marks {
         self.0 & other.0 == other.0
     }
 
-    /// The same flags if `condition` holds, else none.
+    /// These flags if `condition` holds, else none.
     #[must_use]
     pub fn when(self, condition: bool) -> Marks {
         if condition { self } else { Marks::NONE }

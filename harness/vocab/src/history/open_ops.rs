@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 /// Process ids below this are looked up by position.
-const LOW: u32 = 1 << 20;
+const MAX_DENSE_PROCESS: u32 = 1 << 20;
 
 /// The state of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl OpenOps {
     pub(super) fn get(&self, process: u32) -> ProcessState {
         let code = match self.low.get(process as usize) {
             Some(code) => *code,
-            None if process < LOW => 0,
+            None if process < MAX_DENSE_PROCESS => 0,
             None => self.high.get(&process).copied().unwrap_or(0),
         };
         match code.checked_sub(1) {
@@ -44,7 +44,7 @@ impl OpenOps {
             ProcessState::Open(row) => (row << 1) + 1,
             ProcessState::Retired(row) => (row << 1 | 1) + 1,
         };
-        if process < LOW {
+        if process < MAX_DENSE_PROCESS {
             let at = process as usize;
             if self.low.len() <= at {
                 self.low.resize(at + 1, 0);
@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn seats_keep_what_was_set() {
         let mut open_ops = OpenOps::default();
-        for process in [0, 7, LOW - 1, LOW, u32::MAX] {
+        for process in [0, 7, MAX_DENSE_PROCESS - 1, MAX_DENSE_PROCESS, u32::MAX] {
             assert_eq!(open_ops.get(process), ProcessState::Free);
             for state in [
                 ProcessState::Open(0),

@@ -6,7 +6,7 @@
 use super::{History, Op};
 
 /// The number of operations that are requested in advance.
-const AHEAD: usize = 16;
+const PREFETCH_DISTANCE: usize = 16;
 
 impl History {
     /// The operations in these rows. Faster than [`History::row`] if the rows are far apart.
@@ -16,7 +16,9 @@ impl History {
     #[inline]
     pub fn ops_in(&self, rows: &[u32]) -> impl ExactSizeIterator<Item = Op<'_>> + Clone {
         rows.iter().enumerate().map(|(at, row)| {
-            if let Some(later) = rows.get(at + AHEAD).and_then(|row| self.rows.get(*row as usize)) {
+            if let Some(later) =
+                rows.get(at + PREFETCH_DISTANCE).and_then(|row| self.rows.get(*row as usize))
+            {
                 // A row may lie in two cache lines.
                 let first = std::ptr::from_ref(later).cast::<i8>();
                 prefetch(first);

@@ -59,7 +59,7 @@ impl History {
         self.failed_as_observed(f, answer, observed)
     }
 
-    /// The same history in another notation, for a checker that expects one. `word` returns what
+    /// This history in another notation, for a checker that expects one. `word` returns what
     /// changes for an operation.
     #[must_use]
     pub fn reworded(&self, word: impl Fn(Op<'_>) -> Wording) -> History {
@@ -79,7 +79,7 @@ impl History {
         new
     }
 
-    /// The same history in which each operation has the flags that `marks` returns for it.
+    /// This history, in which each operation has the flags that `marks` returns for it.
     #[must_use]
     pub fn with_marks(mut self, marks: impl Fn(Op<'_>) -> Marks) -> History {
         for row in 0..self.len() {

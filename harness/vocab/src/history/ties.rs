@@ -32,7 +32,7 @@ struct Ranked {
 const LAST: u32 = u32::MAX;
 
 /// Processes below this are looked up by position.
-const LOW: usize = 1 << 16;
+const MAX_DENSE_PROCESS: usize = 1 << 16;
 
 impl History {
     /// The greatest number of processes that continue at the same time with an operation that seems
@@ -44,8 +44,8 @@ impl History {
         let mut tied = FxHashMap::<u64, FxHashSet<u32>>::default();
         for (row, Row { process, inv_rank, res_rank, .. }) in self.rows.iter().enumerate() {
             let at = *process as usize;
-            if at >= low.len() && at < LOW {
-                low.resize((2 * at).clamp(64, LOW), 0);
+            if at >= low.len() && at < MAX_DENSE_PROCESS {
+                low.resize((2 * at).clamp(64, MAX_DENSE_PROCESS), 0);
             }
             let ended = match low.get_mut(at) {
                 Some(ended) => ended,
@@ -59,7 +59,7 @@ impl History {
         tied.values().map(FxHashSet::len).max().unwrap_or(0)
     }
 
-    /// The same history with this assumption about equal timestamps.
+    /// This history with this assumption about equal timestamps.
     #[must_use]
     pub fn with_ties(&self, ties: Ties) -> History {
         let mut events = Vec::with_capacity(2 * self.len());

@@ -219,7 +219,7 @@ fn same<'t, 'a: 't>(rest: &mut impl Iterator<Item = &'t Token<'a>>, value: &Valu
     }
 }
 
-/// The same buffer, emptied, for tokens with another lifetime: it reuses the memory.
+/// Empties a buffer for tokens with another lifetime: it reuses the memory.
 pub(crate) fn recycle<'b>(mut tokens: Vec<Token<'_>>) -> Vec<Token<'b>> {
     tokens.clear();
     // There are no elements to map; collecting in place keeps the allocation.

@@ -108,7 +108,7 @@ struct Packed {
 
 impl Packed {
     /// There are fewer keys than this.
-    const KEYS: u32 = 1 << 28;
+    const MAX_KEYS: u32 = 1 << 28;
 
     fn key(self) -> u32 {
         self.head >> 4
@@ -219,7 +219,7 @@ impl Transactions {
             (_, value) => (0, plain.lent(Tokens(value))?),
         };
         let head = key << 4 | (written.code + form);
-        (key < Packed::KEYS).then_some(Packed { head, value })
+        (key < Packed::MAX_KEYS).then_some(Packed { head, value })
     }
 
     fn span(&self, number: u32) -> std::ops::Range<usize> {

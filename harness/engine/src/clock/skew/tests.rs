@@ -64,7 +64,7 @@ fn a_frozen_clock_stands_still_whatever_else_drifts() {
     assert_eq!(clock.lines()[0].at(t), line.at(t) + SECOND);
     clock.lift(frozen);
     let line = clock.lines()[0];
-    assert_eq!(line.rate, ONE);
+    assert_eq!(line.rate, RATE_ONE);
     assert!(line.at(t + SECOND) > line.at(t));
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Store;
 use crate::disk::inode::Inode;
 use crate::disk::names::errno;
-use crate::disk::pages::{Keep, WHOLE};
+use crate::disk::pages::{Keep, MILLION};
 use crate::progress::lock;
 
 /// The effects of a power failure.
@@ -50,18 +50,18 @@ impl Store {
             let path = inode.path().unwrap_or_default();
             let path = path.strip_prefix(&self.base).unwrap_or(&path);
             let mut stream = rng.split(&path.to_string_lossy());
-            let toll = unsynced.restore(&file, keep, &mut stream).map_err(errno)?;
+            let file_loss = unsynced.restore(&file, keep, &mut stream).map_err(errno)?;
             loss.files += 1;
-            loss.lost += toll.lost;
-            loss.kept += toll.kept;
-            loss.torn += toll.torn;
-            loss.bytes += toll.bytes;
+            loss.lost += file_loss.lost;
+            loss.kept += file_loss.kept;
+            loss.torn += file_loss.torn;
+            loss.bytes += file_loss.bytes;
         }
         let mut names = self.names();
         loss.changes = names.len() as u64;
         // Journals are written in order: only a prefix can survive.
         let survives =
-            if rng.chance(keep.chance, WHOLE) { rng.between(0, loss.changes) } else { 0 };
+            if rng.chance(keep.chance, MILLION) { rng.between(0, loss.changes) } else { 0 };
         loss.names = names.undo(survives as usize)? as u64;
         drop(names);
         self.table.prune();

@@ -9,11 +9,11 @@ use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::{FallocateFlags, OFlag, fallocate};
 
-use super::{Handle, MOST_HELD, Store};
+use super::{Handle, MAX_UNSYNCED_BYTES, Store};
 use crate::disk::inode::Inode;
 use crate::disk::names::errno;
 use crate::disk::pages::Unsynced;
-use crate::disk::rules::{Op, Verdict};
+use crate::disk::rules::{Op, OpFault};
 use crate::progress::lock;
 
 /// A newly opened file.
@@ -53,13 +53,13 @@ impl Store {
 
     /// The faults to apply to an operation on an open file; `end` is the offset where the operation
     /// ends.
-    pub(in crate::disk) fn judge_handle(&self, op: Op, number: u64, end: u64) -> Verdict {
+    pub(in crate::disk) fn fault_for_handle(&self, op: Op, number: u64, end: u64) -> OpFault {
         if !self.rules.any() {
-            return Verdict::default();
+            return OpFault::default();
         }
-        let Ok(handle) = self.handle(number) else { return Verdict::default() };
+        let Ok(handle) = self.handle(number) else { return OpFault::default() };
         let size = handle.inode.stat().map_or(0, |s| s.st_size as u64);
-        self.judge_inode(op, &handle.inode, None, end > size)
+        self.fault_for_inode(op, &handle.inode, None, end > size)
     }
 
     /// Reads up to `size` bytes.
@@ -68,7 +68,7 @@ impl Store {
         number: u64,
         offset: u64,
         size: u32,
-        verdict: Verdict,
+        verdict: OpFault,
     ) -> Result<Vec<u8>> {
         let _power = self.power();
         let handle = self.handle(number)?;
@@ -96,7 +96,7 @@ impl Store {
         offset: u64,
         bytes: &[u8],
         flags: i32,
-        verdict: Verdict,
+        verdict: OpFault,
     ) -> Result<()> {
         let power = self.power();
         let handle = self.handle(number)?;
@@ -144,7 +144,7 @@ impl Store {
         let held = self.held.fetch_add(more, Ordering::Relaxed) + more;
         act(file)?;
         drop(slot);
-        if held > MOST_HELD {
+        if held > MAX_UNSYNCED_BYTES {
             self.commit_data(inode);
             self.counts.written_back.fetch_add(1, Ordering::Relaxed);
         }
@@ -152,7 +152,7 @@ impl Store {
     }
 
     /// Flips a bit if the verdict says so, and records where.
-    fn flip(&self, handle: &Handle, offset: u64, bytes: &mut [u8], verdict: Verdict) {
+    fn flip(&self, handle: &Handle, offset: u64, bytes: &mut [u8], verdict: OpFault) {
         let Some((rule, draw)) = verdict.flip else { return };
         if bytes.is_empty() {
             return;
@@ -184,7 +184,7 @@ impl Store {
         offset: u64,
         len: u64,
         mode: i32,
-        verdict: Verdict,
+        verdict: OpFault,
     ) -> Result<()> {
         let power = self.power();
         let handle = self.handle(number)?;
@@ -201,7 +201,7 @@ impl Store {
     }
 
     /// Makes a file durable, and all directories with it.
-    pub(in crate::disk) fn sync(&self, number: u64, verdict: Verdict) -> Result<()> {
+    pub(in crate::disk) fn sync(&self, number: u64, verdict: OpFault) -> Result<()> {
         let power = self.power();
         let handle = self.handle(number)?;
         self.counts.syncs.fetch_add(1, Ordering::Relaxed);
@@ -214,7 +214,7 @@ impl Store {
     }
 
     /// Makes all directories durable.
-    pub(in crate::disk) fn sync_names(&self, verdict: Verdict) -> Result<()> {
+    pub(in crate::disk) fn sync_names(&self, verdict: OpFault) -> Result<()> {
         let _power = self.power();
         self.counts.syncs.fetch_add(1, Ordering::Relaxed);
         verdict.allow()?;

@@ -30,7 +30,7 @@ pub(in crate::disk) struct Owner {
 
 /// A new directory entry.
 #[derive(Clone, Debug)]
-pub(in crate::disk) enum New {
+pub(in crate::disk) enum NewEntry {
     Directory(u32),
     Link(OsString),
     /// A file, pipe or socket, with its mode.
@@ -99,7 +99,7 @@ impl Store {
         &self,
         dir: u64,
         name: &OsStr,
-        new: &New,
+        new: &NewEntry,
         owner: Owner,
     ) -> Result<(u64, FileStat)> {
         let _power = self.power();
@@ -108,9 +108,9 @@ impl Store {
         let raw = name.as_bytes();
         let mode = |bits: u32| Mode::from_bits_truncate(bits & 0o7777);
         match new {
-            New::Directory(bits) => mkdirat(&*dir, raw, mode(*bits))?,
-            New::Link(target) => symlinkat(target.as_bytes(), &*dir, raw)?,
-            New::Node(bits) => {
+            NewEntry::Directory(bits) => mkdirat(&*dir, raw, mode(*bits))?,
+            NewEntry::Link(target) => symlinkat(target.as_bytes(), &*dir, raw)?,
+            NewEntry::Node(bits) => {
                 let kind = SFlag::from_bits_truncate(bits & SFlag::S_IFMT.bits());
                 if kind == SFlag::S_IFCHR || kind == SFlag::S_IFBLK {
                     return Err(Errno::EPERM);
@@ -118,7 +118,7 @@ impl Store {
                 mknodat(&*dir, raw, kind, mode(*bits), 0)?;
             }
         }
-        names.created(dir.clone(), name, matches!(new, New::Directory(_)));
+        names.created(dir.clone(), name, matches!(new, NewEntry::Directory(_)));
         drop(names);
         own(&dir, name, owner)?;
         self.reported(&dir, name)
@@ -233,7 +233,7 @@ impl Store {
     }
 
     /// The free space of the backing file system.
-    pub(in crate::disk) fn room(&self) -> Result<Statvfs> {
+    pub(in crate::disk) fn free_space(&self) -> Result<Statvfs> {
         fstatvfs(self.names().trash())
     }
 }

@@ -10,7 +10,7 @@ use super::super::args::Args;
 use super::super::style::Style;
 use super::super::{Impairs, Nemesis};
 use super::times::{Range, between};
-use super::{Drawing, begin, list, of_links, step};
+use super::{Planner, affects_links, begin, list, step};
 
 /// Restarts in a row while links are slow.
 const RESTARTS: u32 = 4;
@@ -22,8 +22,9 @@ const LEADERS: u32 = 3;
 pub(super) enum Sequence {
     /// The leader is isolated, and clients stay connected to it.
     IsolateLeader,
-    /// The same while a fault that the user has added affects the leader, such as a wrong clock.
-    IsolateConfusedLeader,
+    /// The leader is isolated while a fault that the user has added affects it, such as a wrong
+    /// clock.
+    IsolateImpairedLeader,
     /// The leader is gone for a while, and so is its successor, soon after its election. The first
     /// one may be back by then, and lead again.
     LoseLeaders,
@@ -53,8 +54,8 @@ const SEQUENCES: &[Sequence] = &[
     Sequence::IsolateLeader,
     Sequence::IsolateLeader,
     Sequence::IsolateLeader,
-    Sequence::IsolateConfusedLeader,
-    Sequence::IsolateConfusedLeader,
+    Sequence::IsolateImpairedLeader,
+    Sequence::IsolateImpairedLeader,
     Sequence::LoseLeaders,
     Sequence::LoseMajority,
     Sequence::RestartAll,
@@ -68,22 +69,22 @@ const SEQUENCES: &[Sequence] = &[
 ];
 
 /// How many more times the leader is isolated while a fault that the user has added affects it.
-const CONFUSED: usize = 4;
+const IMPAIRED_LEADER_REPEATS: usize = 4;
 
-impl Drawing<'_> {
+impl Planner<'_> {
     /// The sequences of a round.
     pub(super) fn sequences(&self) -> Vec<Sequence> {
         // Such a fault was added because a promise of the system concerns it.
-        let more = if self.confusing().next().is_some() { CONFUSED } else { 0 };
-        let more = std::iter::repeat_n(Sequence::IsolateConfusedLeader, more);
+        let more = if self.impairing().next().is_some() { IMPAIRED_LEADER_REPEATS } else { 0 };
+        let more = std::iter::repeat_n(Sequence::IsolateImpairedLeader, more);
         SEQUENCES.iter().copied().chain(more).collect()
     }
 
     /// The faults that the user has added and that leave a node able to answer.
-    fn confusing(&self) -> impl Iterator<Item = &'static Nemesis> {
+    fn impairing(&self) -> impl Iterator<Item = &'static Nemesis> {
         self.kinds.iter().copied().filter(|kind| {
             let mild = (kind.impairs)(Args(&BTreeMap::new())) == Impairs::Nothing;
-            !kind.chosen_by_auto() && kind.nodes == Some("one") && mild && !of_links(kind)
+            !kind.chosen_by_auto() && kind.nodes == Some("one") && mild && !affects_links(kind)
         })
     }
 
@@ -96,7 +97,7 @@ impl Drawing<'_> {
         let (long, short) = (self.times.long, self.times.short);
         match sequence {
             Sequence::IsolateLeader => self.one(&["partition"], "primaries", long, rng),
-            Sequence::IsolateConfusedLeader => self.isolate_confused_leader(rng),
+            Sequence::IsolateImpairedLeader => self.isolate_impaired_leader(rng),
             Sequence::LoseLeaders => self.lose_leaders(rng),
             Sequence::LoseMajority => self.one(&["kill", "pause"], "majority", long, rng),
             Sequence::RestartAll => self.one(&["kill", "power-failure"], "all", short, rng),
@@ -149,8 +150,8 @@ impl Drawing<'_> {
         delay.draw(&args, self.context, rng)
     }
 
-    fn isolate_confused_leader(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let added: Vec<_> = self.confusing().collect();
+    fn isolate_impaired_leader(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
+        let added: Vec<_> = self.impairing().collect();
         let (added, partition) = (rng.pick(&added).copied(), self.kind(&["partition"], rng));
         let (Some((added, partition)), true) = (added.zip(partition), self.combines()) else {
             return Ok(Vec::new());

@@ -24,7 +24,7 @@ const TYPE: u16 = 0x3fff;
 /// The operation (`enum nf_tables_msg_types`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u16)]
-pub(super) enum Verb {
+pub(super) enum MessageType {
     NewTable = 0,
     NewChain = 3,
     NewRule = 6,
@@ -61,17 +61,17 @@ impl Messages {
     }
 
     /// A query, outside of a batch.
-    pub(super) fn ask(verb: Verb, fill: impl FnOnce(&mut Messages)) -> Messages {
+    pub(super) fn ask(verb: MessageType, fill: impl FnOnce(&mut Messages)) -> Messages {
         let mut messages = Messages::default();
         messages.message(kind(verb), 0, FAMILY, 0, fill);
         messages
     }
 
     /// Appends a command.
-    pub(super) fn order(&mut self, verb: Verb, fill: impl FnOnce(&mut Messages)) {
+    pub(super) fn order(&mut self, verb: MessageType, fill: impl FnOnce(&mut Messages)) {
         let flags = match verb {
-            Verb::NewTable => libc::NLM_F_CREATE | libc::NLM_F_EXCL,
-            Verb::NewRule => libc::NLM_F_CREATE | libc::NLM_F_APPEND,
+            MessageType::NewTable => libc::NLM_F_CREATE | libc::NLM_F_EXCL,
+            MessageType::NewRule => libc::NLM_F_CREATE | libc::NLM_F_APPEND,
             _ => libc::NLM_F_CREATE,
         };
         self.message(kind(verb), flags, FAMILY, 0, fill);
@@ -148,13 +148,13 @@ impl Messages {
     }
 }
 
-fn kind(verb: Verb) -> u16 {
+fn kind(verb: MessageType) -> u16 {
     SUBSYSTEM << 8 | verb as u16
 }
 
 /// A message from the kernel.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Answer<'a> {
+pub(super) struct Reply<'a> {
     /// The sequence number of the message that it answers.
     pub(super) about: u32,
     /// The error number, 0 for success; `None` if the message contains data.
@@ -164,14 +164,14 @@ pub(super) struct Answer<'a> {
 }
 
 /// Splits received bytes into messages.
-pub(super) fn answers(mut bytes: &[u8]) -> impl Iterator<Item = Answer<'_>> {
+pub(super) fn replies(mut bytes: &[u8]) -> impl Iterator<Item = Reply<'_>> {
     std::iter::from_fn(move || {
         let length = u32::from_ne_bytes(bytes.get(..4)?.try_into().ok()?) as usize;
         let message = bytes.get(..length).filter(|m| m.len() >= HEADER + FAMILY_HEADER)?;
         bytes = bytes.get(length.next_multiple_of(4)..).unwrap_or_default();
         let kind = u16::from_ne_bytes([message[4], message[5]]);
         let code = i32::from_ne_bytes(message[HEADER..HEADER + 4].try_into().ok()?);
-        Some(Answer {
+        Some(Reply {
             about: u32::from_ne_bytes(message[8..12].try_into().ok()?),
             error: (i32::from(kind) == libc::NLMSG_ERROR).then_some(-code),
             attributes: &message[HEADER + FAMILY_HEADER..],
@@ -194,7 +194,7 @@ pub(super) fn find(mut attributes: &[u8], wanted: u16) -> Option<&[u8]> {
 
 /// Reads any bytes as messages of the kernel, with nested attributes.
 pub fn fuzz(data: &[u8]) {
-    for answer in answers(data) {
+    for answer in replies(data) {
         for outer in (0..8).filter_map(|kind| find(answer.attributes, kind)) {
             let mut inner = (0..8).filter_map(|kind| find(outer, kind));
             assert!(inner.all(|inner| inner.len() < outer.len()));
@@ -209,14 +209,14 @@ mod tests {
     #[test]
     fn lengths_are_true_and_what_is_written_is_found() {
         let batch = Messages::batch(|batch| {
-            batch.order(Verb::NewTable, |m| {
+            batch.order(MessageType::NewTable, |m| {
                 m.name(1, "danso");
                 m.nested(4, |m| m.long(2, 7));
                 m.number(3, 9);
             });
         });
         assert_eq!(batch.count(), 3);
-        let found: Vec<_> = answers(batch.as_bytes()).collect();
+        let found: Vec<_> = replies(batch.as_bytes()).collect();
         assert_eq!(found.len(), 3);
         assert!(found.iter().all(|answer| answer.error.is_none()));
         let attributes = found[1].attributes;
@@ -225,13 +225,13 @@ mod tests {
         let inner = find(attributes, 4).unwrap();
         assert_eq!(find(inner, 2), Some(7_u64.to_be_bytes().as_slice()));
         assert_eq!(find(attributes, 5), None);
-        assert_eq!(answers(&[9, 0, 0, 0]).count(), 0);
+        assert_eq!(replies(&[9, 0, 0, 0]).count(), 0);
     }
 
     #[test]
     fn mutated_messages_are_read_without_panic() {
         let batch = Messages::batch(|batch| {
-            batch.order(Verb::NewTable, |m| m.nested(4, |m| m.long(2, 7)));
+            batch.order(MessageType::NewTable, |m| m.nested(4, |m| m.long(2, 7)));
         });
         danso_vocab::fuzz::mutate(&[batch.as_bytes()], 5_000, fuzz);
     }

@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 
 use nix::errno::Errno;
 
-use super::message::{ELEMENT, Messages, Verb, find};
+use super::message::{ELEMENT, MessageType, Messages, find};
 use super::program::{COUNTER, End, Program, Verdict, go_to, program, value};
 use super::socket::Socket;
 use crate::network::{Block, Link, Policy};
@@ -23,18 +23,18 @@ const FLOWS: &str = "flows";
 /// Every group, paired with itself.
 const SAME: &str = "same";
 /// The chain for packets from the opener, by the opener's group and the address it connected to.
-const FORTH: &str = "forth";
+const ORIGINAL: &str = "forth";
 /// The chain for packets to the opener, by the same key.
-const BACK: &str = "back";
+const REPLY: &str = "back";
 const SENT: &str = "sent";
 const ARRIVED: &str = "arrived";
 
 /// How long an entry is kept without packets, in milliseconds.
-const SILENCE: u64 = 86_400_000;
+const FLOW_TIMEOUT_MS: u64 = 86_400_000;
 /// The maximum number of recorded connections: more than there are ports.
-const FLOWS_MOST: u32 = 1 << 20;
+const MAX_FLOWS: u32 = 1 << 20;
 /// The longest packet on loopback in bytes: the allowed burst must not be smaller.
-const PACKET: u32 = 65_536;
+const MAX_PACKET_BYTES: u32 = 65_536;
 
 /// `NFT_TABLE_F_OWNER`: the kernel deletes the table when the socket that created it closes.
 const OWNED: u32 = 2;
@@ -65,7 +65,7 @@ pub(super) struct Member {
 
 /// A link and its ends.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Way {
+pub(super) struct LinkEnds {
     /// The link.
     pub(super) link: Link,
     /// The sender.
@@ -87,9 +87,13 @@ impl Ruleset {
     ///
     /// # Errors
     /// The error of the kernel.
-    pub(super) fn create(table: String, net: Ipv4Addr, ways: &[Way]) -> Result<Ruleset, Errno> {
+    pub(super) fn create(
+        table: String,
+        net: Ipv4Addr,
+        ways: &[LinkEnds],
+    ) -> Result<Ruleset, Errno> {
         let ruleset = Ruleset { table, socket: Mutex::new(Socket::open()?) };
-        ruleset.carry_out(&Messages::batch(|batch| ruleset.lay_out(batch, net, ways)))?;
+        ruleset.commit(&Messages::batch(|batch| ruleset.lay_out(batch, net, ways)))?;
         Ok(ruleset)
     }
 
@@ -101,10 +105,10 @@ impl Ruleset {
         if changes.is_empty() {
             return Ok(());
         }
-        self.carry_out(&Messages::batch(|batch| {
+        self.commit(&Messages::batch(|batch| {
             for (link, policy) in changes {
                 let chain = chain(*link);
-                batch.order(Verb::DeleteRule, |m| {
+                batch.order(MessageType::DeleteRule, |m| {
                     m.name(1, &self.table);
                     m.name(2, &chain);
                 });
@@ -120,13 +124,13 @@ impl Ruleset {
     pub(super) fn counts(&self, link: Link) -> Result<(u64, u64), Errno> {
         let chain = chain(link);
         let count = |counter: &str| {
-            let question = Messages::ask(Verb::GetObject, |m| {
+            let query = Messages::ask(MessageType::GetObject, |m| {
                 m.name(1, &self.table);
                 m.name(2, counter);
                 m.number(3, COUNTER);
             });
             let socket = self.socket.lock().unwrap_or_else(PoisonError::into_inner);
-            socket.ask(&question, |attributes| {
+            socket.ask(&query, |attributes| {
                 // NFTA_OBJ_DATA, NFTA_COUNTER_PACKETS.
                 let packets = find(find(attributes, 4)?, 2)?;
                 Some(u64::from_be_bytes(packets.try_into().ok()?))
@@ -135,12 +139,12 @@ impl Ruleset {
         Ok((count(&passed(&chain))?, count(&stopped(&chain))?))
     }
 
-    fn carry_out(&self, batch: &Messages) -> Result<(), Errno> {
-        self.socket.lock().unwrap_or_else(PoisonError::into_inner).carry_out(batch)
+    fn commit(&self, batch: &Messages) -> Result<(), Errno> {
+        self.socket.lock().unwrap_or_else(PoisonError::into_inner).commit(batch)
     }
 
-    fn lay_out(&self, batch: &mut Messages, net: Ipv4Addr, ways: &[Way]) {
-        batch.order(Verb::NewTable, |m| {
+    fn lay_out(&self, batch: &mut Messages, net: Ipv4Addr, ways: &[LinkEnds]) {
+        batch.order(MessageType::NewTable, |m| {
             m.name(1, &self.table);
             m.number(2, OWNED);
         });
@@ -149,8 +153,8 @@ impl Ruleset {
             m.number(5, 16);
             m.number(6, MARK_TYPE);
             m.number(7, 4);
-            m.nested(9, |m| m.number(1, FLOWS_MOST));
-            m.long(11, SILENCE);
+            m.nested(9, |m| m.number(1, MAX_FLOWS));
+            m.long(11, FLOW_TIMEOUT_MS);
         });
         self.map(batch, SAME, 4, 0, |m| {
             m.number(4, TWICE_TYPE);
@@ -163,20 +167,20 @@ impl Ruleset {
         for way in ways {
             let chain = chain(way.link);
             for counter in [passed(&chain), stopped(&chain)] {
-                batch.order(Verb::NewObject, |m| {
+                batch.order(MessageType::NewObject, |m| {
                     m.name(1, &self.table);
                     m.name(2, &counter);
                     m.number(3, COUNTER);
                     m.nested(4, |_| {});
                 });
             }
-            batch.order(Verb::NewChain, |m| {
+            batch.order(MessageType::NewChain, |m| {
                 m.name(1, &self.table);
                 m.name(3, &chain);
             });
             self.policy(batch, &chain, &Policy::default());
         }
-        for (map, id) in [(FORTH, 2), (BACK, 3)] {
+        for (map, id) in [(ORIGINAL, 2), (REPLY, 3)] {
             self.map(batch, map, id, MAP, |m| {
                 m.number(4, PAIR_TYPE);
                 m.number(5, 8);
@@ -186,7 +190,7 @@ impl Ruleset {
         }
         for way in ways {
             let chain = chain(way.link);
-            let ends = [(FORTH, way.from, way.to.address), (BACK, way.to, way.from.address)];
+            let ends = [(ORIGINAL, way.from, way.to.address), (REPLY, way.to, way.from.address)];
             for (map, opener, called) in ends {
                 if let Some(called) = called {
                     // In registers, groups are in native byte order and addresses in network byte
@@ -245,7 +249,7 @@ impl Ruleset {
 
     /// Adds the rules that determine the link of an arriving packet.
     fn apply(&self, batch: &mut Messages, net: Ipv4Addr) {
-        for (called, map) in [(End::Destination, FORTH), (End::Source, BACK)] {
+        for (called, map) in [(End::Destination, ORIGINAL), (End::Source, REPLY)] {
             let caller = if called == End::Source { End::Destination } else { End::Source };
             self.rule(batch, ARRIVED, |p| {
                 p.within(called, net);
@@ -291,7 +295,7 @@ impl Ruleset {
         }
         if let Some(rate) = policy.bandwidth {
             let bytes = (rate / 8).max(1);
-            self.drops(batch, chain, &stopped, |p| p.exceeds(bytes, PACKET));
+            self.drops(batch, chain, &stopped, |p| p.exceeds(bytes, MAX_PACKET_BYTES));
         }
         self.rule(batch, chain, |p| p.count(&passed));
     }
@@ -311,7 +315,7 @@ impl Ruleset {
     }
 
     fn rule(&self, batch: &mut Messages, chain: &str, write: impl FnOnce(&mut Program<'_>)) {
-        batch.order(Verb::NewRule, |m| {
+        batch.order(MessageType::NewRule, |m| {
             m.name(1, &self.table);
             m.name(2, chain);
             program(m, write);
@@ -320,7 +324,7 @@ impl Ruleset {
 
     /// Adds a chain that the kernel runs for every packet at this hook.
     fn base(&self, batch: &mut Messages, name: &str, hook: u32) {
-        batch.order(Verb::NewChain, |m| {
+        batch.order(MessageType::NewChain, |m| {
             m.name(1, &self.table);
             m.name(3, name);
             m.nested(4, |m| {
@@ -340,7 +344,7 @@ impl Ruleset {
         flags: u32,
         shape: impl FnOnce(&mut Messages),
     ) {
-        batch.order(Verb::NewSet, |m| {
+        batch.order(MessageType::NewSet, |m| {
             m.name(1, &self.table);
             m.name(2, name);
             m.number(3, flags);
@@ -357,7 +361,7 @@ impl Ruleset {
         key: [[u8; 4]; 2],
         data: impl FnOnce(&mut Messages),
     ) {
-        batch.order(Verb::NewElement, |m| {
+        batch.order(MessageType::NewElement, |m| {
             m.name(1, &self.table);
             m.name(2, map);
             m.nested(3, |m| {

@@ -9,7 +9,7 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, recv, send, setsockopt, socket,
 };
 
-use super::message::{Messages, answers};
+use super::message::{Messages, replies};
 
 /// The maximum size of a batch in bytes: a new table for the maximum number of nodes.
 const BATCH: usize = 16 << 20;
@@ -41,7 +41,7 @@ impl Socket {
     ///
     /// # Errors
     /// The error of the kernel for the first command that it rejects.
-    pub(super) fn carry_out(&self, batch: &Messages) -> Result<(), Errno> {
+    pub(super) fn commit(&self, batch: &Messages) -> Result<(), Errno> {
         self.send(batch)?;
         // The kernel has already answered when `send` returns, with an acknowledgement or with
         // errors.
@@ -65,10 +65,10 @@ impl Socket {
     /// The error of the kernel.
     pub(super) fn ask<T>(
         &self,
-        question: &Messages,
+        query: &Messages,
         read: impl Fn(&[u8]) -> Option<T>,
     ) -> Result<T, Errno> {
-        self.send(question)?;
+        self.send(query)?;
         let mut answered = Err(Errno::EBADMSG);
         self.receive(|answer| match answer.error {
             Some(0) => {}
@@ -89,11 +89,11 @@ impl Socket {
     }
 
     /// Reads all pending messages.
-    fn receive(&self, mut hear: impl FnMut(super::message::Answer<'_>)) -> Result<(), Errno> {
+    fn receive(&self, mut handle: impl FnMut(super::message::Reply<'_>)) -> Result<(), Errno> {
         let mut buffer = vec![0_u8; 64 << 10];
         loop {
             match recv(self.fd.as_raw_fd(), &mut buffer, MsgFlags::MSG_DONTWAIT) {
-                Ok(length) => answers(&buffer[..length]).for_each(&mut hear),
+                Ok(length) => replies(&buffer[..length]).for_each(&mut handle),
                 Err(Errno::EAGAIN) => return Ok(()),
                 Err(Errno::EINTR) => {}
                 Err(error) => return Err(error),

@@ -24,12 +24,12 @@ struct LinkState {
     passed: AtomicU64,
     stopped: AtomicU64,
     touched: AtomicU64,
-    course: Mutex<Course>,
+    course: Mutex<LinkHistory>,
 }
 
 /// State that depends on earlier traffic of the link.
 #[derive(Debug)]
-struct Course {
+struct LinkHistory {
     rng: Rng,
     reset: CorrelatedChance,
     /// When a link with limited bandwidth has sent everything accepted so far.
@@ -65,7 +65,7 @@ impl Gates {
             passed: AtomicU64::new(0),
             stopped: AtomicU64::new(0),
             touched: AtomicU64::new(0),
-            course: Mutex::new(Course { rng, reset: CorrelatedChance::default(), free: None }),
+            course: Mutex::new(LinkHistory { rng, reset: CorrelatedChance::default(), free: None }),
         };
         let links: Vec<_> = streams.map(link).collect();
         Gates { policies: watch::Sender::new(vec![Policy::default(); links.len()]), links }
@@ -151,7 +151,7 @@ impl Gates {
             return false;
         }
         let mut course = self.course(link);
-        let Course { rng, reset, .. } = &mut *course;
+        let LinkHistory { rng, reset, .. } = &mut *course;
         reset.sample(policy.reset, rng)
     }
 
@@ -192,7 +192,7 @@ impl Gates {
         }
     }
 
-    fn course(&self, link: usize) -> MutexGuard<'_, Course> {
+    fn course(&self, link: usize) -> MutexGuard<'_, LinkHistory> {
         self.links[link].course.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

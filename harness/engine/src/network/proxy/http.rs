@@ -1,5 +1,5 @@
-//! [`Dialogue`]: the HTTP/1 messages of one connection, and the faults in its responses. Data that
-//! is not HTTP, or that the parser does not support, passes unchanged.
+//! [`HttpConnection`]: the HTTP/1 messages of one connection, and the faults in its responses. Data
+//! that is not HTTP, or that the parser does not support, passes unchanged.
 
 mod framing;
 pub(super) mod fuzz;
@@ -9,28 +9,28 @@ mod tests;
 
 use std::time::Duration;
 
-use self::framing::{Asked, Framing, Kind, Side};
+use self::framing::{Framing, PendingRequests, Side, SpanKind};
 use self::head::{Body, Head};
 use crate::network::{Http, HttpFault};
 
 /// Both directions of a connection.
 #[derive(Debug)]
-pub(super) struct Dialogue {
-    asked: Asked,
+pub(super) struct HttpConnection {
+    pending: PendingRequests,
     requests: Framing,
     responses: Framing,
     /// The treatment of the response whose head has passed.
-    fate: Fate,
+    treatment: Treatment,
     /// The head of a response that may have to be replaced.
     withheld: Vec<u8>,
     withholding: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum Treatment {
     Passes,
     /// Another response was sent in its place, so it is dropped.
-    Vanishes,
+    Replaced,
     /// This many bytes of its body may still pass.
     Ends(u64),
 }
@@ -48,14 +48,14 @@ pub(super) struct Piece {
     pub(super) wrong: u64,
 }
 
-impl Dialogue {
+impl HttpConnection {
     /// The state at the start of a connection.
-    pub(super) fn new() -> Dialogue {
-        Dialogue {
-            asked: Asked::default(),
+    pub(super) fn new() -> HttpConnection {
+        HttpConnection {
+            pending: PendingRequests::default(),
             requests: Framing::new(Side::Requests),
             responses: Framing::new(Side::Responses),
-            fate: Fate::Passes,
+            treatment: Treatment::Passes,
             withheld: Vec::new(),
             withholding: false,
         }
@@ -64,7 +64,7 @@ impl Dialogue {
     /// Parses data from the client before it is forwarded.
     pub(super) fn requests(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() && !self.requests.is_foreign() {
-            let step = self.requests.next(bytes, &mut self.asked);
+            let step = self.requests.next(bytes, &mut self.pending);
             bytes = &bytes[step.length..];
         }
     }
@@ -82,28 +82,28 @@ impl Dialogue {
         while !bytes.is_empty() {
             if self.responses.at_start() {
                 self.withholding = http.is_some();
-                self.fate = Fate::Passes;
+                self.treatment = Treatment::Passes;
             }
-            let step = self.responses.next(bytes, &mut self.asked);
+            let step = self.responses.next(bytes, &mut self.pending);
             let (part, rest) = bytes.split_at(step.length);
             bytes = rest;
             match step.kind {
-                Kind::Head if self.withholding => self.withheld.extend_from_slice(part),
-                Kind::Head => piece.bytes.extend_from_slice(part),
-                Kind::Payload => {
+                SpanKind::Head if self.withholding => self.withheld.extend_from_slice(part),
+                SpanKind::Head => piece.bytes.extend_from_slice(part),
+                SpanKind::Payload => {
                     if !self.payload(part, &mut piece) {
                         done.push(piece);
                         return done;
                     }
                 }
-                Kind::Wrapping if self.fate == Fate::Vanishes => {}
-                Kind::Wrapping => piece.bytes.extend_from_slice(part),
-                Kind::Foreign if self.fate == Fate::Vanishes => {
+                SpanKind::Wrapping if self.treatment == Treatment::Replaced => {}
+                SpanKind::Wrapping => piece.bytes.extend_from_slice(part),
+                SpanKind::Foreign if self.treatment == Treatment::Replaced => {
                     // The start of the next response can no longer be determined.
                     piece.last = true;
                     break;
                 }
-                Kind::Foreign => {
+                SpanKind::Foreign => {
                     piece.bytes.append(&mut self.withheld);
                     piece.bytes.extend_from_slice(part);
                 }
@@ -136,7 +136,7 @@ impl Dialogue {
         match fault {
             Some(HttpFault::Status(status)) => {
                 self.withheld.clear();
-                self.fate = Fate::Vanishes;
+                self.treatment = Treatment::Replaced;
                 piece.bytes.extend_from_slice(&replacement(head, status));
                 piece.wrong += 1;
                 return;
@@ -147,7 +147,7 @@ impl Dialogue {
                 piece.wrong = 1;
             }
             Some(HttpFault::Truncate(most)) if head.body != Body::None => {
-                self.fate = Fate::Ends(most.into());
+                self.treatment = Treatment::Ends(most.into());
             }
             Some(HttpFault::Truncate(_)) | None => {}
         }
@@ -156,10 +156,10 @@ impl Dialogue {
 
     /// Forwards the permitted part of a body; returns false if the connection ends here.
     fn payload(&mut self, part: &[u8], piece: &mut Piece) -> bool {
-        match &mut self.fate {
-            Fate::Passes => piece.bytes.extend_from_slice(part),
-            Fate::Vanishes => {}
-            Fate::Ends(left) => {
+        match &mut self.treatment {
+            Treatment::Passes => piece.bytes.extend_from_slice(part),
+            Treatment::Replaced => {}
+            Treatment::Ends(left) => {
                 let length = usize::try_from(*left).unwrap_or(usize::MAX).min(part.len());
                 piece.bytes.extend_from_slice(&part[..length]);
                 *left -= length as u64;

@@ -12,21 +12,21 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 
 use super::alarm::Alarm;
 use super::gate::{Attempt, Gates, Waited};
-use super::http::{Dialogue, Piece};
-use super::queue::{Item, NodeEvent, Queue};
+use super::http::{HttpConnection, Piece};
+use super::queue::{Item, Queue, StreamEvent};
 use crate::network::{Http, Policy};
 
 /// The maximum size of a chunk in bytes.
 const CHUNK: usize = 64 << 10;
 /// With limited bandwidth, one write has at most the bytes that the link sends in this time, but at
 /// least this many.
-const SLICE: Duration = Duration::from_millis(10);
-const SLIVER: usize = 512;
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
+const MIN_WRITE_BYTES: usize = 512;
 
 /// One direction of a connection.
 pub(super) struct Pump<'a> {
     gates: &'a Gates,
-    dialogue: &'a Mutex<Dialogue>,
+    connection: &'a Mutex<HttpConnection>,
     /// Whether this direction carries the data of the node that was connected to.
     answers: bool,
     link: usize,
@@ -36,7 +36,7 @@ pub(super) struct Pump<'a> {
 
 /// How a whole connection ended.
 #[derive(Debug)]
-pub(super) enum Over {
+pub(super) enum ConnectionEnd {
     /// By a reset of both ends.
     Reset,
     /// By a close that the reader of this direction has already received.
@@ -44,15 +44,15 @@ pub(super) enum Over {
 }
 
 impl<'a> Pump<'a> {
-    /// Creates the pumps for both directions of a connection, which share `dialogue`.
+    /// Creates the pumps for both directions of a connection, which share `connection`.
     pub(super) fn pair(
         gates: &'a Gates,
         (forth, back): (usize, usize),
-        dialogue: &'a Mutex<Dialogue>,
+        connection: &'a Mutex<HttpConnection>,
     ) -> (Pump<'a>, Pump<'a>) {
         let one = |link, reverse, answers| Pump {
             gates,
-            dialogue,
+            connection,
             answers,
             link,
             reverse,
@@ -65,33 +65,37 @@ impl<'a> Pump<'a> {
     ///
     /// # Errors
     /// If the whole connection ends with it.
-    pub(super) async fn run(self, from: ReadHalf<'_>, to: WriteHalf<'_>) -> Result<(), Over> {
+    pub(super) async fn run(
+        self,
+        from: ReadHalf<'_>,
+        to: WriteHalf<'_>,
+    ) -> Result<(), ConnectionEnd> {
         tokio::try_join!(self.fill(from), self.drain(to)).map(drop)
     }
 
     /// Reads data, and decides which faults to apply to it.
-    async fn fill(&self, mut from: ReadHalf<'_>) -> Result<(), Over> {
+    async fn fill(&self, mut from: ReadHalf<'_>) -> Result<(), ConnectionEnd> {
         let mut chunk = vec![0; CHUNK];
         loop {
             let read = from.read(&mut chunk).await;
             let policy = self.gates.policy(self.link);
             let late = self.gates.delay(self.link, &policy);
             let length = match read {
-                Ok(0) => return self.end(NodeEvent::Closed, late, &policy).await,
+                Ok(0) => return self.end(StreamEvent::Closed, late, &policy).await,
                 Ok(length) => length,
-                Err(_) => return self.end(NodeEvent::Reset, late, &policy).await,
+                Err(_) => return self.end(StreamEvent::Reset, late, &policy).await,
             };
             if self.gates.resets(self.link, &policy) {
                 self.gates.touched(self.link);
-                return Err(Over::Reset);
+                return Err(ConnectionEnd::Reset);
             }
             for piece in self.hear(&chunk[..length], policy.http) {
                 (0..piece.wrong).for_each(|_| self.gates.touched(self.link));
                 if !piece.bytes.is_empty() {
-                    self.push(NodeEvent::Bytes(piece.bytes), late, piece.late).await;
+                    self.push(StreamEvent::Bytes(piece.bytes), late, piece.late).await;
                 }
                 if piece.last {
-                    self.push(NodeEvent::Over, late, Duration::ZERO).await;
+                    self.push(StreamEvent::ConnectionEnd, late, Duration::ZERO).await;
                     return Ok(());
                 }
             }
@@ -100,25 +104,25 @@ impl<'a> Pump<'a> {
 
     /// Determines what to forward for these bytes.
     fn hear(&self, bytes: &[u8], http: Option<Http>) -> Vec<Piece> {
-        let mut dialogue = self.dialogue.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connection = self.connection.lock().unwrap_or_else(PoisonError::into_inner);
         if self.answers {
-            return dialogue.responses(bytes, http, |share| self.gates.happens(self.link, share));
+            return connection.responses(bytes, http, |share| self.gates.happens(self.link, share));
         }
-        dialogue.requests(bytes);
+        connection.requests(bytes);
         vec![Piece { bytes: bytes.to_vec(), ..Piece::default() }]
     }
 
     /// Forwards the end of `from`.
     async fn end(
         &self,
-        node_events: NodeEvent,
+        node_events: StreamEvent,
         late: Duration,
         policy: &Policy,
-    ) -> Result<(), Over> {
+    ) -> Result<(), ConnectionEnd> {
         if self.answers {
-            let rest = self.dialogue.lock().unwrap_or_else(PoisonError::into_inner).rest();
+            let rest = self.connection.lock().unwrap_or_else(PoisonError::into_inner).rest();
             if !rest.is_empty() {
-                self.push(NodeEvent::Bytes(rest), late, Duration::ZERO).await;
+                self.push(StreamEvent::Bytes(rest), late, Duration::ZERO).await;
             }
         }
         if !policy.linger.is_zero() {
@@ -130,7 +134,7 @@ impl<'a> Pump<'a> {
 
     /// Queues an item, with the link's delay `late` and an additional delay `later` for another
     /// reason, which is already counted.
-    async fn push(&self, node_events: NodeEvent, late: Duration, later: Duration) {
+    async fn push(&self, node_events: StreamEvent, late: Duration, later: Duration) {
         if !late.is_zero() {
             self.gates.touched(self.link);
         }
@@ -138,27 +142,27 @@ impl<'a> Pump<'a> {
     }
 
     /// Writes queued data when it is due.
-    async fn drain(&self, mut to: WriteHalf<'_>) -> Result<(), Over> {
+    async fn drain(&self, mut to: WriteHalf<'_>) -> Result<(), ConnectionEnd> {
         let mut alarm = Alarm::default();
         loop {
             let Item { node_events, came, late } = self.queue.pop().await;
             self.until(came + late, &mut alarm).await;
             let node_events = match node_events {
-                NodeEvent::Bytes(bytes) => {
+                StreamEvent::Bytes(bytes) => {
                     self.write(&bytes, &to, late.is_zero(), &mut alarm).await?;
                     continue;
                 }
                 end => end,
             };
             if self.gates.wait(&[self.link]).await == Waited::Refused {
-                return Err(Over::Reset);
+                return Err(ConnectionEnd::Reset);
             }
             return match node_events {
-                NodeEvent::Reset => Err(Over::Reset),
-                NodeEvent::Closed => to.shutdown().await.map_err(|_| Over::Reset),
-                NodeEvent::Over | NodeEvent::Bytes(_) => {
-                    to.shutdown().await.map_err(|_| Over::Reset)?;
-                    Err(Over::Ended)
+                StreamEvent::Reset => Err(ConnectionEnd::Reset),
+                StreamEvent::Closed => to.shutdown().await.map_err(|_| ConnectionEnd::Reset),
+                StreamEvent::ConnectionEnd | StreamEvent::Bytes(_) => {
+                    to.shutdown().await.map_err(|_| ConnectionEnd::Reset)?;
+                    Err(ConnectionEnd::Ended)
                 }
             };
         }
@@ -195,14 +199,14 @@ impl<'a> Pump<'a> {
         to: &WriteHalf<'_>,
         mut untouched: bool,
         alarm: &mut Alarm,
-    ) -> Result<(), Over> {
+    ) -> Result<(), ConnectionEnd> {
         let mut rest = bytes;
         while !rest.is_empty() {
             let mut length = rest.len();
             let rate = self.gates.policy(self.link).bandwidth;
             if let Some(rate) = rate {
-                let most = (rate as f64 / 8.0 * SLICE.as_secs_f64()) as usize;
-                length = length.min(most.max(SLIVER));
+                let most = (rate as f64 / 8.0 * WRITE_INTERVAL.as_secs_f64()) as usize;
+                length = length.min(most.max(MIN_WRITE_BYTES));
                 if std::mem::take(&mut untouched) {
                     self.gates.touched(self.link);
                 }
@@ -210,11 +214,11 @@ impl<'a> Pump<'a> {
                 let moment = self.gates.reserve(link, length, rate);
                 self.wait(moment, alarm, |policy| policy[link].bandwidth != Some(rate)).await;
             }
-            if self.push_out(&rest[..length], to).await?.is_err() {
+            if self.write_when_open(&rest[..length], to).await?.is_err() {
                 // The reader is gone. This information travels over the reverse link, which must be
                 // open.
                 self.gates.wait(&[self.reverse]).await;
-                return Err(Over::Reset);
+                return Err(ConnectionEnd::Reset);
             }
             rest = &rest[length..];
         }
@@ -223,7 +227,11 @@ impl<'a> Pump<'a> {
 
     /// Writes all of `bytes` as soon as the link is open. The outer error comes from the policy,
     /// the inner one from the socket.
-    async fn push_out(&self, mut bytes: &[u8], to: &WriteHalf<'_>) -> Result<io::Result<()>, Over> {
+    async fn write_when_open(
+        &self,
+        mut bytes: &[u8],
+        to: &WriteHalf<'_>,
+    ) -> Result<io::Result<()>, ConnectionEnd> {
         while !bytes.is_empty() {
             if let Err(error) = to.writable().await {
                 return Ok(Err(error));
@@ -234,7 +242,7 @@ impl<'a> Pump<'a> {
                 Attempt::Taken(Err(error)) => return Ok(Err(error)),
                 Attempt::Held | Attempt::Refused => {
                     if self.gates.wait(&[self.link]).await == Waited::Refused {
-                        return Err(Over::Reset);
+                        return Err(ConnectionEnd::Reset);
                     }
                 }
             }

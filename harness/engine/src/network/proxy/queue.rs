@@ -9,18 +9,18 @@ use tokio::sync::Notify;
 
 /// The maximum number of bytes that wait because the link is closed or has limited bandwidth: not
 /// much more than a socket buffers.
-const SHORT: usize = 256 << 10;
+const MAX_BLOCKED_BYTES: usize = 256 << 10;
 /// The maximum number of bytes in transit on a link with a delay: a link with high latency has more
 /// data in flight.
-const LONG: usize = 8 << 20;
+const MAX_DELAYED_BYTES: usize = 8 << 20;
 /// The overhead of an item in bytes.
-const ITEM: usize = 64;
+const ITEM_OVERHEAD: usize = 64;
 
 /// An item in transit.
 #[derive(Debug)]
 pub(super) struct Item {
     /// Its content.
-    pub(super) node_events: NodeEvent,
+    pub(super) node_events: StreamEvent,
     /// When it was read.
     pub(super) came: Instant,
     /// Its delay.
@@ -29,13 +29,13 @@ pub(super) struct Item {
 
 /// The content of an item.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum NodeEvent {
+pub(super) enum StreamEvent {
     /// Bytes.
     Bytes(Vec<u8>),
     /// A regular close: the other direction may continue.
     Closed,
     /// The end of the whole connection, after all data sent before it.
-    Over,
+    ConnectionEnd,
     /// A reset: the connection is over.
     Reset,
 }
@@ -43,13 +43,13 @@ pub(super) enum NodeEvent {
 /// A queue between two halves of one task.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    inside: Mutex<Inside>,
+    inside: Mutex<QueueState>,
     came: Notify,
     went: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Inside {
+struct QueueState {
     items: VecDeque<Item>,
     bytes: usize,
 }
@@ -57,8 +57,8 @@ struct Inside {
 impl Item {
     fn cost(&self) -> usize {
         match &self.node_events {
-            NodeEvent::Bytes(bytes) => bytes.len() + ITEM,
-            NodeEvent::Closed | NodeEvent::Over | NodeEvent::Reset => ITEM,
+            StreamEvent::Bytes(bytes) => bytes.len() + ITEM_OVERHEAD,
+            StreamEvent::Closed | StreamEvent::ConnectionEnd | StreamEvent::Reset => ITEM_OVERHEAD,
         }
     }
 }
@@ -66,7 +66,7 @@ impl Item {
 impl Queue {
     /// Appends an item; waits until there is space.
     pub(super) async fn push(&self, item: Item) {
-        let room = if item.late.is_zero() { SHORT } else { LONG };
+        let room = if item.late.is_zero() { MAX_BLOCKED_BYTES } else { MAX_DELAYED_BYTES };
         loop {
             {
                 let mut inside = self.inside.lock().unwrap_or_else(PoisonError::into_inner);
@@ -102,22 +102,22 @@ mod tests {
     use super::*;
 
     fn item(length: usize) -> Item {
-        let node_events = NodeEvent::Bytes(vec![0; length]);
+        let node_events = StreamEvent::Bytes(vec![0; length]);
         Item { node_events, came: Instant::now(), late: Duration::ZERO }
     }
 
     #[tokio::test]
     async fn who_reads_waits_when_it_is_full() {
         let queue = std::sync::Arc::new(Queue::default());
-        queue.push(item(SHORT)).await;
+        queue.push(item(MAX_BLOCKED_BYTES)).await;
         let waiter = tokio::spawn({
             let queue = queue.clone();
             async move { queue.push(item(1)).await }
         });
         tokio::task::yield_now().await;
         assert!(!waiter.is_finished());
-        assert_eq!(queue.pop().await.node_events, NodeEvent::Bytes(vec![0; SHORT]));
+        assert_eq!(queue.pop().await.node_events, StreamEvent::Bytes(vec![0; MAX_BLOCKED_BYTES]));
         waiter.await.unwrap();
-        assert_eq!(queue.pop().await.node_events, NodeEvent::Bytes(vec![0]));
+        assert_eq!(queue.pop().await.node_events, StreamEvent::Bytes(vec![0]));
     }
 }

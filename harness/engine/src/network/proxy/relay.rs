@@ -11,14 +11,14 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::gate::{Gates, Waited};
-use super::http::Dialogue;
-use super::pump::{Over, Pump};
+use super::http::HttpConnection;
+use super::pump::{ConnectionEnd, Pump};
 use crate::network::NetworkError;
 use crate::network::loopback::Slice;
 use crate::task;
 
 /// The maximum number of connections per relay; more wait to be accepted.
-const CONNECTIONS: usize = 4096;
+const MAX_CONNECTIONS: usize = 4096;
 
 /// The relay from one party to one port of one node.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ impl Relay {
 
     /// `listener` is closed before `self` is dropped.
     async fn serve(self, listener: Listener) {
-        let room = Arc::new(Semaphore::new(CONNECTIONS));
+        let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         // The semaphore is never closed, so there is always another permit.
         while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
             match listener.accept().await {
@@ -75,7 +75,7 @@ impl Relay {
         // no connection.
         match self.gates.wait(&[self.forth, self.back]).await {
             Waited::Refused => return reset(&near),
-            Waited::Held if given_up(&near).await => return,
+            Waited::Held if is_closed(&near).await => return,
             Waited::Held | Waited::Not => {}
         }
         let mut far = match TcpStream::connect(self.node).await {
@@ -86,17 +86,17 @@ impl Relay {
             }
         };
         let _ = (near.set_nodelay(true), far.set_nodelay(true));
-        let dialogue = Mutex::new(Dialogue::new());
+        let connection = Mutex::new(HttpConnection::new());
         let over = {
             let ((near_read, near_write), (far_read, far_write)) = (near.split(), far.split());
-            let (forth, back) = Pump::pair(&self.gates, (self.forth, self.back), &dialogue);
+            let (forth, back) = Pump::pair(&self.gates, (self.forth, self.back), &connection);
             let (forth, back) = (forth.run(near_read, far_write), back.run(far_read, near_write));
             tokio::try_join!(forth, back).err()
         };
         match over {
             None => {}
-            Some(Over::Ended) => reset(&far),
-            Some(Over::Reset) => {
+            Some(ConnectionEnd::Ended) => reset(&far),
+            Some(ConnectionEnd::Reset) => {
                 reset(&near);
                 reset(&far);
             }
@@ -105,7 +105,7 @@ impl Relay {
 }
 
 /// Whether the party has already closed the connection.
-async fn given_up(near: &TcpStream) -> bool {
+async fn is_closed(near: &TcpStream) -> bool {
     tokio::select! {
         biased;
         ready = near.ready(Interest::READABLE) => ready.is_ok_and(|ready| ready.is_read_closed()),

@@ -22,7 +22,7 @@ pub(super) struct Addresses {
 }
 
 /// The addresses of a party.
-pub(super) fn of(party: Party) -> Addresses {
+pub(super) fn for_party(party: Party) -> Addresses {
     let host = Roster::host(party);
     let [a, b, c] = SUBNET4;
     let mut v6 = [0; 16];
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn both_addresses_lead_to_the_party() {
-        let addresses = of(Party::Node(NodeId(3)));
+        let addresses = for_party(Party::Node(NodeId(3)));
         assert_eq!(addresses.ip(Ip::V4).to_string(), "10.77.0.3");
         assert_eq!(addresses.ip(Ip::V6).to_string(), "fd77::3");
         let mut packet = vec![0; 20];

@@ -18,20 +18,20 @@ use super::failure::{Failure, Step};
 use super::gate::{EgressQueue, Port};
 use super::lanes::Lanes;
 use super::meta::{Exit, PacketMeta};
-use super::packet::LONGEST;
-use super::table::{Changes, Mode, Table, View};
+use super::packet::MAX_FRAME_BYTES;
+use super::table::{Changes, LinkTable, Mode, View};
 use super::tap::Tap;
-use super::{Wire, address, now, segment};
+use super::{PortKind, address, now, segment};
 use crate::network::NetworkError;
 use crate::task;
 
 /// The maximum number of packets read from one port before the others are served.
-const TURN: usize = 64;
+const BATCH_PACKETS: usize = 64;
 /// The number of consecutive errors after which a port is disabled.
-const MOST_ERRORS: u32 = 1000;
+const MAX_ERRORS: u32 = 1000;
 /// The events that do not belong to a port: stop; the table has changed; a timer is due.
 const STOP: u64 = u64::MAX;
-const NEWS: u64 = u64::MAX - 1;
+const TABLE_CHANGED: u64 = u64::MAX - 1;
 const ALARM: u64 = u64::MAX - 2;
 
 /// Stops the thread when dropped, without waiting for it: closing its ports takes tens of
@@ -46,7 +46,7 @@ impl Forwarder {
     ///
     /// # Errors
     /// If the thread has ended.
-    pub(super) fn nudge(&self) -> Result<(), NetworkError> {
+    pub(super) fn wake(&self) -> Result<(), NetworkError> {
         let gone = |why: &str| NetworkError(format!("the packet switch has failed: {why}"));
         // The thread holds the other reference.
         if Arc::strong_count(&self.stop) < 2 {
@@ -66,9 +66,9 @@ impl Drop for Forwarder {
 
 /// Starts forwarding between `ports`, whose links `table` numbers row by row.
 pub(super) fn start(
-    wire: Wire,
+    wire: PortKind,
     ports: Arc<Vec<Port>>,
-    table: Arc<Table>,
+    table: Arc<LinkTable>,
     rng: Rng,
     tap: Option<Tap>,
 ) -> Result<Forwarder, Failure> {
@@ -80,7 +80,7 @@ pub(super) fn start(
         epoll.add(&*fd, EpollEvent::new(EpollFlags::EPOLLIN, number)).map_err(ordinary)?;
         Ok(fd)
     };
-    let (stop, node_events) = (event(STOP)?, event(NEWS)?);
+    let (stop, node_events) = (event(STOP)?, event(TABLE_CHANGED)?);
     // A timer and not the timeout of `epoll_wait`, which the kernel may extend by a thousandth.
     let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
     let alarm = TimerFd::new(ClockId::CLOCK_MONOTONIC, flags).map_err(ordinary)?;
@@ -140,7 +140,7 @@ struct Worker {
 impl Worker {
     fn run(mut self) {
         let mut events = [EpollEvent::empty(); 64];
-        let mut buffer = vec![0u8; LONGEST];
+        let mut buffer = vec![0u8; MAX_FRAME_BYTES];
         loop {
             let count = match self.wait(&mut events) {
                 Ok(count) => count,
@@ -154,7 +154,7 @@ impl Worker {
             for event in &events[..count] {
                 match event.data() {
                     STOP => return self.end(),
-                    NEWS => {
+                    TABLE_CHANGED => {
                         // The event only signals that there are changes; the table contains them.
                         let _ = self.node_events.read();
                     }
@@ -205,7 +205,7 @@ impl Worker {
     fn turn(&mut self, from: usize, buffer: &mut [u8]) {
         let busy = self.turns[from] + 1 == self.round;
         self.turns[from] = self.round;
-        for _ in 0..if busy { TURN } else { 1 } {
+        for _ in 0..if busy { BATCH_PACKETS } else { 1 } {
             match read(&self.gate.ports[from].fd, buffer) {
                 Ok(length) => {
                     self.errors[from] = 0;
@@ -217,7 +217,7 @@ impl Worker {
                 Err(error) => {
                     self.errors[from] += 1;
                     self.gate.table.lost.fetch_add(1, Ordering::Relaxed);
-                    if self.errors[from] >= MOST_ERRORS {
+                    if self.errors[from] >= MAX_ERRORS {
                         tracing::error!(port = self.gate.ports[from].host, %error, "a port is gone");
                         let _ = self.epoll.delete(&self.gate.ports[from].fd);
                         return;

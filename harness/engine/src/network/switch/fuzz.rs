@@ -2,13 +2,13 @@
 
 use danso_vocab::Rng;
 
-use super::packet::{LONGEST, Layout, VNET_HEADER};
-use super::{damage, ending, reply, segment};
+use super::packet::{Layout, MAX_FRAME_BYTES, VNET_HEADER};
+use super::{close, corrupt, reply, segment};
 
 /// Treats `frame` as a `virtio_net_hdr` and an IP packet from a node.
 pub fn fuzz(frame: &[u8]) {
     // Ports deliver no other frames.
-    if !(VNET_HEADER..=LONGEST).contains(&frame.len()) {
+    if !(VNET_HEADER..=MAX_FRAME_BYTES).contains(&frame.len()) {
         return;
     }
     let is_valid = |frame: &[u8]| Layout::parse(&frame[VNET_HEADER..]).is_some();
@@ -20,14 +20,14 @@ pub fn fuzz(frame: &[u8]) {
         if layout.is_tcp() {
             assert!(is_valid(&reply::abort(frame, VNET_HEADER, layout)));
         }
-        if let Some(parts) = ending::part(frame, VNET_HEADER, layout) {
+        if let Some(parts) = close::part(frame, VNET_HEADER, layout) {
             assert!(is_valid(&parts.end) && parts.data.is_none_or(|data| is_valid(&data)));
         }
         let packet = &mut frame[VNET_HEADER..];
         let ports = layout.ports(packet);
-        damage::flip_believably(packet, layout, &mut rng);
+        corrupt::flip_and_fix_checksum(packet, layout, &mut rng);
         assert_eq!(layout.ports(packet), ports);
-        damage::flip(packet, layout, &mut rng);
+        corrupt::flip(packet, layout, &mut rng);
     });
     assert_eq!(packets, segment::count(frame, VNET_HEADER));
 }

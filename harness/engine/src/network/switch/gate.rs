@@ -9,12 +9,12 @@ use nix::errno::Errno;
 use nix::unistd::write;
 
 use super::meta::{Exit, PacketMeta};
-use super::table::Table;
+use super::table::LinkTable;
 use super::tap::Tap;
 use super::{now, segment};
 
 /// The maximum number of bytes that wait on all links together.
-const MOST_WAITING: usize = 512 << 20;
+const MAX_QUEUED_BYTES: usize = 512 << 20;
 
 /// A port: its file descriptor and the last byte of its address.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(super) struct EgressQueue {
     /// The offset of the IP packet in a frame.
     pub(super) offset: usize,
     pub(super) ports: Arc<Vec<Port>>,
-    pub(super) table: Arc<Table>,
+    pub(super) table: Arc<LinkTable>,
     /// The number of waiting bytes.
     pub(super) waiting: usize,
     pub(super) tap: Option<Tap>,
@@ -108,7 +108,7 @@ impl Exit for Egress<'_> {
     }
 
     fn reserve(&mut self, bytes: usize) -> bool {
-        let granted = self.gate.waiting + bytes <= MOST_WAITING;
+        let granted = self.gate.waiting + bytes <= MAX_QUEUED_BYTES;
         self.gate.waiting += if granted { bytes } else { 0 };
         granted
     }

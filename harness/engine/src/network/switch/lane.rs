@@ -6,23 +6,23 @@ use std::time::Duration;
 
 use danso_vocab::Rng;
 
-use super::ending::{self, Parted};
+use super::close::{self, SplitSegment};
 use super::meta::{Exit, Marks, PacketMeta};
 use super::packet::Layout;
-use super::{damage, reply};
+use super::{corrupt, reply};
 use crate::network::draw::CorrelatedChance;
 use crate::network::{Block, Policy};
 
 /// How long a packet waits to be overtaken if no other arrives, in nanoseconds.
-const OVERTAKEN_WITHIN: u64 = 20_000_000;
+const REORDER_TIMEOUT_NS: u64 = 20_000_000;
 /// The maximum number of packets that wait to be overtaken.
-const MOST_PARKED: usize = 64;
+const MAX_PARKED: usize = 64;
 /// The size of the queue for limited bandwidth: what the link sends in this time, in nanoseconds,
 /// but at least some full packets, in bytes.
 const QUEUE_TIME: u64 = 100_000_000;
 const QUEUE_BYTES: usize = 30 * 1500;
 /// The maximum number of bytes that wait on one link.
-const MOST_WAITING: usize = 32 << 20;
+const MAX_QUEUED_BYTES: usize = 32 << 20;
 /// The overhead of a waiting packet in bytes.
 const OVERHEAD: usize = 96;
 
@@ -159,9 +159,9 @@ impl Lane {
         if corrupt && let Some(layout) = layout {
             let packet = &mut frame[self.offset..];
             let flipped = if policy.fix_checksum {
-                damage::flip_believably(packet, layout, &mut self.rng)
+                corrupt::flip_and_fix_checksum(packet, layout, &mut self.rng)
             } else {
-                damage::flip(packet, layout, &mut self.rng)
+                corrupt::flip(packet, layout, &mut self.rng)
             };
             if flipped {
                 mark(&mut meta, Marks::CORRUPTED, exit);
@@ -169,9 +169,9 @@ impl Lane {
         } else if !policy.linger.is_zero()
             && let Some(layout) = layout
         {
-            end = ending::part(frame, self.offset, layout);
+            end = close::part(frame, self.offset, layout);
         }
-        if let Some(Parted { data, end }) = end {
+        if let Some(SplitSegment { data, end }) = end {
             let at = now.saturating_add(nanos(policy.linger));
             let mut meta = meta;
             mark(&mut meta, Marks::DELAYED, exit);
@@ -193,14 +193,14 @@ impl Lane {
         exit: &mut impl Exit,
     ) {
         if twice {
-            mark(&mut meta, Marks::DOUBLED, exit);
+            mark(&mut meta, Marks::DUPLICATED, exit);
         }
         for _ in 0..=usize::from(twice) {
             let delayed = !policy.delay.mean.is_zero() || !policy.delay.jitter.is_zero();
             if overtakes && delayed {
                 mark(&mut meta, Marks::OVERTAKEN, exit);
                 exit.deliver(frame, meta);
-            } else if overtakes && self.parked.len() < MOST_PARKED {
+            } else if overtakes && self.parked.len() < MAX_PARKED {
                 self.park(now, frame, meta, exit);
             } else {
                 self.queue_up(policy, now, frame, meta, exit);
@@ -246,7 +246,7 @@ impl Lane {
             return;
         }
         mark(&mut meta, Marks::OVERTAKEN, exit);
-        let at = now.saturating_add(OVERTAKEN_WITHIN);
+        let at = now.saturating_add(REORDER_TIMEOUT_NS);
         self.parked.push(Waiting { at, meta, frame: frame.into() });
     }
 
@@ -355,7 +355,7 @@ impl Lane {
 
     fn reserve(&mut self, length: usize, exit: &mut impl Exit) -> bool {
         let cost = length + OVERHEAD;
-        let granted = self.bytes + cost <= MOST_WAITING && exit.reserve(cost);
+        let granted = self.bytes + cost <= MAX_QUEUED_BYTES && exit.reserve(cost);
         self.bytes += if granted { cost } else { 0 };
         granted
     }

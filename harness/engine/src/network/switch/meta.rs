@@ -8,7 +8,7 @@ impl Marks {
     pub(super) const HELD: Marks = Marks(1);
     pub(super) const DELAYED: Marks = Marks(2);
     pub(super) const OVERTAKEN: Marks = Marks(4);
-    pub(super) const DOUBLED: Marks = Marks(8);
+    pub(super) const DUPLICATED: Marks = Marks(8);
     pub(super) const CORRUPTED: Marks = Marks(16);
     pub(super) const RESET: Marks = Marks(32);
 

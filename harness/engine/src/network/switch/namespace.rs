@@ -59,7 +59,7 @@ impl Namespace {
             let file = File::open("/proc/thread-self/ns/net")
                 .map_err(|e| Step::NetNamespace.failed_io(&e))?;
             configure(role);
-            netlink::Socket::open()?.bring_up("lo", netlink::Shape::default())?;
+            netlink::Socket::open()?.bring_up("lo", netlink::InterfaceConfig::default())?;
             Ok(Namespace { fd: file.into() })
         })
     }

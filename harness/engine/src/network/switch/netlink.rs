@@ -20,7 +20,7 @@ use super::failure::{Failure, Step};
 
 const HEADER: usize = 16;
 /// How long to wait for the kernel to create a route.
-const ROUTED_WITHIN: Duration = Duration::from_secs(2);
+const ROUTE_TIMEOUT: Duration = Duration::from_secs(2);
 /// From `linux/ipv6_route.h`, not in libc: a route to an address of this machine.
 const RTF_LOCAL: u32 = 0x8000_0000;
 /// From `linux/veth.h`, not in libc.
@@ -28,7 +28,7 @@ const VETH_INFO_PEER: u16 = 1;
 
 /// The configuration of an interface.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Shape {
+pub(super) struct InterfaceConfig {
     /// The maximum packet size, if not the default.
     pub(super) mtu: Option<u32>,
     /// The number of packets queued before further ones are dropped, if not the default.
@@ -52,7 +52,7 @@ impl Socket {
     }
 
     /// Configures the interface and brings it up.
-    pub(super) fn bring_up(&self, name: &str, shape: Shape) -> Result<(), Failure> {
+    pub(super) fn bring_up(&self, name: &str, shape: InterfaceConfig) -> Result<(), Failure> {
         let index = index(name)?;
         let noarp = if shape.no_arp { libc::IFF_NOARP } else { 0 };
         let mut message = Message::new(libc::RTM_NEWLINK, 0);
@@ -147,7 +147,7 @@ impl Socket {
 fn until_routed(address: Ipv6Addr) {
     let octets = address.octets();
     let hex: String = octets.iter().map(|byte| format!("{byte:02x}")).collect();
-    let deadline = Instant::now() + ROUTED_WITHIN;
+    let deadline = Instant::now() + ROUTE_TIMEOUT;
     loop {
         let Ok(routes) = std::fs::read_to_string("/proc/thread-self/net/ipv6_route") else {
             tracing::debug!("the routes cannot be read, so they are not awaited");

@@ -10,7 +10,7 @@ pub(super) const VNET_HEADER: usize = 10;
 /// The size of an Ethernet header.
 pub(super) const ETHERNET_HEADER: usize = 14;
 /// The maximum size of a frame with all headers: the length in an IPv6 header excludes the header.
-pub(super) const LONGEST: usize = VNET_HEADER + ETHERNET_HEADER + 40 + 65_536;
+pub(super) const MAX_FRAME_BYTES: usize = VNET_HEADER + ETHERNET_HEADER + 40 + 65_536;
 
 /// Protocol numbers.
 pub(super) const ICMP: u8 = 1;

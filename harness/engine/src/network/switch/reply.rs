@@ -3,7 +3,7 @@
 use super::packet::{
     ACK, FIN, ICMP, ICMP6, Layout, RST, SYN, TCP, UDP, VNET_HEADER, long, put_long, put_word,
 };
-use super::segment::{seal, seal_header};
+use super::segment::{set_checksum, set_header_checksum};
 
 const TTL: u8 = 64;
 /// The maximum number of bytes of a packet that an error may quote: the result must fit into the
@@ -112,7 +112,7 @@ fn build(
         put_word(packet, 6, 0x4000);
         (packet[8], packet[9]) = (TTL, protocol);
         packet[12..20].copy_from_slice(addresses);
-        seal_header(packet, 20);
+        set_header_checksum(packet, 20);
     } else {
         packet[0] = 0x60;
         put_word(packet, 4, inner.len() as u16);
@@ -120,7 +120,7 @@ fn build(
         packet[8..40].copy_from_slice(addresses);
     }
     if let Some(layout) = Layout::parse(packet) {
-        seal(packet, layout);
+        set_checksum(packet, layout);
     }
     answer
 }

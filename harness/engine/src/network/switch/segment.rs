@@ -132,7 +132,7 @@ fn split(
         if layout.version == 4 {
             put_word(packet, 2, end as u16);
             put_word(packet, 4, id.wrapping_add(number as u16));
-            seal_header(packet, layout.transport);
+            set_header_checksum(packet, layout.transport);
         } else {
             put_word(packet, 4, (end - 40) as u16);
         }
@@ -148,20 +148,20 @@ fn split(
         } else {
             put_word(packet, layout.transport + 4, (end - layout.transport) as u16);
         }
-        seal(packet, Layout { end, ..layout });
+        set_checksum(packet, Layout { end, ..layout });
         take(scratch);
     }
 }
 
 /// Fills in the checksum of an IPv4 header.
-pub(super) fn seal_header(packet: &mut [u8], length: usize) {
+pub(super) fn set_header_checksum(packet: &mut [u8], length: usize) {
     put_word(packet, 10, 0);
     let check = checksum::fold(checksum::sum(&packet[..length]));
     put_word(packet, 10, check);
 }
 
 /// Fills in the checksum of a whole TCP, UDP, ICMP or ICMPv6 packet.
-pub(super) fn seal(packet: &mut [u8], layout: Layout) {
+pub(super) fn set_checksum(packet: &mut [u8], layout: Layout) {
     let Some(field) = layout.checksum() else { return };
     put_word(packet, field, 0);
     let inner = &packet[layout.transport..layout.end];

@@ -1,5 +1,5 @@
-//! [`Table`]: the policy and the counters of every directed link, shared between the threads that
-//! change them and the one that forwards.
+//! [`LinkTable`]: the policy and the counters of every directed link, shared between the threads
+//! that change them and the one that forwards.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -11,7 +11,7 @@ pub(super) type Changes = Vec<(usize, Policy)>;
 
 /// All links of one switch, by number.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(super) struct LinkTable {
     /// Changes that the view has not received yet, in order; each entry was set at once.
     node_events: Mutex<Vec<Changes>>,
     generation: AtomicU64,
@@ -81,10 +81,10 @@ impl View {
     }
 }
 
-impl Table {
+impl LinkTable {
     /// A table without faults on any link.
-    pub(super) fn new(links: usize) -> Table {
-        Table {
+    pub(super) fn new(links: usize) -> LinkTable {
+        LinkTable {
             node_events: Mutex::default(),
             generation: AtomicU64::new(0),
             counters: (0..links).map(|_| Counter::default()).collect(),
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn a_view_follows_the_table() {
-        let table = Table::new(4);
+        let table = LinkTable::new(4);
         let mut view = View::new(4);
         let follow = |view: &mut View| {
             let node_events = table.node_events(view);

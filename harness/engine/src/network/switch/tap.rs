@@ -25,17 +25,17 @@ use crate::network::{NetworkError, Party, Spec};
 use crate::task;
 
 /// The maximum size of one pcap file in bytes.
-const MOST_CAPTURED: u64 = 64 << 20;
+const MAX_PCAP_BYTES: u64 = 64 << 20;
 /// The maximum size of the traffic log in bytes.
-const MOST_LOGGED: u64 = 64 << 20;
+const MAX_LOG_BYTES: u64 = 64 << 20;
 /// The maximum number of batches that wait for the writing thread, and the size in bytes at which a
 /// batch is handed over.
 const BATCHES: usize = 64;
 const BATCH: usize = 256 << 10;
 /// How long written data may stay in memory.
-const FLUSH_EVERY: Duration = Duration::from_millis(200);
+const FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 /// How long to wait for the remaining data when the network closes.
-const LAST_WORDS: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The transit of one frame over a link, or its loss.
 #[derive(Clone, Copy, Debug)]
@@ -110,7 +110,7 @@ impl Files {
 impl Drop for Files {
     fn drop(&mut self) {
         let done = self.done.get_mut().unwrap_or_else(PoisonError::into_inner);
-        if let Err(RecvTimeoutError::Timeout) = done.recv_timeout(LAST_WORDS) {
+        if let Err(RecvTimeoutError::Timeout) = done.recv_timeout(CLOSE_TIMEOUT) {
             tracing::warn!("captures or the traffic log are not complete: the disk is too slow");
         }
     }
@@ -137,7 +137,7 @@ pub(super) fn open(
         std::fs::create_dir_all(folder).map_err(|e| failed(folder, &e))?;
         for party in parties {
             let path = folder.join(format!("{party}.pcap"));
-            let capture = Pcap::create(&path, opened, MOST_CAPTURED);
+            let capture = Pcap::create(&path, opened, MAX_PCAP_BYTES);
             captures.push(Some(capture.map_err(|e| failed(&path, &e))?));
         }
     }
@@ -149,7 +149,7 @@ pub(super) fn open(
             let writer = LogWriter::new(BufWriter::new(file)).map_err(|e| failed(path, &e))?;
             let names = parties.iter().map(Party::to_string).collect();
             let missing = Arc::clone(&missing);
-            Some(Messages::new(writer, names, opened, MOST_LOGGED, missing))
+            Some(Messages::new(writer, names, opened, MAX_LOG_BYTES, missing))
         }
     };
     let (sender, batches) = sync_channel(BATCHES);
@@ -162,9 +162,9 @@ pub(super) fn open(
         sender,
         missing: Arc::clone(&missing),
     };
-    let scribe = Scribe { captures, log, offset, missing: Arc::clone(&missing) };
+    let writer = TapWriter { captures, log, offset, missing: Arc::clone(&missing) };
     task::spawn_thread("danso-capture", move || {
-        scribe.run(&batches);
+        writer.run(&batches);
         // The receiver may have timed out.
         let _ = tell.send(());
     })
@@ -178,7 +178,7 @@ impl Tap {
         if self.captures {
             self.batch.bytes.extend_from_slice(frame);
             self.batch.frames.push((party, now, frame.len()));
-            self.relieve();
+            self.submit_if_full();
         }
     }
 
@@ -207,7 +207,7 @@ impl Tap {
             packets: segment::count(frame, self.offset),
             fate: ends.unwrap_or_else(|| fate_of(meta.marks)),
         });
-        self.relieve();
+        self.submit_if_full();
     }
 
     /// Hands the current batch over to the writing thread.
@@ -226,7 +226,7 @@ impl Tap {
     }
 
     /// Hands the current batch over if it is large.
-    fn relieve(&mut self) {
+    fn submit_if_full(&mut self) {
         if self.batch.bytes.len() + self.batch.events.len() * size_of::<Event>() > BATCH {
             self.flush();
         }
@@ -238,7 +238,7 @@ fn fate_of(marks: Marks) -> Fate {
     let fates = [
         (Marks::RESET, Fate::Reset),
         (Marks::CORRUPTED, Fate::Corrupted),
-        (Marks::DOUBLED, Fate::Doubled),
+        (Marks::DUPLICATED, Fate::Doubled),
         (Marks::OVERTAKEN, Fate::Reordered),
         (Marks::HELD, Fate::Held),
         (Marks::DELAYED, Fate::Delayed),
@@ -248,7 +248,7 @@ fn fate_of(marks: Marks) -> Fate {
 }
 
 /// The writing thread.
-struct Scribe {
+struct TapWriter {
     /// By party; `None` after a write error.
     captures: Vec<Option<Pcap>>,
     log: Option<Messages>,
@@ -256,11 +256,11 @@ struct Scribe {
     missing: Arc<Missing>,
 }
 
-impl Scribe {
+impl TapWriter {
     fn run(mut self, batches: &Receiver<Batch>) {
         let mut scratch = Vec::new();
         loop {
-            match batches.recv_timeout(FLUSH_EVERY) {
+            match batches.recv_timeout(FLUSH_INTERVAL) {
                 Ok(batch) => self.write(&batch, &mut scratch),
                 Err(RecvTimeoutError::Timeout) => self.flush(),
                 Err(RecvTimeoutError::Disconnected) => break,
@@ -285,7 +285,7 @@ impl Scribe {
                         Some(Ok(true)) => {}
                         Some(Ok(false)) | None => missing += 1,
                         Some(Err(error)) => {
-                            tracing::warn!(%error, "a capture ends: it cannot be written");
+                            tracing::warn!(%error, "a capture cannot be written and is truncated");
                             *capture = None;
                             missing += 1;
                         }
@@ -305,7 +305,7 @@ impl Scribe {
     fn flush(&mut self) {
         for capture in &mut self.captures {
             if let Some(Err(error)) = capture.as_mut().map(Pcap::flush) {
-                tracing::warn!(%error, "a capture ends: it cannot be written");
+                tracing::warn!(%error, "a capture cannot be written and is truncated");
                 *capture = None;
             }
         }

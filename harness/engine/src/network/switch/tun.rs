@@ -8,7 +8,7 @@ use nix::sys::stat::Mode;
 
 use super::address::Addresses;
 use super::failure::{Failure, Step};
-use super::netlink::{Shape, Socket};
+use super::netlink::{InterfaceConfig, Socket};
 use super::packet::VNET_HEADER;
 use super::{INTERFACE, MTU, QUEUE};
 
@@ -31,7 +31,10 @@ pub(super) fn create(addresses: Addresses) -> Result<(OwnedFd, Option<Failure>),
     let fd = open("/dev/net/tun", flags, Mode::empty()).map_err(|e| Step::OpenTun.failed(e))?;
     attach(&fd).map_err(|e| Step::AttachTun.failed(e))?;
     let socket = Socket::open()?;
-    socket.bring_up(INTERFACE, Shape { mtu: Some(MTU), queue: Some(QUEUE), no_arp: false })?;
+    socket.bring_up(
+        INTERFACE,
+        InterfaceConfig { mtu: Some(MTU), queue: Some(QUEUE), no_arp: false },
+    )?;
     let no_ipv6 = socket.add_addresses(INTERFACE, addresses)?;
     Ok((fd, no_ipv6))
 }

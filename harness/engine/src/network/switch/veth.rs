@@ -13,7 +13,7 @@ use nix::sys::socket::{AddressFamily, SockFlag, SockType, setsockopt, socket, so
 use super::address::Addresses;
 use super::failure::{Failure, Step};
 use super::namespace::Namespace;
-use super::netlink::{Shape, Socket, index};
+use super::netlink::{InterfaceConfig, Socket, index};
 use super::{INTERFACE, MTU};
 
 /// A locally administered address.
@@ -35,7 +35,7 @@ pub(super) fn create(
 ) -> Result<(OwnedFd, Option<Failure>), Failure> {
     let name = format!("port{number}");
     near.run(|| Socket::open()?.add_veth(&name, INTERFACE, MAC, far.as_fd()))?;
-    let shape = Shape { mtu: Some(MTU), queue: None, no_arp: true };
+    let shape = InterfaceConfig { mtu: Some(MTU), queue: None, no_arp: true };
     // The near end must come up first. The end that comes up first has no carrier until a kernel
     // thread, which may be delayed, updates its state, and loses the packets it sends until then.
     // That does not affect the near end's socket.

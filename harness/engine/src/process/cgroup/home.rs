@@ -17,24 +17,24 @@ pub(super) enum Version {
 
 /// A directory in which a group with the controller can be created.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Home {
+pub(super) struct CgroupParent {
     pub(super) dir: PathBuf,
     pub(super) version: Version,
 }
 
 /// The best directory for groups with this controller; this process may lack the permission to use
 /// it.
-pub(super) fn find(controller: Controller) -> io::Result<Home> {
+pub(super) fn find(controller: Controller) -> io::Result<CgroupParent> {
     let mounts = fs::read_to_string("/proc/self/mountinfo")?;
     let ours = fs::read_to_string("/proc/self/cgroup")?;
     candidates(controller.word(), &mounts, &ours)
         .into_iter()
-        .find(|home| home.version == Version::V1 || gives(&home.dir, controller.word()))
-        .ok_or_else(|| io::Error::other("no mounted hierarchy gives it to groups of ours"))
+        .find(|home| home.version == Version::V1 || has_controller(&home.dir, controller.word()))
+        .ok_or_else(|| io::Error::other("no mounted hierarchy offers this controller to danso"))
 }
 
 /// Whether groups below this directory of version 2 have the controller.
-fn gives(dir: &Path, controller: &str) -> bool {
+fn has_controller(dir: &Path, controller: &str) -> bool {
     let given = fs::read_to_string(dir.join("cgroup.subtree_control")).unwrap_or_default();
     given.split_whitespace().any(|c| c == controller)
 }
@@ -42,7 +42,7 @@ fn gives(dir: &Path, controller: &str) -> bool {
 /// The directories to try, best first: the group of this process, so that its limits apply to nodes
 /// too; and, with version 2, the groups above it, since a group that contains processes cannot pass
 /// controllers on to groups below it.
-fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<Home> {
+fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<CgroupParent> {
     let mut homes = Vec::new();
     for line in mounts.lines() {
         let Some((left, right)) = line.split_once(" - ") else { continue };
@@ -71,7 +71,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<Home> {
         let point = Path::new(point);
         let mut dir = point.join(inside.trim_start_matches('/'));
         loop {
-            homes.push(Home { dir: dir.clone(), version });
+            homes.push(CgroupParent { dir: dir.clone(), version });
             if version == Version::V1 || dir == *point || !dir.pop() {
                 break;
             }

@@ -135,7 +135,7 @@ pub fn read(bytes: &[u8]) -> Result<Option<TxnCertificate>, ReadError> {
         }
         _ => None,
     };
-    let verdict = Verdict::of_word(&stored.verdict);
+    let verdict = Verdict::from_word(&stored.verdict);
     let Some(proof) = proof.filter(|proof| Some(proof.verdict()) == verdict) else {
         return Err(ReadError::whole(format!(
             "verdict `{}`: a certificate about transactions is `valid` with `serial` or \

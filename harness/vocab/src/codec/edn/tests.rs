@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn read(text: &str) -> Result<Value, Fault> {
+fn read(text: &str) -> Result<Value, EdnError> {
     let mut edn = Edn::new(text, true);
     let mut out = Vec::new();
     edn.form(&mut out)?;
@@ -81,7 +81,7 @@ fn invalid_forms_are_refused_where_they_stand() {
     ];
     for (text, place, say) in cases {
         match read(text) {
-            Err(Fault::Wrong { at, message }) => {
+            Err(EdnError::Wrong { at, message }) => {
                 assert_eq!(at, place, "{text}: {message}");
                 assert!(message.contains(say), "{text}: {message}");
             }
@@ -90,7 +90,9 @@ fn invalid_forms_are_refused_where_they_stand() {
     }
     for deep in ["[", "#_", "#a ", "{1 ", "^", "#{"] {
         let fault = read(&deep.repeat(100_000));
-        assert!(matches!(&fault, Err(Fault::Wrong { message, .. }) if message.contains("deeper")));
+        assert!(
+            matches!(&fault, Err(EdnError::Wrong { message, .. }) if message.contains("deeper"))
+        );
     }
 }
 
@@ -142,7 +144,7 @@ proptest! {
         for cut in 0..text.len() {
             if text.is_char_boundary(cut) && text.starts_with(['[', '{', '"']) {
                 let mut edn = Edn::new(&text[..cut], false);
-                prop_assert_eq!(edn.form(&mut Vec::new()), Err(Fault::Incomplete));
+                prop_assert_eq!(edn.form(&mut Vec::new()), Err(EdnError::Incomplete));
             }
         }
     }
@@ -153,7 +155,7 @@ proptest! {
     }
 }
 
-fn read_any(text: &str) -> Result<(), Fault> {
+fn read_any(text: &str) -> Result<(), EdnError> {
     for last in [true, false] {
         Edn::new(text, last).form(&mut Vec::new())?;
     }

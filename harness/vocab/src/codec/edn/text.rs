@@ -1,6 +1,6 @@
 //! Strings and characters.
 
-use super::{Edn, Fault, Read, delimits};
+use super::{Edn, EdnError, Read, delimits};
 use crate::Value;
 use crate::history::token::Token;
 
@@ -10,7 +10,7 @@ impl<'a> Edn<'a> {
         let start = self.at + 1;
         let rest = &self.bytes[start..];
         match memchr::memchr2(b'"', b'\\', rest) {
-            None => Err(Fault::Incomplete),
+            None => Err(EdnError::Incomplete),
             Some(end) if rest[end] == b'"' => {
                 self.at = start + end + 1;
                 Ok(Token::Str(self.slice(start, start + end)))
@@ -25,14 +25,14 @@ impl<'a> Edn<'a> {
         loop {
             let rest = &self.bytes[at..];
             let Some(end) = memchr::memchr2(b'"', b'\\', rest) else {
-                return Err(Fault::Incomplete);
+                return Err(EdnError::Incomplete);
             };
             text.push_str(self.slice(at, at + end));
             at += end + 1;
             if rest[end] == b'"' {
                 break;
             }
-            let Some(escape) = self.bytes.get(at) else { return Err(Fault::Incomplete) };
+            let Some(escape) = self.bytes.get(at) else { return Err(EdnError::Incomplete) };
             at += 1;
             let plain = match escape {
                 b'n' => '\n',
@@ -74,7 +74,7 @@ impl<'a> Edn<'a> {
     /// escapes; and the number of bytes read.
     fn unicode(&self, at: usize) -> Read<(char, usize)> {
         let unit = |at: usize| {
-            let digits = self.bytes.get(at..at + 4).ok_or(Fault::Incomplete)?;
+            let digits = self.bytes.get(at..at + 4).ok_or(EdnError::Incomplete)?;
             let digits = std::str::from_utf8(digits).ok();
             match digits.and_then(|d| u16::from_str_radix(d, 16).ok()) {
                 Some(unit) => Ok(unit),
@@ -103,13 +103,13 @@ impl<'a> Edn<'a> {
     pub(super) fn character(&mut self) -> Read<Token<'a>> {
         let start = self.at + 1;
         // The first one may be a delimiter: `\(`.
-        let Some(first) = self.bytes.get(start) else { return Err(Fault::Incomplete) };
+        let Some(first) = self.bytes.get(start) else { return Err(EdnError::Incomplete) };
         let rest = &self.bytes[start + 1..];
         let end = match rest.iter().position(|b| delimits(*b)) {
             _ if delimits(*first) => 0,
             Some(end) => end,
             None if self.last => rest.len(),
-            None => return Err(Fault::Incomplete),
+            None => return Err(EdnError::Incomplete),
         };
         let name = self.slice(start, start + end + 1);
         let text = match name {

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::refusal::Refusal;
+use super::refusal::RowError;
 use super::repair::{Remark, Remarks};
 use super::row::Field;
 use crate::history::token::{Datum, Tokens};
@@ -31,7 +31,7 @@ pub(super) struct Assembler {
     pub(super) unnumbered: bool,
     /// The first event that cannot follow the ones before it, and its position in the current
     /// block. From then on events are only collected.
-    pub(super) refused: Option<(usize, Refusal)>,
+    pub(super) refused: Option<(usize, RowError)>,
     /// The position of the current event.
     pub(super) at: usize,
     /// The flags that the current event adds to its operation.
@@ -63,21 +63,24 @@ impl Assembler {
 
     /// Gives the next event its number in the file, or another one if that does not increase and
     /// lines decide.
-    pub(super) fn index(&mut self, index: u32, lines_decide: bool) -> Result<(), Refusal> {
+    pub(super) fn index(&mut self, index: u32, lines_decide: bool) -> Result<(), RowError> {
         let Err(error) = self.builder.index(index) else { return Ok(()) };
         if let IllFormed::Index { last, .. } = error
             && index < last
             && self.sortable
         {
-            self.scatter(Refusal::at(Field::Index, error.to_string()));
-            return self.builder.index(index).map_err(|e| Refusal::at(Field::Index, e.to_string()));
+            self.scatter(RowError::at(Field::Index, error.to_string()));
+            return self
+                .builder
+                .index(index)
+                .map_err(|e| RowError::at(Field::Index, e.to_string()));
         }
         if (self.lenient || lines_decide) && matches!(error, IllFormed::Index { .. }) {
             self.unnumbered = true;
             self.remark(Remark::Renumbered);
             return Ok(());
         }
-        Err(Refusal::at(
+        Err(RowError::at(
             Field::Index,
             match error {
                 IllFormed::Index { last, .. } if index == last => format!(
@@ -94,7 +97,7 @@ impl Assembler {
         self.aliases.is_empty() && self.builder.add_short(time, event)
     }
 
-    fn scatter(&mut self, refusal: Refusal) {
+    fn scatter(&mut self, refusal: RowError) {
         self.refused = Some((self.at, refusal));
         self.builder.scatter();
     }
@@ -104,7 +107,7 @@ impl Assembler {
     fn scatters(&mut self, error: &IllFormed) -> bool {
         let scatters = self.sortable && !matches!(error, IllFormed::TooMany(_));
         if scatters {
-            self.scatter(ill(error));
+            self.scatter(ill_formed(error));
         }
         scatters
     }
@@ -122,7 +125,7 @@ impl Assembler {
         time: Time,
         named: Option<u32>,
         mut call: Begin<'_, Datum<'_, '_>>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), RowError> {
         call.process = match named {
             Some(process) => self.alias(process),
             None => self.unnamed.unwrap_or_else(|| self.builder.spare()),
@@ -150,8 +153,8 @@ impl Assembler {
             result = self.builder.begin(time, call.clone());
         }
         match result {
-            Err(_) if named.is_none() => Err(nameless()),
-            Err(error) => Err(ill(&error)),
+            Err(_) if named.is_none() => Err(ambiguous_completion()),
+            Err(error) => Err(ill_formed(&error)),
             Ok(_) => {
                 if named.is_none() {
                     self.unnamed = Some(call.process);
@@ -169,8 +172,8 @@ impl Assembler {
         f: &str,
         key: Option<Datum<'_, '_>>,
         end: End<'_, Datum<'_, '_>>,
-        whole: impl FnOnce() -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), Refusal>,
-    ) -> Result<(), Refusal> {
+        whole: impl FnOnce() -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), RowError>,
+    ) -> Result<(), RowError> {
         let process = match named {
             Some(process) => Some(self.alias(process)),
             None => self.unnamed.take(),
@@ -190,15 +193,15 @@ impl Assembler {
                     self.remark(Remark::Late);
                     return Ok(());
                 }
-                Err(_) if named.is_none() => return Err(nameless()),
-                Err(error) => return Err(ill(&error)),
+                Err(_) if named.is_none() => return Err(ambiguous_completion()),
+                Err(error) => return Err(ill_formed(&error)),
             }
         }
         let (key, value) = whole()?;
         let arg = if matches!(f, "read" | "get" | "r" | "peek" | "dequeue" | "drain") {
             Datum::Lent(Tokens::NIL)
         } else if value.is_nil() && !self.repeats {
-            return Err(Refusal::at(
+            return Err(RowError::at(
                 Field::Process,
                 format!(
                     "`{f}` ends without having been invoked, and its end does not say what it did: add the invocation"
@@ -227,8 +230,8 @@ impl Assembler {
         &mut self,
         result: Result<(), IllFormed>,
         end: &End<'_, Datum<'_, '_>>,
-        whole: impl FnOnce() -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), Refusal>,
-    ) -> Result<(), Refusal> {
+        whole: impl FnOnce() -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), RowError>,
+    ) -> Result<(), RowError> {
         self.added(result)?;
         if self.builder.is_scattered()
             && !matches!(end, End::Ok(_))
@@ -240,8 +243,8 @@ impl Assembler {
     }
 
     /// Concludes the current event, which the builder has answered with `result`.
-    fn added(&mut self, result: Result<(), IllFormed>) -> Result<(), Refusal> {
-        result.map_err(|error| ill(&error))?;
+    fn added(&mut self, result: Result<(), IllFormed>) -> Result<(), RowError> {
+        result.map_err(|error| ill_formed(&error))?;
         self.builder.mark(self.marks);
         Ok(())
     }
@@ -254,13 +257,13 @@ impl Assembler {
     }
 }
 
-fn ill(error: &IllFormed) -> Refusal {
-    Refusal::at(Field::Process, error.to_string())
+fn ill_formed(error: &IllFormed) -> RowError {
+    RowError::at(Field::Process, error.to_string())
 }
 
 /// Two operations are open, and the completion does not identify one of them.
-fn nameless() -> Refusal {
-    Refusal::at(
+fn ambiguous_completion() -> RowError {
+    RowError::at(
         Field::Process,
         "events name no process, and two operations are open at once: number the clients, as in \"process\": 0 (:process 0), on the invocation and the completion of each operation",
     )

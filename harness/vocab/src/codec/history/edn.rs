@@ -1,10 +1,10 @@
 //! Histories of EDN maps: Jepsen's, Knossos', Elle's, Porcupine's.
 
-use super::intake::Intake;
+use super::intake::EventLoader;
 use super::row::{Field, Row};
-use super::{Chunks, Trouble};
+use super::{Chunks, ParseError};
 use crate::Value;
-use crate::codec::edn::{Edn, Fault};
+use crate::codec::edn::{Edn, EdnError};
 use crate::codec::quota::Quota;
 use crate::history::token::{Token, Tokens};
 
@@ -21,9 +21,9 @@ impl Chunks for Maps {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
+        intake: &mut EventLoader<'_>,
         _: &mut dyn FnMut() -> bool,
-    ) -> Result<usize, Trouble> {
+    ) -> Result<usize, ParseError> {
         let (text, end) = text(bytes, last);
         let mut edn = Edn::new(text, end == End::Input);
         loop {
@@ -37,7 +37,10 @@ impl Chunks for Maps {
                         let close = char::from(close);
                         let message =
                             format!("the input ends before `{close}`: it is cut off, or add it");
-                        return Err(Trouble { torn: Some(done), ..Trouble::at(edn.at, message) });
+                        return Err(ParseError {
+                            torn: Some(done),
+                            ..ParseError::at(edn.at, message)
+                        });
                     }
                 },
                 Err(fault) => return stop(fault, done, done, (text.len(), end)),
@@ -61,7 +64,7 @@ impl Chunks for Maps {
                 _ => {
                     let message =
                         "an operation was expected here: a map like {:process 0, :type :ok, …}";
-                    return Err(Trouble::at(edn.at, message));
+                    return Err(ParseError::at(edn.at, message));
                 }
             }
         }
@@ -96,35 +99,40 @@ fn text(bytes: &[u8], last: bool) -> (&str, End) {
 }
 
 /// What to do where reading stops: wait for more bytes, or reject the input.
-fn stop(fault: Fault, done: usize, at: usize, (len, end): (usize, End)) -> Result<usize, Trouble> {
+fn stop(
+    fault: EdnError,
+    done: usize,
+    at: usize,
+    (len, end): (usize, End),
+) -> Result<usize, ParseError> {
     match fault {
-        Fault::Incomplete if end == End::More => Ok(done),
-        Fault::Incomplete if end == End::Broken => {
-            Err(Trouble::at(len, "this is not UTF-8: convert the file"))
+        EdnError::Incomplete if end == End::More => Ok(done),
+        EdnError::Incomplete if end == End::Broken => {
+            Err(ParseError::at(len, "this is not UTF-8: convert the file"))
         }
-        Fault::Incomplete => {
+        EdnError::Incomplete => {
             let message = "the input ends inside what begins here: it is cut off";
-            Err(Trouble { torn: Some(done), ..Trouble::at(at, message) })
+            Err(ParseError { torn: Some(done), ..ParseError::at(at, message) })
         }
-        Fault::Wrong { at, message } => Err(Trouble::at(at, message)),
+        EdnError::Wrong { at, message } => Err(ParseError::at(at, message)),
     }
 }
 
 /// Reads an operation, tagged or not.
-fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), Fault> {
+fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), EdnError> {
     row.clear();
     loop {
         match edn.blank()? {
             Some(b'{') => break,
             Some(b'#') => edn.tag()?,
-            None => return Err(Fault::Incomplete),
+            None => return Err(EdnError::Incomplete),
             Some(_) => return edn.wrong(edn.at, "an operation was expected here: a map"),
         }
     }
     edn.at += 1;
     loop {
         match edn.blank()? {
-            None => return Err(Fault::Incomplete),
+            None => return Err(EdnError::Incomplete),
             Some(b'}') => {
                 edn.at += 1;
                 return Ok(());
@@ -146,7 +154,7 @@ fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), Fault> {
 }
 
 /// Reads a key of an operation. An unknown one becomes a token.
-fn field<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<Option<Field>, Fault> {
+fn field<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<Option<Field>, EdnError> {
     let name = if edn.blank()? == Some(b':') {
         Token::Str(edn.word()?.trim_start_matches(':'))
     } else {

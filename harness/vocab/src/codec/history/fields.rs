@@ -31,7 +31,7 @@ use survey::Survey;
 /// The number of different field names from which nested fields count as part of their object.
 const MANY_FIELDS: usize = 1024;
 /// The greatest number of fields of one record, or columns of a table.
-pub(super) const MOST_FIELDS: usize = 16_384;
+pub(super) const MAX_FIELDS: usize = 16_384;
 
 /// A field, by its path from the top of a record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -60,7 +60,7 @@ struct Field {
 
 /// Why there is no verdict, and where.
 #[derive(Debug)]
-pub(super) struct Doubt {
+pub(super) struct Ambiguity {
     pub(super) place: Place,
     pub(super) message: String,
 }
@@ -122,7 +122,7 @@ impl Fields {
         let matching: Vec<usize> =
             (0..self.rules.len()).filter(|at| applies(&self.rules[*at])).collect();
         let limit = match parent == FieldId::TOP || !matching.is_empty() {
-            true => MANY_FIELDS + MOST_FIELDS,
+            true => MANY_FIELDS + MAX_FIELDS,
             false => MANY_FIELDS,
         };
         if self.fields.len() > limit {
@@ -166,7 +166,7 @@ impl Fields {
         self.records.add(id, &self.fields[id.index()].path, text, false);
     }
 
-    /// The same for an object whose own fields are added as well.
+    /// Records an unused object whose own fields are added as well.
     pub(super) fn unused_object(&mut self, id: FieldId, text: &str) {
         self.records.add(id, &self.fields[id.index()].path, Some(text), true);
     }
@@ -194,15 +194,15 @@ impl Fields {
         self.suggest_among(self.records.pending_names(role), role)
     }
 
-    /// The same for all unused fields so far.
+    /// Suggests fields for `role` among all unused fields so far.
     pub(super) fn suggest_any(&self, role: Role) -> String {
         self.suggest_among(self.records.names_for(role), role)
     }
 
     fn suggest_among(&self, names: Vec<&str>, role: Role) -> String {
-        const SHOWN: usize = 6;
+        const MAX_SHOWN: usize = 6;
         let options: Vec<String> =
-            names.iter().take(SHOWN).map(|name| option(name, role.name())).collect();
+            names.iter().take(MAX_SHOWN).map(|name| option(name, role.name())).collect();
         match options.is_empty() {
             true => String::new(),
             false => format!("; if an unused field has it, try {}", options.join(" or ")),
@@ -216,7 +216,7 @@ impl Fields {
     pub(super) fn close_records<'a>(
         &mut self,
         operations: impl Iterator<Item = Summary<'a>>,
-    ) -> Result<Option<String>, Doubt> {
+    ) -> Result<Option<String>, Ambiguity> {
         close(std::mem::take(&mut self.records), operations)
     }
 
@@ -281,13 +281,13 @@ impl Fields {
         if !self.events.is_pending() {
             return;
         }
-        let (hash, read) = (survey::of_value(value), words::answers(f));
+        let (hash, read) = (survey::from_value(value), words::answers(f));
         self.events.commit(&Facts {
             f,
             status,
             stated: true,
             client: process,
-            key: key.and_then(survey::of_value),
+            key: key.and_then(survey::from_value),
             arg: hash.filter(|_| !read),
             ret: hash.filter(|_| read && status == Some(Status::Ok)),
             has_result_field: false,
@@ -309,28 +309,32 @@ impl Fields {
             let arg = Some(op.arg()).filter(|arg| !arg.is_nil() || words::answers(op.f()));
             Summary { f: op.f(), status: op.status(), arg: arg.unwrap_or_else(|| ret.clone()), ret }
         });
-        close(std::mem::take(&mut self.events), operations).map_err(|Doubt { place, message }| {
-            ReadError { line: place.line.max(1) as usize, column: 1, message }
-        })
+        close(std::mem::take(&mut self.events), operations).map_err(
+            |Ambiguity { place, message }| ReadError {
+                line: place.line.max(1) as usize,
+                column: 1,
+                message,
+            },
+        )
     }
 }
 
 fn close<'a>(
     mut survey: Survey,
     operations: impl Iterator<Item = Summary<'a>>,
-) -> Result<Option<String>, Doubt> {
-    const SHOWN: usize = 100;
+) -> Result<Option<String>, Ambiguity> {
+    const MAX_SHOWN: usize = 100;
     if survey.has_values() {
         survey.count(operations);
         doubt::find(&survey).map_or(Ok(()), Err)?;
     }
     let mut names = survey.names();
     names.sort_unstable();
-    let more = match names.len().saturating_sub(SHOWN) {
+    let more = match names.len().saturating_sub(MAX_SHOWN) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    names.truncate(SHOWN);
+    names.truncate(MAX_SHOWN);
     Ok((!names.is_empty()).then(|| {
         let names = names.join(", ");
         format!("these fields are not used: {names}{more}; --field NAME=ROLE says what one means")

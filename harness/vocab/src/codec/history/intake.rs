@@ -1,12 +1,12 @@
-//! [`Intake`]: from rows of any format to a history.
+//! [`EventLoader`]: from rows of any format to a history.
 
 use std::borrow::Cow;
 
 use super::assemble::Assembler;
 use super::fields::Fields;
-use super::meaning::{Kind, Who, bare, index, split, strange_type, who};
-use super::order::{By, Disorder, Steps, Unordered};
-use super::refusal::Refusal;
+use super::meaning::{EventSource, EventType, bare, index, split, unknown_type, who};
+use super::order::{Disorder, OrderKey, Steps, Unordered};
+use super::refusal::RowError;
 use super::repair::{First, Remark};
 use super::roles;
 use super::row::{Field, Row};
@@ -20,7 +20,7 @@ use crate::history::{Begin, End, Part, ShortEvent, brief};
 use crate::{FaultId, History, NodeId, Note, Process, Time, Value};
 
 /// Builds the history.
-pub(super) struct Intake<'f> {
+pub(super) struct EventLoader<'f> {
     pub(super) unused: Unused<'f>,
     pub(super) assembler: Assembler,
     options: ReadOptions,
@@ -36,7 +36,7 @@ pub(super) struct Intake<'f> {
     timed: Option<bool>,
     /// Whether some event of a client lacks a timestamp, or its process.
     untimed: bool,
-    nameless: bool,
+    ambiguous_completion: bool,
 }
 
 /// A history as read from its file.
@@ -48,14 +48,14 @@ pub(super) struct Finished {
     pub(super) native: bool,
 }
 
-impl<'f> Intake<'f> {
+impl<'f> EventLoader<'f> {
     pub(super) fn new(mut options: ReadOptions, repeats: bool, fields: &'f mut Fields) -> Self {
         let mut assembler = Assembler::new(options.lenient, repeats);
         if options.process_order {
             (options.order, options.time_unit) = (Some(Order::Lines), Some(TimeUnit::Nanos));
             assembler.invocations_are_optional = true;
         }
-        Intake {
+        EventLoader {
             unused: Unused::new(fields),
             assembler,
             clock: Clock::new(options.time_unit),
@@ -66,7 +66,7 @@ impl<'f> Intake<'f> {
             contradiction: First::default(),
             timed: None,
             untimed: false,
-            nameless: false,
+            ambiguous_completion: false,
         }
     }
 
@@ -110,11 +110,12 @@ impl<'f> Intake<'f> {
                 let by_index =
                     !unnumbered && order != Some(Order::Time) && events.is_in_other_order();
                 let by_time = timed && self.steps.is_back();
-                let orders = [by_index.then_some(By::Index), by_time.then_some(By::Time)];
+                let orders =
+                    [by_index.then_some(OrderKey::Index), by_time.then_some(OrderKey::Time)];
                 let mut found = orders.into_iter().flatten();
                 let found = found.find_map(|by| events.assemble(by, fresh(false)).ok());
                 let repaired = || {
-                    let by = if by_index { By::Index } else { By::Line };
+                    let by = if by_index { OrderKey::Index } else { OrderKey::Line };
                     self.options.lenient.then(|| events.assemble(by, fresh(true)).ok()).flatten()
                 };
                 let (mut assembler, steps) = found.or_else(repaired).ok_or(refused)?;
@@ -152,7 +153,7 @@ impl<'f> Intake<'f> {
     }
 
     /// Adds the event at byte `at` of the current block.
-    pub(super) fn take(&mut self, row: &Row<'_>, at: usize) -> Result<(), Refusal> {
+    pub(super) fn take(&mut self, row: &Row<'_>, at: usize) -> Result<(), RowError> {
         if self.unused.fields.is_empty() {
             return self.event(row, at);
         }
@@ -160,7 +161,7 @@ impl<'f> Intake<'f> {
         self.event(&row, at)
     }
 
-    fn event(&mut self, row: &Row<'_>, at: usize) -> Result<(), Refusal> {
+    fn event(&mut self, row: &Row<'_>, at: usize) -> Result<(), RowError> {
         self.assembler.at = at;
         if let Some(format) = row.get(Field::Format) {
             self.format(format)?;
@@ -169,25 +170,26 @@ impl<'f> Intake<'f> {
         self.assembler.unnumbered |= index.is_none();
         let time = self.time(row)?;
         let who = who(row)?;
-        if !matches!(who, Who::Nemesis) {
+        if !matches!(who, EventSource::Nemesis) {
             self.untimed |= time.is_none();
-            self.nameless |= matches!(who, Who::Unnamed);
+            self.ambiguous_completion |= matches!(who, EventSource::Unnamed);
         }
         let (timed, numbered) = (!self.untimed, !self.assembler.unnumbered);
-        self.assembler.sortable =
-            (timed || numbered) && !self.nameless && self.options.order != Some(Order::Lines);
+        self.assembler.sortable = (timed || numbered)
+            && !self.ambiguous_completion
+            && self.options.order != Some(Order::Lines);
         if let Some(index) = index {
             self.assembler.index(index, self.options.order == Some(Order::Lines))?;
         }
         let process = match who {
-            Who::Nemesis => {
+            EventSource::Nemesis => {
                 if let Some(time) = time {
                     self.steps.see(time, None);
                 }
                 return self.note(row, Time(time.unwrap_or(0)));
             }
-            Who::Client(process) => Some(process),
-            Who::Unnamed => {
+            EventSource::Client(process) => Some(process),
+            EventSource::Unnamed => {
                 self.remark(Remark::NoProcess, at);
                 None
             }
@@ -201,8 +203,8 @@ impl<'f> Intake<'f> {
         self.client(row, Time(time.unwrap_or(0)), process)
     }
 
-    /// Adds the same event as [`Intake::take`], if there is nothing to remark or to repair. Otherwise
-    /// returns false and changes nothing.
+    /// Adds the same event as [`EventLoader::take`], if there is nothing to remark or to repair.
+    /// Otherwise returns false and changes nothing.
     #[inline]
     pub(super) fn take_short(&mut self, event: &ShortEvent) -> bool {
         let plain = self.options.rename.is_empty()
@@ -220,10 +222,10 @@ impl<'f> Intake<'f> {
         true
     }
 
-    fn format(&mut self, format: Tokens<'_, '_>) -> Result<(), Refusal> {
+    fn format(&mut self, format: Tokens<'_, '_>) -> Result<(), RowError> {
         if format.int() != Some(i64::from(FORMAT)) {
             let format = format.value();
-            return Err(Refusal::at(
+            return Err(RowError::at(
                 Field::Format,
                 format!(
                     "format {format} is not known here (this danso reads format {FORMAT}): use the danso that wrote it"
@@ -234,10 +236,10 @@ impl<'f> Intake<'f> {
         Ok(())
     }
 
-    fn note(&mut self, row: &Row<'_>, time: Time) -> Result<(), Refusal> {
-        if row.value(Field::Type).str().and_then(Kind::read).is_none() {
+    fn note(&mut self, row: &Row<'_>, time: Time) -> Result<(), RowError> {
+        if row.value(Field::Type).str().and_then(EventType::read).is_none() {
             if !self.options.lenient {
-                return Err(strange_type(row));
+                return Err(unknown_type(row));
             }
             self.assembler.remark(Remark::StrangeNote);
             return Ok(());
@@ -262,12 +264,12 @@ impl<'f> Intake<'f> {
         self.assembler
             .builder
             .note(time, note)
-            .map_err(|e| Refusal::at(Field::Process, e.to_string()))
+            .map_err(|e| RowError::at(Field::Process, e.to_string()))
     }
 
     /// The node of this name. In files of other tools, whose nodes may have any name, only danso's
     /// names are recognized.
-    fn node(&self, field: Field, name: &Value) -> Result<Option<NodeId>, Refusal> {
+    fn node(&self, field: Field, name: &Value) -> Result<Option<NodeId>, RowError> {
         let node = match name {
             Value::Str(name) => name.parse(),
             Value::Int(number) => format!("n{number}").parse(),
@@ -276,21 +278,21 @@ impl<'f> Intake<'f> {
         match node {
             Ok(node) => Ok(Some(node)),
             Err(_) if !self.native => Ok(None),
-            Err(message) => Err(Refusal::at(field, message)),
+            Err(message) => Err(RowError::at(field, message)),
         }
     }
 
-    fn client(&mut self, row: &Row<'_>, time: Time, process: Option<u32>) -> Result<(), Refusal> {
+    fn client(&mut self, row: &Row<'_>, time: Time, process: Option<u32>) -> Result<(), RowError> {
         let f = match row.get(Field::F) {
             Some(f) => match f.str() {
                 Some(f) => bare(f),
                 None => {
                     let f = brief(&f.value());
-                    return Err(Refusal::at(Field::F, format!("f is `{f}`, but must be a word")));
+                    return Err(RowError::at(Field::F, format!("f is `{f}`, but must be a word")));
                 }
             },
             None if self.native => {
-                return Err(Refusal::at(Field::F, "f is missing: name the operation"));
+                return Err(RowError::at(Field::F, "f is missing: name the operation"));
             }
             None => {
                 self.assembler.remark(Remark::NoF);
@@ -300,10 +302,10 @@ impl<'f> Intake<'f> {
         let renamed = self.options.rename.iter().find(|(from, _)| bare(from) == f);
         let renamed = renamed.map(|(_, to)| to.clone());
         let f = renamed.as_deref().map_or(f, bare);
-        let kind = row.value(Field::Type).str().and_then(Kind::read);
+        let kind = row.value(Field::Type).str().and_then(EventType::read);
         let part = match kind {
-            Some(Kind::Invoke) => Some(Part::Begin),
-            Some(Kind::Ok | Kind::Fail) => Some(Part::End),
+            Some(EventType::Invoke) => Some(Part::Begin),
+            Some(EventType::Ok | EventType::Fail) => Some(Part::End),
             _ => None,
         };
         self.assembler.marks = row.marks();
@@ -313,7 +315,7 @@ impl<'f> Intake<'f> {
         if self.steps.see(time.0, part) {
             self.contradiction.note(self.assembler.at);
         }
-        if kind == Some(Kind::Invoke) {
+        if kind == Some(EventType::Invoke) {
             let node = match row.get(Field::Node) {
                 Some(node) => match node.str().and_then(|name| name.parse().ok()) {
                     Some(node) => Some(node),
@@ -335,17 +337,17 @@ impl<'f> Intake<'f> {
         let whole = || split(&self.options, row);
         let reason = match kind {
             // For a write, an empty result is a complete one.
-            Some(Kind::Ok) if f != "read" && row.get(Field::Value).is_none() => {
+            Some(EventType::Ok) if f != "read" && row.get(Field::Value).is_none() => {
                 let key = row.get(Field::Key).map(Datum::Lent);
                 let end = End::Ok(Datum::Lent(Tokens::NIL));
                 return self.assembler.end(time, process, f, key, end, whole);
             }
-            Some(Kind::Ok) => {
+            Some(EventType::Ok) => {
                 let (key, value) = whole()?;
                 return self.assembler.end(time, process, f, key, End::Ok(value), whole);
             }
-            Some(Kind::Fail | Kind::Info) => reason(),
-            _ => return Err(strange_type(row)),
+            Some(EventType::Fail | EventType::Info) => reason(),
+            _ => return Err(unknown_type(row)),
         };
         // What a client tried to store may appear only here. Old logs have the reason in its place.
         let stored = row.get(Field::Value).filter(|value| match value.str() {
@@ -359,14 +361,14 @@ impl<'f> Intake<'f> {
             self.assembler.learn(process, &value);
         }
         let end = match kind {
-            Some(Kind::Fail) => End::Fail(&reason),
+            Some(EventType::Fail) => End::Fail(&reason),
             _ => End::Info(&reason),
         };
         self.assembler.end(time, process, f, None, end, whole)
     }
 
     /// The timestamp of an event. `None` if it has none; Jepsen writes -1 then.
-    fn time(&mut self, row: &Row<'_>) -> Result<Option<u64>, Refusal> {
+    fn time(&mut self, row: &Row<'_>) -> Result<Option<u64>, RowError> {
         if self.options.process_order {
             // Merging files sorts events by time, which must keep those of a process in order.
             return Ok(Some(self.steps.latest() + 1));
@@ -392,7 +394,7 @@ impl<'f> Intake<'f> {
                     "time {} is not a timestamp: write a number, as in 1500000 or 0.0015, or a date, as in 2026-11-21T21:54:11.123Z",
                     brief(&time.value())
                 );
-                Err(Refusal::at(Field::Time, message))
+                Err(RowError::at(Field::Time, message))
             }
         }
     }

@@ -7,14 +7,14 @@ mod short;
 use std::ops::Range;
 
 use super::comment::is_comment;
-use super::intake::Intake;
+use super::intake::EventLoader;
 use super::repair::Remark;
 use super::row::{Field, Row};
 use super::source::Counted;
-use super::{Chunks, Trouble};
+use super::{Chunks, ParseError};
 use crate::Value;
 use crate::codec::ReadError;
-use crate::codec::json::parse::{Failure, Parsed, Parser};
+use crate::codec::json::parse::{JsonError, Parsed, Parser};
 use crate::history::token::Token;
 
 /// Reads one object per line.
@@ -24,7 +24,7 @@ pub(super) struct Lines {
 }
 
 /// Blocks of this many bytes are worth a second thread.
-const LONG: usize = if cfg!(test) { 256 } else { 1 << 20 };
+const MIN_PARALLEL_BYTES: usize = if cfg!(test) { 256 } else { 1 << 20 };
 
 impl Chunks for Lines {
     fn chunk<'a>(
@@ -32,11 +32,11 @@ impl Chunks for Lines {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
+        intake: &mut EventLoader<'_>,
         idle: &mut dyn FnMut() -> bool,
-    ) -> Result<usize, Trouble> {
+    ) -> Result<usize, ParseError> {
         self.counted = Counted::default();
-        if bytes.len() >= LONG {
+        if bytes.len() >= MIN_PARALLEL_BYTES {
             let end = memchr::memrchr(b'\n', bytes).map_or(0, |last| last + 1);
             if let Some(lines) = ahead::lines(&bytes[..end], row, intake, idle)? {
                 self.counted = Counted { bytes: end, lines };
@@ -65,7 +65,8 @@ impl Chunks for Lines {
             if !line.trim_ascii().is_empty() {
                 let torn = (!whole).then_some(at);
                 let text = text.and_then(|text| text.get(at - start..at - start + line.len()));
-                one(line, text, at, row, intake).map_err(|trouble| Trouble { torn, ..trouble })?;
+                one(line, text, at, row, intake)
+                    .map_err(|parse_error| ParseError { torn, ..parse_error })?;
             }
             if !whole {
                 return Ok(next);
@@ -113,9 +114,11 @@ impl Objects {
         bytes: &[u8],
         mut at: usize,
         last: bool,
-    ) -> Result<Ahead, Trouble> {
-        let cut =
-            |done, at, message: &str| Trouble { torn: Some(done), ..Trouble::at(at, message) };
+    ) -> Result<Ahead, ParseError> {
+        let cut = |done, at, message: &str| ParseError {
+            torn: Some(done),
+            ..ParseError::at(at, message)
+        };
         loop {
             let done = at;
             at += bytes[at..].iter().take_while(|b| b.is_ascii_whitespace()).count();
@@ -145,11 +148,11 @@ impl Objects {
                     self.next = if self.array { Next::Comma } else { Next::Start };
                     return Ok(Ahead::Object(at..at + len));
                 }
-                (_, Next::Comma) => return Err(Trouble::at(at, "`,` or `]` was expected here")),
+                (_, Next::Comma) => return Err(ParseError::at(at, "`,` or `]` was expected here")),
                 _ => {
                     let message =
                         "an operation was expected here: {\"process\":0,\"type\":\"ok\",…}";
-                    return Err(Trouble::at(at, message));
+                    return Err(ParseError::at(at, message));
                 }
             }
             at += 1;
@@ -163,9 +166,9 @@ impl Chunks for Objects {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
+        intake: &mut EventLoader<'_>,
         _: &mut dyn FnMut() -> bool,
-    ) -> Result<usize, Trouble> {
+    ) -> Result<usize, ParseError> {
         let mut at = 0;
         loop {
             match self.next(bytes, at, last)? {
@@ -216,15 +219,15 @@ fn one<'a>(
     text: Option<&'a str>,
     at: usize,
     row: &mut Row<'a>,
-    intake: &mut Intake<'_>,
-) -> Result<(), Trouble> {
+    intake: &mut EventLoader<'_>,
+) -> Result<(), ParseError> {
     let fast = text.is_some_and(|text| scan::object(text, row));
     if !fast {
         if is_comment(object) {
             intake.remark(Remark::Comment, at);
             return Ok(());
         }
-        *row = slow(object).map_err(|(within, message)| Trouble::at(at + within, message))?;
+        *row = slow(object).map_err(|(within, message)| ParseError::at(at + within, message))?;
     }
     intake.take(row, at).map_err(|r| r.within(at, object))
 }
@@ -246,7 +249,7 @@ fn slow(object: &[u8]) -> Result<Row<'_>, (usize, String)> {
 fn fields<'a>(parser: &mut Parser<'a>) -> Parsed<Row<'a>> {
     if parser.peek() != Some(b'{') {
         let message = r#"an event was expected here: {"process":0,"type":"invoke","f":"read"}"#;
-        return Err(Failure::Other(message.to_owned()));
+        return Err(JsonError::Other(message.to_owned()));
     }
     let mut row = Row::default();
     parser.entries(|parser, name| {
@@ -271,7 +274,7 @@ fn fields<'a>(parser: &mut Parser<'a>) -> Parsed<Row<'a>> {
         };
         row.tokens.push(token);
         if !row.set(field, row.tokens.len() - 1) {
-            return Err(Failure::Other(format!("`{name}` is here twice")));
+            return Err(JsonError::Other(format!("`{name}` is here twice")));
         }
         Ok(())
     })?;

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::ReadOptions;
-use super::refusal::Refusal;
+use super::refusal::RowError;
 use super::row::{Field, Row};
 use crate::Value;
 use crate::codec::json;
@@ -11,10 +11,10 @@ use crate::history::brief;
 use crate::history::token::Datum;
 
 /// Process ids from here on are rejected; the builder needs the rest.
-const PROCESSES: i64 = 1 << 31;
+const MAX_PROCESS_ID: i64 = 1 << 31;
 
 /// The source of an event.
-pub(super) enum Who {
+pub(super) enum EventSource {
     Client(u32),
     Unnamed,
     Nemesis,
@@ -22,26 +22,30 @@ pub(super) enum Who {
 
 /// The type of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum EventType {
     Invoke,
     Ok,
     Fail,
     Info,
 }
 
-impl Kind {
+impl EventType {
     /// Reads `invoke`, `:ok` or `FAIL`.
     #[inline]
-    pub(super) fn read(word: &str) -> Option<Kind> {
+    pub(super) fn read(word: &str) -> Option<EventType> {
         match bare(word) {
-            "invoke" => Some(Kind::Invoke),
-            "ok" => Some(Kind::Ok),
-            "fail" => Some(Kind::Fail),
-            "info" => Some(Kind::Info),
+            "invoke" => Some(EventType::Invoke),
+            "ok" => Some(EventType::Ok),
+            "fail" => Some(EventType::Fail),
+            "info" => Some(EventType::Info),
             other => {
-                let kinds = [("invoke", Kind::Invoke), ("ok", Kind::Ok), ("fail", Kind::Fail)];
-                let mut kinds = kinds.into_iter().chain([("info", Kind::Info)]);
-                let same = |(name, _): &(&str, Kind)| name.eq_ignore_ascii_case(other.trim());
+                let kinds = [
+                    ("invoke", EventType::Invoke),
+                    ("ok", EventType::Ok),
+                    ("fail", EventType::Fail),
+                ];
+                let mut kinds = kinds.into_iter().chain([("info", EventType::Info)]);
+                let same = |(name, _): &(&str, EventType)| name.eq_ignore_ascii_case(other.trim());
                 kinds.find(same).map(|(_, kind)| kind)
             }
         }
@@ -52,7 +56,7 @@ impl Kind {
 pub(super) fn split<'t, 'a>(
     options: &ReadOptions,
     row: &'t Row<'a>,
-) -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), Refusal> {
+) -> Result<(Option<Datum<'t, 'a>>, Datum<'t, 'a>), RowError> {
     let key = row.get(Field::Key).map(Datum::Lent);
     let value = row.value(Field::Value);
     if options.independent != Some(true) || key.is_some() {
@@ -62,7 +66,7 @@ pub(super) fn split<'t, 'a>(
         Some((key, value)) => Ok((Some(key), value)),
         None => {
             let value = value.value();
-            Err(Refusal::at(
+            Err(RowError::at(
                 Field::Value,
                 format!(
                     "the value {} is not a [key value] pair: with independent keys every operation names its key; leave out --independent if there is one object",
@@ -78,15 +82,15 @@ pub(super) fn bare(word: &str) -> &str {
     word.strip_prefix(':').unwrap_or(word)
 }
 
-pub(super) fn strange_type(row: &Row<'_>) -> Refusal {
+pub(super) fn unknown_type(row: &Row<'_>) -> RowError {
     match row.get(Field::Type) {
-        None => Refusal::at(
+        None => RowError::at(
             Field::Process,
             "type is missing: an event's type is invoke, ok, fail or info",
         ),
         Some(kind) => {
             let kind = brief(&kind.value());
-            Refusal::at(
+            RowError::at(
                 Field::Type,
                 format!("unknown type `{kind}`: an event's type is invoke, ok, fail or info"),
             )
@@ -95,7 +99,7 @@ pub(super) fn strange_type(row: &Row<'_>) -> Refusal {
 }
 
 /// The number that the file gives an event. Jepsen writes -1 for none.
-pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, Refusal> {
+pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, RowError> {
     let Some(index) = row.get(Field::Index) else { return Ok(None) };
     let number = match index.str() {
         Some(text) => text.trim().parse().ok(),
@@ -106,7 +110,7 @@ pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, Refusal> {
         Some(number) if (0..i64::from(u32::MAX)).contains(&number) => {
             Ok(u32::try_from(number).ok())
         }
-        _ => Err(Refusal::at(
+        _ => Err(RowError::at(
             Field::Index,
             format!(
                 "index {} is not a number from 0 to 4294967294: number events 0, 1, 2, …",
@@ -116,13 +120,13 @@ pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, Refusal> {
     }
 }
 
-pub(super) fn who(row: &Row<'_>) -> Result<Who, Refusal> {
-    let Some(process) = row.get(Field::Process) else { return Ok(Who::Unnamed) };
+pub(super) fn who(row: &Row<'_>) -> Result<EventSource, RowError> {
+    let Some(process) = row.get(Field::Process) else { return Ok(EventSource::Unnamed) };
     let digits = process.str().and_then(|text| text.trim().parse().ok());
     if let Some(number) = process.int().or(digits) {
         return match u32::try_from(number) {
-            Ok(process) if number < PROCESSES => Ok(Who::Client(process)),
-            _ => Err(Refusal::at(
+            Ok(process) if number < MAX_PROCESS_ID => Ok(EventSource::Client(process)),
+            _ => Err(RowError::at(
                 Field::Process,
                 format!(
                     "process {number} is not from 0 to 2147483647: number the clients 0, 1, 2, …"
@@ -132,10 +136,10 @@ pub(super) fn who(row: &Row<'_>) -> Result<Who, Refusal> {
     }
     let nemesis = |word: &str| bare(word).trim().eq_ignore_ascii_case("nemesis");
     if process.str().is_some_and(nemesis) {
-        return Ok(Who::Nemesis);
+        return Ok(EventSource::Nemesis);
     }
     let process = brief(&process.value());
-    Err(Refusal::at(
+    Err(RowError::at(
         Field::Process,
         format!(
             "process `{process}` is neither a number nor \"nemesis\": number the clients 0, 1, 2, …"

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::assemble::Assembler;
-use super::refusal::Refusal;
+use super::refusal::RowError;
 use super::repair::Remark;
-use crate::history::{End, Moment, Part, Said, Scattered};
+use crate::history::{End, EventBody, Moment, Part, Scattered};
 use crate::{History, Time};
 
 /// Real recorders write events in an order that differs from that of their timestamps by less.
-const JITTER: Duration = Duration::from_millis(100);
+const MAX_JITTER: Duration = Duration::from_millis(100);
 
 /// Lines and timestamps of a history contradict each other: of two operations, one precedes the
 /// other in one order, and is concurrent with it or later in the other.
@@ -102,7 +102,7 @@ impl Steps {
         let step = Duration::from_nanos(self.greatest.saturating_mul(unit));
         // A program that writes one client after the other, or each operation when it is over,
         // numbers lines too; but then no operation overlaps another.
-        let numbered = indexed && step <= JITTER && history.overlaps();
+        let numbered = indexed && step <= MAX_JITTER && history.overlaps();
         let lines = self.contradictions;
         (lines > 0).then_some(Disorder { line, lines, step, numbered })
     }
@@ -117,7 +117,7 @@ pub(super) struct Unordered {
 
 /// What may determine their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum By {
+pub(super) enum OrderKey {
     Line,
     Index,
     Time,
@@ -148,31 +148,31 @@ impl Unordered {
     /// If the events are not a history in that order.
     pub(super) fn assemble(
         &self,
-        by: By,
+        by: OrderKey,
         mut assembler: Assembler,
-    ) -> Result<(Assembler, Steps), Refusal> {
+    ) -> Result<(Assembler, Steps), RowError> {
         let mut moments = self.moments.clone();
         match by {
-            By::Line => {}
-            By::Index => moments.sort_unstable_by_key(|moment| self.number(moment)),
-            By::Time => self.events.sort_by_time(&mut moments),
+            OrderKey::Line => {}
+            OrderKey::Index => moments.sort_unstable_by_key(|moment| self.number(moment)),
+            OrderKey::Time => self.events.sort_by_time(&mut moments),
         }
         let mut steps = Steps::default();
         for moment in &moments {
             assembler.at = moment.index as usize;
             assembler.marks = self.events.marks(moment);
-            if by != By::Time
+            if by != OrderKey::Time
                 && let Some(number) = self.number(moment)
             {
                 assembler.index(number, false)?;
             }
             let time = Time(moment.time);
-            match self.events.said(moment) {
-                Said::Begin(call) => {
+            match self.events.body(moment) {
+                EventBody::Begin(call) => {
                     steps.see(moment.time, Some(Part::Begin));
                     assembler.begin(time, Some(call.process.0), call)?;
                 }
-                Said::End(call, end) | Said::Alone(call, end) => {
+                EventBody::End(call, end) | EventBody::Alone(call, end) => {
                     let known = !matches!(end, End::Info(_));
                     steps.see(moment.time, known.then_some(Part::End));
                     let process = Some(call.process.0);
@@ -187,17 +187,17 @@ impl Unordered {
                     let whole = || Ok((call.key.clone(), value));
                     assembler.end(time, process, call.f, key, end, whole)?;
                 }
-                Said::Note(note) => {
+                EventBody::Note(note) => {
                     let noted = assembler.builder.note(time, note.clone());
-                    noted.map_err(|error| Refusal::whole(error.to_string()))?;
+                    noted.map_err(|error| RowError::whole(error.to_string()))?;
                 }
             }
         }
         assembler.remarks.count_events();
         match by {
-            By::Line => {}
-            By::Index => assembler.remark(Remark::ByIndex),
-            By::Time => assembler.remark(Remark::ByTime),
+            OrderKey::Line => {}
+            OrderKey::Index => assembler.remark(Remark::ByIndex),
+            OrderKey::Time => assembler.remark(Remark::ByTime),
         }
         Ok((assembler, steps))
     }

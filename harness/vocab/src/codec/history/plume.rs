@@ -201,7 +201,7 @@ impl Reader {
             let end = if txn.is_aborted { End::Fail("aborted") } else { End::Ok(steps(true)) };
             let index = builder.index(u32::try_from(txn.line).unwrap_or(u32::MAX));
             let added = index.and_then(|()| builder.end_alone(Time::ZERO, call, end));
-            added.map_err(|ill| error(txn.line, ill.to_string()))?;
+            added.map_err(|ill_formed| error(txn.line, ill_formed.to_string()))?;
         }
         let mut history = builder.finish().without_real_time();
         history.initial = Some(0.into());

@@ -43,7 +43,7 @@ use super::source::Source;
 use super::{FileFormat, Format, Loaded, Order, ReadOptions};
 use crate::codec::ReadError;
 use collect::{Collected, Collector};
-use row::Fault;
+use row::LateError;
 
 pub(super) use detect::{detect, is_record, is_table};
 
@@ -55,7 +55,7 @@ pub(super) fn read(
 ) -> Result<Loaded, ReadError> {
     let mut collector = Collector::new(options)?;
     file(source, format, &mut collector, options)?;
-    let collected = collector.finish().map_err(Fault::error)?;
+    let collected = collector.finish().map_err(LateError::error)?;
     Ok(loaded(collected, format, options, false))
 }
 
@@ -76,7 +76,7 @@ fn file(
     } else {
         json::read(source, collector, options)?;
     }
-    collector.close().map_err(Fault::error)
+    collector.close().map_err(LateError::error)
 }
 
 /// Where one of several inputs is wrong.
@@ -104,7 +104,7 @@ pub fn read_merged<R: Read>(
         let format = one(bytes, &mut collector, options);
         formats.push(format.map_err(|error| MergeError { input, error })?);
     }
-    let fault = |fault: Fault| MergeError { input: fault.source, error: fault.error() };
+    let fault = |fault: LateError| MergeError { input: fault.source, error: fault.error() };
     let native = collector.native;
     let collected = collector.finish().map_err(fault)?;
     let same = formats.iter().all(|format| *format == formats[0]);

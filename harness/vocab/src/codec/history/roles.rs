@@ -1,16 +1,16 @@
 //! `--field` for events: gives fields the roles that the user named.
 
 use super::fields::{Fields, Mark, Role, words};
-use super::meaning::{Kind, as_text};
-use super::refusal::Refusal;
+use super::meaning::{EventType, as_text};
+use super::refusal::RowError;
 use super::row::{Field, Row};
 use crate::history::token::Token;
 use crate::{Status, Value};
 
 /// The fields of one event that have a role. Nil counts as absent.
-struct Given<'r>(Vec<(Role, &'r str, Value)>);
+struct RoleFields<'r>(Vec<(Role, &'r str, Value)>);
 
-impl Given<'_> {
+impl RoleFields<'_> {
     fn all(&self, role: Role) -> impl Iterator<Item = (&str, &Value)> {
         let own = self.0.iter().filter(move |(given, _, value)| *given == role && !value.is_nil());
         own.map(|(_, name, value)| (*name, value))
@@ -27,15 +27,15 @@ impl Given<'_> {
 }
 
 /// The event with its fields in the places that their roles name.
-pub(super) fn apply(row: &Row<'_>, fields: &mut Fields) -> Result<Row<'static>, Refusal> {
-    let (mut new, mut given) = (Row::default(), Given(Vec::new()));
+pub(super) fn apply(row: &Row<'_>, fields: &mut Fields) -> Result<Row<'static>, RowError> {
+    let (mut new, mut given) = (Row::default(), RoleFields(Vec::new()));
     for (field, name, value) in row.all() {
         match (fields.role(name), field) {
             (Some(Role::Marks), Some(field)) => {
                 put(&mut new, field, value.value());
                 given.0.push((Role::Marks, name, value.value()));
             }
-            (Some(role), _) => given.0.push((of_events(role, name)?, name, value.value())),
+            (Some(role), _) => given.0.push((from_events(role, name)?, name, value.value())),
             (None, Some(field)) => put(&mut new, field, value.value()),
             (None, None) => add_other(&mut new, name, value.value()),
         }
@@ -70,14 +70,18 @@ pub(super) fn apply(row: &Row<'_>, fields: &mut Fields) -> Result<Row<'static>, 
         }
         put(&mut new, field, value);
     }
-    if new.value(Field::Type).str().and_then(Kind::read) != Some(Kind::Invoke) {
+    if new.value(Field::Type).str().and_then(EventType::read) != Some(EventType::Invoke) {
         conclude(&mut new, &given, fields)?;
     }
     Ok(new)
 }
 
 /// Gives a completion the outcome and the result that fields state.
-fn conclude(row: &mut Row<'static>, given: &Given<'_>, fields: &mut Fields) -> Result<(), Refusal> {
+fn conclude(
+    row: &mut Row<'static>,
+    given: &RoleFields<'_>,
+    fields: &mut Fields,
+) -> Result<(), RowError> {
     let mut marks: Vec<Mark> = Vec::new();
     for (name, value) in given.all(Role::Marks) {
         marks.extend(fields.mark(name, &as_text(value)));
@@ -85,18 +89,18 @@ fn conclude(row: &mut Row<'static>, given: &Given<'_>, fields: &mut Fields) -> R
     for (name, value) in given.all(Role::Status) {
         let text = as_text(value);
         marks.push(fields.mark(name, &text).or_else(|| status(&text)).ok_or_else(|| {
-            Refusal::whole(format!(
+            RowError::whole(format!(
                 "`{name}` is `{}`, which is not an outcome: say what it means, as in --field {name}:VALUE=info",
                 crate::history::brief(value)
             ))
         })?);
     }
-    let kind = row.value(Field::Type).str().and_then(Kind::read);
+    let kind = row.value(Field::Type).str().and_then(EventType::read);
     let has_error = given.all(Role::Error).any(|(_, error)| {
         let text = as_text(error);
         !text.is_empty() && words::truth(&text) != Some(false)
     });
-    if marks.is_empty() && kind == Some(Kind::Ok) {
+    if marks.is_empty() && kind == Some(EventType::Ok) {
         if given.denies(Role::Found) {
             marks.push(Mark::Missing);
         } else if has_error || given.denies(Role::Succeeded) {
@@ -110,7 +114,7 @@ fn conclude(row: &mut Row<'static>, given: &Given<'_>, fields: &mut Fields) -> R
         Some(Mark::Info) => put(row, Field::Type, "info".into()),
         None => {}
     }
-    let is_ok = row.value(Field::Type).str().and_then(Kind::read) == Some(Kind::Ok);
+    let is_ok = row.value(Field::Type).str().and_then(EventType::read) == Some(EventType::Ok);
     let reads = row.value(Field::F).str().is_some_and(words::answers);
     let has_result = given.0.iter().any(|(role, ..)| *role == Role::Result);
     match given.first(Role::Result) {
@@ -133,10 +137,10 @@ fn status(text: &str) -> Option<Mark> {
 }
 
 /// Rejects the roles that only records of whole operations have.
-fn of_events(role: Role, name: &str) -> Result<Role, Refusal> {
+fn from_events(role: Role, name: &str) -> Result<Role, RowError> {
     match role {
         Role::Input | Role::Output | Role::Start | Role::End | Role::Latency | Role::Operations => {
-            Err(Refusal::whole(format!(
+            Err(RowError::whole(format!(
                 "--field {name}={}: this file has events, and that role is for records of whole operations; events have process, type, f, key, value, result, time, index, node and error",
                 role.name()
             )))

@@ -18,9 +18,9 @@ use zstd::Zstd;
 /// Bytes read at a time. Tests read few at a time, so that blocks end at any position.
 const BLOCK: usize = if cfg!(test) { 64 } else { 256 << 10 };
 /// The number of bytes that suffices to detect a format.
-const ENOUGH: usize = 64 << 10;
+const DETECTION_BYTES: usize = 64 << 10;
 /// A single event longer than this is rejected.
-const LONGEST: usize = 256 << 20;
+const MAX_EVENT_BYTES: usize = 256 << 20;
 
 /// A window on the input that moves forward. It holds the bytes that a reader has not consumed yet.
 pub(super) struct Source<'r> {
@@ -83,7 +83,7 @@ impl<'r> Source<'r> {
             source.start = 3;
         }
         if returns::sniff(source.peek()?) {
-            source.through(|input| Box::new(returns::Feeds(input)));
+            source.through(|input| Box::new(returns::LineFeeds(input)));
         }
         if source.peek()?.first().is_some_and(|b| b.is_ascii_digit() || b.is_ascii_whitespace())
             && numbered::sniff(source.peek()?)
@@ -103,7 +103,7 @@ impl<'r> Source<'r> {
 
     /// Reads enough to detect the format.
     pub(super) fn peek(&mut self) -> Result<&[u8], ReadError> {
-        self.fill_to(ENOUGH)?;
+        self.fill_to(DETECTION_BYTES)?;
         Ok(self.rest())
     }
 
@@ -120,8 +120,8 @@ impl<'r> Source<'r> {
         &self.buffer[self.start..self.end]
     }
 
-    /// The same with a function that meanwhile reads some of the bytes that follow. It returns false
-    /// if it has nothing to do.
+    /// The unconsumed bytes, and a function that meanwhile reads some of those that follow. It
+    /// returns false if it has nothing to do.
     pub(super) fn rest_and_reader(&mut self) -> (&[u8], impl FnMut() -> bool) {
         let Source { input, buffer, start, end, ended, next, .. } = self;
         let ended = *ended;
@@ -163,8 +163,10 @@ impl<'r> Source<'r> {
             self.start = 0;
         }
         if self.end == self.buffer.len() {
-            if self.end >= LONGEST {
-                return Err(self.error(0, format!("this event is longer than {LONGEST} bytes")));
+            if self.end >= MAX_EVENT_BYTES {
+                return Err(
+                    self.error(0, format!("this event is longer than {MAX_EVENT_BYTES} bytes"))
+                );
             }
             self.buffer.resize((self.end * 2).max(BLOCK), 0);
         }

@@ -5,13 +5,13 @@
 use serde::Deserialize;
 
 use super::comment::is_comment;
-use super::intake::Intake;
-use super::meaning::Kind;
+use super::intake::EventLoader;
+use super::meaning::EventType;
 use super::repair::Remark;
 use super::row::{Field, Row};
-use super::{Chunks, Trouble};
+use super::{Chunks, ParseError};
 use crate::Value;
-use crate::codec::edn::{Edn, Fault};
+use crate::codec::edn::{Edn, EdnError};
 use crate::history::token::Token;
 
 /// Reads lines of process, type, f, value and perhaps error.
@@ -28,9 +28,9 @@ impl Chunks for Lines {
         bytes: &'a [u8],
         last: bool,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
+        intake: &mut EventLoader<'_>,
         _: &mut dyn FnMut() -> bool,
-    ) -> Result<usize, Trouble> {
+    ) -> Result<usize, ParseError> {
         let mut at = 0;
         loop {
             let rest = &bytes[at..];
@@ -44,7 +44,7 @@ impl Chunks for Lines {
             // A truncated number is a number too: whether an unterminated line is complete is
             // unknown.
             if !whole && intake.torn_tail() {
-                return Err(Trouble { torn: Some(at), ..Trouble::at(at, "cut off") });
+                return Err(ParseError { torn: Some(at), ..ParseError::at(at, "cut off") });
             }
             if self.line(line, at, row, intake)? && !whole {
                 intake.remark(Remark::OpenLine, at);
@@ -74,8 +74,8 @@ impl Lines {
         line: &'a [u8],
         at: usize,
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
-    ) -> Result<bool, Trouble> {
+        intake: &mut EventLoader<'_>,
+    ) -> Result<bool, ParseError> {
         if line.trim_ascii().is_empty() {
             return Ok(false);
         }
@@ -84,7 +84,7 @@ impl Lines {
                 intake.remark(if self.in_error { Remark::ErrorLine } else { Remark::Comment }, at);
                 return Ok(false);
             }
-            let line = utf8(line).map_err(|fault| trouble(fault, at))?;
+            let line = utf8(line).map_err(|fault| parse_error(fault, at))?;
             return match cells(line, row) {
                 Ok(true) => {
                     self.in_error = row.get(Field::Error).is_some();
@@ -92,9 +92,9 @@ impl Lines {
                 }
                 Ok(false) => {
                     let message = "a line is process, type, f and value: `0  :invoke  :read  nil`";
-                    Err(Trouble::at(at, message))
+                    Err(ParseError::at(at, message))
                 }
-                Err(fault) => Err(trouble(fault, at)),
+                Err(fault) => Err(parse_error(fault, at)),
             };
         }
         if line.starts_with(b"{") {
@@ -109,13 +109,13 @@ impl Lines {
                 }
                 Err(error) => {
                     let message = format!("this line is not JSON: {error}");
-                    return Err(Trouble::at(at, message));
+                    return Err(ParseError::at(at, message));
                 }
             };
             let mut row = Row::default();
             let logger = logged.logger_name.or(logged.logger);
             if logger.as_deref() != Some("jepsen.util")
-                || !cells(&logged.message, &mut row).map_err(|f| trouble(f, at))?
+                || !cells(&logged.message, &mut row).map_err(|f| parse_error(f, at))?
             {
                 intake.remark(Remark::OtherLine, at);
                 return Ok(false);
@@ -140,7 +140,7 @@ impl Lines {
                 intake.remark(Remark::OtherLine, at);
                 Ok(false)
             }
-            Err(fault) => Err(trouble(fault, at + skipped)),
+            Err(fault) => Err(parse_error(fault, at + skipped)),
         }
     }
 }
@@ -151,7 +151,7 @@ fn resembles_event(line: &[u8]) -> bool {
     let mut next = || std::str::from_utf8(words.next().unwrap_or_default()).unwrap_or_default();
     let (process, kind) = (next(), next());
     let is_process = process.parse::<i64>().is_ok() || process.trim_start_matches(':') == "nemesis";
-    match Kind::read(kind) {
+    match EventType::read(kind) {
         // `200 OK` is the status of an HTTP response; an event has more words.
         Some(_) if !kind.starts_with(':') => is_process && !next().is_empty(),
         Some(_) => !is_comment(line),
@@ -159,22 +159,22 @@ fn resembles_event(line: &[u8]) -> bool {
     }
 }
 
-fn trouble(fault: Fault, base: usize) -> Trouble {
+fn parse_error(fault: EdnError, base: usize) -> ParseError {
     match fault {
-        Fault::Incomplete => Trouble::at(base, "this line is cut off"),
-        Fault::Wrong { at, message } => Trouble::at(base + at, message),
+        EdnError::Incomplete => ParseError::at(base, "this line is cut off"),
+        EdnError::Wrong { at, message } => ParseError::at(base + at, message),
     }
 }
 
-fn utf8(line: &[u8]) -> Result<&str, Fault> {
-    std::str::from_utf8(line).map_err(|error| Fault::Wrong {
+fn utf8(line: &[u8]) -> Result<&str, EdnError> {
+    std::str::from_utf8(line).map_err(|error| EdnError::Wrong {
         at: error.valid_up_to(),
         message: "this is not UTF-8: convert the file".to_owned(),
     })
 }
 
 /// Reads process, type, f, value and error. False if the line does not have this form.
-fn cells<'a>(line: &'a str, row: &mut Row<'a>) -> Result<bool, Fault> {
+fn cells<'a>(line: &'a str, row: &mut Row<'a>) -> Result<bool, EdnError> {
     row.clear();
     let mut edn = Edn::new(line, true);
     // Other messages may begin with any text.
@@ -186,14 +186,14 @@ fn cells<'a>(line: &'a str, row: &mut Row<'a>) -> Result<bool, Fault> {
         return Ok(false);
     }
     let process = matches!(row.tokens[0], Token::Int(_) | Token::Str("nemesis"));
-    let Some(kind) = row.value(Field::Type).str().and_then(Kind::read) else {
+    let Some(kind) = row.value(Field::Type).str().and_then(EventType::read) else {
         return Ok(false);
     };
     if !process {
         return Ok(false);
     }
     // The error may be printed in any notation.
-    let free = matches!(kind, Kind::Fail | Kind::Info);
+    let free = matches!(kind, EventType::Fail | EventType::Info);
     for field in [Field::F, Field::Value, Field::Error] {
         let Ok(Some(byte)) = edn.blank() else {
             if field == Field::F || (field == Field::Value && !free) {

@@ -29,12 +29,14 @@ impl TimeUnit {
 
 /// Seconds since 1970 of the years in which histories are recorded: 2014 to 2042. No test lasts
 /// that long, so a number in this range is not a time since the start.
-const TODAY: std::ops::Range<u64> = 1_400_000_000..2_300_000_000;
+const PLAUSIBLE_UNIX_SECONDS: std::ops::Range<u64> = 1_400_000_000..2_300_000_000;
 
 /// The unit of a timestamp that counts from 1970.
 pub(super) fn since_1970(count: u64) -> Option<TimeUnit> {
     let units = [TimeUnit::Seconds, TimeUnit::Millis, TimeUnit::Micros, TimeUnit::Nanos];
-    units.into_iter().find(|unit| TODAY.contains(&(count / (1_000_000_000 / unit.nanos()))))
+    units
+        .into_iter()
+        .find(|unit| PLAUSIBLE_UNIX_SECONDS.contains(&(count / (1_000_000_000 / unit.nanos()))))
 }
 
 /// Reads the timestamps of one history.

@@ -2,7 +2,7 @@
 //! and judges whether they carry meaning.
 
 use super::fields::Fields;
-use super::meaning::{Kind, as_text};
+use super::meaning::{EventType, as_text};
 use super::row::{Field, Row};
 use crate::codec::ReadError;
 use crate::{History, NodeId, Status, Value};
@@ -42,15 +42,15 @@ impl<'f> Unused<'f> {
         &mut self,
         row: &Row<'_>,
         f: &str,
-        kind: Option<Kind>,
+        kind: Option<EventType>,
         process: Option<u32>,
         at: usize,
     ) {
         let status = match kind {
-            Some(Kind::Ok) => Some(Status::Ok),
-            Some(Kind::Fail) => Some(Status::Fail),
-            Some(Kind::Info) => Some(Status::Info),
-            Some(Kind::Invoke) | None => None,
+            Some(EventType::Ok) => Some(Status::Ok),
+            Some(EventType::Fail) => Some(Status::Fail),
+            Some(EventType::Info) => Some(Status::Info),
+            Some(EventType::Invoke) | None => None,
         };
         let is_ours = |name: &str| name.parse::<NodeId>().is_ok();
         let foreign =

@@ -12,23 +12,23 @@ use crate::codec::number;
 use crate::codec::quota::Quota;
 
 /// How deep lists and maps may be nested.
-const DEPTH: u32 = 128;
+const MAX_DEPTH: u32 = 128;
 
 /// Why parsing stopped at [`Parser::at`].
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub(crate) enum JsonError {
     /// The text is not JSON.
     Syntax,
     /// It is rejected with this message.
     Other(String),
 }
 
-impl Failure {
+impl JsonError {
     /// The error of serde_json for the whole text if it has one, which is more precise; else a message.
     pub(crate) fn explain(self, bytes: &[u8]) -> Result<serde_json::Error, String> {
         match self {
-            Failure::Other(message) => Err(message),
-            Failure::Syntax => match serde_json::from_slice::<IgnoredAny>(bytes) {
+            JsonError::Other(message) => Err(message),
+            JsonError::Syntax => match serde_json::from_slice::<IgnoredAny>(bytes) {
                 Err(error) => Ok(error),
                 Ok(_) => Err("this is not JSON".to_owned()),
             },
@@ -36,7 +36,7 @@ impl Failure {
     }
 }
 
-pub(crate) type Parsed<T> = Result<T, Failure>;
+pub(crate) type Parsed<T> = Result<T, JsonError>;
 
 /// A cursor over JSON.
 pub(crate) struct Parser<'a> {
@@ -72,13 +72,13 @@ impl<'a> Parser<'a> {
 
     /// Requires that nothing follows.
     pub(crate) fn end(&mut self) -> Parsed<()> {
-        self.peek().map_or(Ok(()), |_| Err(Failure::Syntax))
+        self.peek().map_or(Ok(()), |_| Err(JsonError::Syntax))
     }
 
     /// Reads one value.
     pub(crate) fn value(&mut self) -> Parsed<Value> {
-        self.quota.take(1).map_err(Failure::Other)?;
-        match self.peek().ok_or(Failure::Syntax)? {
+        self.quota.take(1).map_err(JsonError::Other)?;
+        match self.peek().ok_or(JsonError::Syntax)? {
             b'n' => self.literal(b"null", Value::Nil),
             b't' => self.literal(b"true", Value::Bool(true)),
             b'f' => self.literal(b"false", Value::Bool(false)),
@@ -89,7 +89,7 @@ impl<'a> Parser<'a> {
                 Ok(Value::List(list))
             }
             b'{' => {
-                self.quota.take(Quota::MAP).map_err(Failure::Other)?;
+                self.quota.take(Quota::MAP_WEIGHT).map_err(JsonError::Other)?;
                 let mut map = BTreeMap::new();
                 self.entries(|parser, name| {
                     map.insert(name.into_owned(), parser.value()?);
@@ -101,7 +101,7 @@ impl<'a> Parser<'a> {
                 let text = self.number()?;
                 match text.parse().map(Value::Int).ok().or_else(|| number::decimal(text)) {
                     Some(Value::Str(text)) => Ok((self.fraction)(text)),
-                    value => value.ok_or(Failure::Syntax),
+                    value => value.ok_or(JsonError::Syntax),
                 }
             }
         }
@@ -113,7 +113,7 @@ impl<'a> Parser<'a> {
         mut each: impl FnMut(&mut Self, Cow<'a, str>) -> Parsed<()>,
     ) -> Parsed<()> {
         self.elements(b'}', &mut |parser| {
-            parser.quota.take(1).map_err(Failure::Other)?;
+            parser.quota.take(1).map_err(JsonError::Other)?;
             let name = parser.string()?;
             parser.expect(b':')?;
             each(parser, name)
@@ -123,8 +123,11 @@ impl<'a> Parser<'a> {
     /// Reads elements with `each`, from the opening bracket to `close`.
     fn elements(&mut self, close: u8, each: &mut dyn FnMut(&mut Self) -> Parsed<()>) -> Parsed<()> {
         self.depth += 1;
-        if self.depth >= DEPTH {
-            return Err(Failure::Other(format!("values are nested deeper than {}", DEPTH - 1)));
+        if self.depth >= MAX_DEPTH {
+            return Err(JsonError::Other(format!(
+                "values are nested deeper than {}",
+                MAX_DEPTH - 1
+            )));
         }
         self.at += 1;
         if self.peek() != Some(close) {
@@ -139,7 +142,7 @@ impl<'a> Parser<'a> {
 
     fn expect(&mut self, byte: u8) -> Parsed<()> {
         if self.peek() != Some(byte) {
-            return Err(Failure::Syntax);
+            return Err(JsonError::Syntax);
         }
         self.at += 1;
         Ok(())
@@ -147,7 +150,7 @@ impl<'a> Parser<'a> {
 
     fn literal(&mut self, word: &[u8], value: Value) -> Parsed<Value> {
         if !self.bytes[self.at..].starts_with(word) {
-            return Err(Failure::Syntax);
+            return Err(JsonError::Syntax);
         }
         self.at += word.len();
         Ok(value)
@@ -167,7 +170,7 @@ impl<'a> Parser<'a> {
             self.skip(b"+-");
             self.digits()?;
         }
-        std::str::from_utf8(&self.bytes[start..self.at]).map_err(|_| Failure::Syntax)
+        std::str::from_utf8(&self.bytes[start..self.at]).map_err(|_| JsonError::Syntax)
     }
 
     /// Skips the next byte if it is one of these.
@@ -180,7 +183,7 @@ impl<'a> Parser<'a> {
     fn digits(&mut self) -> Parsed<()> {
         let count = self.bytes[self.at..].iter().take_while(|b| b.is_ascii_digit()).count();
         self.at += count;
-        if count > 0 { Ok(()) } else { Err(Failure::Syntax) }
+        if count > 0 { Ok(()) } else { Err(JsonError::Syntax) }
     }
 
     fn string(&mut self) -> Parsed<Cow<'a, str>> {
@@ -189,11 +192,11 @@ impl<'a> Parser<'a> {
         loop {
             let rest = self.bytes.get(self.at..).unwrap_or_default();
             let end = rest.iter().position(|b| matches!(b, b'"' | b'\\' | 0..0x20));
-            self.at += end.ok_or(Failure::Syntax)?;
+            self.at += end.ok_or(JsonError::Syntax)?;
             match self.bytes[self.at] {
                 b'"' => break,
                 b'\\' => (self.at, escaped) = (self.at + 2, true),
-                _ => return Err(Failure::Syntax),
+                _ => return Err(JsonError::Syntax),
             }
         }
         let text = std::str::from_utf8(&self.bytes[start..self.at]);
@@ -202,12 +205,12 @@ impl<'a> Parser<'a> {
             Ok(text) if !escaped => return Ok(text.into()),
             Err(error) if !self.is_lossy => {
                 self.at = start + error.valid_up_to();
-                return Err(Failure::Other("this is not UTF-8: convert the file".to_owned()));
+                return Err(JsonError::Other("this is not UTF-8: convert the file".to_owned()));
             }
             _ => {}
         }
         let mut quoted = serde_json::Deserializer::from_slice(&self.bytes[start - 1..self.at]);
-        quoted.deserialize_bytes(Lossy).map(Cow::Owned).map_err(|_| Failure::Syntax)
+        quoted.deserialize_bytes(Lossy).map(Cow::Owned).map_err(|_| JsonError::Syntax)
     }
 }
 
@@ -255,7 +258,7 @@ mod tests {
     fn limits_are_named() {
         let message = |text: String| from_str(&text).unwrap_err().to_string();
         assert!(message("[".repeat(100_000)).contains("nested deeper"));
-        assert!(message(format!("[{}1]", "1,".repeat(Quota::VALUES))).contains("more than"));
+        assert!(message(format!("[{}1]", "1,".repeat(Quota::MAX_VALUES))).contains("more than"));
         assert!(message("[1,\n}".to_owned()).contains("line 2 column 1"));
     }
 

@@ -23,7 +23,7 @@ struct Line<'a> {
     format: Option<u32>,
     index: u32,
     time: u64,
-    process: Who,
+    process: EventSource,
     r#type: &'static str,
     f: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -47,7 +47,7 @@ struct Line<'a> {
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Who {
+enum EventSource {
     Client(u32),
     Harness(&'static str),
 }
@@ -104,7 +104,7 @@ impl<W: Write> Writer<W> {
             format,
             index,
             time: time.0,
-            process: Who::Harness("nemesis"),
+            process: EventSource::Harness("nemesis"),
             r#type: "info",
             f: "",
             key: None,
@@ -120,7 +120,7 @@ impl<W: Write> Writer<W> {
         let closed;
         match event {
             Event::Invoke { process, node, call: Call { f, key, arg } } => {
-                line.process = Who::Client(process.0);
+                line.process = EventSource::Client(process.0);
                 line.r#type = "invoke";
                 line.f = f;
                 line.key = key.as_ref().map(AsJson);
@@ -130,7 +130,7 @@ impl<W: Write> Writer<W> {
             }
             Event::Complete { process, outcome } => {
                 closed = self.open.remove(process).unwrap_or_default();
-                line.process = Who::Client(process.0);
+                line.process = EventSource::Client(process.0);
                 line.f = &closed.0;
                 line.key = closed.1.as_ref().map(AsJson);
                 match outcome {

@@ -24,7 +24,7 @@ pub(super) struct Lists {
     longest: Vec<Vec<u32>>,
     /// By key: lists that contradict the longest one and each other.
     branches: FxHashMap<u32, Vec<Vec<u32>>>,
-    others: Interner<Other>,
+    others: Interner<DivergentList>,
     /// By key: the text of the longest list, as far as it was read as text.
     texts: Vec<Text>,
 }
@@ -38,7 +38,7 @@ struct Text {
 
 /// A list that contradicts the longest one of its key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum Other {
+enum DivergentList {
     /// The beginning of one of the branches of its key.
     Prefix {
         key: u32,
@@ -49,7 +49,7 @@ enum Other {
 }
 
 /// The number of branches of a key. More would have to be compared with every list.
-const BRANCHES: usize = 8;
+const MAX_BRANCHES: usize = 8;
 
 impl Lists {
     /// Stores a list, given the tokens of its elements. `None` if there are too many values.
@@ -136,12 +136,12 @@ impl Lists {
         let branches = self.branches.entry(key).or_default();
         let branch = branches.iter_mut().position(|branch| extends(branch, list));
         let other = match branch {
-            Some(branch) => Other::Prefix { key, branch: branch as u32, length },
-            None if branches.len() < BRANCHES => {
+            Some(branch) => DivergentList::Prefix { key, branch: branch as u32, length },
+            None if branches.len() < MAX_BRANCHES => {
                 branches.push(list.to_vec());
-                Other::Prefix { key, branch: branches.len() as u32 - 1, length }
+                DivergentList::Prefix { key, branch: branches.len() as u32 - 1, length }
             }
-            None => Other::Whole(list.into()),
+            None => DivergentList::Whole(list.into()),
         };
         self.others.intern(other).map(ReadList::Other)
     }
@@ -154,8 +154,8 @@ impl Lists {
         }
         let mut branches = self.branches.get(&key)?.iter();
         let other = match branches.position(|branch| branch.starts_with(list)) {
-            Some(branch) => Other::Prefix { key, branch: branch as u32, length },
-            None => Other::Whole(list.into()),
+            Some(branch) => DivergentList::Prefix { key, branch: branch as u32, length },
+            None => DivergentList::Whole(list.into()),
         };
         self.others.find(&other).map(ReadList::Other)
     }
@@ -164,10 +164,10 @@ impl Lists {
         match list {
             ReadList::Prefix(length) => &self.longest(key)[..length as usize],
             ReadList::Other(number) => match self.others.get(number) {
-                Other::Prefix { key, branch, length } => {
+                DivergentList::Prefix { key, branch, length } => {
                     &self.branches[key][*branch as usize][..*length as usize]
                 }
-                Other::Whole(list) => list,
+                DivergentList::Whole(list) => list,
             },
         }
     }
@@ -186,9 +186,9 @@ impl Lists {
 
     pub(super) fn bytes(&self) -> usize {
         let lists = self.longest.iter().chain(self.branches.values().flatten());
-        let whole = |other: &Other| match other {
-            Other::Whole(list) => list.len() * 4,
-            Other::Prefix { .. } => 0,
+        let whole = |other: &DivergentList| match other {
+            DivergentList::Whole(list) => list.len() * 4,
+            DivergentList::Prefix { .. } => 0,
         };
         lists.map(|list| size_of::<Vec<u32>>() + list.capacity() * 4).sum::<usize>()
             + self.texts.iter().map(|text| size_of::<Text>() + text.text.capacity()).sum::<usize>()

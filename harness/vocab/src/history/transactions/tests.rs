@@ -112,7 +112,7 @@ fn as_text(value: &Value, out: &mut Vec<Token<'static>>) {
     }
 }
 
-/// The same value with its parts as they are after reading a set or text with escapes.
+/// The tokens of a value with its parts as they are after reading a set or text with escapes.
 fn owned(value: &Value) -> Vec<Token<'_>> {
     let Value::List(list) = value else { return vec![Token::Owned(value.clone())] };
     let parts = list.iter().map(|part| Token::Owned(part.clone()));

@@ -12,17 +12,17 @@ use httparse::Status;
 use super::head::{self, Body, Head, Method};
 
 /// The maximum size of a head, and of the trailers, in bytes.
-const HEAD: usize = 64 << 10;
+const MAX_HEAD_BYTES: usize = 64 << 10;
 /// The maximum length of the line with the size of a chunk.
-const SIZE_LINE: usize = 4096;
+const MAX_SIZE_LINE: usize = 4096;
 /// The number of bytes after which data that is not HTTP has been recognised.
-const EARLY: usize = 64;
+const DETECTION_BYTES: usize = 64;
 /// The maximum number of requests that wait for their responses.
-const WAITING: usize = 1024;
+const MAX_PENDING: usize = 1024;
 
 /// The kind of the next bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum SpanKind {
     /// Part of the head of a message.
     Head,
     /// Part of its body.
@@ -35,11 +35,11 @@ pub(super) enum Kind {
 
 /// The next bytes of the same kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Step {
+pub(super) struct Span {
     /// The number of bytes.
     pub(super) length: usize,
     /// Their kind.
-    pub(super) kind: Kind,
+    pub(super) kind: SpanKind,
     /// The head that ends with these bytes.
     pub(super) head: Option<Head>,
     /// Whether the message ends with these bytes.
@@ -48,7 +48,7 @@ pub(super) struct Step {
 
 /// The requests that have no response yet.
 #[derive(Debug, Default)]
-pub(super) struct Asked {
+pub(super) struct PendingRequests {
     waiting: VecDeque<Method>,
     /// Whether there were other requests that could not be parsed.
     lost: bool,
@@ -101,57 +101,59 @@ impl Framing {
     }
 
     /// Consumes bytes of one kind from the start of `bytes`, which must not be empty.
-    pub(super) fn next(&mut self, bytes: &[u8], asked: &mut Asked) -> Step {
+    pub(super) fn next(&mut self, bytes: &[u8], pending: &mut PendingRequests) -> Span {
         let all = bytes.len();
         match self.state {
-            State::Head => self.head(bytes, asked),
+            State::Head => self.head(bytes, pending),
             State::Counted(left) => self.counted(left, bytes),
             State::ChunkData(left) => self.chunk_data(left, bytes),
-            State::ChunkSize => self.line(bytes, SIZE_LINE, Framing::chunk_size),
-            State::ChunkEnd => self.line(bytes, SIZE_LINE, Framing::chunk_end),
-            State::Trailers => self.line(bytes, HEAD, Framing::trailer),
-            State::UntilClose => Step::new(all, Kind::Payload),
-            State::Foreign => Step::new(all, Kind::Foreign),
+            State::ChunkSize => self.line(bytes, MAX_SIZE_LINE, Framing::chunk_size),
+            State::ChunkEnd => self.line(bytes, MAX_SIZE_LINE, Framing::chunk_end),
+            State::Trailers => self.line(bytes, MAX_HEAD_BYTES, Framing::trailer),
+            State::UntilClose => Span::new(all, SpanKind::Payload),
+            State::Foreign => Span::new(all, SpanKind::Foreign),
         }
     }
 
-    fn head(&mut self, bytes: &[u8], asked: &mut Asked) -> Step {
+    fn head(&mut self, bytes: &[u8], pending: &mut PendingRequests) -> Span {
         let mut taken = 0;
         while taken < bytes.len() {
             let (line, ended) = first_line(&bytes[taken..]);
-            let early = self.partial.len() < EARLY;
+            let early = self.partial.len() < DETECTION_BYTES;
             self.partial.extend_from_slice(line);
             taken += line.len();
-            if self.partial.len() > HEAD || (early && !self.may_be_head()) {
-                return self.foreign(taken, asked);
+            if self.partial.len() > MAX_HEAD_BYTES || (early && !self.may_be_head()) {
+                return self.foreign(taken, pending);
             }
             let text = self.partial.trim_ascii_start();
             if ended && !text.is_empty() && ends_with_blank_line(text) {
-                return self.head_complete(taken, asked);
+                return self.head_complete(taken, pending);
             }
         }
-        Step::new(taken, Kind::Head)
+        Span::new(taken, SpanKind::Head)
     }
 
     fn may_be_head(&self) -> bool {
-        let beginning = &self.partial[..self.partial.len().min(EARLY)];
+        let beginning = &self.partial[..self.partial.len().min(DETECTION_BYTES)];
         match self.side {
             Side::Requests => head::may_be_request(beginning),
             Side::Responses => head::may_be_response(beginning),
         }
     }
 
-    fn head_complete(&mut self, taken: usize, asked: &mut Asked) -> Step {
+    fn head_complete(&mut self, taken: usize, pending: &mut PendingRequests) -> Span {
         let read = match self.side {
-            Side::Requests => head::request(&self.partial).filter(|(_, method)| asked.ask(*method)),
-            Side::Responses => asked.next().and_then(|method| {
+            Side::Requests => {
+                head::request(&self.partial).filter(|(_, method)| pending.ask(*method))
+            }
+            Side::Responses => pending.next().and_then(|method| {
                 let head = head::response(&self.partial, method)?;
                 Some((head, method))
             }),
         };
-        let Some((head, _)) = read else { return self.foreign(taken, asked) };
+        let Some((head, _)) = read else { return self.foreign(taken, pending) };
         if self.side == Side::Responses && (!head.interim || head.body == Body::Foreign) {
-            asked.waiting.pop_front();
+            pending.waiting.pop_front();
         }
         self.partial.clear();
         self.state = match head.body {
@@ -162,16 +164,16 @@ impl Framing {
             Body::Foreign => State::Foreign,
         };
         let end = head.body == Body::None;
-        Step { length: taken, kind: Kind::Head, head: Some(head), end }
+        Span { length: taken, kind: SpanKind::Head, head: Some(head), end }
     }
 
     /// Classifies the rest of the stream as foreign.
-    fn foreign(&mut self, taken: usize, asked: &mut Asked) -> Step {
+    fn foreign(&mut self, taken: usize, pending: &mut PendingRequests) -> Span {
         if self.side == Side::Requests {
-            asked.lost = true;
+            pending.lost = true;
         }
         self.give_up();
-        Step::new(taken, Kind::Foreign)
+        Span::new(taken, SpanKind::Foreign)
     }
 
     fn give_up(&mut self) {
@@ -179,18 +181,18 @@ impl Framing {
         self.partial = Vec::new();
     }
 
-    fn counted(&mut self, left: u64, bytes: &[u8]) -> Step {
+    fn counted(&mut self, left: u64, bytes: &[u8]) -> Span {
         let length = at_most(left, bytes);
         let left = left - length as u64;
         self.state = if left == 0 { State::Head } else { State::Counted(left) };
-        Step { end: left == 0, ..Step::new(length, Kind::Payload) }
+        Span { end: left == 0, ..Span::new(length, SpanKind::Payload) }
     }
 
-    fn chunk_data(&mut self, left: u64, bytes: &[u8]) -> Step {
+    fn chunk_data(&mut self, left: u64, bytes: &[u8]) -> Span {
         let length = at_most(left, bytes);
         let left = left - length as u64;
         self.state = if left == 0 { State::ChunkEnd } else { State::ChunkData(left) };
-        Step::new(length, Kind::Payload)
+        Span::new(length, SpanKind::Payload)
     }
 
     /// Collects a line and passes it to `then`, which returns whether the line ends the message, or
@@ -200,22 +202,22 @@ impl Framing {
         bytes: &[u8],
         most: usize,
         then: impl FnOnce(&mut Framing) -> Option<bool>,
-    ) -> Step {
+    ) -> Span {
         let (line, ended) = first_line(bytes);
         self.partial.extend_from_slice(line);
-        let step = Step::new(line.len(), Kind::Wrapping);
+        let step = Span::new(line.len(), SpanKind::Wrapping);
         if self.partial.len() > most {
             self.give_up();
-            return Step { kind: Kind::Foreign, ..step };
+            return Span { kind: SpanKind::Foreign, ..step };
         }
         if !ended {
             return step;
         }
         match then(self) {
-            Some(end) => Step { end, ..step },
+            Some(end) => Span { end, ..step },
             None => {
                 self.give_up();
-                Step { kind: Kind::Foreign, ..step }
+                Span { kind: SpanKind::Foreign, ..step }
             }
         }
     }
@@ -252,16 +254,16 @@ impl Framing {
     }
 }
 
-impl Step {
-    fn new(length: usize, kind: Kind) -> Step {
-        Step { length, kind, head: None, end: false }
+impl Span {
+    fn new(length: usize, kind: SpanKind) -> Span {
+        Span { length, kind, head: None, end: false }
     }
 }
 
-impl Asked {
+impl PendingRequests {
     /// Records a request; returns false if too many are waiting.
     fn ask(&mut self, method: Method) -> bool {
-        let room = self.waiting.len() < WAITING;
+        let room = self.waiting.len() < MAX_PENDING;
         if room {
             self.waiting.push_back(method);
         }

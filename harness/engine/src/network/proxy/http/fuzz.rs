@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Dialogue;
+use super::HttpConnection;
 use crate::network::{Http, HttpFault};
 
 /// Treats the bytes before the first zero as requests, and the others as responses. Without a
@@ -12,19 +12,19 @@ pub fn fuzz(data: &[u8]) {
     let (requests, responses) =
         (streams.next().unwrap_or_default(), streams.next().unwrap_or_default());
     let forwarded = |fault: Option<HttpFault>, chunk: usize| {
-        let mut dialogue = Dialogue::new();
-        requests.chunks(chunk).for_each(|bytes| dialogue.requests(bytes));
+        let mut connection = HttpConnection::new();
+        requests.chunks(chunk).for_each(|bytes| connection.requests(bytes));
         let http = fault.map(|fault| Http { share: 1.0, fault });
         let mut forwarded = Vec::new();
         for bytes in responses.chunks(chunk) {
-            for piece in dialogue.responses(bytes, http, |_| true) {
+            for piece in connection.responses(bytes, http, |_| true) {
                 forwarded.extend(piece.bytes);
                 if piece.last {
                     return forwarded;
                 }
             }
         }
-        [forwarded, dialogue.rest()].concat()
+        [forwarded, connection.rest()].concat()
     };
     for chunk in [1 + data.len() % 7, usize::MAX] {
         assert_eq!(forwarded(None, chunk), responses);

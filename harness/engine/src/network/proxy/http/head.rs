@@ -3,7 +3,7 @@
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
 
 /// The maximum number of header lines. Connections with more pass unchanged.
-const HEADERS: usize = 256;
+const MAX_HEADERS: usize = 256;
 
 /// The relevant information in the head of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(super) enum Method {
 
 /// Parses a complete request head; `None` if it is invalid.
 pub(super) fn request(bytes: &[u8]) -> Option<(Head, Method)> {
-    let mut headers = [EMPTY_HEADER; HEADERS];
+    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
     let mut request = Request::new(&mut headers);
     let Ok(Status::Complete(_)) = request.parse(bytes) else { return None };
     let method = match request.method? {
@@ -61,13 +61,13 @@ pub(super) fn request(bytes: &[u8]) -> Option<(Head, Method)> {
 }
 
 /// Parses a complete response head, given the method of the request; `None` if it is invalid.
-pub(super) fn response(bytes: &[u8], asked: Method) -> Option<Head> {
-    let mut headers = [EMPTY_HEADER; HEADERS];
+pub(super) fn response(bytes: &[u8], pending: Method) -> Option<Head> {
+    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
     let mut response = Response::new(&mut headers);
     let Ok(Status::Complete(_)) = response.parse(bytes) else { return None };
     let (minor, code) = (response.version?, response.code?);
     let length = length(response.headers)?;
-    let (body, interim) = match (code, asked) {
+    let (body, interim) = match (code, pending) {
         (101, _) | (200..=299, Method::Connect) => (Body::Foreign, true),
         (100..=199, _) => (Body::None, true),
         (204 | 304, _) | (_, Method::Head) => (Body::None, false),
@@ -79,12 +79,12 @@ pub(super) fn response(bytes: &[u8], asked: Method) -> Option<Head> {
 
 /// Whether these bytes can be the start of a request's head.
 pub(super) fn may_be_request(bytes: &[u8]) -> bool {
-    Request::new(&mut [EMPTY_HEADER; HEADERS]).parse(bytes).is_ok()
+    Request::new(&mut [EMPTY_HEADER; MAX_HEADERS]).parse(bytes).is_ok()
 }
 
 /// Whether these bytes can be the start of a response's head.
 pub(super) fn may_be_response(bytes: &[u8]) -> bool {
-    Response::new(&mut [EMPTY_HEADER; HEADERS]).parse(bytes).is_ok()
+    Response::new(&mut [EMPTY_HEADER; MAX_HEADERS]).parse(bytes).is_ok()
 }
 
 fn values<'a>(headers: &'a [Header<'a>], name: &str) -> impl Iterator<Item = &'a [u8]> {

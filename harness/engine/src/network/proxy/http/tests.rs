@@ -19,15 +19,15 @@ struct Out {
 
 /// Simulates a node that answers `requests` with `responses`, divided into pieces at `cuts`.
 fn talk(requests: &[u8], responses: &[u8], http: Option<Http>, cuts: &[usize], seed: u64) -> Out {
-    let mut dialogue = Dialogue::new();
+    let mut connection = HttpConnection::new();
     let mut rng = Rng::new(seed);
     let mut out = Out::default();
     for piece in pieces(requests, cuts) {
-        dialogue.requests(piece);
+        connection.requests(piece);
     }
     for piece in pieces(responses, cuts) {
         let sample = |share: f64| rng.below(1000) < (share * 1000.0) as u64;
-        for piece in dialogue.responses(piece, http, sample) {
+        for piece in connection.responses(piece, http, sample) {
             if !piece.late.is_zero() {
                 out.late.push(out.bytes.len());
             }
@@ -39,7 +39,7 @@ fn talk(requests: &[u8], responses: &[u8], http: Option<Http>, cuts: &[usize], s
             }
         }
     }
-    out.bytes.extend(dialogue.rest());
+    out.bytes.extend(connection.rest());
     out
 }
 
@@ -204,16 +204,16 @@ fn other_protocols_begin_where_they_say() {
 
 #[test]
 fn a_head_without_end_has_a_limit() {
-    let mut dialogue = Dialogue::new();
+    let mut connection = HttpConnection::new();
     let http = always(HttpFault::Status(500));
     let mut passed = 0;
     let mut sent = 0;
-    dialogue.requests(GET.as_bytes());
+    connection.requests(GET.as_bytes());
     for line in
         std::iter::once("HTTP/1.1 200 OK\r\n").chain(std::iter::repeat_n("a: b\r\n", 20_000))
     {
         sent += line.len();
-        passed += dialogue.responses(line.as_bytes(), http, |_| true)[0].bytes.len();
+        passed += connection.responses(line.as_bytes(), http, |_| true)[0].bytes.len();
     }
-    assert_eq!((passed, dialogue.withheld.len()), (sent, 0));
+    assert_eq!((passed, connection.withheld.len()), (sent, 0));
 }

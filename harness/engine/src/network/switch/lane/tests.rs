@@ -132,8 +132,8 @@ fn each_is_overtaken_by_the_next() {
     pass(&mut lane, &slow(0), 0, 3, &mut seen);
     assert_eq!(seen.numbers(), [3, 2, 1]);
     pass(&mut lane, &swaps, 0, 4, &mut seen);
-    assert_eq!(lane.due(&swaps), Some(OVERTAKEN_WITHIN));
-    lane.drain(&swaps, OVERTAKEN_WITHIN, &mut seen);
+    assert_eq!(lane.due(&swaps), Some(REORDER_TIMEOUT_NS));
+    lane.drain(&swaps, REORDER_TIMEOUT_NS, &mut seen);
     assert_eq!((seen.numbers(), seen.reserved), (vec![4], 0), "nobody waits for ever");
 }
 
@@ -180,7 +180,7 @@ fn what_waits_is_bounded() {
         let mut frame = framed(&udp(4, &[0; 1400]));
         lane.pass(&slow(1000), 0, &mut frame, PacketMeta::default(), &mut seen);
     }
-    assert!(seen.stopped > 0 && seen.reserved <= MOST_WAITING);
+    assert!(seen.stopped > 0 && seen.reserved <= MAX_QUEUED_BYTES);
 }
 
 proptest! {
@@ -229,7 +229,7 @@ proptest! {
     #[test]
     fn no_frame_is_too_strange(
         bytes in prop::collection::vec(any::<u8>(), 0..120), kind in 0..4u8, seed in any::<u64>(),
-        believably in any::<bool>(), flip in any::<(usize, u8)>(),
+        fix_checksum in any::<bool>(), flip in any::<(usize, u8)>(),
     ) {
         let half = Chance::new(0.5);
         let policy = Policy {
@@ -237,7 +237,7 @@ proptest! {
             duplicate: half,
             reorder: half,
             corrupt: half,
-            fix_checksum: believably,
+            fix_checksum,
             reset: half,
             linger: Duration::from_millis(1),
             ..slow(1)
@@ -247,7 +247,7 @@ proptest! {
             0 => bytes,
             1 => tcp(4, 1, bytes.first().copied().unwrap_or(FIN), &bytes),
             2 => tcp(6, 1, bytes.first().copied().unwrap_or(FIN), &bytes),
-            _ => udp(if believably { 4 } else { 6 }, &bytes),
+            _ => udp(if fix_checksum { 4 } else { 6 }, &bytes),
         };
         if !packet.is_empty() {
             let at = flip.0 % packet.len().min(60);

@@ -13,9 +13,9 @@ use super::{Event, Missing};
 use crate::network::switch::packet::{FIN, ICMP, ICMP6, RST, SYN, TCP, UDP};
 
 /// The pause after which the next packet of a flow starts a new message, in nanoseconds.
-const PAUSE: u64 = 1_000_000;
+const MESSAGE_GAP_NS: u64 = 1_000_000;
 /// The maximum number of unfinished messages.
-const MOST_OPEN: usize = 10_000;
+const MAX_OPEN_MESSAGES: usize = 10_000;
 /// The estimated size of a line in bytes; the exact size is unknown before it is written.
 const LINE: u64 = 190;
 
@@ -61,7 +61,7 @@ impl Messages {
         }
         let flow = (event.link, event.protocol, event.ports, event.fate);
         if let Some(open) = self.open.get_mut(&flow) {
-            if event.sent.saturating_sub(open.last) <= PAUSE {
+            if event.sent.saturating_sub(open.last) <= MESSAGE_GAP_NS {
                 open.last = open.last.max(event.sent);
                 open.first.bytes += event.bytes;
                 open.first.packets += event.packets;
@@ -92,8 +92,8 @@ impl Messages {
     /// Writes the messages that are finished.
     pub(super) fn sweep(&mut self) {
         let newest = self.newest;
-        let done = |open: &Open| newest.saturating_sub(open.last) > PAUSE;
-        if self.open.len() > MOST_OPEN {
+        let done = |open: &Open| newest.saturating_sub(open.last) > MESSAGE_GAP_NS;
+        if self.open.len() > MAX_OPEN_MESSAGES {
             let all = std::mem::take(&mut self.open);
             self.write_all(all.into_values());
         } else {
@@ -157,13 +157,13 @@ impl Messages {
         self.flush();
         let missing = self.missing.logged.load(Ordering::Relaxed);
         if let Some(Err(error)) = self.out.take().map(|out| out.end(missing)) {
-            tracing::warn!(%error, "the traffic log has no end");
+            tracing::warn!(%error, "the last line of the traffic log cannot be written");
         }
     }
 
     fn check(&mut self, written: io::Result<()>) {
         if let Err(error) = written {
-            tracing::warn!(%error, "the traffic log ends: it cannot be written");
+            tracing::warn!(%error, "the traffic log cannot be written and is truncated");
             self.out = None;
         }
     }

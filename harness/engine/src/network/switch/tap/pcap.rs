@@ -13,7 +13,7 @@ const MAGIC: u32 = 0xa1b2_3c4d;
 /// Packets begin with an IP header.
 const LINKTYPE_RAW: u32 = 101;
 /// The maximum packet size.
-const SNAP: u32 = 262_144;
+const SNAPLEN: u32 = 262_144;
 
 /// A capture of one interface.
 pub(super) struct Pcap {
@@ -32,7 +32,7 @@ impl Pcap {
         let day = day.tv_sec() as u64 * 1_000_000_000 + day.tv_nsec() as u64;
         let mut out = BufWriter::with_capacity(1 << 16, File::create(path)?);
         // Version 2.4, no time zone, no accuracy.
-        for word in [MAGIC, 0x0004_0002, 0, 0, SNAP, LINKTYPE_RAW] {
+        for word in [MAGIC, 0x0004_0002, 0, 0, SNAPLEN, LINKTYPE_RAW] {
             out.write_all(&word.to_le_bytes())?;
         }
         Ok(Pcap { out, path: path.to_owned(), left: most, epoch: day.saturating_sub(now) })
@@ -44,7 +44,7 @@ impl Pcap {
         if cost > self.left {
             // Reject shorter packets too: a capture with gaps is misleading.
             if self.left > 0 {
-                tracing::warn!(path = %self.path.display(), "a capture is full, and ends here");
+                tracing::warn!(path = %self.path.display(), "a capture has reached its size limit");
             }
             self.left = 0;
             return Ok(false);

@@ -6,14 +6,14 @@ use super::groups::Groups;
 use super::names::Topic;
 use super::reason::Reason;
 use super::survey::{Survey, Total, Unused};
-use super::{Doubt, Role, flags, option, words};
+use super::{Ambiguity, Role, flags, option, words};
 
 /// The number of fields that are offered for one role.
-const OFFERED: usize = 4;
+const MAX_SUGGESTIONS: usize = 4;
 
 /// All reasons in one message. Each field is suspected once.
-pub(super) fn find(survey: &Survey) -> Option<Doubt> {
-    const SHOWN: usize = 8;
+pub(super) fn find(survey: &Survey) -> Option<Ambiguity> {
+    const MAX_SHOWN: usize = 8;
     let mut reasons: Vec<Reason<'_>> = Vec::new();
     let suspected = |reasons: &[Reason<'_>], field: &Unused| {
         let within = |path: &&str| {
@@ -37,12 +37,12 @@ pub(super) fn find(survey: &Survey) -> Option<Doubt> {
     }
     for field in survey.fields.iter().filter(|field| !field.is_object && !field.samples.is_empty())
     {
-        if reasons.len() < SHOWN && !suspected(&reasons, field) {
+        if reasons.len() < MAX_SHOWN && !suspected(&reasons, field) {
             let groups = || Groups::new(survey, field).reason();
             reasons.extend(flags::reason(survey, field).or_else(groups));
         }
     }
-    reasons.truncate(SHOWN);
+    reasons.truncate(MAX_SHOWN);
     let place = reasons.first()?.place;
     let texts: Vec<&str> = reasons.iter().map(|reason| &*reason.text).collect();
     let fields = reasons.iter().flat_map(|reason| &reason.fields);
@@ -56,7 +56,7 @@ pub(super) fn find(survey: &Survey) -> Option<Doubt> {
         texts.join("; "),
         ignore.join(" ")
     );
-    Some(Doubt { place, message })
+    Some(Ambiguity { place, message })
 }
 
 /// The fields that may be what the operations of one name lack.
@@ -64,7 +64,7 @@ type Gap<'s> = Option<(Role, Vec<&'s Unused>)>;
 
 fn offer<'s>(f: usize, total: &Total, role: Role, fields: &[&'s Unused]) -> Option<Reason<'s>> {
     let place = fields.first()?.usage(f).first;
-    let paths: Vec<&str> = fields.iter().take(OFFERED).map(|field| &*field.path).collect();
+    let paths: Vec<&str> = fields.iter().take(MAX_SUGGESTIONS).map(|field| &*field.path).collect();
     let options: Vec<String> = paths.iter().map(|path| option(path, role.name())).collect();
     let (name, options) = (&total.f, options.join(" or "));
     let text = match role {

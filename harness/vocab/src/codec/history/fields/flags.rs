@@ -1,8 +1,8 @@
 //! Unused fields that may state the outcome of an operation.
 
-use super::names::{Topic, troubling};
+use super::names::{Topic, failure_value};
 use super::reason::Reason;
-use super::survey::{Place, Seen, Survey, Unused};
+use super::survey::{Place, Survey, Unused, ValueCount};
 use super::{option, words};
 
 /// Why a field may state outcomes, if it may.
@@ -26,7 +26,7 @@ fn flag(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
     let count = |truth: bool| -> u64 {
         field.usage.iter().map(|usage| usage.truths[usize::from(truth)].0).sum()
     };
-    let named = troubling(&field.path);
+    let named = failure_value(&field.path);
     let everywhere =
         survey.totals.iter().enumerate().all(|(f, total)| field.usage(f).ok >= total.ok);
     let suspect = match (count(false), count(true)) {
@@ -86,7 +86,7 @@ fn flag(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
 fn timed_out(field: &Unused) -> Option<(Place, String)> {
     let name = super::plain(&field.path);
     let unknown = ["timeout", "timedout", "unknown", "indeterminate", "ambiguous", "uncertain"];
-    let is_set = |seen: &&Seen| seen.failed > 0 && words::truth(&seen.text) == Some(true);
+    let is_set = |seen: &&ValueCount| seen.failed > 0 && words::truth(&seen.text) == Some(true);
     let seen =
         field.values.iter().find(is_set).filter(|_| unknown.iter().any(|w| name.contains(w)))?;
     let (path, option) = (&field.path, option(&format!("{}:true", field.path), "info"));
@@ -109,7 +109,7 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
         );
         return Some((*place, text));
     }
-    let values: Vec<&Seen> = field.values.iter().filter(|seen| seen.ok > 0).collect();
+    let values: Vec<&ValueCount> = field.values.iter().filter(|seen| seen.ok > 0).collect();
     let levels = values.iter().all(|seen| words::is_level(&seen.text))
         && values.iter().any(|seen| !seen.text.eq_ignore_ascii_case("error"));
     if field.topic.is_metadata() || levels {
@@ -126,7 +126,7 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
         && field.usage.iter().all(|usage| usage.stated == 0);
     let codes =
         !field.has_more && values.iter().all(|seen| words::http_status(&seen.text).is_some());
-    let good = |seen: &Seen| words::is_success(&seen.text) || named && seen.text == "0";
+    let good = |seen: &ValueCount| words::is_success(&seen.text) || named && seen.text == "0";
     // Numbers are codes only if the most usual one is among them.
     let has_good = values.iter().any(|seen| match field.has_text {
         true => good(seen),
@@ -145,7 +145,7 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
         }
         _ => return None,
     };
-    let understood = |seen: &Seen| {
+    let understood = |seen: &ValueCount| {
         let text = &seen.text;
         words::outcome(text).is_some()
             || words::http_status(text).is_some()

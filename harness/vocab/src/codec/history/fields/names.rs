@@ -63,7 +63,7 @@ const TOPICS: [(Topic, &str); 9] = [
 ];
 
 /// In the name of a flag: true means that something went wrong.
-const TROUBLE: [&str; 17] = [
+const FAILURE_WORDS: [&str; 17] = [
     "timeout",
     "timedout",
     "expired",
@@ -82,8 +82,8 @@ const TROUBLE: [&str; 17] = [
     "dropped",
     "cancel",
 ];
-/// The same where false means that.
-const SUCCESS: [&str; 12] = [
+/// In the name of a flag: false means that something went wrong.
+const SUCCESS_WORDS: [&str; 12] = [
     "applied",
     "swapped",
     "acked",
@@ -159,11 +159,11 @@ impl Topic {
 }
 
 /// The value of a flag that means trouble, if its name shows it.
-pub(super) fn troubling(path: &str) -> Option<bool> {
+pub(super) fn failure_value(path: &str) -> Option<bool> {
     let name = plain(path.rsplit('.').next().unwrap_or_default());
     let has = |list: &[&str]| list.iter().any(|word| name.contains(word));
-    let negated = name.starts_with("no") || name.starts_with("un") && has(&SUCCESS);
-    (has(&TROUBLE) || has(&SUCCESS)).then(|| has(&TROUBLE) != negated)
+    let negated = name.starts_with("no") || name.starts_with("un") && has(&SUCCESS_WORDS);
+    (has(&FAILURE_WORDS) || has(&SUCCESS_WORDS)).then(|| has(&FAILURE_WORDS) != negated)
 }
 
 #[cfg(test)]
@@ -186,6 +186,6 @@ mod tests {
         }
         let flags = ["timed_out", "Applied", "not_applied", "unconfirmed", "no_error", "cached"];
         let want = [Some(true), Some(false), Some(true), Some(true), Some(false), None];
-        assert_eq!(flags.map(troubling), want);
+        assert_eq!(flags.map(failure_value), want);
     }
 }

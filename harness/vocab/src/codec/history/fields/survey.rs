@@ -11,12 +11,12 @@ use crate::codec::json;
 use crate::{Status, Value};
 
 /// The number of different values of a field that are counted.
-const VALUES: usize = 32;
+const MAX_DISTINCT_VALUES: usize = 32;
 /// The number of occurrences of a field that are kept, and that of all fields.
-const SAMPLES: usize = 16_384;
-const ALL_SAMPLES: usize = 1 << 20;
+const MAX_SAMPLES: usize = 16_384;
+const MAX_TOTAL_SAMPLES: usize = 1 << 20;
 /// The number of operation names that are distinguished. Further ones count as one.
-const NAMES: usize = 64;
+const MAX_OP_NAMES: usize = 64;
 
 /// A file among the merged ones, and a line in it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,7 +63,7 @@ pub(in super::super) fn digest(text: &str) -> u64 {
 }
 
 /// The [`digest`] of a value; `None` for nil.
-pub(super) fn of_value(value: &Value) -> Option<u64> {
+pub(super) fn from_value(value: &Value) -> Option<u64> {
     match value {
         Value::Nil => None,
         Value::Str(text) => Some(digest(text)),
@@ -89,7 +89,7 @@ pub(super) struct Usage {
 
 /// One value of a field.
 #[derive(Debug)]
-pub(super) struct Seen {
+pub(super) struct ValueCount {
     pub(super) text: String,
     hash: u64,
     truth: Option<bool>,
@@ -109,7 +109,7 @@ pub(super) struct Unused {
     pub(super) is_object: bool,
     /// By operation name.
     pub(super) usage: Vec<Usage>,
-    pub(super) values: Vec<Seen>,
+    pub(super) values: Vec<ValueCount>,
     /// Whether it has more values than those.
     pub(super) has_more: bool,
     /// Whether some value is neither a number nor a date, and whether one is a fraction.
@@ -177,11 +177,11 @@ impl Survey {
                 && text.bytes().all(|b| b.is_ascii_digit() || b"-+.,:/ TZe".contains(&b));
             field.has_text |= !number;
             field.has_fraction |= number && !text.ends_with(".0") && text.contains(['.', ',']);
-            if field.values.len() < VALUES {
+            if field.values.len() < MAX_DISTINCT_VALUES {
                 value = Some(field.values.len());
                 let (truth, text) = (words::truth(text), text.chars().take(80).collect());
                 let place = Place::default();
-                field.values.push(Seen { text, hash, truth, ok: 0, failed: 0, place });
+                field.values.push(ValueCount { text, hash, truth, ok: 0, failed: 0, place });
             } else {
                 field.has_more = true;
             }
@@ -207,7 +207,7 @@ impl Survey {
         if let Some(at) = self.fs.get(f) {
             return *at;
         }
-        if self.totals.len() < NAMES {
+        if self.totals.len() < MAX_OP_NAMES {
             self.fs.insert(f.to_owned(), self.totals.len());
             self.totals.push(Total { f: super::names::brief(f), ..Total::default() });
         }
@@ -251,7 +251,8 @@ impl Survey {
             }
             // In a file that is sorted by this field, its second value may come late.
             let changed = field.samples.last().is_some_and(|(_, last)| *last != hash);
-            if field.samples.len() < SAMPLES * (1 + usize::from(changed)) && self.kept < ALL_SAMPLES
+            if field.samples.len() < MAX_SAMPLES * (1 + usize::from(changed))
+                && self.kept < MAX_TOTAL_SAMPLES
             {
                 field.samples.push((self.samples.len(), hash));
                 self.kept += 1;
@@ -294,10 +295,10 @@ impl Survey {
             total.with_list += u64::from(arg.list().is_some());
             total.with_result +=
                 u64::from(!ret.is_nil() && !ret.str().is_some_and(words::confirms));
-            if at < 4 * SAMPLES {
+            if at < 4 * MAX_SAMPLES {
                 let parts = |value: &Value| -> Vec<u64> {
                     let elements = value.list().unwrap_or_default().iter().take(4);
-                    elements.chain([value]).filter_map(of_value).collect()
+                    elements.chain([value]).filter_map(from_value).collect()
                 };
                 self.written.extend(parts(&arg));
                 self.returned.extend(parts(&ret));
@@ -327,7 +328,7 @@ impl Survey {
         candidates(self.pending.iter().map(|pending| &self.fields[pending.field]), role)
     }
 
-    /// The same among all fields.
+    /// The names of all fields that may have this role.
     pub(super) fn names_for(&self, role: Role) -> Vec<&str> {
         candidates(self.fields.iter().filter(|field| !field.values.is_empty()), role)
     }
@@ -341,7 +342,7 @@ fn candidates<'a>(fields: impl Iterator<Item = &'a Unused>, role: Role) -> Vec<&
         false => !field.is_object,
     };
     let likely = |field: &Unused| {
-        let is_operation = |seen: &Seen| {
+        let is_operation = |seen: &ValueCount| {
             let f = seen.text.to_lowercase();
             words::answers(&f) || words::stores(&f)
         };
@@ -367,7 +368,7 @@ impl Unused {
     /// Whether all its values are truth values. Counts such as `retries` may be just 0 and 1.
     pub(super) fn is_flag(&self) -> bool {
         let counts = !self.has_text && self.topic.is_metadata();
-        let counts = counts && super::names::troubling(&self.path).is_none();
+        let counts = counts && super::names::failure_value(&self.path).is_none();
         !counts && !self.has_more && self.values.iter().all(|seen| seen.truth.is_some())
     }
 }

@@ -6,15 +6,15 @@ use std::sync::mpsc::{self, Receiver, SyncSender, TryRecvError};
 use std::thread;
 
 use super::{one, scan, short};
-use crate::codec::history::Trouble;
-use crate::codec::history::intake::Intake;
+use crate::codec::history::ParseError;
+use crate::codec::history::intake::EventLoader;
 use crate::codec::history::row::{Row, Spans};
 use crate::history::ShortEvent;
 
 /// Bytes parsed at a time, at least.
-const SECTION: usize = if cfg!(test) { 64 } else { 128 << 10 };
+const SECTION_BYTES: usize = if cfg!(test) { 64 } else { 128 << 10 };
 /// The number of sections that may wait.
-const WAITING: usize = 4;
+const MAX_QUEUED_SECTIONS: usize = 4;
 
 /// Some lines, parsed as far as the fast paths support them.
 #[derive(Default)]
@@ -47,12 +47,12 @@ struct Line {
 pub(super) fn lines<'a>(
     bytes: &'a [u8],
     row: &mut Row<'a>,
-    intake: &mut Intake<'_>,
+    intake: &mut EventLoader<'_>,
     idle: &mut dyn FnMut() -> bool,
-) -> Result<Option<usize>, Trouble> {
+) -> Result<Option<usize>, ParseError> {
     thread::scope(|scope| {
         // The receiver must be gone before the scope waits for the parser.
-        let (parsed, next) = mpsc::sync_channel(WAITING);
+        let (parsed, next) = mpsc::sync_channel(MAX_QUEUED_SECTIONS);
         let (done, used) = mpsc::channel();
         let parser = thread::Builder::new().name("parser".to_owned());
         if parser.spawn_scoped(scope, move || parse(bytes, &parsed, &used)).is_err() {
@@ -81,7 +81,7 @@ pub(super) fn lines<'a>(
 fn parse<'a>(bytes: &'a [u8], parsed: &SyncSender<Section<'a>>, used: &Receiver<Section<'a>>) {
     let mut at = 0;
     while at < bytes.len() {
-        let rest = &bytes[(at + SECTION).min(bytes.len())..];
+        let rest = &bytes[(at + SECTION_BYTES).min(bytes.len())..];
         let end = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);
         let end = bytes.len() - rest.len() + end;
         let mut section = used.try_recv().unwrap_or_default();
@@ -133,8 +133,8 @@ impl<'a> Section<'a> {
         &mut self,
         bytes: &'a [u8],
         row: &mut Row<'a>,
-        intake: &mut Intake<'_>,
-    ) -> Result<(), Trouble> {
+        intake: &mut EventLoader<'_>,
+    ) -> Result<(), ParseError> {
         let mut added = 0;
         for Line { place, before, fields } in self.lines.drain(..) {
             take_short(&self.short[added..before], bytes, row, intake)?;
@@ -156,8 +156,8 @@ fn take_short<'a>(
     events: &[(usize, ShortEvent)],
     bytes: &'a [u8],
     row: &mut Row<'a>,
-    intake: &mut Intake<'_>,
-) -> Result<(), Trouble> {
+    intake: &mut EventLoader<'_>,
+) -> Result<(), ParseError> {
     for (at, event) in events {
         if !intake.take_short(event) {
             let rest = &bytes[*at..];

@@ -11,7 +11,7 @@ use crate::history::ints;
 use crate::history::token::Token;
 
 /// Lists nested deeper take the slow path.
-const DEPTH: u32 = 16;
+const MAX_DEPTH: u32 = 16;
 
 /// Reads an event. Returns false if the fast path does not support it; then the content of `row` is
 /// unspecified.
@@ -25,7 +25,7 @@ pub(super) fn object<'a>(text: &'a str, row: &mut Row<'a>) -> bool {
 #[inline]
 pub(super) fn more<'a>(text: &'a str, row: &mut Row<'a>) -> bool {
     // Every value takes two bytes, so this text cannot have too many. The slow path counts them.
-    text.len() <= 2 * Quota::VALUES
+    text.len() <= 2 * Quota::MAX_VALUES
         && Scan { text, bytes: text.as_bytes(), at: 0 }.object(row).is_some()
 }
 
@@ -75,7 +75,7 @@ impl<'a> Scan<'a> {
         self.other_field(row, place)
     }
 
-    /// The same where the previous event has another field.
+    /// Reads the name of a field at a place where the previous event has another one.
     #[cold]
     fn other_field(&mut self, row: &mut Row<'a>, place: usize) -> Option<Option<Field>> {
         self.expect(b'"')?;
@@ -138,10 +138,10 @@ impl<'a> Scan<'a> {
             b'n' => self.literal(b"ull", Token::Nil)?,
             b't' => self.literal(b"rue", Token::Bool(true))?,
             b'f' => self.literal(b"alse", Token::Bool(false))?,
-            b'[' if depth < DEPTH => return self.list(out, depth),
+            b'[' if depth < MAX_DEPTH => return self.list(out, depth),
             _ => return None,
         };
-        // The only place that adds one, so that it is compiled in line.
+        // The only place that adds one, so that `push` is inlined in this hot loop.
         out.push(token);
         Some(())
     }

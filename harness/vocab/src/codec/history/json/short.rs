@@ -37,7 +37,7 @@ pub(super) fn line(bytes: &[u8]) -> Option<(ShortEvent, usize)> {
     rest.skip(b",\"value\":")?;
     let value = match rest.skip(b"null") {
         Some(()) => None,
-        None => Some(u32::try_from(rest.integer()?).ok().filter(|int| *int < PLAIN)?),
+        None => Some(u32::try_from(rest.integer()?).ok().filter(|int| *int < MAX_PLAIN_INTEGER)?),
     };
     let node = match rest.skip(b",\"node\":\"n") {
         Some(()) => {
@@ -49,13 +49,13 @@ pub(super) fn line(bytes: &[u8]) -> Option<(ShortEvent, usize)> {
     };
     rest.skip(b"}\n")?;
     let index = u32::try_from(index).ok()?;
-    let process = u32::try_from(process).ok().filter(|process| *process < PLAIN)?;
+    let process = u32::try_from(process).ok().filter(|process| *process < MAX_PLAIN_INTEGER)?;
     let event = ShortEvent { time, f, key, value, index, process, node, completes };
     Some((event, bytes.len() - rest.0.len()))
 }
 
 /// Greater processes are errors, and greater integers need memory.
-const PLAIN: u32 = (1 << 31) - 1;
+const MAX_PLAIN_INTEGER: u32 = (1 << 31) - 1;
 
 /// The bytes not read yet.
 struct Rest<'b>(&'b [u8]);

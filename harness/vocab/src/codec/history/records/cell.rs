@@ -47,7 +47,7 @@ impl<'a> Cell<'a> {
     ///
     /// # Errors
     /// If a spreadsheet has rounded it, or a separator has cut it.
-    pub(super) fn of_table(text: &'a str) -> Result<Cell<'a>, String> {
+    pub(super) fn from_table(text: &'a str) -> Result<Cell<'a>, String> {
         let text = text.trim();
         match text.as_bytes() {
             [] => return Ok(Cell::Empty),
@@ -171,8 +171,8 @@ pub(super) fn is_rounded(text: &str) -> bool {
 
 /// The beginning of text that may be long.
 pub(super) fn brief(text: &str) -> String {
-    const SHOWN: usize = 60;
-    match text.char_indices().nth(SHOWN) {
+    const MAX_SHOWN: usize = 60;
+    match text.char_indices().nth(MAX_SHOWN) {
         None => text.to_owned(),
         Some((end, _)) => format!("{}…", &text[..end]),
     }
@@ -184,7 +184,7 @@ mod tests {
     use crate::Value;
 
     fn value(text: &str) -> Result<Value, String> {
-        Cell::of_table(text)?.value(|datum| datum.value())
+        Cell::from_table(text)?.value(|datum| datum.value())
     }
 
     #[test]

@@ -12,19 +12,19 @@ use super::flag::{Flags, Occurrence};
 use super::gather::{Gatherer, Meaning, Scope};
 use super::node::{self, Nodes};
 use super::order::arrange;
-use super::outcome::{Stated, explained, stated};
-use super::record::{Problem, Record};
-use super::row::{Deed, Fault, NONE, OPEN, Row};
+use super::outcome::{StatedOutcome, explained, stated};
+use super::record::{Record, RecordError};
+use super::row::{LateError, NONE, OPEN, RecordBody, Row};
 use super::shape::Shapes;
 use super::span::{NO_END, Spans};
 use super::stamp::Commas;
-use super::store::Store;
+use super::store::RecordStore;
 use super::values::{Parts, found, parts};
 use super::zero::Zeros;
 use crate::codec::ReadError;
 use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{
-    Doubt, Facts, Fields, Mark, Place, Role, Summary, digest, words,
+    Ambiguity, Facts, Fields, Mark, Place, Role, Summary, digest, words,
 };
 use crate::history::token::Datum;
 use crate::{History, IllFormed, Marks, Status, Value};
@@ -32,7 +32,7 @@ use crate::{History, IllFormed, Marks, Status, Value};
 /// Collects the operations of files.
 pub(super) struct Collector<'o> {
     options: &'o ReadOptions,
-    pub(super) store: Store,
+    pub(super) store: RecordStore,
     pub(super) fields: Fields,
     meanings: Vec<Option<Meaning>>,
     spans: Spans,
@@ -66,7 +66,7 @@ impl<'o> Collector<'o> {
     pub(super) fn new(options: &'o ReadOptions) -> Result<Self, ReadError> {
         Ok(Collector {
             options,
-            store: Store::new(),
+            store: RecordStore::new(),
             fields: Fields::new(&options.fields)?,
             meanings: Vec::new(),
             spans: Spans::default(),
@@ -101,7 +101,7 @@ impl<'o> Collector<'o> {
     ///
     /// # Errors
     /// The first record that cannot be right.
-    pub(super) fn close(&mut self) -> Result<(), Fault> {
+    pub(super) fn close(&mut self) -> Result<(), LateError> {
         let mut notices = self.spans.settle(&mut self.store, &mut self.fields)?;
         notices.extend(self.flags.settle(&mut self.store, &self.fields)?);
         let missing: Vec<&str> = std::mem::take(&mut self.missing).into_iter().collect();
@@ -126,7 +126,7 @@ impl<'o> Collector<'o> {
     ///
     /// # Errors
     /// If it lacks a required field, or one is ambiguous.
-    pub(super) fn take(&mut self, record: &mut Record<'_>, line: u32) -> Result<(), Problem> {
+    pub(super) fn take(&mut self, record: &mut Record<'_>, line: u32) -> Result<(), RecordError> {
         if record.has(Column::Input)
             || record.has(Column::Output)
             || record.get(Column::Arg).object().is_some()
@@ -160,7 +160,7 @@ impl<'o> Collector<'o> {
                 } else {
                     self.fields.suggest(Role::End)
                 };
-                return Err(Problem::at(Column::End, format!("{NO_END}{hint}")));
+                return Err(RecordError::at(Column::End, format!("{NO_END}{hint}")));
             }
             // The flag for refusals may just not have been set.
             (Some(Status::Fail), OPEN)
@@ -192,7 +192,7 @@ impl<'o> Collector<'o> {
         let arg = match parts.old {
             Some(old) => {
                 let value = |column, cell: Cell<'_>| {
-                    cell.value(|datum| datum.value()).map_err(|m| Problem::at(column, m))
+                    cell.value(|datum| datum.value()).map_err(|m| RecordError::at(column, m))
                 };
                 let pair = [value(Column::Old, old)?, value(Column::Arg, parts.arg)?];
                 self.store.value(Datum::Given(pair.into()))
@@ -215,13 +215,13 @@ impl<'o> Collector<'o> {
             self.notable.insert((mark, word));
         }
         self.defer(record, &stated);
-        self.push(record, line, (start, end), Deed { f, key, arg, ret, status }, true);
+        self.push(record, line, (start, end), RecordBody { f, key, arg, ret, status }, true);
         self.survey(record, &parts, stated.status.is_some());
         Ok(())
     }
 
     /// Keeps what only the whole file can decide about the next row.
-    fn defer(&mut self, record: &Record<'_>, stated: &Stated) {
+    fn defer(&mut self, record: &Record<'_>, stated: &StatedOutcome) {
         let row = self.store.current().len();
         if stated.status == Some(Status::Ok) {
             self.spans.succeeded(row);
@@ -265,18 +265,18 @@ impl<'o> Collector<'o> {
         });
     }
 
-    fn value(&mut self, column: Column, cell: Cell<'_>) -> Result<u32, Problem> {
+    fn value(&mut self, column: Column, cell: Cell<'_>) -> Result<u32, RecordError> {
         let id = cell
             .value(|datum| self.store.value(datum))
-            .map_err(|message| Problem::at(column, message))?;
+            .map_err(|message| RecordError::at(column, message))?;
         match id {
-            NONE => Err(Problem::whole(IllFormed::TooMany("values").to_string())),
+            NONE => Err(RecordError::whole(IllFormed::TooMany("values").to_string())),
             id => Ok(id),
         }
     }
 
     /// The key: a list if the user named several fields.
-    fn key(&mut self, record: &mut Record<'_>) -> Result<u32, Problem> {
+    fn key(&mut self, record: &mut Record<'_>) -> Result<u32, RecordError> {
         record.keys.retain(|(_, cell)| !cell.is_nil());
         record.keys.sort_by_key(|(option, _)| *option);
         // One name may be that of a field in the input and in the output.
@@ -288,7 +288,7 @@ impl<'o> Collector<'o> {
             several => {
                 let each = several.iter().map(|(_, cell)| cell.value(|datum| datum.value()));
                 let parts = each.collect::<Result<Vec<Value>, String>>();
-                let parts = parts.map_err(|message| Problem::at(Column::Key, message))?;
+                let parts = parts.map_err(|message| RecordError::at(Column::Key, message))?;
                 Ok(self.store.value(Datum::Given(Value::List(parts))))
             }
         }
@@ -300,7 +300,7 @@ impl<'o> Collector<'o> {
         record: &Record<'_>,
         line: u32,
         (start, end): (u64, u64),
-        deed: Deed,
+        body: RecordBody,
         own: bool,
     ) {
         let client = record.get(Column::Process).text().filter(|_| own);
@@ -313,7 +313,7 @@ impl<'o> Collector<'o> {
                 None => self.fields.harmless(record.entry(Column::Node).id),
             }
         }
-        let (Deed { f, key, arg, ret, status }, marks) = (deed, Marks::default());
+        let (RecordBody { f, key, arg, ret, status }, marks) = (body, Marks::default());
         // The time of a failure does not matter.
         let end = if status == Status::Fail && end == OPEN { start } else { end };
         self.store.rows.push(Row {
@@ -332,7 +332,7 @@ impl<'o> Collector<'o> {
     }
 
     /// A `type` is an outcome, or else the name of the operation.
-    fn kind(&mut self, record: &mut Record<'_>) -> Result<(), Problem> {
+    fn kind(&mut self, record: &mut Record<'_>) -> Result<(), RecordError> {
         let kind = record.entry(Column::Type);
         let Some(text) = kind.cell.text() else { return Ok(()) };
         match words::outcome(&text).is_some() {
@@ -344,7 +344,7 @@ impl<'o> Collector<'o> {
     }
 
     /// The id of the operation's name.
-    fn name(&mut self, record: &Record<'_>) -> Result<u32, Problem> {
+    fn name(&mut self, record: &Record<'_>) -> Result<u32, RecordError> {
         let Some(text) = record.get(Column::F).text().filter(|text| !text.trim().is_empty()) else {
             let hint = match self.fields.suggest(Role::F) {
                 _ if record.has(Column::F) => String::new(),
@@ -353,7 +353,7 @@ impl<'o> Collector<'o> {
             };
             let message =
                 format!("this operation has no name: add it as `f`, such as read or write{hint}");
-            return Err(Problem::at(Column::F, message));
+            return Err(RecordError::at(Column::F, message));
         };
         if let Some(id) = self.names.get(text.as_ref()) {
             return Ok(*id);
@@ -368,7 +368,7 @@ impl<'o> Collector<'o> {
         if name.bytes().all(|b| b.is_ascii_digit()) || matches!(name.as_str(), "true" | "false") {
             let (name, what) =
                 (brief(&name), if name.ends_with('e') { "truth value" } else { "number" });
-            return Err(Problem::at(
+            return Err(RecordError::at(
                 Column::F,
                 format!(
                     "the operation `{name}` has a {what} instead of a name: say what it is, as in --as {name}=read"
@@ -377,7 +377,7 @@ impl<'o> Collector<'o> {
         }
         let id = self.store.f(&name);
         if id > u32::from(u16::MAX) {
-            return Err(Problem::at(
+            return Err(RecordError::at(
                 Column::F,
                 IllFormed::TooMany("names of operations").to_string(),
             ));
@@ -387,23 +387,23 @@ impl<'o> Collector<'o> {
     }
 
     /// Adds a request of etcd's own tests.
-    fn etcd(&mut self, record: &Record<'_>, input: &str, line: u32) -> Result<(), Problem> {
+    fn etcd(&mut self, record: &Record<'_>, input: &str, line: u32) -> Result<(), RecordError> {
         let times = self.spans.read(record, line, &mut self.store, &mut self.fields)?;
         let output = record.get(Column::Output).object().unwrap_or("{}");
-        let deeds =
+        let bodies =
             self.etcd.take(&mut self.store, input, output).map_err(|(input, message)| {
-                Problem::at(if input { Column::Input } else { Column::Output }, message)
+                RecordError::at(if input { Column::Input } else { Column::Output }, message)
             })?;
         if times.0 == times.1 && record.has(Column::Latency) && !record.has(Column::End) {
-            return Err(Problem::whole("a request to etcd needs `Call` and `Return`"));
+            return Err(RecordError::whole("a request to etcd needs `Call` and `Return`"));
         }
         // The effects of one request on several keys happen at the same time.
-        let own = deeds.len() == 1;
-        for mut deed in deeds {
-            if times.1 == OPEN && deed.status == Status::Ok {
-                (deed.status, deed.ret) = (Status::Info, NONE);
+        let own = bodies.len() == 1;
+        for mut body in bodies {
+            if times.1 == OPEN && body.status == Status::Ok {
+                (body.status, body.ret) = (Status::Info, NONE);
             }
-            self.push(record, line, times, deed, own);
+            self.push(record, line, times, body, own);
         }
         self.fields.skip_record();
         Ok(())
@@ -413,7 +413,7 @@ impl<'o> Collector<'o> {
     ///
     /// # Errors
     /// If they do not make a history, or unused fields probably carry meaning.
-    pub(super) fn finish(self) -> Result<Collected, Fault> {
+    pub(super) fn finish(self) -> Result<Collected, LateError> {
         let Collector {
             options,
             mut store,
@@ -425,7 +425,7 @@ impl<'o> Collector<'o> {
             nodes,
             ..
         } = self;
-        let whole = |message| Fault { source: 0, line: 1, message };
+        let whole = |message| LateError { source: 0, line: 1, message };
         fields.finish().map_err(|error| whole(error.message))?;
         etcd.settle(&mut store, &mut notices);
         store.compare(&mut notices)?;
@@ -439,9 +439,13 @@ impl<'o> Collector<'o> {
                 _ => Cow::Owned(Value::Nil),
             },
         });
-        notices.extend(fields.close_records(operations).map_err(|Doubt { place, message }| {
-            Fault { source: place.source, line: place.line, message }
-        })?);
+        notices.extend(fields.close_records(operations).map_err(
+            |Ambiguity { place, message }| LateError {
+                source: place.source,
+                line: place.line,
+                message,
+            },
+        )?);
         shapes.check(&store, &fields)?;
         let begins_with_zero = zeros.settle(&mut store, &mut notices);
         let history = arrange(&mut store, &mut notices, &options.stop)?;

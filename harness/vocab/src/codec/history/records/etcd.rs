@@ -15,8 +15,8 @@ use serde::Deserialize;
 use request::{Answer, Put, Range, Request, Response, Txn, TxnResponse};
 
 use super::object::fields;
-use super::row::{Deed, NONE};
-use super::store::Store;
+use super::row::{NONE, RecordBody};
+use super::store::RecordStore;
 use crate::codec::ReadError;
 use crate::history::token::Datum;
 use crate::{Status, Value};
@@ -33,7 +33,7 @@ enum Found {
 }
 
 /// What a request does to one key.
-struct Touch {
+struct KeyAccess {
     found: Found,
     new: Option<Value>,
 }
@@ -73,47 +73,50 @@ impl Etcd {
     /// If input (true) or output (false) are not what etcd writes.
     pub(super) fn take(
         &mut self,
-        store: &mut Store,
+        store: &mut RecordStore,
         input: &str,
         output: &str,
-    ) -> Result<Vec<Deed>, (bool, String)> {
+    ) -> Result<Vec<RecordBody>, (bool, String)> {
         let request: Request = parse(input).map_err(|error| (true, error))?;
         let response: Response = parse(output).map_err(|error| (false, error))?;
         let unknown = !response.error.is_empty() || response.partial_response || response.persisted;
         let refused = !response.client_error.is_empty();
         self.requests += 1;
-        let mut deeds = Vec::new();
+        let mut bodies = Vec::new();
         match (request.r#type.as_str(), &request.range, &request.txn) {
             ("range", Some(range), _) => {
                 let answer = response.range.unwrap_or_default();
                 self.learn(store, &answer);
                 if unknown || refused || range.revision != 0 {
                     self.left_out += 1;
-                    return Ok(deeds);
+                    return Ok(bodies);
                 }
                 let mut touched = BTreeMap::new();
                 self.read(range, &answer, &mut touched);
-                self.deeds(store, touched, &mut deeds);
+                self.bodies(store, touched, &mut bodies);
             }
             ("txn", _, Some(txn)) if unknown => {
-                self.unknown(store, txn, &mut deeds);
+                self.unknown(store, txn, &mut bodies);
                 let reason = Some(response.error).filter(|error| !error.is_empty());
                 let reason = reason.unwrap_or_else(|| "no answer".to_owned());
                 let reason = store.reasons.intern(reason).unwrap_or(NONE);
-                deeds.iter_mut().filter(|deed| deed.ret == NONE).for_each(|deed| deed.ret = reason);
+                bodies
+                    .iter_mut()
+                    .filter(|body| body.ret == NONE)
+                    .for_each(|body| body.ret = reason);
             }
             ("txn", _, Some(txn)) if !refused => {
                 let answer = response.txn.unwrap_or_default();
-                self.txn(store, txn, &answer, response.revision, &mut deeds);
+                self.txn(store, txn, &answer, response.revision, &mut bodies);
             }
             // Revoked leases delete keys: see `lease`.
             _ => self.left_out += 1,
         }
-        Ok(deeds)
+        Ok(bodies)
     }
 
     /// Records the values of revisions.
-    fn learn(&mut self, store: &mut Store, answer: &Answer) {
+    fn learn(&mut self, store: &mut RecordStore, answer: &Answer) {
         for found in answer.found.iter().flatten() {
             let key = store.value(Datum::Given(found.key.as_str().into()));
             let value = store.value(Datum::Given(found.value.value()));
@@ -121,10 +124,10 @@ impl Etcd {
         }
     }
 
-    fn read(&mut self, range: &Range, answer: &Answer, touched: &mut BTreeMap<String, Touch>) {
+    fn read(&mut self, range: &Range, answer: &Answer, touched: &mut BTreeMap<String, KeyAccess>) {
         let mut see = |key: &str, value: Value| {
             let touch = touched.entry(key.to_owned());
-            let touch = touch.or_insert(Touch { found: Found::Anything, new: None });
+            let touch = touch.or_insert(KeyAccess { found: Found::Anything, new: None });
             if touch.new.is_none() {
                 touch.found = Found::Value(value);
             }
@@ -142,20 +145,20 @@ impl Etcd {
     /// A transaction whose response is known.
     fn txn(
         &mut self,
-        store: &mut Store,
+        store: &mut RecordStore,
         txn: &Txn,
         answer: &TxnResponse,
         revision: i64,
-        deeds: &mut Vec<Deed>,
+        bodies: &mut Vec<RecordBody>,
     ) {
-        let mut touched = BTreeMap::<String, Touch>::new();
+        let mut touched = BTreeMap::<String, KeyAccess>::new();
         let mut strange = false;
         let conditions = || txn.conditions.iter().flatten();
         if !answer.failure {
             for condition in conditions() {
                 strange |= condition.expected_version != 0;
                 let found = Found::Revision(condition.expected_revision);
-                touched.insert(condition.key.clone(), Touch { found, new: None });
+                touched.insert(condition.key.clone(), KeyAccess { found, new: None });
             }
         }
         let done =
@@ -171,7 +174,7 @@ impl Etcd {
                     continue;
                 }
                 "put-operation" => {
-                    self.lease(store, &operation.put, deeds);
+                    self.lease(store, &operation.put, bodies);
                     (&operation.put.key, operation.put.value.value())
                 }
                 "delete-operation" => (&operation.delete.key, Value::Nil),
@@ -181,7 +184,7 @@ impl Etcd {
                 }
             };
             let touch = touched.entry(key.clone());
-            let touch = touch.or_insert(Touch { found: Found::Anything, new: None });
+            let touch = touch.or_insert(KeyAccess { found: Found::Anything, new: None });
             if operation.r#type == "delete-operation" && result.deleted == 0 && touch.new.is_none()
             {
                 touch.found = Found::Value(Value::Nil);
@@ -198,7 +201,7 @@ impl Etcd {
         }
         let written = touched.values().any(|touch| touch.new.is_some());
         if strange || written && touched.len() > 1 {
-            deeds.push(several(store, touched.keys(), Status::Ok));
+            bodies.push(several(store, touched.keys(), Status::Ok));
         }
         if touched.is_empty()
             && let Some(condition) = conditions().next()
@@ -208,19 +211,19 @@ impl Etcd {
                 (store.f("cas"), store.value(Datum::Given(condition.key.as_str().into())));
             let arg = store.value(Datum::Given([(), ()].into()));
             let ret = store.reasons.intern_ref("mismatch").unwrap_or(NONE);
-            deeds.push(Deed { f, key, arg, ret, status: Status::Fail });
+            bodies.push(RecordBody { f, key, arg, ret, status: Status::Fail });
         }
-        self.deeds(store, touched, deeds);
+        self.bodies(store, touched, bodies);
     }
 
     /// A transaction of unknown outcome, in either branch.
-    fn unknown(&mut self, store: &mut Store, txn: &Txn, deeds: &mut Vec<Deed>) {
+    fn unknown(&mut self, store: &mut RecordStore, txn: &Txn, bodies: &mut Vec<RecordBody>) {
         let branches = [&txn.operations_on_success, &txn.operations_on_failure];
         let mut writes = Vec::new();
         for operation in branches.into_iter().flatten().flatten() {
             match operation.r#type.as_str() {
                 "put-operation" => {
-                    self.lease(store, &operation.put, deeds);
+                    self.lease(store, &operation.put, bodies);
                     writes.push((&operation.put.key, operation.put.value.value()));
                 }
                 "delete-operation" => writes.push((&operation.delete.key, Value::Nil)),
@@ -236,48 +239,48 @@ impl Etcd {
             && txn.operations_on_failure.iter().flatten().all(|o| o.r#type == "range-operation")
         {
             let found = Found::Revision(condition.expected_revision);
-            let touch = Touch { found, new: Some(new.clone()) };
-            let at = deeds.len();
-            self.deeds(store, [((*key).clone(), touch)].into(), deeds);
-            deeds[at..].iter_mut().for_each(|deed| (deed.status, deed.ret) = (Status::Info, NONE));
+            let touch = KeyAccess { found, new: Some(new.clone()) };
+            let at = bodies.len();
+            self.bodies(store, [((*key).clone(), touch)].into(), bodies);
+            bodies[at..].iter_mut().for_each(|body| (body.status, body.ret) = (Status::Info, NONE));
             return;
         }
         if writes.iter().any(|(key, _)| *key != writes[0].0) {
-            deeds.push(several(store, writes.iter().map(|(key, _)| *key), Status::Info));
+            bodies.push(several(store, writes.iter().map(|(key, _)| *key), Status::Info));
         }
         for (key, new) in writes {
             let (f, key) = (store.f("write"), store.value(Datum::Given(key.as_str().into())));
             let arg = store.value(Datum::Given(new));
-            deeds.push(Deed { f, key, arg, ret: NONE, status: Status::Info });
+            bodies.push(RecordBody { f, key, arg, ret: NONE, status: Status::Info });
         }
     }
 
     /// A key with a lease may expire at any time after it was written, or never.
-    fn lease(&mut self, store: &mut Store, put: &Put, deeds: &mut Vec<Deed>) {
+    fn lease(&mut self, store: &mut RecordStore, put: &Put, bodies: &mut Vec<RecordBody>) {
         if put.lease != 0 {
             self.leases += 1;
             let (f, key) = (store.f("write"), store.value(Datum::Given(put.key.as_str().into())));
             let arg = store.value(Datum::Given(Value::Nil));
             let ret = store.reasons.intern_ref("lease").unwrap_or(NONE);
-            deeds.push(Deed { f, key, arg, ret, status: Status::Info });
+            bodies.push(RecordBody { f, key, arg, ret, status: Status::Info });
         }
     }
 
     /// The operations that have these effects.
-    fn deeds(
+    fn bodies(
         &mut self,
-        store: &mut Store,
-        touched: BTreeMap<String, Touch>,
-        deeds: &mut Vec<Deed>,
+        store: &mut RecordStore,
+        touched: BTreeMap<String, KeyAccess>,
+        bodies: &mut Vec<RecordBody>,
     ) {
-        for (key, Touch { found, new }) in touched {
+        for (key, KeyAccess { found, new }) in touched {
             let key = store.value(Datum::Given(key.into()));
             let nil = store.value(Datum::Given(Value::Nil));
             let found = match found {
                 Found::Revision(0) => Found::Value(Value::Nil),
                 found => found,
             };
-            let row = store.rows.len() + deeds.len();
+            let row = store.rows.len() + bodies.len();
             let (f, arg, ret) = match (found, new) {
                 (Found::Anything, None) => continue,
                 (Found::Anything, Some(new)) => ("write", store.value(Datum::Given(new)), nil),
@@ -294,12 +297,12 @@ impl Etcd {
                     ("cas", store.value(Datum::Given(new)), nil)
                 }
             };
-            deeds.push(Deed { f: store.f(f), key, arg, ret, status: Status::Ok });
+            bodies.push(RecordBody { f: store.f(f), key, arg, ret, status: Status::Ok });
         }
     }
 
     /// After the last request: fills in the values of revisions.
-    pub(super) fn settle(&mut self, store: &mut Store, notices: &mut Vec<String>) {
+    pub(super) fn settle(&mut self, store: &mut RecordStore, notices: &mut Vec<String>) {
         let mut lost = 0;
         for (row, key, revision) in std::mem::take(&mut self.pending) {
             let read = store.f("read") == store.rows[row].f;
@@ -338,10 +341,14 @@ impl Etcd {
 }
 
 /// An operation that no model knows, on all these keys.
-fn several<'k>(store: &mut Store, keys: impl Iterator<Item = &'k String>, status: Status) -> Deed {
+fn several<'k>(
+    store: &mut RecordStore,
+    keys: impl Iterator<Item = &'k String>,
+    status: Status,
+) -> RecordBody {
     let keys: Vec<Value> = keys.map(|key| key.as_str().into()).collect();
     let (f, key) = (store.f("txn"), store.value(Datum::Given(keys.into())));
     let nil = store.value(Datum::Given(Value::Nil));
     let ret = if status == Status::Ok { nil } else { NONE };
-    Deed { f, key, arg: nil, ret, status }
+    RecordBody { f, key, arg: nil, ret, status }
 }

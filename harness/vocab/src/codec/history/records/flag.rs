@@ -6,8 +6,8 @@
 
 use rustc_hash::FxHashMap;
 
-use super::row::{Fault, NONE, Row};
-use super::store::Store;
+use super::row::{LateError, NONE, Row};
+use super::store::RecordStore;
 use crate::Status;
 use crate::codec::history::fields::{FieldId, Fields, option, words};
 
@@ -66,9 +66,9 @@ impl Flags {
     /// If false in a read may mean two things, and that may change the verdict.
     pub(super) fn settle(
         &mut self,
-        store: &mut Store,
+        store: &mut RecordStore,
         fields: &Fields,
-    ) -> Result<Vec<String>, Fault> {
+    ) -> Result<Vec<String>, LateError> {
         let mut flags = std::mem::take(&mut self.0);
         // A timeout leaves the flag for refusals unset, too.
         flags.sort_by_key(|flag| flag.given == Some(Status::Fail));
@@ -83,16 +83,17 @@ impl Flags {
 impl Flag {
     fn settle(
         &self,
-        store: &mut Store,
+        store: &mut RecordStore,
         path: &str,
         notices: &mut Vec<String>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), LateError> {
         let first = store.rows.len() - store.current().len();
         let (nil, unknown) = (store.nil(), store.reason("false"));
         let mismatch = store.reason("mismatch");
         let refused = store.reason(&format!("{path}: false"));
         let names: Vec<String> = store.fs.iter().cloned().collect();
-        let has_result = |store: &Store, row: &Row| row.ret != nil && store.zero(row.ret).is_none();
+        let has_result =
+            |store: &RecordStore, row: &Row| row.ret != nil && store.zero(row.ret).is_none();
         let mut evidence = vec![Evidence::default(); names.len()];
         for (row, value) in store.rows[first..].iter().zip(&self.values) {
             let evidence = &mut evidence[row.f as usize];
@@ -198,7 +199,7 @@ impl Flag {
 }
 
 /// By key: the earliest start of an operation that shows that it has a value.
-fn filled(store: &Store, first: usize, nil: u32) -> FxHashMap<u32, u64> {
+fn filled(store: &RecordStore, first: usize, nil: u32) -> FxHashMap<u32, u64> {
     let mut filled = FxHashMap::default();
     for row in store.rows[first..].iter().filter(|row| row.status == Status::Ok) {
         let value = if words::answers(store.fs.get(row.f)) { row.ret } else { row.arg };

@@ -5,12 +5,12 @@
 use super::cell::{Cell, brief};
 use super::column::{Column, GIVEN, Name};
 use super::object::fields;
-use super::record::{Entry, Problem, Record};
+use super::record::{Entry, Record, RecordError};
 use crate::Status;
-use crate::codec::history::fields::{FieldId, Fields, MOST_FIELDS, Mark, Role, plain, words};
+use crate::codec::history::fields::{FieldId, Fields, MAX_FIELDS, Mark, Role, plain, words};
 
 /// Objects that are nested more deeply count as one field.
-const DEEPEST: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// Where a field is, which decides whether its name means anything.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl Gatherer<'_> {
     ///
     /// # Errors
     /// If the user gave it a role that records do not have.
-    pub(super) fn meaning(&mut self, id: FieldId, name: &str) -> Result<Meaning, Problem> {
+    pub(super) fn meaning(&mut self, id: FieldId, name: &str) -> Result<Meaning, RecordError> {
         if let Some(Some(meaning)) = self.meanings.get(id.index()) {
             return Ok(*meaning);
         }
@@ -60,7 +60,7 @@ impl Gatherer<'_> {
             Some((role, unit, option)) => {
                 meaning.option = option;
                 meaning.name = Name::given(name, role, unit).ok_or_else(|| {
-                    Problem::whole(format!(
+                    RecordError::whole(format!(
                         "`{}` is a role in events, but this is a record of a whole operation: give `{}` the role start, end or ignore",
                         role.name(),
                         brief(name)
@@ -85,10 +85,10 @@ impl Gatherer<'_> {
         scope: Scope,
         (id, meaning): (FieldId, Meaning),
         mut cell: Cell<'a>,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), RecordError> {
         record.count += 1;
-        if record.count > 4 * MOST_FIELDS {
-            return Err(Problem::whole(
+        if record.count > 4 * MAX_FIELDS {
+            return Err(RecordError::whole(
                 "this record has too many fields: remove those that do not matter",
             ));
         }
@@ -125,7 +125,7 @@ impl Gatherer<'_> {
         record: &mut Record<'a>,
         column: Column,
         entry: Entry<'a>,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), RecordError> {
         match record.add(column, entry, |id| self.fields.path(id))? {
             Some(other) if !other.cell.is_nil() => {
                 self.unused(record, Scope::Record, other.id, other.cell)
@@ -170,12 +170,12 @@ impl Gatherer<'_> {
         scope: Scope,
         id: FieldId,
         cell: Cell<'a>,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), RecordError> {
         let (depth, output) = match scope {
             Scope::Other { depth, output } => (depth + 1, output),
             _ => (1, scope == Scope::Output),
         };
-        match cell.object().filter(|_| depth < DEEPEST) {
+        match cell.object().filter(|_| depth < MAX_DEPTH) {
             Some(object) => self.descend(record, Scope::Other { depth, output }, id, object),
             None => {
                 self.fields.unused_in_record(id, cell.text().as_deref());
@@ -191,7 +191,7 @@ impl Gatherer<'_> {
         scope: Scope,
         parent: FieldId,
         object: &'a str,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), RecordError> {
         let (mut result, mut used) = (Ok(()), false);
         let read = fields(object, |name, cell| {
             if result.is_ok()
@@ -216,7 +216,7 @@ impl Gatherer<'_> {
         }
         let path = self.fields.path(parent);
         result.and_then(|()| {
-            read.ok_or_else(|| Problem::whole(format!("`{path}` is not a JSON object")))
+            read.ok_or_else(|| RecordError::whole(format!("`{path}` is not a JSON object")))
         })
     }
 
@@ -231,7 +231,7 @@ impl Gatherer<'_> {
         // An object that is not JSON is reported when it is read.
         let _ = fields(object, |name, cell| {
             if !found && let Some(id) = self.fields.id(parent, name) {
-                let inner = cell.object().filter(|_| depth < DEEPEST);
+                let inner = cell.object().filter(|_| depth < MAX_DEPTH);
                 found = self.has_role(id)
                     || inner.is_some_and(|inner| self.contains_role(id, inner, depth + 1));
             }
@@ -273,7 +273,11 @@ impl Gatherer<'_> {
     ///
     /// # Errors
     /// If they are not JSON, or have a field twice.
-    pub(super) fn unfold(&mut self, record: &mut Record<'_>, keyed: bool) -> Result<(), Problem> {
+    pub(super) fn unfold(
+        &mut self,
+        record: &mut Record<'_>,
+        keyed: bool,
+    ) -> Result<(), RecordError> {
         let mut input = record.take(Column::Input);
         let unnamed = record.get(Column::F).is_nil();
         let kind = record.get(Column::Type).text();

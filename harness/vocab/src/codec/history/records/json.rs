@@ -5,14 +5,14 @@ use super::collect::Collector;
 use super::gather::{Meaning, Scope};
 use super::object::fields;
 use super::peek::{comment, preamble};
-use super::record::{Problem, Record};
+use super::record::{Record, RecordError};
 use super::stamp::Commas;
 use super::wrapper;
 use crate::codec::ReadError;
-use crate::codec::history::fields::{FieldId, MOST_FIELDS};
+use crate::codec::history::fields::{FieldId, MAX_FIELDS};
 use crate::codec::history::json::{Ahead, Objects};
 use crate::codec::history::source::Source;
-use crate::codec::history::{ReadOptions, Trouble};
+use crate::codec::history::{ParseError, ReadOptions};
 
 /// Reads all records of a file.
 pub(super) fn read(
@@ -40,7 +40,7 @@ pub(super) fn read(
                 let rest = source.rest().len();
                 source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
             }
-            Err(trouble) => return Err(source.error(trouble.at, trouble.message)),
+            Err(parse_error) => return Err(source.error(parse_error.at, parse_error.message)),
         }
     }
 }
@@ -62,18 +62,20 @@ impl Records {
         last: bool,
         line: usize,
         collector: &mut Collector<'_>,
-    ) -> Result<usize, Trouble> {
+    ) -> Result<usize, ParseError> {
         let (mut at, mut counted, mut line) = (0, 0, line);
         loop {
             let object = match self.objects.next(bytes, at, last) {
                 Ok(Ahead::Object(object)) => object,
                 Ok(Ahead::Rest(done)) => return Ok(done),
-                Err(trouble) => {
-                    let rest = &bytes[trouble.at..];
+                Err(parse_error) => {
+                    let rest = &bytes[parse_error.at..];
                     match memchr::memchr(b'\n', rest) {
-                        None if !last && (comment(rest) || rest == b"/") => return Ok(trouble.at),
-                        _ if !comment(rest) => return Err(trouble),
-                        end => at = trouble.at + end.unwrap_or(rest.len()),
+                        None if !last && (comment(rest) || rest == b"/") => {
+                            return Ok(parse_error.at);
+                        }
+                        _ if !comment(rest) => return Err(parse_error),
+                        end => at = parse_error.at + end.unwrap_or(rest.len()),
                     }
                     continue;
                 }
@@ -82,7 +84,7 @@ impl Records {
             counted = object.start;
             at = object.end;
             self.object(&bytes[object.clone()], line, collector)
-                .map_err(|(within, message)| Trouble::at(object.start + within, message))?;
+                .map_err(|(within, message)| ParseError::at(object.start + within, message))?;
         }
     }
 
@@ -111,7 +113,7 @@ impl Records {
             Some(()) => added.and_then(|()| collector.take(&mut record, line as u32)),
             None => return Err(malformed(text)),
         };
-        result.map_err(|Problem { column, message }| {
+        result.map_err(|RecordError { column, message }| {
             (column.map_or(0, |column| offset(text, record.get(column))), message)
         })
     }
@@ -122,14 +124,14 @@ impl Records {
         place: usize,
         name: &str,
         collector: &mut Collector<'_>,
-    ) -> Result<(FieldId, Meaning), Problem> {
+    ) -> Result<(FieldId, Meaning), RecordError> {
         if let Some((_, field)) = self.habit.get(place).filter(|(known, _)| known == name) {
             return Ok(*field);
         }
-        let id = collector.fields.id(FieldId::TOP, name).filter(|_| place < MOST_FIELDS);
+        let id = collector.fields.id(FieldId::TOP, name).filter(|_| place < MAX_FIELDS);
         let id = id.ok_or_else(|| {
-            Problem::whole(format!(
-                "records have more than {MOST_FIELDS} fields: remove those that do not matter"
+            RecordError::whole(format!(
+                "records have more than {MAX_FIELDS} fields: remove those that do not matter"
             ))
         })?;
         let field = (id, collector.gatherer().meaning(id, name)?);

@@ -29,7 +29,7 @@ impl Nodes {
     /// # Errors
     /// If there are too many.
     pub(super) fn settle(&self, rows: &mut [Row]) -> Result<Option<String>, String> {
-        const SHOWN: usize = 9;
+        const MAX_SHOWN: usize = 9;
         let numbers: Option<Vec<NodeId>> = self.names.iter().map(|name| parse(name)).collect();
         if let Some(numbers) = numbers {
             self.rows.iter().for_each(|(row, id)| rows[*row].node = numbers[*id as usize].0);
@@ -44,10 +44,10 @@ impl Nodes {
             let name = self.names.get(*id);
             rows[*row].node = sorted.partition_point(|other| *other <= name) as u16;
         }
-        let shown = (1..).zip(sorted.iter().take(SHOWN));
+        let shown = (1..).zip(sorted.iter().take(MAX_SHOWN));
         let shown: Vec<String> =
             shown.map(|(n, name)| format!("n{n} is {}", brief(name))).collect();
-        let more = if sorted.len() > SHOWN { ", …" } else { "" };
+        let more = if sorted.len() > MAX_SHOWN { ", …" } else { "" };
         Ok(Some(format!("nodes are numbered: {}{more}", shown.join(", "))))
     }
 }

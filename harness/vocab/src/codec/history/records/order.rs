@@ -3,8 +3,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::cell::brief;
-use super::row::{Fault, NONE, OPEN, Row};
-use super::store::{Store, lent};
+use super::row::{LateError, NONE, OPEN, Row};
+use super::store::{RecordStore, lent};
 use crate::history::{Begin, End};
 use crate::{History, HistoryBuilder, IllFormed, Process, Status, Stop, Time};
 
@@ -26,16 +26,16 @@ fn parts((time, code): Event) -> (u64, usize, bool) {
 
 /// Makes a history of all rows.
 pub(super) fn arrange(
-    store: &mut Store,
+    store: &mut RecordStore,
     notices: &mut Vec<String>,
     stop: &Stop,
-) -> Result<History, Fault> {
+) -> Result<History, LateError> {
     let mut notes = std::mem::take(&mut store.notes);
     notes.sort_by_key(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
     let store = &*store;
     let rows = &store.rows;
-    let fault = |row: usize, message: String| Fault {
+    let fault = |row: usize, message: String| LateError {
         source: store.source_of(row),
         line: rows.get(row).map_or(1, |row| row.line),
         message,
@@ -68,7 +68,7 @@ pub(super) fn arrange(
     let zero = if first >= SECOND && !rows.is_empty() { first } else { 0 };
     let time = |ns: u64| Time(ns.saturating_sub(zero));
     let mut builder = HistoryBuilder::new();
-    let mut seats = Seats { clients, own: FxHashMap::default() };
+    let mut assigner = ProcessAssigner { clients, own: FxHashMap::default() };
     for event in events {
         let (ns, at, end) = parts(event);
         proceed(at)?;
@@ -77,8 +77,8 @@ pub(super) fn arrange(
         }
         let row = &rows[at];
         let result = match end {
-            true => finish(&mut builder, time(ns), seats.leave(at, row), store, row),
-            false => begin(&mut builder, time(ns), seats.enter(at, row), store, row),
+            true => finish(&mut builder, time(ns), assigner.leave(at, row), store, row),
+            false => begin(&mut builder, time(ns), assigner.enter(at, row), store, row),
         };
         result.map_err(|error| fault(at, error.to_string()))?;
     }
@@ -111,7 +111,7 @@ fn begin(
     builder: &mut HistoryBuilder,
     time: Time,
     process: Process,
-    store: &Store,
+    store: &RecordStore,
     row: &Row,
 ) -> Result<(), IllFormed> {
     let key = (row.key != NONE).then(|| store.token(row.key));
@@ -127,7 +127,7 @@ fn finish(
     builder: &mut HistoryBuilder,
     time: Time,
     process: Process,
-    store: &Store,
+    store: &RecordStore,
     row: &Row,
 ) -> Result<(), IllFormed> {
     let reason = match row.ret {
@@ -168,7 +168,7 @@ struct Clients {
 
 /// The state of a client while events are processed.
 #[derive(Clone, Copy, Default)]
-struct Doing {
+struct ClientState {
     open: bool,
     /// The outcome of an operation is unknown, so the client continues as another process.
     unknown: bool,
@@ -181,10 +181,10 @@ struct Doing {
 impl Clients {
     /// # Errors
     /// With an operation on a lock whose process would differ from that of its counterpart.
-    fn new(store: &Store, events: &[Event], frozen: bool) -> Result<Clients, usize> {
+    fn new(store: &RecordStore, events: &[Event], frozen: bool) -> Result<Clients, usize> {
         let names: Vec<&str> = store.clients().map(|(_, name)| name).collect();
         let mut split = vec![frozen; names.len()];
-        let mut doing = vec![Doing::default(); names.len()];
+        let mut doing = vec![ClientState::default(); names.len()];
         let has = |words: [&str; 2]| -> Vec<bool> {
             store.fs.iter().map(|f| words.iter().any(|word| f.contains(word))).collect()
         };
@@ -234,8 +234,8 @@ impl Clients {
     }
 
     /// Notices for users about processes.
-    fn notes(&self, store: &Store, notices: &mut Vec<String>) {
-        const SHOWN: usize = 5;
+    fn notes(&self, store: &RecordStore, notices: &mut Vec<String>) {
+        const MAX_SHOWN: usize = 5;
         let names = || store.clients().zip(&self.process).zip(&self.split);
         let split: Vec<&str> =
             names().filter(|(_, split)| **split).map(|(((_, name), _), _)| name).collect();
@@ -253,24 +253,24 @@ impl Clients {
             .map(|(((_, name), process), _)| format!("p{process} is {}", brief(name)))
             .collect();
         if !renamed.is_empty() {
-            let more = match renamed.len().saturating_sub(SHOWN) {
+            let more = match renamed.len().saturating_sub(MAX_SHOWN) {
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
-            let shown = renamed[..renamed.len().min(SHOWN)].join(", ");
+            let shown = renamed[..renamed.len().min(MAX_SHOWN)].join(", ");
             notices.push(format!("processes are numbered: {shown}{more}"));
         }
     }
 }
 
 /// The process of every client, and of every open operation without a client.
-struct Seats {
+struct ProcessAssigner {
     clients: Clients,
     /// Of operations that have a process of their own.
     own: FxHashMap<usize, u32>,
 }
 
-impl Seats {
+impl ProcessAssigner {
     fn fresh(&mut self) -> u32 {
         let process = self.clients.next;
         self.clients.next += 1;

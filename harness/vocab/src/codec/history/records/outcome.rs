@@ -2,13 +2,13 @@
 
 use super::cell::brief;
 use super::column::Column;
-use super::record::{Problem, Record};
+use super::record::{Record, RecordError};
 use crate::Status;
 use crate::codec::history::fields::{Fields, Mark, option, words};
 
 /// The outcome that a record states.
 #[derive(Debug, Default)]
-pub(super) struct Stated {
+pub(super) struct StatedOutcome {
     pub(super) status: Option<Status>,
     pub(super) reason: Option<String>,
     /// Whether it is a read that found nothing.
@@ -67,17 +67,24 @@ fn status(text: &str, f: &str) -> Option<(Mark, bool)> {
 ///
 /// # Errors
 /// If it uses an unknown word.
-pub(super) fn stated(record: &Record<'_>, f: &str, fields: &Fields) -> Result<Stated, Problem> {
+pub(super) fn stated(
+    record: &Record<'_>,
+    f: &str,
+    fields: &Fields,
+) -> Result<StatedOutcome, RecordError> {
     let error = record.get(Column::Error).text().filter(|text| !is_success(text));
     let unknown = |column: Column, text: &str, what: &str| {
         let marked = format!("{}:{}", fields.path(record.entry(column).id), brief(text));
-        Problem::at(column, format!("{what}; say which it is, as in {}", option(&marked, "info")))
+        RecordError::at(
+            column,
+            format!("{what}; say which it is, as in {}", option(&marked, "info")),
+        )
     };
-    let mut stated = Stated::default();
-    let mut said: Option<(Mark, String)> = None;
+    let mut stated = StatedOutcome::default();
+    let mut body: Option<(Mark, String)> = None;
     let mut say = |mark: Mark, text: &str| {
-        if said.as_ref().is_none_or(|(other, _)| *other < mark) {
-            said = Some((mark, if mark == Mark::Ok { String::new() } else { text.to_owned() }));
+        if body.as_ref().is_none_or(|(other, _)| *other < mark) {
+            body = Some((mark, if mark == Mark::Ok { String::new() } else { text.to_owned() }));
         }
     };
     let word = record.get(Column::Status).text().filter(|text| !text.is_empty());
@@ -113,7 +120,7 @@ pub(super) fn stated(record: &Record<'_>, f: &str, fields: &Fields) -> Result<St
         None => {}
     }
     let not_found = |text: &str| words::is_not_found(text) || words::http_status(text) == Some(404);
-    let mark = match &said {
+    let mark = match &body {
         _ if words::answers(f) && error.as_deref().is_some_and(not_found) => {
             stated.notable = error.as_deref().map(|text| (brief(text), Mark::Missing));
             Some(Mark::Missing)
@@ -128,7 +135,7 @@ pub(super) fn stated(record: &Record<'_>, f: &str, fields: &Fields) -> Result<St
         Mark::Fail => Status::Fail,
         Mark::Info => Status::Info,
     });
-    stated.reason = error.map(|text| text.into_owned()).or(said.map(|(_, text)| text));
+    stated.reason = error.map(|text| text.into_owned()).or(body.map(|(_, text)| text));
     Ok(stated)
 }
 

@@ -7,20 +7,20 @@ use crate::codec::history::fields::{FieldId, Mark};
 
 /// Why a record was rejected.
 #[derive(Debug)]
-pub(super) struct Problem {
+pub(super) struct RecordError {
     /// The field that is wrong.
     pub(super) column: Option<Column>,
     pub(super) message: String,
 }
 
-impl Problem {
-    pub(super) fn at(column: Column, message: impl Into<String>) -> Problem {
-        Problem { column: Some(column), message: message.into() }
+impl RecordError {
+    pub(super) fn at(column: Column, message: impl Into<String>) -> RecordError {
+        RecordError { column: Some(column), message: message.into() }
     }
 
     /// A problem of the record as a whole.
-    pub(super) fn whole(message: impl Into<String>) -> Problem {
-        Problem { column: None, message: message.into() }
+    pub(super) fn whole(message: impl Into<String>) -> RecordError {
+        RecordError { column: None, message: message.into() }
     }
 }
 
@@ -65,7 +65,7 @@ impl<'a> Record<'a> {
         column: Column,
         new: Entry<'a>,
         path: impl Fn(FieldId) -> &'p str,
-    ) -> Result<Option<Entry<'a>>, Problem> {
+    ) -> Result<Option<Entry<'a>>, RecordError> {
         let old = &mut self.entries[column as usize];
         if old.cell == Cell::Absent {
             *old = new;
@@ -73,7 +73,7 @@ impl<'a> Record<'a> {
         }
         if old.id == new.id || old.rank == new.rank && new.rank != GIVEN {
             let name = brief(path(new.id));
-            return Err(Problem::whole(format!("`{name}` is here twice: remove one")));
+            return Err(RecordError::whole(format!("`{name}` is here twice: remove one")));
         }
         let wins = match (old.rank, new.rank) {
             // Operations of different names may use different fields.
@@ -82,7 +82,7 @@ impl<'a> Record<'a> {
                     *old = new;
                 } else if !new.cell.is_blank() && new.cell != old.cell {
                     let (old, new) = (path(old.id), path(new.id));
-                    return Err(Problem::whole(format!(
+                    return Err(RecordError::whole(format!(
                         "`{old}` and `{new}` have the same role, but different values: remove one --field"
                     )));
                 }

@@ -13,7 +13,7 @@ pub(super) const OPEN: u64 = u64::MAX;
 pub(super) struct Row {
     /// In ns once its file has been read.
     pub(super) start: u64,
-    /// The same, or [`OPEN`].
+    /// Its end, in the unit of `start`, or [`OPEN`].
     pub(super) end: u64,
     pub(super) client: u32,
     pub(super) f: u32,
@@ -35,7 +35,7 @@ impl Row {
 }
 
 /// A row without times and client.
-pub(super) struct Deed {
+pub(super) struct RecordBody {
     pub(super) f: u32,
     pub(super) key: u32,
     pub(super) arg: u32,
@@ -45,13 +45,13 @@ pub(super) struct Deed {
 
 /// An error in a row, found after all were read: the file, the line, and the reason.
 #[derive(Debug)]
-pub(super) struct Fault {
+pub(super) struct LateError {
     pub(super) source: usize,
     pub(super) line: u32,
     pub(super) message: String,
 }
 
-impl Fault {
+impl LateError {
     pub(super) fn error(self) -> ReadError {
         ReadError { line: self.line as usize, column: 1, message: self.message }
     }

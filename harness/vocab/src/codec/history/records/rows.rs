@@ -3,10 +3,10 @@
 
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
-use crate::codec::history::fields::MOST_FIELDS;
+use crate::codec::history::fields::MAX_FIELDS;
 
 /// The greatest length of a row in bytes.
-const LONGEST: usize = 256 << 20;
+const MAX_ROW_BYTES: usize = 256 << 20;
 
 /// A parser and its current row.
 pub(super) struct Rows {
@@ -56,19 +56,19 @@ impl Rows {
         self.length += written;
         self.count += ended;
         match result {
-            ReadRecordResult::OutputFull if self.bytes.len() >= LONGEST => {
+            ReadRecordResult::OutputFull if self.bytes.len() >= MAX_ROW_BYTES => {
                 return Err(format!(
-                    "this row is longer than {LONGEST} bytes: is a closing quote missing?"
+                    "this row is longer than {MAX_ROW_BYTES} bytes: is a closing quote missing?"
                 ));
             }
-            ReadRecordResult::OutputEndsFull if self.ends.len() > MOST_FIELDS => {
+            ReadRecordResult::OutputEndsFull if self.ends.len() > MAX_FIELDS => {
                 return Err(format!(
-                    "this row has more than {MOST_FIELDS} cells: are line breaks missing?"
+                    "this row has more than {MAX_FIELDS} cells: are line breaks missing?"
                 ));
             }
             ReadRecordResult::OutputFull => self.bytes.resize(2 * self.bytes.len(), 0),
             ReadRecordResult::OutputEndsFull => {
-                self.ends.resize((2 * self.ends.len()).min(MOST_FIELDS + 1), 0)
+                self.ends.resize((2 * self.ends.len()).min(MAX_FIELDS + 1), 0)
             }
             ReadRecordResult::InputEmpty => {}
             ReadRecordResult::Record => self.complete = true,

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use super::column::Column;
 use super::record::Record;
-use super::row::{Fault, Row};
-use super::store::Store;
+use super::row::{LateError, Row};
+use super::store::RecordStore;
 use crate::codec::history::fields::{FieldId, Fields, option, words};
 use crate::{Status, Value};
 
 /// The number of writes and of reads that are compared.
-const COMPARED: usize = 1000;
+const MAX_COMPARED: usize = 1000;
 
 /// The first write and the first read whose value is an object without the user saying so: the row
 /// and the field.
@@ -43,17 +43,17 @@ impl Shapes {
 
     /// # Errors
     /// If what is written and what is read have no field in common.
-    pub(super) fn check(&self, store: &Store, fields: &Fields) -> Result<(), Fault> {
+    pub(super) fn check(&self, store: &RecordStore, fields: &Fields) -> Result<(), LateError> {
         let Some((row, _)) = self.read.or(self.write) else { return Ok(()) };
         let is = |row: &Row, kind: fn(&str) -> bool| kind(store.fs.get(row.f));
         let value = |id: u32| Some(store.values.copy(id)).filter(|value| !value.is_nil());
         let written =
             store.rows.iter().filter(|row| is(row, writes)).filter_map(|row| value(row.arg));
-        let written: Vec<Value> = written.take(COMPARED).collect();
+        let written: Vec<Value> = written.take(MAX_COMPARED).collect();
         let reads =
             store.rows.iter().filter(|row| is(row, words::reads) && row.status == Status::Ok);
         let reads = reads.filter_map(|row| Some((store.values.copy(row.arg), value(row.ret)?)));
-        let (asked, read): (Vec<Value>, Vec<Value>) = reads.take(COMPARED).unzip();
+        let (asked, read): (Vec<Value>, Vec<Value>) = reads.take(MAX_COMPARED).unzip();
         let (stored, returned) = (names(&written), names(&read));
         let plain = |values: &[Value]| values.iter().any(|value| value.map().is_none());
         // Registers understand a value with its version, and several registers are read by name.
@@ -81,7 +81,7 @@ impl Shapes {
             inner.join(", and "),
             whole.join(" ")
         );
-        Err(Fault { source: store.source_of(row), line: store.rows[row].line, message })
+        Err(LateError { source: store.source_of(row), line: store.rows[row].line, message })
     }
 }
 

@@ -4,10 +4,10 @@ use rustc_hash::FxHashMap;
 
 use super::cell::brief;
 use super::column::Column;
-use super::record::{Problem, Record};
-use super::row::{Fault, NONE, OPEN};
+use super::record::{Record, RecordError};
+use super::row::{LateError, NONE, OPEN};
 use super::stamp::{Commas, Stamps, thousands, unit_name};
-use super::store::Store;
+use super::store::RecordStore;
 use crate::Status;
 use crate::codec::history::fields::{FieldId, Fields, Role, option};
 use crate::codec::history::{ReadOptions, TimeUnit};
@@ -62,9 +62,9 @@ impl Spans {
         &mut self,
         record: &Record<'_>,
         line: u32,
-        store: &mut Store,
+        store: &mut RecordStore,
         fields: &mut Fields,
-    ) -> Result<(u64, u64), Problem> {
+    ) -> Result<(u64, u64), RecordError> {
         if self.optional && !record.has(Column::Start) && !record.has(Column::End) {
             self.has_end = true;
             let row = store.current().len() as u64;
@@ -111,7 +111,9 @@ impl Spans {
                         return Ok(if backward { (end, end) } else { (start, start) });
                     }
                     Ok(None) => {}
-                    Err(message) if backward => return Err(Problem::at(Column::Latency, message)),
+                    Err(message) if backward => {
+                        return Err(RecordError::at(Column::Latency, message));
+                    }
                     Err(message) => _ = self.unreadable.get_or_insert((line, message)),
                 }
             } else {
@@ -131,7 +133,7 @@ impl Spans {
                     message += ", or the role `end` if it is when the operation ended";
                 }
             }
-            return Err(Problem::at(Column::Start, message));
+            return Err(RecordError::at(Column::Start, message));
         }
         Ok((start, end))
     }
@@ -143,10 +145,10 @@ impl Spans {
         }
     }
 
-    fn time(&mut self, record: &Record<'_>, column: Column) -> Result<u64, Problem> {
+    fn time(&mut self, record: &Record<'_>, column: Column) -> Result<u64, RecordError> {
         let Some(text) = record.get(column).text() else { return Ok(OPEN) };
         let time = self.stamps.read(&text, record.entry(column).unit);
-        time.map_err(|message| Problem::at(column, message))
+        time.map_err(|message| RecordError::at(column, message))
     }
 
     /// The latency and its unit; `None` if the operation never ended.
@@ -178,9 +180,9 @@ impl Spans {
     /// If times are ambiguous or missing, or an operation ended before it began.
     pub(super) fn settle(
         &mut self,
-        store: &mut Store,
+        store: &mut RecordStore,
         fields: &mut Fields,
-    ) -> Result<Vec<String>, Fault> {
+    ) -> Result<Vec<String>, LateError> {
         if let (Some(text), Some(line)) = (&self.stamps.grouped, self.grouped) {
             return Err(store.fault(line, thousands(text)));
         }
@@ -217,7 +219,11 @@ impl Spans {
     }
 
     /// In a file with ends, an operation that only has a latency did not end.
-    fn without_ends(&mut self, store: &mut Store, fields: &mut Fields) -> Result<(), Fault> {
+    fn without_ends(
+        &mut self,
+        store: &mut RecordStore,
+        fields: &mut Fields,
+    ) -> Result<(), LateError> {
         for latency in self.latencies.iter().filter(|latency| !latency.backward) {
             self.field.inspect(|id| fields.harmless(*id));
             let row = &mut store.current()[latency.row];
@@ -239,10 +245,10 @@ impl Spans {
     /// Computes the missing times from the latencies.
     fn apply(
         &self,
-        store: &mut Store,
+        store: &mut RecordStore,
         factor: u64,
         fields: &Fields,
-    ) -> Result<Option<String>, Fault> {
+    ) -> Result<Option<String>, LateError> {
         let Some(id) = self.field.filter(|_| !self.latencies.is_empty()) else { return Ok(None) };
         let (path, usual) = (fields.path(id), self.stamps.unit(factor));
         let fix = option(path, "latency_ms");

@@ -1,10 +1,10 @@
-//! [`Store`]: complete operations in rows, until all are read and can be sorted by time.
+//! [`RecordStore`]: complete operations in rows, until all are read and can be sorted by time.
 
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 
-use super::row::{Fault, NONE, OPEN, Row};
+use super::row::{LateError, NONE, OPEN, Row};
 use super::stamp::{Stamps, is_date};
 use crate::history::Interner;
 use crate::history::token::{Datum, Token, Tokens};
@@ -24,7 +24,7 @@ pub(super) struct Source {
 }
 
 /// All operations of all files.
-pub(super) struct Store {
+pub(super) struct RecordStore {
     pub(super) rows: Vec<Row>,
     pub(super) notes: Vec<(u64, Note)>,
     pub(super) values: Values,
@@ -33,9 +33,9 @@ pub(super) struct Store {
     pub(super) sources: Vec<Source>,
 }
 
-impl Store {
-    pub(super) fn new() -> Store {
-        Store {
+impl RecordStore {
+    pub(super) fn new() -> RecordStore {
+        RecordStore {
             rows: Vec::new(),
             notes: Vec::new(),
             values: Values::default(),
@@ -87,8 +87,8 @@ impl Store {
     }
 
     /// An error in a line of the current file.
-    pub(super) fn fault(&self, line: u32, message: String) -> Fault {
-        Fault { source: self.sources.len().saturating_sub(1), line, message }
+    pub(super) fn fault(&self, line: u32, message: String) -> LateError {
+        LateError { source: self.sources.len().saturating_sub(1), line, message }
     }
 
     /// The value with this id, if it is `""`, `0` or `false`.
@@ -113,7 +113,7 @@ impl Store {
     ///
     /// # Errors
     /// If an operation ended before it began.
-    pub(super) fn close(&mut self, stamps: &Stamps) -> Result<(u64, Option<String>), Fault> {
+    pub(super) fn close(&mut self, stamps: &Stamps) -> Result<(u64, Option<String>), LateError> {
         let index = self.sources.len().saturating_sub(1);
         let first = self.sources.last().map_or(0, |source| source.first_row);
         let times = || {
@@ -128,14 +128,14 @@ impl Store {
             self.rescale(scale);
         }
         self.dates(least.saturating_mul(scale), greatest.saturating_mul(scale))
-            .map_err(|message| Fault { source: index, line: 1, message })?;
+            .map_err(|message| LateError { source: index, line: 1, message })?;
         for row in &self.rows[first..] {
             if row.end < row.start {
                 let by = human(Duration::from_nanos(row.start - row.end));
                 let message = format!(
                     "this operation ends {by} before it starts: correct the times, or leave the end empty if it is not known"
                 );
-                return Err(Fault { source: index, line: row.line, message });
+                return Err(LateError { source: index, line: row.line, message });
             }
         }
         Ok((scale, notice))
@@ -194,7 +194,7 @@ impl Store {
     ///
     /// # Errors
     /// If they use different clocks.
-    pub(super) fn compare(&self, notices: &mut Vec<String>) -> Result<(), Fault> {
+    pub(super) fn compare(&self, notices: &mut Vec<String>) -> Result<(), LateError> {
         let mut dates = self.sources.iter().enumerate().filter_map(|(at, s)| Some((at, s.dates?)));
         if let Some((_, first)) = dates.next()
             && let Some((source, other)) = dates.find(|(_, dates)| *dates != first)
@@ -203,7 +203,7 @@ impl Store {
             let message = format!(
                 "the times of this file are {this} and those of the file before {that}: merged files must use the same clock"
             );
-            return Err(Fault { source, line: 1, message });
+            return Err(LateError { source, line: 1, message });
         }
         self.same_names(notices);
         Ok(())

@@ -7,7 +7,7 @@ use super::collect::Collector;
 use super::column::Column;
 use super::gather::{Meaning, Scope};
 use super::peek::{column, comment};
-use super::record::{Problem, Record};
+use super::record::{Record, RecordError};
 use super::rows::{Progress, Rows};
 use super::stamp::Commas;
 use crate::codec::ReadError;
@@ -16,7 +16,7 @@ use crate::codec::history::fields::{FieldId, words};
 use crate::codec::history::source::Source;
 
 /// Rows above the header, such as titles.
-const ABOVE: usize = 30;
+const MAX_TITLE_ROWS: usize = 30;
 
 /// The notation of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Layout {
             let (mut rows, mut rest) = (Rows::new(delimiter), bytes);
             // The number of cells of the row before, if they are all names.
             let mut names = None;
-            for above in 0..ABOVE {
+            for above in 0..MAX_TITLE_ROWS {
                 if !rows.next_of(&mut rest) {
                     break;
                 }
@@ -75,7 +75,7 @@ struct Heading {
     id: FieldId,
     meaning: Meaning,
     /// Whether the header leaves its name empty.
-    nameless: bool,
+    ambiguous_completion: bool,
 }
 
 /// Reads a whole table.
@@ -148,18 +148,19 @@ fn next(source: &mut Source<'_>, rows: &mut Rows) -> Result<Option<usize>, ReadE
     }
 }
 
-fn headings(rows: &Rows, collector: &mut Collector<'_>) -> Result<Vec<Heading>, Problem> {
+fn headings(rows: &Rows, collector: &mut Collector<'_>) -> Result<Vec<Heading>, RecordError> {
     let mut header = Vec::new();
     for (number, cell) in (1..).zip(rows.cells()) {
         let text = String::from_utf8_lossy(cell);
-        let nameless = text.trim().is_empty();
-        let name = if nameless { format!("column{number}") } else { text.trim().to_owned() };
+        let ambiguous_completion = text.trim().is_empty();
+        let name =
+            if ambiguous_completion { format!("column{number}") } else { text.trim().to_owned() };
         let id = collector.fields.id(FieldId::TOP, &name);
         let id = id.ok_or_else(|| {
-            Problem::whole("there are too many columns: remove those that do not matter")
+            RecordError::whole("there are too many columns: remove those that do not matter")
         })?;
         let meaning = collector.gatherer().meaning(id, &name)?;
-        header.push(Heading { text: cell.to_vec(), id, meaning, nameless });
+        header.push(Heading { text: cell.to_vec(), id, meaning, ambiguous_completion });
     }
     Ok(header)
 }
@@ -193,9 +194,9 @@ fn content<'a>(
         {
             Ok(Cell::Text(text))
         }
-        Some(_) => Cell::of_table(text),
+        Some(_) => Cell::from_table(text),
         // What is not used cannot be wrong.
-        None if text.starts_with('{') => Ok(Cell::of_table(text).unwrap_or(Cell::Text(text))),
+        None if text.starts_with('{') => Ok(Cell::from_table(text).unwrap_or(Cell::Text(text))),
         None => Ok(Cell::Text(text)),
     }
 }
@@ -214,7 +215,7 @@ fn one(
             return Err(error(line, "this is not UTF-8: export the table as CSV in UTF-8"));
         };
         let heading = match header.get(at) {
-            Some(heading) if !heading.nameless || !text.trim().is_empty() => heading,
+            Some(heading) if !heading.ambiguous_completion || !text.trim().is_empty() => heading,
             _ if text.trim().is_empty() => continue,
             _ => {
                 return Err(error(
@@ -238,14 +239,14 @@ fn one(
         );
         added.map_err(|problem| error(line, problem.message))?;
     }
-    collector.take(&mut record, line as u32).map_err(|Problem { column, message }| {
-        match column.filter(|column| record.has(*column)) {
-            Some(column) => error(
-                line,
-                format!("{}: {message}", brief(collector.fields.path(record.entry(column).id))),
-            ),
-            None => error(line, message),
-        }
+    collector.take(&mut record, line as u32).map_err(|RecordError { column, message }| match column
+        .filter(|column| record.has(*column))
+    {
+        Some(column) => error(
+            line,
+            format!("{}: {message}", brief(collector.fields.path(record.entry(column).id))),
+        ),
+        None => error(line, message),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use super::cell::{Cell, brief};
 use super::column::Column;
-use super::record::{Entry, Problem, Record};
+use super::record::{Entry, Record, RecordError};
 use crate::Status;
 use crate::codec::history::fields::words::{self, answers, reads, steps, stores};
 use crate::codec::history::fields::{Fields, option};
@@ -33,7 +33,7 @@ pub(super) fn parts<'a>(
     f: &str,
     ok: bool,
     fields: &mut Fields,
-) -> Result<Parts<'a>, Problem> {
+) -> Result<Parts<'a>, RecordError> {
     let (old, value) = argument(record, f, fields)?;
     let result = result(record, f, fields);
     let parts = |arg, ret| Ok(Parts { old, arg, ret, has_zero: false });
@@ -76,7 +76,7 @@ pub(super) fn parts<'a>(
             if outcome().is_some() && record.has(Column::Result) {
                 fix = format!("{} if that is its outcome", option(fields.path(result), "status"));
             }
-            return Err(Problem::at(
+            return Err(RecordError::at(
                 Column::Arg,
                 format!(
                     "`{f}` has both a value and a result, but a read takes no value: what it returned belongs into `result`, its object into `key`, and whether it succeeded into `status`; try {fix}"
@@ -94,7 +94,7 @@ pub(super) fn parts<'a>(
         let fix = option(fields.path(record.entry(column).id), "status");
         let text = brief(&text);
         let message = format!("the result `{text}` of `{f}` looks like an outcome: add {fix}");
-        return Err(Problem::at(column, message));
+        return Err(RecordError::at(column, message));
     }
     parts(value, result)
 }
@@ -104,7 +104,7 @@ fn argument<'a>(
     record: &Record<'a>,
     f: &str,
     fields: &mut Fields,
-) -> Result<(Option<Cell<'a>>, Cell<'a>), Problem> {
+) -> Result<(Option<Cell<'a>>, Cell<'a>), RecordError> {
     let [old, value, new] =
         [Column::Old, Column::Arg, Column::New].map(|column| record.entry(column));
     let is_pair = |cell| matches!(cell, Cell::Json(raw) if raw.starts_with('['));
@@ -133,7 +133,7 @@ fn argument<'a>(
     }
     if stores(f) && !old.cell.is_blank() {
         let ignore = option(fields.path(old.id), "ignore");
-        return Err(Problem::at(
+        return Err(RecordError::at(
             Column::Old,
             format!(
                 "`{f}` has an old value, but only `cas` takes one: name conditional operations `cas`, as with --as {f}=cas, or add {ignore}"
@@ -176,7 +176,7 @@ pub(super) fn found<'a>(
     name: &str,
     parts: &mut Parts<'a>,
     fields: &mut Fields,
-) -> Result<bool, Problem> {
+) -> Result<bool, RecordError> {
     let entry = record.entry(Column::Found);
     let Some(text) = entry.cell.text() else { return Ok(false) };
     let given = record.is_given(Column::Found);
@@ -198,13 +198,13 @@ pub(super) fn found<'a>(
                 let message = format!(
                     "this `{name}` found nothing, but returned `{value}`: correct one of the two, or give the flag the role `ignore` with --field"
                 );
-                return Err(Problem::at(Column::Found, message));
+                return Err(RecordError::at(Column::Found, message));
             }
             parts.ret = Cell::Empty;
         }
         Some(_) => {}
         None if given => {
-            return Err(Problem::at(
+            return Err(RecordError::at(
                 Column::Found,
                 format!("`{}` is neither true nor false", brief(&text)),
             ));

@@ -14,7 +14,7 @@ use crate::codec::history::json::extent;
 use crate::codec::history::source::Source;
 
 /// Objects that are nested more deeply are not searched.
-const DEEPEST: usize = 4;
+const MAX_DEPTH: usize = 4;
 
 /// Reads one record, which begins in this line. An error contains the position in it.
 type Each<'e> = dyn FnMut(&[u8], usize, &mut Collector<'_>) -> Result<(), (usize, String)> + 'e;
@@ -65,7 +65,7 @@ fn search(object: &[u8], path: &str, depth: usize, options: &ReadOptions) -> Opt
         if role(&path, options) == Some(Role::Operations)
             || has_operations(rest, options)
             || path == "operations" && rest.starts_with(b"[]")
-            || depth < DEEPEST
+            || depth < MAX_DEPTH
                 && search(rest, &format!("{path}."), depth + 1, options) == Some(true)
         {
             return Some(true);
@@ -194,7 +194,7 @@ impl Wrapper<'_, '_, '_, '_> {
                 self.array = Some(id);
                 return self.records();
             }
-            Some(id) if role.is_none() && open == Some(b'{') && depth < DEEPEST => {
+            Some(id) if role.is_none() && open == Some(b'{') && depth < MAX_DEPTH => {
                 return self.object(id, depth + 1);
             }
             None if found => {

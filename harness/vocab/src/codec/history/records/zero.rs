@@ -4,7 +4,7 @@
 //! returns it after another value was written stays an anomaly.
 
 use super::row::NONE;
-use super::store::Store;
+use super::store::RecordStore;
 use crate::codec::history::fields::words::{answers, reads, removes, steps};
 use crate::history::token::Datum;
 use crate::{Status, Value};
@@ -22,7 +22,7 @@ pub(super) struct Zeros {
 
 impl Zeros {
     /// Replaces zeros that stand for nothing. Returns whether a missing key reads as zero.
-    pub(super) fn settle(&self, store: &mut Store, notices: &mut Vec<String>) -> bool {
+    pub(super) fn settle(&self, store: &mut RecordStore, notices: &mut Vec<String>) -> bool {
         if !self.present {
             return false;
         }
@@ -42,7 +42,7 @@ impl Zeros {
             return false;
         }
         let cas = names.iter().position(|name| name == "cas").map_or(NONE, |f| f as u32);
-        let expected = |store: &Store, wanted: &dyn Fn(&Value) -> bool| {
+        let expected = |store: &RecordStore, wanted: &dyn Fn(&Value) -> bool| {
             let mut args =
                 store.rows.iter().filter(|row| row.f == cas).map(|row| store.values.get(row.arg));
             args.find_map(|arg| Some(arg.pair()?.0).filter(|old| wanted(old)).cloned())
@@ -71,7 +71,7 @@ impl Zeros {
 }
 
 /// Whether some operation may have stored this value.
-fn is_stored(store: &Store, value: &Value) -> bool {
+fn is_stored(store: &RecordStore, value: &Value) -> bool {
     let mut args = store.rows.iter().filter(|row| row.status != Status::Fail);
     args.any(|row| {
         let (arg, name) = (store.values.get(row.arg), store.fs.get(row.f));
@@ -83,7 +83,7 @@ fn is_stored(store: &Store, value: &Value) -> bool {
 }
 
 /// A zero that is removed from a container, but never inserted, says that it was empty.
-fn empty(store: &mut Store, f: u32, nil: u32, notices: &mut Vec<String>) {
+fn empty(store: &mut RecordStore, f: u32, nil: u32, notices: &mut Vec<String>) {
     let ok = store.rows.iter().filter(|row| row.f == f && row.status == Status::Ok);
     let Some((id, zero)) = ok.clone().find_map(|row| Some((row.ret, store.zero(row.ret)?))) else {
         return;
@@ -98,7 +98,7 @@ fn empty(store: &mut Store, f: u32, nil: u32, notices: &mut Vec<String>) {
 }
 
 /// A zero that a compare-and-set expects, but that is never stored, stands for a missing key.
-fn absent(store: &mut Store, cas: u32, zero: &Value, notices: &mut Vec<String>) {
+fn absent(store: &mut RecordStore, cas: u32, zero: &Value, notices: &mut Vec<String>) {
     if is_stored(store, zero) {
         return;
     }

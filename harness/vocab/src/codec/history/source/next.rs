@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 
 use super::BLOCK;
-use crate::codec::history::MUCH;
+use crate::codec::history::PARALLEL_BLOCK_BYTES;
 
 /// Space for what is left of the block before, at the start of the buffer.
 const SPACE: usize = if cfg!(test) { 64 } else { 64 << 10 };
@@ -21,13 +21,13 @@ pub(super) struct Next {
 impl Next {
     /// Reads some bytes, if there are more and not enough have been read. Returns false if not.
     pub(super) fn read(&mut self, input: &mut dyn Read) -> bool {
-        if self.stopped.is_some() || self.len >= MUCH {
+        if self.stopped.is_some() || self.len >= PARALLEL_BLOCK_BYTES {
             return false;
         }
-        if self.buffer.len() < SPACE + MUCH {
-            self.buffer.resize(SPACE + MUCH, 0);
+        if self.buffer.len() < SPACE + PARALLEL_BLOCK_BYTES {
+            self.buffer.resize(SPACE + PARALLEL_BLOCK_BYTES, 0);
         }
-        let free = &mut self.buffer[SPACE + self.len..SPACE + MUCH];
+        let free = &mut self.buffer[SPACE + self.len..SPACE + PARALLEL_BLOCK_BYTES];
         let block = free.len().min(BLOCK);
         match input.read(&mut free[..block]) {
             Ok(0) => self.stopped = Some(Ok(())),

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, Read};
 
-use crate::codec::history::meaning::Kind;
+use crate::codec::history::meaning::EventType;
 
 /// The number before a line, and the rest of the line.
 fn split(line: &[u8]) -> Option<(u64, &[u8])> {
@@ -25,7 +25,7 @@ pub(super) fn sniff(bytes: &[u8]) -> bool {
         let word = rest.trim_ascii_start().split(|b| b.is_ascii_whitespace()).next();
         let word = std::str::from_utf8(word.unwrap_or_default()).unwrap_or_default();
         // `INFO` begins a line of a log.
-        if (Kind::read(word).is_some() && word != "INFO") || last >= Some(number) {
+        if (EventType::read(word).is_some() && word != "INFO") || last >= Some(number) {
             return false;
         }
         last = Some(number);

@@ -8,9 +8,9 @@ pub(super) fn sniff(bytes: &[u8]) -> bool {
 }
 
 /// Replaces the line endings by line feeds.
-pub(super) struct Feeds<R>(pub(super) R);
+pub(super) struct LineFeeds<R>(pub(super) R);
 
-impl<R: Read> Read for Feeds<R> {
+impl<R: Read> Read for LineFeeds<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.0.read(buffer)?;
         buffer[..read].iter_mut().filter(|b| **b == b'\r').for_each(|b| *b = b'\n');

@@ -12,21 +12,21 @@ use crate::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Time, Value};
 pub(super) fn events() -> impl Strategy<Value = Vec<(Time, Event)>> {
     let step = (0usize..4, 0u64..1000, 0u8..12, values(), values(), any::<bool>());
     proptest::collection::vec(step, 0..24).prop_map(|steps| {
-        let mut seats: [(u32, bool); 4] = [(0, false), (1, false), (2, false), (3, false)];
+        let mut assigner: [(u32, bool); 4] = [(0, false), (1, false), (2, false), (3, false)];
         let (mut next, mut time) = (4, 0);
         let mut events = Vec::new();
         for (seat, passes, how, a, b, keyed) in steps {
             time += passes;
-            let (process, open) = seats[seat];
+            let (process, open) = assigner[seat];
             let process = Process(process);
             let event = if how == 0 {
                 let note = Note::new("partition", a).nodes([NodeId(2)]).fault(FaultId(3));
                 Event::Note(note)
             } else if open {
-                seats[seat].1 = false;
+                assigner[seat].1 = false;
                 let outcome = match how {
                     1 => {
-                        seats[seat].0 = next;
+                        assigner[seat].0 = next;
                         next += 1;
                         Outcome::Info("time \"out\"".into())
                     }
@@ -35,7 +35,7 @@ pub(super) fn events() -> impl Strategy<Value = Vec<(Time, Event)>> {
                 };
                 Event::Complete { process, outcome }
             } else {
-                seats[seat].1 = true;
+                assigner[seat].1 = true;
                 let f = if how % 2 == 0 { "read" } else { "write" };
                 let call =
                     Call { f: f.into(), key: keyed.then_some(b).filter(|b| !b.is_nil()), arg: a };

@@ -16,7 +16,7 @@ fn with(text: &str, roles: &[&str]) -> Result<Loaded, ReadError> {
     read_with(text.as_bytes(), &ReadOptions { fields, ..ReadOptions::default() })
 }
 
-/// The same events in every notation that has names.
+/// These events in every notation that has names.
 fn notations(lines: &str) -> [String; 3] {
     let array = format!("[{}]", lines.trim_end().replace('\n', ",\n"));
     let edn =

@@ -55,8 +55,8 @@ fn a_value_that_is_nowhere_may_be_any() {
     assert_eq!(unrecorded(lost), [0]);
     assert_eq!(unrecorded(&lost.replace(":info", ":fail")), [0; 0]);
     // The `info` may contain the value.
-    let said = lost.replace(":info :f :write", ":info :f :write :value 8");
-    let loaded = strict(&format!("{chosen}{said}")).unwrap();
+    let body = lost.replace(":info :f :write", ":info :f :write :value 8");
+    let loaded = strict(&format!("{chosen}{body}")).unwrap();
     assert_eq!(shown(&loaded.history)[1], "#2 p1 write 8 -> info ()");
     assert_eq!(loaded.history.unrecorded().count(), 0);
     // An update that has its value elsewhere can mean nil.
@@ -82,7 +82,7 @@ fn equal_numbers_are_equal_values_in_every_format() {
 
 #[test]
 fn the_values_of_one_event_are_limited() {
-    let most = crate::codec::quota::Quota::VALUES;
+    let most = crate::codec::quota::Quota::MAX_VALUES;
     let edn = |list: String| format!("{{:process 0 :type :invoke :f :add :value [{list}]}}");
     let json =
         |list: String| format!(r#"{{"process":0,"type":"invoke","f":"add","value":[{list}]}}"#);

@@ -105,9 +105,9 @@ pub(super) struct KeyValue {
 
 impl Content {
     pub(super) fn value(&self) -> Value {
-        const LONG: usize = 20;
+        const MAX_PLAIN_BYTES: usize = 20;
         let hash = match self.value.len() {
-            LONG.. => self.value.bytes().fold(0x811c_9dc5, |hash: u32, byte| {
+            MAX_PLAIN_BYTES.. => self.value.bytes().fold(0x811c_9dc5, |hash: u32, byte| {
                 (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
             }),
             _ => self.hash,

@@ -11,7 +11,7 @@ use crate::history::token::values;
 use crate::{History, Status, Value};
 
 #[derive(Clone, Debug)]
-struct Deed {
+struct RecordBody {
     client: u8,
     f: &'static str,
     key: Option<u8>,
@@ -23,7 +23,7 @@ struct Deed {
 }
 
 /// Operations of sequential clients.
-fn deeds() -> impl Strategy<Value = Vec<Deed>> {
+fn bodies() -> impl Strategy<Value = Vec<RecordBody>> {
     let f = proptest::sample::select(vec!["add", "write", "cas", "transfer"]);
     let status = proptest::sample::select(vec![
         Status::Ok,
@@ -36,7 +36,7 @@ fn deeds() -> impl Strategy<Value = Vec<Deed>> {
         (0u8..4, f, proptest::option::of(0u8..3), values(), values(), 0u64..6, 1u64..9, status);
     (proptest::collection::vec(step, 1..16), any::<bool>()).prop_map(|(steps, keyed)| {
         let mut free = [1u64; 4];
-        let mut deeds = Vec::new();
+        let mut bodies = Vec::new();
         let mut gone = [false; 4];
         for (client, f, key, arg, ret, wait, takes, status) in steps {
             let at = usize::from(client);
@@ -50,14 +50,14 @@ fn deeds() -> impl Strategy<Value = Vec<Deed>> {
             let key = keyed.then(|| key.unwrap_or(0));
             // Only what took effect has a result.
             let ret = if status == Status::Ok { ret } else { Value::Nil };
-            deeds.push(Deed { client, f, key, arg, ret, start, end, status });
+            bodies.push(RecordBody { client, f, key, arg, ret, start, end, status });
         }
-        deeds
+        bodies
     })
 }
 
-fn status(deed: &Deed) -> &'static str {
-    match deed.status {
+fn status(body: &RecordBody) -> &'static str {
+    match body.status {
         Status::Ok => "ok",
         Status::Fail => "fail",
         Status::Info => "info",
@@ -65,63 +65,63 @@ fn status(deed: &Deed) -> &'static str {
 }
 
 /// Events in order of time; among equal times in any order that is a history.
-fn events(deeds: &[Deed]) -> String {
+fn events(bodies: &[RecordBody]) -> String {
     let mut events = Vec::new();
-    for (at, deed) in deeds.iter().enumerate() {
-        let key = deed.key.map_or(String::new(), |key| format!(",\"key\":{key}"));
+    for (at, body) in bodies.iter().enumerate() {
+        let key = body.key.map_or(String::new(), |key| format!(",\"key\":{key}"));
         let line = |kind: &str, time: u64, value: &Value| {
             let value = json::to_string(value);
             format!(
                 "{{\"process\":{},\"type\":\"{kind}\",\"f\":\"{}\"{key},\"value\":{value},\"time\":{time}}}",
-                deed.client, deed.f
+                body.client, body.f
             )
         };
-        events.push((deed.start, 1, at, line("invoke", deed.start, &deed.arg)));
+        events.push((body.start, 1, at, line("invoke", body.start, &body.arg)));
         // Without an outcome there is no result, and a value would be that of the whole operation.
-        let ret = if deed.status == Status::Ok { &deed.ret } else { &Value::Nil };
-        let mut end = line(status(deed), deed.end, ret);
-        if deed.status != Status::Ok {
-            end.insert_str(end.len() - 1, &format!(",\"error\":\"{}\"", status(deed)));
+        let ret = if body.status == Status::Ok { &body.ret } else { &Value::Nil };
+        let mut end = line(status(body), body.end, ret);
+        if body.status != Status::Ok {
+            end.insert_str(end.len() - 1, &format!(",\"error\":\"{}\"", status(body)));
         }
-        events.push((deed.end, 0, at, end));
+        events.push((body.end, 0, at, end));
     }
     events.sort();
     events.into_iter().map(|(.., line)| line + "\n").collect()
 }
 
 /// One JSON object for each.
-fn objects(deeds: &[Deed]) -> Vec<String> {
-    let object = |deed: &Deed| {
-        let key = deed.key.map_or(String::new(), |key| format!(",\"key\":{key}"));
+fn objects(bodies: &[RecordBody]) -> Vec<String> {
+    let object = |body: &RecordBody| {
+        let key = body.key.map_or(String::new(), |key| format!(",\"key\":{key}"));
         format!(
             "{{\"process\":{},\"f\":\"{}\"{key},\"value\":{},\"result\":{},\"status\":\"{}\",\"start\":{},\"end\":{}}}",
-            deed.client,
-            deed.f,
-            json::to_string(&deed.arg),
-            json::to_string(&deed.ret),
-            status(deed),
-            deed.start,
-            deed.end
+            body.client,
+            body.f,
+            json::to_string(&body.arg),
+            json::to_string(&body.ret),
+            status(body),
+            body.start,
+            body.end
         )
     };
-    deeds.iter().map(object).collect()
+    bodies.iter().map(object).collect()
 }
 
-fn table(deeds: &[Deed], delimiter: char) -> String {
+fn table(bodies: &[RecordBody], delimiter: char) -> String {
     let mut out = ["process", "f", "key", "value", "result", "status", "start", "end\r\n"]
         .join(&delimiter.to_string());
-    for deed in deeds {
+    for body in bodies {
         let quoted = |value: &Value| format!("\"{}\"", json::to_string(value).replace('"', "\"\""));
-        let key = deed.key.map_or(String::new(), |key| key.to_string());
+        let key = body.key.map_or(String::new(), |key| key.to_string());
         let cells = [
-            deed.client.to_string(),
-            deed.f.to_owned(),
+            body.client.to_string(),
+            body.f.to_owned(),
             key,
-            quoted(&deed.arg),
-            quoted(&deed.ret),
-            status(deed).to_owned(),
-            deed.start.to_string(),
-            deed.end.to_string(),
+            quoted(&body.arg),
+            quoted(&body.ret),
+            status(body).to_owned(),
+            body.start.to_string(),
+            body.end.to_string(),
         ];
         writeln!(out, "{}\r", cells.join(&delimiter.to_string())).unwrap();
     }
@@ -157,23 +157,23 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn events_and_records_give_the_same_history(deeds in deeds()) {
-        let wanted = seen(&events(&deeds));
-        let objects = objects(&deeds);
+    fn events_and_records_give_the_same_history(bodies in bodies()) {
+        let wanted = seen(&events(&bodies));
+        let objects = objects(&bodies);
         for text in [
             objects.join("\n"),
             format!("[{}]", objects.join(", ")),
             objects.concat().replace("\"process\"", "\n \"Client ID\""),
-            table(&deeds, ','),
-            table(&deeds, ';'),
-            table(&deeds, '\t'),
+            table(&bodies, ','),
+            table(&bodies, ';'),
+            table(&bodies, '\t'),
         ] {
             prop_assert_eq!(&seen(&text), &wanted, "{}", text);
         }
         // One file per client, some of events and some of records.
         let merged: Vec<String> = (0..4)
             .map(|client| {
-                let own: Vec<Deed> = deeds.iter().filter(|d| d.client == client).cloned().collect();
+                let own: Vec<RecordBody> = bodies.iter().filter(|d| d.client == client).cloned().collect();
                 match client % 3 {
                     _ if own.is_empty() => String::new(),
                     0 => events(&own),

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
-use super::ends::revive;
+use super::lifecycle::restart_crashed;
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
-use crate::process::cgroup::{Controller, Groups, Held, Seen};
+use crate::process::cgroup::{CgroupEvents, Controller, Groups, LimitId};
 
 const MIB: u64 = 1 << 20;
 
@@ -35,7 +35,9 @@ pub(super) static CPU: Nemesis = Nemesis {
         |args| {
             let drawn = args.rng.between(1, 5);
             let percent = args.number("percent", 1..=10_000, |_| drawn)?;
-            inject(move |cluster, nodes| starve(cluster, nodes, Controller::Cpu, Some(percent)))
+            inject(move |cluster, nodes| {
+                apply_limit(cluster, nodes, Controller::Cpu, Some(percent))
+            })
         },
     )
 };
@@ -58,7 +60,7 @@ pub(super) static MEMORY: Nemesis = Nemesis {
         ],
         |args| {
             let max = args.optional("max", 1..=1 << 40, None)?.map(|max| max * MIB);
-            inject(move |cluster, nodes| starve(cluster, nodes, Controller::Memory, max))
+            inject(move |cluster, nodes| apply_limit(cluster, nodes, Controller::Memory, max))
         },
     )
 };
@@ -66,17 +68,17 @@ pub(super) static MEMORY: Nemesis = Nemesis {
 /// A limit in force on one node.
 struct Limited {
     node: NodeId,
-    held: Held,
+    held: LimitId,
     /// As the kernel reports it.
     limit: u64,
-    before: Seen,
+    before: CgroupEvents,
 }
 
 /// Limits nodes to `max` percent or bytes, or to half of the memory they use.
-async fn starve(
+async fn apply_limit(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
-    of: Controller,
+    controller: Controller,
     max: Option<u64>,
 ) -> Result<Active, String> {
     let groups = groups(&cluster)?;
@@ -85,8 +87,8 @@ async fn starve(
         let limit = || -> std::io::Result<Limited> {
             let half = || groups.memory(node).map(|used| (used / 2).max(MIB));
             let max = max.map_or_else(half, Ok)?;
-            let before = groups.seen(node, of)?;
-            let (held, limit) = groups.limit(node, of, max)?;
+            let before = groups.seen(node, controller)?;
+            let (held, limit) = groups.limit(node, controller, max)?;
             Ok(Limited { node, held, limit, before })
         };
         match limit() {
@@ -97,12 +99,12 @@ async fn starve(
             }
         }
     }
-    let unit = if of == Controller::Cpu { "%" } else { " bytes" };
+    let unit = if controller == Controller::Cpu { "%" } else { " bytes" };
     let words = limits.iter().map(|l| format!("{}: {}{unit}", l.node, l.limit));
     let detail = Value::from_entries([("limits", words.collect::<Vec<_>>().into())]);
     Ok(Active::new(nodes.clone(), detail, async move {
         let groups = self::groups(&cluster)?;
-        let seen: Vec<_> = limits.iter().map(|l| groups.seen(l.node, of)).collect();
+        let seen: Vec<_> = limits.iter().map(|l| groups.seen(l.node, controller)).collect();
         release(groups, &limits)?;
         let mut observed = true;
         let mut words = Vec::new();
@@ -111,15 +113,15 @@ async fn starve(
             let times = seen.times.saturating_sub(before.times);
             let killed = seen.killed.saturating_sub(before.killed);
             observed &= times + killed > 0;
-            words.push(match of {
+            words.push(match controller {
                 Controller::Cpu => format!("{node} was throttled {times} times"),
                 Controller::Memory => format!(
                     "{node} was refused memory {times} times, {killed} of its processes killed"
                 ),
             });
         }
-        if of == Controller::Memory {
-            words.extend(revive(&cluster, &nodes).await?);
+        if controller == Controller::Memory {
+            words.extend(restart_crashed(&cluster, &nodes).await?);
         }
         Ok(Effect { observed, words: words.join(", ") })
     }))

@@ -1,5 +1,5 @@
-//! [`Order`]: what a warden starts, and where. Passed in an in-memory file, so that neither its
-//! size nor its contents are visible in the process list.
+//! [`LaunchSpec`]: what a supervisor starts, and where. Passed in an in-memory file, so that
+//! neither its size nor its contents are visible in the process list.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
@@ -15,7 +15,7 @@ use crate::target::NodeCommand;
 
 /// What to start as a node, and its environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub struct LaunchSpec {
     /// The node's host name, if it can have its own.
     pub name: String,
     /// The program; looked up in `PATH` if it has no slash.
@@ -51,18 +51,18 @@ pub struct Order {
     pub resolv: Option<PathBuf>,
 }
 
-impl Order {
-    /// An order that starts `command` in `dir`, without further settings.
-    pub fn new(command: NodeCommand, dir: PathBuf) -> Order {
+impl LaunchSpec {
+    /// A specification that starts `command` in `dir`, without further settings.
+    pub fn new(command: NodeCommand, dir: PathBuf) -> LaunchSpec {
         let NodeCommand { program, args, env, dir: asked, user } = command;
-        Order { program, args, env, dir: asked.unwrap_or(dir), user, ..Order::default() }
+        LaunchSpec { program, args, env, dir: asked.unwrap_or(dir), user, ..LaunchSpec::default() }
     }
 }
 
 /// A resource that can be limited for a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Bounded {
+pub enum LimitedResource {
     /// File descriptors open at once.
     Files,
     /// Bytes in one file.
@@ -73,31 +73,31 @@ pub enum Bounded {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limit {
     /// The resource.
-    pub of: Bounded,
+    pub resource: LimitedResource,
     /// The highest allowed value.
-    pub most: u64,
+    pub max: u64,
 }
 
-/// An order, with the values that only the spawner knows.
+/// A specification, with the values that only the spawner knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Brief {
-    pub(super) order: Order,
+pub(super) struct LaunchRequest {
+    pub(super) spec: LaunchSpec,
     pub(super) isolation: Isolation,
     /// The pid of the controller.
     pub(super) parent: i32,
 }
 
-impl Brief {
+impl LaunchRequest {
     /// Writes it to an in-memory file.
     pub(super) fn write(&self) -> io::Result<File> {
-        let mut file = File::from(memfd_create(c"danso-order", MFdFlags::MFD_CLOEXEC)?);
+        let mut file = File::from(memfd_create(c"danso-launch", MFdFlags::MFD_CLOEXEC)?);
         file.write_all(&serde_json::to_vec(self)?)?;
         file.rewind()?;
         Ok(file)
     }
 
     /// Reads it back.
-    pub(super) fn read(mut file: File) -> io::Result<Brief> {
+    pub(super) fn read(mut file: File) -> io::Result<LaunchRequest> {
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
         Ok(serde_json::from_slice(&bytes)?)
@@ -109,22 +109,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_order_arrives_as_it_was_given() {
+    fn a_specification_is_read_as_it_was_written() {
         let command = NodeCommand {
             program: "/bin/true".into(),
             args: vec!["a b".to_owned(), "\u{0}".to_owned()],
             env: vec![("K".to_owned(), "v\n".to_owned())],
             ..NodeCommand::default()
         };
-        let order = Order {
+        let spec = LaunchSpec {
             network: Some(7),
             user: Some(65534),
             group: Some(7),
-            limits: vec![Limit { of: Bounded::Files, most: u64::MAX }],
+            limits: vec![Limit { resource: LimitedResource::Files, max: u64::MAX }],
             delay: Duration::from_millis(3),
-            ..Order::new(command, "/tmp".into())
+            ..LaunchSpec::new(command, "/tmp".into())
         };
-        let brief = Brief { order, isolation: Isolation::Namespace, parent: 1 };
-        assert_eq!(Brief::read(brief.write().unwrap()).unwrap(), brief);
+        let request = LaunchRequest { spec, isolation: Isolation::Namespace, parent: 1 };
+        assert_eq!(LaunchRequest::read(request.write().unwrap()).unwrap(), request);
     }
 }

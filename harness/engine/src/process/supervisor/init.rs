@@ -1,5 +1,5 @@
-//! The keeper: parent of a node's main process and of all its orphans. One loop handles all events:
-//! signals, the controller's end, attendants.
+//! The init process: parent of a node's main process and of all its orphans. One loop handles all
+//! events: signals, the controller's end, attendants.
 
 use std::io;
 use std::os::fd::AsFd;
@@ -11,140 +11,139 @@ use nix::sys::signal::Signal;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{ForkResult, Pid, Uid, fork, getpid, setuid};
 
-use super::launch::{Attendant, Attended, launch};
-use super::{Signals, stirred};
-use crate::process::event::{EventSender, Failure, WardenEvent};
-use crate::process::order::Order;
+use super::launch::{HookStatus, LaunchHook, launch};
+use super::{Signals, is_readable};
+use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
+use crate::process::launch_spec::LaunchSpec;
 use crate::process::tree;
 
-/// Where the keeper runs, which decides which process kills which.
+/// Where the init process runs, which decides which process kills which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
-    /// The first process of a PID namespace: when it ends, the kernel kills the rest. The warden
-    /// watches the controller.
+pub(super) enum InitMode {
+    /// The first process of a PID namespace: when it ends, the kernel kills the rest. The
+    /// supervisor watches the controller.
     Namespace,
-    /// The warden itself.
+    /// The supervisor itself.
     Tree,
 }
 
-struct Keeper<'a> {
-    order: &'a Order,
+struct Init<'a> {
+    spec: &'a LaunchSpec,
     sender: &'a EventSender,
-    place: Place,
+    mode: InitMode,
     main: Option<Pid>,
     /// The main process exited successfully and left others running.
     left: bool,
-    attendants: Vec<Box<dyn Attendant>>,
+    hooks: Vec<Box<dyn LaunchHook>>,
 }
 
 /// What to do next.
-enum Next {
-    Go,
+enum NextStep {
+    Continue,
     /// End the node: none of its processes may remain.
     End,
 }
 
 /// Starts the node after its delay and returns when none of its processes is left, or may remain.
-pub(super) fn keep(
-    order: &Order,
+pub(super) fn run(
+    spec: &LaunchSpec,
     sender: &EventSender,
     mut signals: Signals,
-    place: Place,
-) -> Result<(), Failure> {
-    let mut keeper =
-        Keeper { order, sender, place, main: None, left: false, attendants: Vec::new() };
-    sender.say(&WardenEvent::Keeper);
-    let due = Instant::now() + order.delay;
-    if !order.delay.is_zero() {
-        sender.say(&WardenEvent::Delayed);
+    mode: InitMode,
+) -> Result<(), LaunchError> {
+    let mut init = Init { spec, sender, mode, main: None, left: false, hooks: Vec::new() };
+    sender.send(&SupervisorEvent::Init);
+    let due = Instant::now() + spec.delay;
+    if !spec.delay.is_zero() {
+        sender.send(&SupervisorEvent::Delayed);
     }
     let result = loop {
-        if keeper.main.is_none()
+        if init.main.is_none()
             && due <= Instant::now()
-            && let Err(failure) = keeper.launch()
+            && let Err(failure) = init.launch()
         {
             break Err(failure);
         }
-        match keeper.turn(&mut signals, due) {
-            Ok(Next::Go) => {}
-            Ok(Next::End) => break Ok(()),
+        match init.poll_once(&mut signals, due) {
+            Ok(NextStep::Continue) => {}
+            Ok(NextStep::End) => break Ok(()),
             Err(failure) => break Err(failure),
         }
     };
-    if place == Place::Tree {
-        kill_all(order.user, sender);
+    if mode == InitMode::Tree {
+        kill_all(spec.user, sender);
     }
     result
 }
 
-impl Keeper<'_> {
-    fn launch(&mut self) -> Result<(), Failure> {
-        let launched = launch(self.order, self.sender)?;
+impl Init<'_> {
+    fn launch(&mut self) -> Result<(), LaunchError> {
+        let launched = launch(self.spec, self.sender)?;
         self.main = Some(launched.main);
-        self.attendants = launched.attendants;
-        self.sender.say(&WardenEvent::Started);
+        self.hooks = launched.hooks;
+        self.sender.send(&SupervisorEvent::Started);
         Ok(())
     }
 
     /// Waits for an event and handles it.
-    fn turn(&mut self, signals: &mut Signals, due: Instant) -> Result<Next, Failure> {
+    fn poll_once(&mut self, signals: &mut Signals, due: Instant) -> Result<NextStep, LaunchError> {
         let mut watched = vec![PollFd::new(signals.as_fd(), PollFlags::POLLIN)];
-        for attendant in &self.attendants {
-            watched.push(PollFd::new(attendant.fd(), PollFlags::POLLIN));
+        for hook in &self.hooks {
+            watched.push(PollFd::new(hook.fd(), PollFlags::POLLIN));
         }
-        if self.place == Place::Tree {
+        if self.mode == InitMode::Tree {
             watched.push(PollFd::new(self.sender.as_fd(), PollFlags::POLLIN));
         }
-        let patience = match self.main {
+        let timeout = match self.main {
             Some(_) => PollTimeout::NONE,
             None => {
                 let left = due.saturating_duration_since(Instant::now());
                 PollTimeout::try_from(left + Duration::from_micros(999)).unwrap_or(PollTimeout::MAX)
             }
         };
-        match poll(&mut watched, patience) {
+        match poll(&mut watched, timeout) {
             Ok(_) => {}
-            Err(Errno::EINTR) => return Ok(Next::Go),
-            Err(errno) => return Err(Failure::during("wait")(errno)),
+            Err(Errno::EINTR) => return Ok(NextStep::Continue),
+            Err(errno) => return Err(LaunchError::at_step("wait")(errno)),
         }
-        let mut ready = watched.iter().map(stirred);
-        let (_, busy) = (ready.next(), ready.by_ref().take(self.attendants.len()).collect());
-        let condemned = ready.next() == Some(true);
+        let mut ready = watched.iter().map(is_readable);
+        let (_, busy) = (ready.next(), ready.by_ref().take(self.hooks.len()).collect());
+        let kill_requested = ready.next() == Some(true);
         drop(ready);
         drop(watched);
-        self.attend(busy);
+        self.handle_ready(busy);
         for signal in signals.take() {
-            match (signal, self.place, self.main) {
-                (Signal::SIGTERM, Place::Tree, _) => return Ok(Next::End),
+            match (signal, self.mode, self.main) {
+                (Signal::SIGTERM, InitMode::Tree, _) => return Ok(NextStep::End),
                 (Signal::SIGCHLD, ..) | (_, _, None) => {}
                 // A signal to the first process of a namespace is meant for the node.
                 (signal, _, Some(main)) => {
-                    tree::signal(main, signal).map_err(Failure::during("pass a signal on"))?;
+                    tree::signal(main, signal).map_err(LaunchError::at_step("forward a signal"))?;
                 }
             }
         }
-        if condemned {
-            return Ok(Next::End);
+        if kill_requested {
+            return Ok(NextStep::End);
         }
         self.reap()
     }
 
-    fn attend(&mut self, busy: Vec<bool>) {
+    fn handle_ready(&mut self, busy: Vec<bool>) {
         let mut busy = busy.into_iter();
         let sender = self.sender;
-        self.attendants.retain_mut(|attendant| {
-            let attended = match busy.next() {
-                Some(true) => attendant.attend(),
-                _ => Attended::Goes(None),
+        self.hooks.retain_mut(|hook| {
+            let status = match busy.next() {
+                Some(true) => hook.handle_ready(),
+                _ => HookStatus::Continue(None),
             };
-            let (goes, words) = match attended {
-                Attended::Goes(words) => (true, words),
-                Attended::Over(words) => (false, words),
+            let (keep, words) = match status {
+                HookStatus::Continue(words) => (true, words),
+                HookStatus::Done(words) => (false, words),
             };
             if let Some(words) = words {
-                sender.say(&WardenEvent::Note(words));
+                sender.send(&SupervisorEvent::Note(words));
             }
-            goes
+            keep
         });
     }
 
@@ -153,26 +152,26 @@ impl Keeper<'_> {
     /// It has if its main process failed or was killed, or if no process is left. A main process
     /// that exits with 0 and leaves others running has daemonised, and the others are the node from
     /// then on.
-    fn reap(&mut self) -> Result<Next, Failure> {
+    fn reap(&mut self) -> Result<NextStep, LaunchError> {
         loop {
             let status = match waitpid(None::<Pid>, Some(WaitPidFlag::WNOHANG)) {
-                Ok(WaitStatus::StillAlive) => return Ok(Next::Go),
+                Ok(WaitStatus::StillAlive) => return Ok(NextStep::Continue),
                 Ok(status) => status,
                 Err(Errno::EINTR) => continue,
-                Err(Errno::ECHILD) if self.main.is_none() => return Ok(Next::Go),
-                Err(Errno::ECHILD) => return Ok(Next::End),
-                Err(errno) => return Err(Failure::during("wait for the dead")(errno)),
+                Err(Errno::ECHILD) if self.main.is_none() => return Ok(NextStep::Continue),
+                Err(Errno::ECHILD) => return Ok(NextStep::End),
+                Err(errno) => return Err(LaunchError::at_step("reap child processes")(errno)),
             };
             let Some(raw) = raw(status) else { continue };
-            let look = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
-            let last = waitid(Id::All, look) == Err(Errno::ECHILD);
+            let peek = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
+            let last = waitid(Id::All, peek) == Err(Errno::ECHILD);
             let main = status.pid() == self.main;
             if main && raw == 0 && !last {
                 self.left = true;
-                self.sender.say(&WardenEvent::Daemonised);
+                self.sender.send(&SupervisorEvent::Daemonised);
             } else if main || (last && self.left) {
-                self.sender.say(&WardenEvent::Ended(raw));
-                return Ok(Next::End);
+                self.sender.send(&SupervisorEvent::Ended(raw));
+                return Ok(NextStep::End);
             }
         }
     }
@@ -197,7 +196,7 @@ fn kill_all(user: Option<u32>, sender: &EventSender) {
             if let Err(error) = kill_as(user, pid)
                 && !std::mem::replace(&mut state, true)
             {
-                sender.say(&WardenEvent::Note(format!("pid {pid} cannot be killed: {error}")));
+                sender.send(&SupervisorEvent::Note(format!("pid {pid} cannot be killed: {error}")));
             }
         }
         loop {
@@ -207,7 +206,8 @@ fn kill_all(user: Option<u32>, sender: &EventSender) {
                 Ok(_) | Err(Errno::EINTR) => {}
                 Err(errno) => {
                     let error = io::Error::from(errno);
-                    return sender.say(&WardenEvent::Note(format!("wait for the dead: {error}")));
+                    return sender
+                        .send(&SupervisorEvent::Note(format!("reap child processes: {error}")));
                 }
             }
         }

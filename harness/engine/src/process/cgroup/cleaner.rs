@@ -1,5 +1,5 @@
-//! The janitor: a process that waits for the end of its controller, whatever the cause, and removes
-//! its control groups. It must not be in these groups, and runs in its own session.
+//! The cgroup cleaner: a process that waits for the end of its controller, whatever the cause, and
+//! removes its control groups. It must not be in these groups, and runs in its own session.
 
 use std::fs;
 use std::io::{self, Read};
@@ -13,21 +13,21 @@ use nix::unistd::Pid;
 
 use super::super::{mark, tree};
 use super::{Controller, home, remove};
-use crate::internal::tools::{Args, WORD, complain};
+use crate::internal::tools::{Args, WORD, print_error};
 
-/// The controller's handle of the janitor.
+/// The controller's handle of the cgroup cleaner.
 #[derive(Debug)]
-pub(super) struct Janitor {
+pub(super) struct CgroupCleaner {
     child: Child,
     /// Closing it is the signal to start.
     open: Option<ChildStdin>,
 }
 
-impl Janitor {
-    /// Starts a janitor for the groups in these directories that carry this process's mark.
-    pub(super) fn start(exe: &Path, dirs: &[&Path]) -> io::Result<Janitor> {
+impl CgroupCleaner {
+    /// Starts a cgroup cleaner for the groups in these directories that carry this process's mark.
+    pub(super) fn start(exe: &Path, dirs: &[&Path]) -> io::Result<CgroupCleaner> {
         let mut command = Command::new(exe);
-        command.args([WORD, "janitor", mark::ours()]).args(dirs);
+        command.args([WORD, "cgroup-cleaner", mark::ours()]).args(dirs);
         command.stdin(Stdio::piped()).stdout(Stdio::null());
         // SAFETY: setsid is async-signal-safe and touches no memory.
         unsafe {
@@ -38,11 +38,11 @@ impl Janitor {
         }
         let mut child = command.spawn()?;
         let open = child.stdin.take();
-        Ok(Janitor { child, open })
+        Ok(CgroupCleaner { child, open })
     }
 }
 
-impl Drop for Janitor {
+impl Drop for CgroupCleaner {
     fn drop(&mut self) {
         self.open = None;
         match self.child.wait() {
@@ -52,19 +52,19 @@ impl Drop for Janitor {
     }
 }
 
-/// `danso internal janitor MARK DIRECTORY…`
+/// `danso internal cgroup-cleaner MARK DIRECTORY…`
 pub(crate) fn serve(args: Args) -> ExitCode {
     let Some((mark, dirs)) = args.split_first() else { return ExitCode::from(254) };
     let Some(mark) = mark.to_str() else { return ExitCode::from(254) };
     // No data is written: this returns when the last writer is gone.
     if let Err(error) = io::stdin().read_to_end(&mut Vec::new()) {
-        complain(&format!("janitor: {error}"));
+        print_error(&format!("cgroup-cleaner: {error}"));
     }
     let mut code = ExitCode::SUCCESS;
     for dir in dirs {
         for done in clear(Path::new(dir), |name| name.starts_with(&format!("{mark}-"))) {
             if let Err(error) = done {
-                complain(&format!("janitor: {error}"));
+                print_error(&format!("cgroup-cleaner: {error}"));
                 code = ExitCode::FAILURE;
             }
         }

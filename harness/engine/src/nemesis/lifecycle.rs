@@ -15,30 +15,38 @@ use crate::task;
 
 /// How a node is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum How {
+pub(super) enum Termination {
     /// SIGKILL.
     Kill,
     /// The target's stop signal, SIGTERM by default, and SIGKILL after this time.
     Stop(Duration),
 }
 
-/// Ends nodes and keeps them down until [`let_up`]. Describes how those that were running ended.
-pub(super) async fn take_down(cluster: &Cluster, nodes: &[NodeId], how: How) -> Vec<String> {
+/// Ends nodes and keeps them down until [`bring_up`]. Describes how those that were running ended.
+pub(super) async fn take_down(
+    cluster: &Cluster,
+    nodes: &[NodeId],
+    termination: Termination,
+) -> Vec<String> {
     for node in nodes {
         cluster.hold(*node, Hold::Down);
     }
-    let ended = join_all(nodes.iter().map(|n| end(cluster, *n, how))).await;
+    let ended = join_all(nodes.iter().map(|n| end(cluster, *n, termination))).await;
     ended.into_iter().flatten().collect()
 }
 
 /// Ends a node; `None` if it did not run.
-pub(super) async fn end(cluster: &Cluster, node: NodeId, how: How) -> Option<String> {
+pub(super) async fn end(
+    cluster: &Cluster,
+    node: NodeId,
+    termination: Termination,
+) -> Option<String> {
     // Waits for a start in progress: a node that does not run yet cannot be ended.
     let starts = cluster.starts(node);
     let _none = starts.read().await;
-    let ended = match how {
-        How::Kill => cluster.processes.kill(node).await,
-        How::Stop(grace) => {
+    let ended = match termination {
+        Termination::Kill => cluster.processes.kill(node).await,
+        Termination::Stop(grace) => {
             let signal = cluster.target.stop_policy(node).signal;
             cluster.processes.stop(node, signal, grace).await
         }
@@ -59,7 +67,7 @@ pub(super) async fn end(cluster: &Cluster, node: NodeId, how: How) -> Option<Str
 ///
 /// # Errors
 /// One line: which nodes cannot be started, and why.
-pub(super) async fn let_up(cluster: &Cluster, nodes: &[NodeId]) -> Result<(), String> {
+pub(super) async fn bring_up(cluster: &Cluster, nodes: &[NodeId]) -> Result<(), String> {
     let mut failed = Vec::new();
     for node in nodes {
         if cluster.release(*node, Hold::Down)
@@ -82,8 +90,8 @@ pub(super) async fn start(cluster: &Cluster, node: NodeId, delay: Duration) -> R
     start_unless(cluster, node, delay, 0).await.map(drop)
 }
 
-/// The same for a caller that holds the node down itself: the node is started unless more than
-/// `holds` faults keep it down. Returns whether it was started.
+/// Like [`start`], for a caller that holds the node down itself: the node is started unless more
+/// than `holds` faults keep it down. Returns whether it was started.
 ///
 /// # Errors
 /// As [`start`].
@@ -98,7 +106,7 @@ pub(super) async fn start_unless(
     if cluster.holds(node, Hold::Down) > holds || cluster.processes.pid(node).is_some() {
         return Ok(false);
     }
-    cluster.start_late(node, delay)?;
+    cluster.start_delayed(node, delay)?;
     if cluster.is_held(node, Hold::Paused) {
         cluster.processes.pause(node).await.map_err(|e| e.to_string())?;
     }
@@ -120,7 +128,10 @@ pub(super) fn all_down(cluster: &Cluster, nodes: &[NodeId]) -> Result<(), String
 ///
 /// # Errors
 /// One line: which nodes cannot be started, and why.
-pub(super) async fn revive(cluster: &Cluster, nodes: &[NodeId]) -> Result<Vec<String>, String> {
+pub(super) async fn restart_crashed(
+    cluster: &Cluster,
+    nodes: &[NodeId],
+) -> Result<Vec<String>, String> {
     let mut revived = Vec::new();
     for node in nodes {
         let ended = cluster.processes.pid(*node).is_none();
@@ -141,9 +152,9 @@ pub(super) fn not_kept_down(cluster: &Cluster, nodes: &[NodeId], own: u32) -> Ve
 
 /// Becomes true when a fault is to be healed.
 #[derive(Clone, Debug)]
-pub(super) struct Over(watch::Receiver<bool>);
+pub(super) struct HealSignal(watch::Receiver<bool>);
 
-impl Over {
+impl HealSignal {
     /// Whether the fault is to be healed.
     pub(super) fn is_over(&self) -> bool {
         *self.0.borrow() || self.0.has_changed().is_err()
@@ -156,19 +167,23 @@ impl Over {
     }
 
     /// Waits until the fault is to be healed.
-    pub(super) async fn come(&mut self) {
+    pub(super) async fn wait_for_heal(&mut self) {
         // An error means that the sender is gone, which ends the fault as well.
         let _ = self.0.wait_for(|over| *over).await;
     }
 }
 
 /// A fault that is a task: `work` also reverts its effects, soon after the fault is to be healed.
-pub(super) fn working<F>(nodes: Vec<NodeId>, detail: Value, work: impl FnOnce(Over) -> F) -> Active
+pub(super) fn working<F>(
+    nodes: Vec<NodeId>,
+    detail: Value,
+    work: impl FnOnce(HealSignal) -> F,
+) -> Active
 where
     F: Future<Output = Result<Effect, String>> + Send + 'static,
 {
     let (over, receiver) = watch::channel(false);
-    let task = task::spawn(work(Over(receiver)));
+    let task = task::spawn(work(HealSignal(receiver)));
     Active::new(nodes, detail, async move {
         over.send_replace(true);
         task.await.unwrap_or_else(|e| Err(format!("its task failed: {e}")))
@@ -177,7 +192,7 @@ where
 
 /// Injects such a fault.
 pub(super) fn task<F>(
-    work: impl FnOnce(Arc<Cluster>, Vec<NodeId>, Over) -> F + Send + 'static,
+    work: impl FnOnce(Arc<Cluster>, Vec<NodeId>, HealSignal) -> F + Send + 'static,
 ) -> Result<Inject, String>
 where
     F: Future<Output = Result<Effect, String>> + Send + 'static,

@@ -1,5 +1,5 @@
-//! [`Later`]: delayed operations. They wait in one queue and not in a thread each, so that a slow
-//! disk can delay many operations at the same time.
+//! [`DelayQueue`]: delayed operations. They wait in one queue and not in a thread each, so that a
+//! slow disk can delay many operations at the same time.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -44,17 +44,17 @@ struct Queue {
     waiting: BinaryHeap<Reverse<Waiting>>,
     turn: u64,
     /// Ignore delays: all jobs are due at once.
-    hurry: bool,
+    skip_delays: bool,
 }
 
 /// A queue of delayed operations and the thread that executes them.
 #[derive(Clone)]
-pub(super) struct Later(Arc<(Mutex<Queue>, Condvar)>);
+pub(super) struct DelayQueue(Arc<(Mutex<Queue>, Condvar)>);
 
-impl Later {
+impl DelayQueue {
     /// Starts the thread, which runs as long as the process.
-    pub(super) fn new() -> io::Result<Later> {
-        let later = Later(Arc::default());
+    pub(super) fn new() -> io::Result<DelayQueue> {
+        let later = DelayQueue(Arc::default());
         let shared = later.0.clone();
         task::spawn_thread("later", move || work(&shared))?;
         Ok(later)
@@ -72,9 +72,9 @@ impl Later {
 
     /// While on, nothing is delayed: a killed node exits only when its disk has answered all its
     /// requests.
-    pub(super) fn hurry(&self, on: bool) {
+    pub(super) fn skip_delays(&self, on: bool) {
         let (queue, bell) = &*self.0;
-        lock(queue).hurry = on;
+        lock(queue).skip_delays = on;
         bell.notify_one();
     }
 }
@@ -83,10 +83,10 @@ fn work((queue, bell): &(Mutex<Queue>, Condvar)) {
     let mut held = lock(queue);
     loop {
         let now = Instant::now();
-        let hurry = held.hurry;
+        let skip_delays = held.skip_delays;
         let wait = held.waiting.peek().map(|Reverse(w)| w.due.saturating_duration_since(now));
         held = match wait {
-            Some(wait) if wait.is_zero() || hurry => {
+            Some(wait) if wait.is_zero() || skip_delays => {
                 if let Some(Reverse(waiting)) = held.waiting.pop() {
                     drop(held);
                     (waiting.job)();
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn jobs_run_in_order_of_their_time_and_at_once_in_a_hurry() {
-        let later = Later::new().unwrap();
+        let later = DelayQueue::new().unwrap();
         let (sender, receiver) = std::sync::mpsc::channel();
         for (millis, word) in [(60_000, "never"), (200, "second"), (1, "first")] {
             let sender = sender.clone();
@@ -115,7 +115,7 @@ mod tests {
         }
         assert_eq!(receiver.recv().unwrap(), "first");
         assert_eq!(receiver.recv().unwrap(), "second");
-        later.hurry(true);
+        later.skip_delays(true);
         assert_eq!(receiver.recv().unwrap(), "never");
     }
 }

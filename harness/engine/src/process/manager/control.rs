@@ -9,52 +9,52 @@ use danso_vocab::NodeId;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::{KILL, Supervisor};
+use super::{KILL_TIMEOUT, ProcessManager};
 use crate::machines::Act;
 use crate::process::node_events::NodeEventKind;
 use crate::process::tree;
 use crate::progress::lock;
 
 /// How many times a killed node on another machine is searched for, if it may have been starting.
-const LATE: u32 = 5;
+const REMOTE_KILL_ATTEMPTS: u32 = 5;
 /// How long it may take until all processes are stopped or resumed.
-const SETTLE: Duration = Duration::from_secs(5);
+const SIGNAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Supervisor {
+impl ProcessManager {
     /// Kills all processes of `node`, waits until they are gone and returns the exit status of the
     /// main process. `None` if the node was not running.
     ///
     /// # Errors
     /// If any of its processes is left after ten seconds.
     pub async fn kill(&self, node: NodeId) -> io::Result<Option<(Pid, ExitStatus)>> {
-        let Some((pid, warden, receiver)) = self.running(node, |r| {
+        let Some((pid, supervisor, receiver)) = self.running(node, |r| {
             *lock(&r.expected) = true;
-            (r.pid(), r.warden, r.receiver.clone())
+            (r.pid(), r.supervisor, r.receiver.clone())
         }) else {
             return Ok(None);
         };
-        let there = self.there(node, Act::Kill).await?;
-        receiver.condemn();
-        let mut ended = self.ended(node, KILL).await?;
+        let act_remotely = self.act_remotely(node, Act::Kill).await?;
+        receiver.request_kill();
+        let mut ended = self.ended(node, KILL_TIMEOUT).await?;
         if ended.is_none() {
-            // The warden should have reacted. Killing it also kills its children.
-            tracing::warn!(%node, "its warden does not answer");
-            tree::signal(warden, Signal::SIGKILL)?;
-            ended = self.ended(node, KILL).await?;
+            // The supervisor should have reacted. Killing it also kills its children.
+            tracing::warn!(%node, "its supervisor does not answer");
+            tree::signal(supervisor, Signal::SIGKILL)?;
+            ended = self.ended(node, KILL_TIMEOUT).await?;
         }
         let Some(status) = ended else {
             return Err(io::Error::other(format!("{node} (pid {pid}) does not end")));
         };
         let killed = ExitStatus::from_raw(Signal::SIGKILL as i32);
-        match there.first() {
-            Some(there) => Ok(Some((*there, killed))),
+        match act_remotely.first() {
+            Some(act_remotely) => Ok(Some((*act_remotely, killed))),
             None if self.remote.is_none() => Ok(Some((pid, status))),
             None => {
                 // The node may have been about to start there.
-                for _ in 0..LATE {
+                for _ in 0..REMOTE_KILL_ATTEMPTS {
                     tokio::time::sleep(Duration::from_millis(100)).await;
-                    if let Some(there) = self.there(node, Act::Kill).await?.first() {
-                        return Ok(Some((*there, killed)));
+                    if let Some(act_remotely) = self.act_remotely(node, Act::Kill).await?.first() {
+                        return Ok(Some((*act_remotely, killed)));
                     }
                 }
                 Ok(Some((pid, status)))
@@ -66,7 +66,7 @@ impl Supervisor {
     /// status of the main process; `None` if the node was not running.
     ///
     /// # Errors
-    /// As [`Supervisor::kill`].
+    /// As [`ProcessManager::kill`].
     pub async fn stop(
         &self,
         node: NodeId,
@@ -79,10 +79,10 @@ impl Supervisor {
         }) else {
             return Ok(None);
         };
-        let there = self.there(node, Act::Signal(signal)).await?;
-        self.there(node, Act::Resume).await?;
+        let act_remotely = self.act_remotely(node, Act::Signal(signal)).await?;
+        self.act_remotely(node, Act::Resume).await?;
         self.is_paused(node, false);
-        let pid = there.first().copied().unwrap_or(pid);
+        let pid = act_remotely.first().copied().unwrap_or(pid);
         for process in processes.iter().filter(|_| self.remote.is_none()) {
             tree::signal(*process, signal)?;
         }
@@ -99,18 +99,18 @@ impl Supervisor {
     }
 
     /// Performs `act` on `node` on another machine; does nothing if it runs on this one.
-    async fn there(&self, node: NodeId, act: Act) -> io::Result<Vec<Pid>> {
+    async fn act_remotely(&self, node: NodeId, act: Act) -> io::Result<Vec<Pid>> {
         let Some(remote) = &self.remote else { return Ok(Vec::new()) };
         let done = remote.act(node, act).await;
         done.map_err(|why| io::Error::other(format!("{node}: {why}")))
     }
 
     /// Waits until no process of `node` is left. Returns how its main process ended.
-    async fn ended(&self, node: NodeId, patience: Duration) -> io::Result<Option<ExitStatus>> {
+    async fn ended(&self, node: NodeId, limit: Duration) -> io::Result<Option<ExitStatus>> {
         let Some(mut gone) = lock(&self.running).get(&node).map(|r| r.gone.clone()) else {
             return Ok(None);
         };
-        let waited = tokio::time::timeout(patience, gone.wait_for(Option::is_some)).await;
+        let waited = tokio::time::timeout(limit, gone.wait_for(Option::is_some)).await;
         match waited {
             Ok(Ok(status)) => Ok(*status),
             Ok(Err(_)) => {
@@ -126,9 +126,9 @@ impl Supervisor {
     /// # Errors
     /// If a signal cannot be sent, or a process continues to run.
     pub async fn pause(&self, node: NodeId) -> io::Result<Option<Vec<Pid>>> {
-        let deadline = Instant::now() + SETTLE;
+        let deadline = Instant::now() + SIGNAL_TIMEOUT;
         while self.remote.is_some() {
-            let stopped = self.there(node, Act::Pause).await?;
+            let stopped = self.act_remotely(node, Act::Pause).await?;
             if !stopped.is_empty() {
                 self.is_paused(node, true);
                 return Ok(Some(stopped));
@@ -149,7 +149,8 @@ impl Supervisor {
                 // fork another.
                 let again = self.processes(node);
                 if again.iter().all(|p| !runs(*p)) {
-                    let mut still: Vec<_> = again.into_iter().filter(|p| tree::lives(*p)).collect();
+                    let mut still: Vec<_> =
+                        again.into_iter().filter(|p| tree::is_alive(*p)).collect();
                     still.sort_by_key(|p| (*p != main, p.as_raw()));
                     if still.is_empty() {
                         return Ok(None);
@@ -173,11 +174,11 @@ impl Supervisor {
     /// If a signal cannot be sent, or a process stays stopped.
     pub async fn resume(&self, node: NodeId) -> io::Result<usize> {
         if self.remote.is_some() {
-            let resumed = self.there(node, Act::Resume).await?.len();
+            let resumed = self.act_remotely(node, Act::Resume).await?.len();
             self.is_paused(node, false);
             return Ok(resumed);
         }
-        let deadline = Instant::now() + SETTLE;
+        let deadline = Instant::now() + SIGNAL_TIMEOUT;
         loop {
             let processes = self.processes(node);
             for process in &processes {
@@ -190,7 +191,7 @@ impl Supervisor {
                 return Ok(processes.len());
             }
             if Instant::now() > deadline {
-                return Err(io::Error::other(format!("{node}: {stopped:?} do not go on")));
+                return Err(io::Error::other(format!("{node}: {stopped:?} do not resume")));
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
@@ -203,7 +204,7 @@ impl Supervisor {
         let Some(running) = running.get_mut(&node).filter(|r| !r.is_gone()) else { return };
         if std::mem::replace(&mut running.paused, paused) != paused {
             reporter
-                .tell(node, if paused { NodeEventKind::Paused } else { NodeEventKind::Resumed });
+                .report(node, if paused { NodeEventKind::Paused } else { NodeEventKind::Resumed });
         }
     }
 }

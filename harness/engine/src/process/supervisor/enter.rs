@@ -1,5 +1,5 @@
 //! The environment of a node: namespaces that were created for it elsewhere, and those that only
-//! its warden can create.
+//! its supervisor can create.
 
 use std::fs;
 use std::os::fd::{BorrowedFd, RawFd};
@@ -10,103 +10,108 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, fork, getegid, geteuid, sethostname};
 
-use crate::process::event::{EventSender, Failure, WardenEvent};
+use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::isolation::Isolation;
-use crate::process::order::Order;
+use crate::process::launch_spec::LaunchSpec;
 
 const NOTHING: Option<&str> = None;
 
-/// Enters the namespaces given in the order.
-pub(super) fn given(order: &Order) -> Result<(), Failure> {
+/// Enters the namespaces that the specification names.
+pub(super) fn namespaces(spec: &LaunchSpec) -> Result<(), LaunchError> {
     let enter = |fd: Option<RawFd>, kind: CloneFlags, step: &'static str| {
         let Some(fd) = fd else { return Ok(()) };
         // SAFETY: the parent left it open for this process, and it is not closed before this
         // returns.
         let namespace = unsafe { BorrowedFd::borrow_raw(fd) };
-        setns(namespace, kind).map_err(Failure::during(step))?;
-        nix::unistd::close(fd).map_err(Failure::during(step))
+        setns(namespace, kind).map_err(LaunchError::at_step(step))?;
+        nix::unistd::close(fd).map_err(LaunchError::at_step(step))
     };
-    enter(order.network, CloneFlags::CLONE_NEWNET, "enter the network namespace")?;
-    enter(order.users, CloneFlags::CLONE_NEWUSER, "enter the user namespace")?;
-    enter(order.mounts, CloneFlags::CLONE_NEWNS, "enter the mount namespace")
+    enter(spec.network, CloneFlags::CLONE_NEWNET, "enter the network namespace")?;
+    enter(spec.users, CloneFlags::CLONE_NEWUSER, "enter the user namespace")?;
+    enter(spec.mounts, CloneFlags::CLONE_NEWNS, "enter the mount namespace")
 }
 
 /// Makes the next child the first process of a PID namespace.
-pub(super) fn begin(isolation: Isolation) -> Result<(), Failure> {
+pub(super) fn begin(isolation: Isolation) -> Result<(), LaunchError> {
     if isolation == Isolation::UserNamespace {
         let (uid, gid) = (geteuid(), getegid());
-        unshare(CloneFlags::CLONE_NEWUSER).map_err(Failure::during("make a user namespace"))?;
+        unshare(CloneFlags::CLONE_NEWUSER)
+            .map_err(LaunchError::at_step("make a user namespace"))?;
         for (file, line) in [
             ("setgroups", "deny".to_owned()),
             ("uid_map", format!("{uid} {uid} 1")),
             ("gid_map", format!("{gid} {gid} 1")),
         ] {
             fs::write(format!("/proc/self/{file}"), line)
-                .map_err(Failure::during(format!("write {file}")))?;
+                .map_err(LaunchError::at_step(format!("write {file}")))?;
         }
     }
-    unshare(CloneFlags::CLONE_NEWPID).map_err(Failure::during("make a PID namespace"))
+    unshare(CloneFlags::CLONE_NEWPID).map_err(LaunchError::at_step("make a PID namespace"))
 }
 
 /// Called in the first process of the namespace: sets up its own /proc, host name and names of
 /// nodes.
-pub(super) fn inside(order: &Order, sender: &EventSender) -> Result<(), Failure> {
+pub(super) fn inside(spec: &LaunchSpec, sender: &EventSender) -> Result<(), LaunchError> {
     own_proc()?;
-    let names = [(&order.hosts, "/etc/hosts"), (&order.resolv, "/etc/resolv.conf")];
+    let names = [(&spec.hosts, "/etc/hosts"), (&spec.resolv, "/etc/resolv.conf")];
     for (ours, theirs) in names {
         if let Some(ours) = ours
             && let Err(failure) = bind(ours, theirs)
         {
-            sender.say(&WardenEvent::Note(format!("{}: {}", failure.step, failure.error)));
+            sender.send(&SupervisorEvent::Note(format!("{}: {}", failure.step, failure.error)));
         }
     }
-    if !order.name.is_empty() {
-        let named = unshare(CloneFlags::CLONE_NEWUTS).and_then(|()| sethostname(&order.name));
+    if !spec.name.is_empty() {
+        let named = unshare(CloneFlags::CLONE_NEWUTS).and_then(|()| sethostname(&spec.name));
         if let Err(errno) = named {
-            sender.say(&WardenEvent::Note(format!("no host name of its own: {}", errno.desc())));
+            sender
+                .send(&SupervisorEvent::Note(format!("no host name of its own: {}", errno.desc())));
         }
     }
     Ok(())
 }
 
 /// Later mounts of the machine are visible here; mounts made here are not visible there.
-fn own_proc() -> Result<(), Failure> {
-    unshare(CloneFlags::CLONE_NEWNS).map_err(Failure::during("make a mount namespace"))?;
+fn own_proc() -> Result<(), LaunchError> {
+    unshare(CloneFlags::CLONE_NEWNS).map_err(LaunchError::at_step("make a mount namespace"))?;
     mount(NOTHING, "/", NOTHING, MsFlags::MS_REC | MsFlags::MS_SLAVE, NOTHING)
-        .map_err(Failure::during("part mounts from the machine's"))?;
+        .map_err(LaunchError::at_step("make mounts private"))?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount(Some("proc"), "/proc", Some("proc"), flags, NOTHING)
-        .map_err(Failure::during("mount /proc"))
+        .map_err(LaunchError::at_step("mount /proc"))
 }
 
-fn bind(ours: &Path, theirs: &str) -> Result<(), Failure> {
+fn bind(ours: &Path, theirs: &str) -> Result<(), LaunchError> {
     mount(Some(ours), theirs, NOTHING, MsFlags::MS_BIND, NOTHING)
-        .map_err(Failure::during(format!("put {} over {theirs}", ours.display())))
+        .map_err(LaunchError::at_step(format!("put {} over {theirs}", ours.display())))
 }
 
 /// Tries to create such an environment; afterwards this process cannot be used for anything else.
-pub(super) fn attempt(isolation: Isolation) -> Result<(), Failure> {
+pub(super) fn attempt(isolation: Isolation) -> Result<(), LaunchError> {
     if isolation == Isolation::Tree {
         return Ok(());
     }
     begin(isolation)?;
     // SAFETY: this process has one thread, so the child may do anything.
-    match unsafe { fork() }.map_err(Failure::during("fork into the PID namespace"))? {
+    match unsafe { fork() }.map_err(LaunchError::at_step("fork into the PID namespace"))? {
         ForkResult::Child => match own_proc() {
             Ok(()) => std::process::exit(0),
             Err(failure) => {
-                crate::internal::tools::complain(&format!("{}: {}", failure.step, failure.error));
+                crate::internal::tools::print_error(&format!(
+                    "{}: {}",
+                    failure.step, failure.error
+                ));
                 std::process::exit(1);
             }
         },
         ForkResult::Parent { child } => match waitpid(child, None) {
             Ok(WaitStatus::Exited(_, 0)) => Ok(()),
-            Ok(_) => Err(Failure {
+            Ok(_) => Err(LaunchError {
                 step: "in a PID namespace".to_owned(),
                 error: "see above".to_owned(),
                 errno: None,
             }),
-            Err(errno) => Err(Failure::during("wait for a trial")(errno)),
+            Err(errno) => Err(LaunchError::at_step("wait for a trial")(errno)),
         },
     }
 }

@@ -13,7 +13,7 @@ pub(super) fn flip(packet: &mut [u8], layout: Layout, rng: &mut Rng) -> bool {
 
 /// Flips one bit of the payload and updates the checksum. Returns whether a bit was flipped: not if
 /// there is no payload, nor in a fragment without the checksum.
-pub(super) fn flip_believably(packet: &mut [u8], layout: Layout, rng: &mut Rng) -> bool {
+pub(super) fn flip_and_fix_checksum(packet: &mut [u8], layout: Layout, rng: &mut Rng) -> bool {
     let Some(field) = layout.checksum() else { return false };
     // Pairs of bytes count from the start of the checksummed data.
     let pair = |packet: &[u8], at: usize| {
@@ -70,13 +70,13 @@ mod tests {
             assert_eq!(differ(&wrong), 1);
             assert_ne!(transport_checksum(&wrong, layout), 0);
             let mut right = whole.clone();
-            assert!(flip_believably(&mut right, layout, &mut rng));
+            assert!(flip_and_fix_checksum(&mut right, layout, &mut rng));
             let payload = right[layout.payload..].iter().zip(&whole[layout.payload..]);
             assert_eq!(payload.map(|(a, b)| (a ^ b).count_ones()).sum::<u32>(), 1);
             assert_eq!(transport_checksum(&right, layout), 0);
         }
         let mut empty = tcp(4, 9, ACK, b"");
         let layout = Layout::parse(&empty).unwrap();
-        assert!(!flip_believably(&mut empty, layout, &mut rng));
+        assert!(!flip_and_fix_checksum(&mut empty, layout, &mut rng));
     }
 }
