@@ -220,7 +220,7 @@ impl External {
     }
 
     async fn probe(&self, probe: &Probe, node: NodeId) -> Result<(), String> {
-        probe.of(None, &self.dir, &|name| self.value(name, node)).await
+        probe.run(None, &self.dir, &|name| self.value(name, node)).await
     }
 
     fn cluster(&self, node: NodeId, process: Process) -> ClusterView {

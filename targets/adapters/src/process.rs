@@ -105,7 +105,7 @@ impl ProcessTarget {
     }
 
     async fn probe(&self, probe: &Probe, node: &Member) -> Result<(), String> {
-        probe.of(Some(node), &self.names.dir, &|name| self.value(name, node)).await
+        probe.run(Some(node), &self.names.dir, &|name| self.value(name, node)).await
     }
 
     /// Runs commands one after another, as seen from the first node by the controller.

@@ -140,6 +140,8 @@ impl Connector {
             let why = "any certificate of a public authority would be accepted: add ca = \"FILE\"";
             return Err(ConfigError::new(why).at("verify-name"));
         }
+        let name = table.server_name.as_deref().map(server_name).transpose();
+        let name = name.map_err(|error| ConfigError::new(error.to_string()).at("server-name"))?;
         let roots = match &table.ca {
             Some(_) if !verify => {
                 let why = "`verify = false` ignores this file: remove one of the two";
@@ -159,7 +161,7 @@ impl Connector {
             let inner =
                 inner.build().map_err(|error| ConfigError::new(error.to_string()).at("ca"))?;
             let own = if table.ca.is_some() { roots.clone() } else { Vec::new() };
-            let trusted = Arc::new(Trusted { inner, own, verify_name });
+            let trusted = Arc::new(Trusted { inner, own, name, verify_name });
             builder.dangerous().with_custom_certificate_verifier(trusted)
         } else {
             let any = Arc::new(AnyCertificate(provider));
@@ -187,9 +189,6 @@ impl Connector {
                 builder.with_client_auth_cert(chain, private).map_err(wrong)?
             }
         };
-        if let Some(name) = &table.server_name {
-            server_name(name).map_err(|e| ConfigError::new(e.to_string()).at("server-name"))?;
-        }
         Ok(Connector { config: Arc::new(config), server_name: table.server_name.clone() })
     }
 
@@ -201,20 +200,39 @@ impl Connector {
         let name = server_name(self.server_name.as_deref().unwrap_or(host))?;
         let connector = TlsConnector::from(self.config.clone());
         let secured = connector.connect(name, stream).await;
-        // The details about an invalid certificate are intended for people.
-        let secured = secured.map_err(|error| {
-            let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
-            let fix = cause.is_some_and(is_wrong_name);
-            let fix = if fix { "; set tls.server-name, or tls.verify-name = false" } else { "" };
-            io::Error::other(format!("TLS: {error}{fix}"))
-        });
-        Ok(Stream::Tls(Box::new(secured?)))
+        let secured = secured.map_err(|error| io::Error::other(handshake_error(&error)))?;
+        Ok(Stream::Tls(Box::new(secured)))
+    }
+
+    /// The settings of rustls, for a library that connects on its own.
+    pub(crate) fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.config)
     }
 }
 
-/// ring builds in a third of the time of aws-lc, whose only advantage here are post-quantum keys.
+/// The message for a failed handshake, with the fix if the certificate has another name.
+pub(crate) fn handshake_error(error: &io::Error) -> String {
+    // Each layer wraps the error of the one below.
+    let mut inner = error;
+    while let Some(wrapped) = inner.get_ref().and_then(|cause| cause.downcast_ref()) {
+        inner = wrapped;
+    }
+    match inner.get_ref().and_then(|cause| cause.downcast_ref()).is_some_and(is_wrong_name) {
+        true => format!("TLS: {error}; set tls.server-name, or tls.verify-name = false"),
+        false => format!("TLS: {error}"),
+    }
+}
+
+/// Settings that trust no server, for a library that needs some even without TLS.
+pub(crate) fn unused_config() -> Result<ClientConfig, rustls::Error> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(provider()));
+    let builder = builder.with_safe_default_protocol_versions()?;
+    Ok(builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth())
+}
+
+/// ring, which also signs NATS logins. The only advantage of aws-lc here is post-quantum keys.
 #[expect(deprecated, reason = "rustls deprecates ring for want of post-quantum algorithms")]
-pub(crate) fn provider() -> CryptoProvider {
+fn provider() -> CryptoProvider {
     ring::default_provider()
 }
 

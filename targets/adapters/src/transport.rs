@@ -1,142 +1,162 @@
-//! [`Transport`]: HTTP/1.1 to one server, over plain or secured connections.
+//! [`Transport`]: HTTP/1.1 to one server, for the `http` client and for probes.
 //!
-//! hyper retries a request only if the connection closed before it accepted the request. So no
-//! request is sent twice.
+//! An outcome is exact only if each request reaches that server at most once and as it was
+//! written. So retries, redirects and proxies are off, and a path that reqwest's [`Url`] would
+//! normalize is rejected. hyper takes another connection only for a request that it has not begun
+//! to write, and closes a connection whose response is abandoned.
+
+mod connector;
 
 use std::error::Error;
-use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::sync::Arc;
 
 use danso_vocab::Outcome;
-use hyper::body::{Body, Incoming};
-use hyper::header::HeaderMap;
-use hyper::{Method, Request, Response, Uri};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::{Connected, Connection};
-use hyper_util::rt::{TokioExecutor, TokioIo};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
-use tower_service::Service;
+use reqwest::header::{HOST, HeaderMap, HeaderValue};
+use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect, retry};
 
-use crate::connect;
-use crate::tls::{Connector, Stream};
+use self::connector::{ConnectError, FixedAddress, Limited};
+use crate::template::Template;
+use crate::tls::{self, Connector};
 
-/// Characters that must be encoded in a request target. All others are sent as in the test file.
+/// Characters that cannot occur in a request target, and are percent-encoded. All others are sent
+/// as in the test file.
 const UNSAFE: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`').add(b'{').add(b'}').add(b'|');
 
 /// A client of one server, which keeps at most one idle connection.
 pub(crate) struct Transport {
-    client: Client<Dial, String>,
+    client: Client,
     /// `http://host:port`, or `https`.
-    base: String,
+    origin: String,
+}
+
+/// Why the body of a response cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BodyError {
+    #[error("the response has more than {0} bytes")]
+    TooLong(u64),
+    #[error("the response is incomplete")]
+    Incomplete(#[source] reqwest::Error),
 }
 
 impl Transport {
-    /// A client of the server at `address`, `host:port`.
-    pub(crate) fn new(address: String, tls: Option<Connector>) -> Transport {
-        let scheme = if tls.is_some() { "https" } else { "http" };
-        let named = tls.as_ref().and_then(|tls| tls.server_name.as_deref());
-        let base = match (named, address.rsplit_once(':')) {
-            (Some(name), Some((_, port))) => format!("{scheme}://{name}:{port}"),
-            _ => format!("{scheme}://{address}"),
+    /// A client of the server at `address`, `host:port`. It connects at the first request.
+    ///
+    /// # Errors
+    /// If reqwest rejects the settings: the reason.
+    pub(crate) fn new(address: &str, tls: Option<&Connector>) -> Result<Transport, String> {
+        let mut builder = Client::builder()
+            .retry(retry::never())
+            .redirect(redirect::Policy::none())
+            .no_proxy()
+            .pool_max_idle_per_host(1)
+            // Only the timeout of the operation ends a request.
+            .tcp_keepalive(None)
+            .tcp_keepalive_interval(None)
+            .tcp_keepalive_retries(None)
+            .tcp_user_timeout(None)
+            .connector_layer(tower_layer::layer_fn(Limited));
+        let mut config = match tls {
+            Some(tls) => tls.config(),
+            None => tls::unused_config().map_err(|error| error.to_string())?,
         };
-        let mut builder = Client::builder(TokioExecutor::new());
-        let client = builder.pool_max_idle_per_host(1).build(Dial { address, tls });
-        Transport { client, base }
+        let mut origin = format!("{}://{address}", if tls.is_some() { "https" } else { "http" });
+        let server_name = tls.and_then(|tls| tls.server_name.as_deref());
+        if let (Some(name), Some((_, port))) = (server_name, address.rsplit_once(':')) {
+            let named = format!("https://{name}:{port}");
+            if Url::parse(&named).is_ok_and(|url| url.domain().is_some()) {
+                builder = builder.dns_resolver(Arc::new(FixedAddress(address.to_owned())));
+                origin = named;
+            } else {
+                // reqwest would connect to an IP address in the URL without asking the resolver.
+                // The verifier checks the certificate for this name whatever the URL says.
+                let host = HeaderValue::from_str(&format!("{name}:{port}"));
+                let host = host.map_err(|error| error.to_string())?;
+                builder = builder.default_headers(HeaderMap::from_iter([(HOST, host)]));
+                config.enable_sni = false;
+            }
+        }
+        let client = builder.tls_backend_preconfigured(config).build();
+        Ok(Transport { client: client.map_err(|error| with_causes(&error))?, origin })
     }
 
     /// A request for `path`, which may have a query.
     ///
     /// # Errors
-    /// If it cannot be sent: the reason.
-    pub(crate) fn request(
-        &self,
-        method: Method,
-        path: &str,
-        headers: HeaderMap,
-        body: String,
-    ) -> Result<Request<String>, String> {
-        let path = path.split('#').next().unwrap_or_default();
-        let uri: Result<Uri, _> =
-            format!("{}{}", self.base, utf8_percent_encode(path, UNSAFE)).parse();
-        let uri = uri.map_err(|error| format!("unsent: {path}: {error}"))?;
-        let mut request = Request::new(body);
-        (*request.method_mut(), *request.uri_mut(), *request.headers_mut()) =
-            (method, uri, headers);
-        Ok(request)
-    }
-
-    /// Sends a request and waits for the head of the response.
-    ///
-    /// # Errors
-    /// `fail` if no connection was established, so that nothing was sent; otherwise `info`.
-    pub(crate) async fn send(
-        &self,
-        request: Request<String>,
-    ) -> Result<Response<Incoming>, Outcome> {
-        self.client.request(request).await.map_err(|error| {
-            if !error.is_connect() {
-                return Outcome::Info("no-response".into());
-            }
-            // A rejected certificate and a timeout are the only reasons that a user can act on.
-            let cause = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
-            match cause.filter(|cause| cause.kind() == io::ErrorKind::Other) {
-                Some(cause) => Outcome::Fail(format!("no-connection: {cause}").into()),
-                None => Outcome::Fail("no-connection".into()),
-            }
-        })
+    /// If it cannot be sent unchanged: the reason.
+    pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder, String> {
+        Ok(self.client.request(method, exact_url(&self.origin, path)?))
     }
 }
 
-/// The body of a response of at most `most` bytes.
+/// The URL whose request target is `path`, with only [`UNSAFE`] characters encoded.
+fn exact_url(origin: &str, path: &str) -> Result<Url, String> {
+    let target = utf8_percent_encode(path, UNSAFE).to_string();
+    let url = Url::parse(&format!("{origin}{target}"));
+    let url = url.map_err(|error| format!("invalid URL {origin}{target}: {error}"))?;
+    let sent = match url.query() {
+        Some(query) => format!("{}?{query}", url.path()),
+        None => url.path().to_owned(),
+    };
+    if sent == target {
+        return Ok(url);
+    }
+    Err(format!(
+        "the path `{target}` cannot be sent unchanged, it would become `{sent}`: remove the \
+         segments . and .., and write # as %23, \\ as %5C and ' as %27"
+    ))
+}
+
+/// The text of a template with a harmless value for each placeholder, to check its literal parts.
+pub(crate) fn sample(template: &Template) -> String {
+    template.fill(None, &|_| Ok(1.into())).unwrap_or_default()
+}
+
+/// Checks that `path` can be sent unchanged.
 ///
 /// # Errors
-/// `info`: the reason why it cannot be read.
-pub(crate) async fn text(
-    response: Response<Incoming>,
-    max_response: u64,
-) -> Result<String, Outcome> {
-    let (mut body, mut bytes) = (response.into_body(), Vec::new());
-    while let Some(frame) =
-        std::future::poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await
-    {
-        let frame = frame.map_err(|_| Outcome::Info("broken-response".into()))?;
-        bytes.extend_from_slice(frame.data_ref().map(AsRef::as_ref).unwrap_or_default());
-        if bytes.len() as u64 > max_response {
-            return Err(Outcome::Info("response-too-long".into()));
+/// If not: the reason, and the fix.
+pub(crate) fn check_path(path: &str) -> Result<(), String> {
+    exact_url("http://host", path).map(drop)
+}
+
+/// The outcome of a request without a response: `fail` if no connection was established, so that
+/// nothing was sent; otherwise `info`.
+pub(crate) fn outcome(error: &reqwest::Error) -> Outcome {
+    if !error.is_connect() {
+        return Outcome::Info("no-response".into());
+    }
+    match causes(error).find_map(|cause| cause.downcast_ref::<ConnectError>()) {
+        Some(cause) => Outcome::Fail(format!("no-connection: {cause}").into()),
+        None => Outcome::Fail("no-connection".into()),
+    }
+}
+
+/// The body of a response of at most `limit` bytes.
+///
+/// # Errors
+/// If it is longer, or the connection breaks.
+pub(crate) async fn body(mut response: Response, limit: u64) -> Result<Vec<u8>, BodyError> {
+    // If the announced length is too large, the body need not be read.
+    if response.content_length().is_some_and(|announced| announced > limit) {
+        return Err(BodyError::TooLong(limit));
+    }
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(BodyError::Incomplete)? {
+        body.extend_from_slice(&chunk);
+        if body.len() as u64 > limit {
+            return Err(BodyError::TooLong(limit));
         }
     }
-    String::from_utf8(bytes).map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))
+    Ok(body)
 }
 
-/// Connects to one server, whatever the URL says.
-#[derive(Clone)]
-struct Dial {
-    address: String,
-    tls: Option<Connector>,
+/// An error and its causes in one line.
+pub(crate) fn with_causes(error: &(dyn Error + 'static)) -> String {
+    causes(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
-impl Service<Uri> for Dial {
-    type Response = TokioIo<Stream>;
-    type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<TokioIo<Stream>>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, _: Uri) -> Self::Future {
-        let dial = self.clone();
-        Box::pin(async move {
-            let connecting = Stream::connect(&dial.address, dial.tls.as_ref());
-            connect::limited(connecting).await.map_err(io::Error::other)?.map(TokioIo::new)
-        })
-    }
-}
-
-impl Connection for Stream {
-    fn connected(&self) -> Connected {
-        Connected::new()
-    }
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| error.source())
 }

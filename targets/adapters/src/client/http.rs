@@ -5,12 +5,14 @@
 //! | a status listed under `ok` | `ok` with the result of its steps for the body; `fail` if `expect` fails; `info` if the body is invalid |
 //! | a status listed under `fail` | `fail`: the user asserts that nothing happened |
 //! | any other status | `info` |
-//! | no connection was established | `fail`: nothing was sent |
+//! | no connection was established, or a value makes a path that cannot be sent unchanged | `fail`: nothing was sent |
 //! | a connection that breaks, a response too long or too late | `info` |
 //!
 //! Each step of an operation with several steps ends like this; for the outcome of the whole see
 //! `steps`. Transactions of micro-operations are described in `txn`.
 
+#[cfg(test)]
+mod request_tests;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -119,14 +121,14 @@ impl ClientProtocol for Http {
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
         let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
-        let http = Transport::new(address.unwrap_or_default(), self.tls.clone());
+        let http = Transport::new(&address.unwrap_or_default(), self.tls.as_ref());
         let (ops, txn, max_response) = (self.ops.clone(), self.txn.clone(), self.max_response);
         Box::new(Connection { http, cluster, ops, txn, max_response, saved: Saved::default() })
     }
 }
 
 struct Connection {
-    http: Transport,
+    http: Result<Transport, String>,
     cluster: ClusterView,
     ops: Arc<BTreeMap<String, Vec<HttpStep>>>,
     txn: Option<Arc<HttpTxn>>,
@@ -137,17 +139,25 @@ struct Connection {
 impl Client for Connection {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
+            let http = match &self.http {
+                Ok(http) => http,
+                Err(why) => return Outcome::Fail(format!("no-connection: {why}").into()),
+            };
+            let (process, limit) = (self.cluster.process, self.max_response);
             if let Some(txn) = self.txn.as_ref().filter(|_| call.f == TXN) {
-                let run = txn.run(call, self.cluster.process, &self.http, self.max_response).await;
+                let run = txn.run(call, process, http, limit).await;
                 return run.map_or_else(|outcome| outcome, Outcome::Ok);
             }
-            let ops = self.ops.clone();
-            let Some(steps) = ops.get(&*call.f) else {
+            let Some(steps) = self.ops.get(&*call.f) else {
                 return Outcome::Fail("unsupported".into());
             };
             let (mut begun, mut result) = (false, Value::Nil);
             for step in steps {
-                match self.perform(step, call).await {
+                let sent = match step.request(http, &|name| self.saved.value(name, call, process)) {
+                    Ok(request) => step.send(request, limit, &mut self.saved, call, process).await,
+                    Err(why) => Err(Outcome::Fail(why.into())),
+                };
+                match sent {
                     Ok(value) => result = value,
                     Err(outcome) => return steps::operation_outcome(outcome, begun, step.effect),
                 }
@@ -155,23 +165,5 @@ impl Client for Connection {
             }
             Outcome::Ok(result)
         })
-    }
-}
-
-impl Connection {
-    /// Performs one step: returns its result, or the outcome without one.
-    async fn perform(&mut self, step: &HttpStep, call: &Call) -> Result<Value, Outcome> {
-        let value = |name: &str| self.saved.value(name, call, self.cluster.process);
-        let unsent = |why: String| Outcome::Fail(why.into());
-        let request = step.request(&self.http, &value).map_err(unsent)?;
-        step.send(
-            &self.http,
-            request,
-            self.max_response,
-            &mut self.saved,
-            call,
-            self.cluster.process,
-        )
-        .await
     }
 }

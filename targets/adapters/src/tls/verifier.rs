@@ -16,6 +16,8 @@ use rustls::{CertificateError, DigitallySignedStruct, SignatureScheme};
 pub(super) struct Trusted {
     pub(super) inner: Arc<WebPkiServerVerifier>,
     pub(super) own: Vec<CertificateDer<'static>>,
+    /// The name that the certificate must have, instead of that of the host.
+    pub(super) name: Option<ServerName<'static>>,
     /// Whether the certificate must have the server's name.
     pub(super) verify_name: bool,
 }
@@ -29,6 +31,7 @@ impl ServerCertVerifier for Trusted {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
+        let name = self.name.as_ref().unwrap_or(name);
         let verified = match self.inner.verify_server_cert(cert, chain, name, ocsp, now) {
             // This error occurs only after the validity dates have been checked.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(_)))

@@ -121,7 +121,7 @@ fn what_does_not_come_up_is_one_clear_line() {
         (
             &["target.ready=GET http://{addr}/x", "target.env.MODE=huge", "target.patience=5s"],
             255,
-            "says more than 1048576 bytes",
+            "has more than 1048576 bytes",
         ),
         (&["target.setup=['echo broken >&2; exit 4']"], 255, "(exit status: 4): broken"),
     ];

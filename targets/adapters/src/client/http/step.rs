@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Call, Outcome, Process, Value};
-use hyper::header::{ACCEPT, HeaderMap, HeaderName, HeaderValue};
-use hyper::{Method, Request};
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
+use reqwest::{Method, RequestBuilder};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -13,7 +13,7 @@ use crate::client::op;
 use crate::client::steps::{self, Save, Saved};
 use crate::pipeline::{Pipeline, Values};
 use crate::template::{Filter, Part, Template};
-use crate::transport::{Transport, text};
+use crate::transport::{self, BodyError, Transport};
 
 /// An HTTP request, and the meaning of its responses.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -161,9 +161,11 @@ impl HttpStep {
         if let Some(both) = table.fail.iter().find(|status| ok.contains_key(status)) {
             return Err(ConfigError::new(format!("{both} is ok as well: give it once")).at("fail"));
         }
+        let path = template(path, "send")?;
+        transport::check_path(&transport::sample(&path)).map_err(sent)?;
         Ok(HttpStep {
             method,
-            path: template(path, "send")?,
+            path,
             body: body.map(|(text, at)| template(text, at)).transpose()?,
             headers: merged(headers(&table.headers, saved)?, common, &table.save),
             ok,
@@ -178,9 +180,9 @@ impl HttpStep {
         &self,
         http: &Transport,
         value: Values<'_>,
-    ) -> Result<Request<String>, String> {
+    ) -> Result<RequestBuilder, String> {
         let path = self.path.fill(Some(Filter::Url), value)?;
-        let mut headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static("*/*"))]);
+        let mut headers = HeaderMap::new();
         for (name, template) in &self.headers {
             let text = template.fill(None, value)?;
             // The value may be a secret: it is not shown.
@@ -189,27 +191,33 @@ impl HttpStep {
             headers.insert(name, text);
         }
         let body = self.body.as_ref().map(|body| body.fill(None, value)).transpose()?;
-        http.request(self.method.clone(), &path, headers, body.unwrap_or_default())
+        let request = http.request(self.method.clone(), &path);
+        let request = request.map_err(|why| format!("unsent: {why}"))?;
+        Ok(request.headers(headers).body(body.unwrap_or_default()))
     }
 
     /// Sends the request: returns the result, or the outcome of the step without one.
     pub(super) async fn send(
         &self,
-        http: &Transport,
-        request: Request<String>,
+        request: RequestBuilder,
         max_response: u64,
         saved: &mut Saved,
         call: &Call,
         process: Process,
     ) -> Result<Value, Outcome> {
-        let response = http.send(request).await?;
+        let response = request.send().await.map_err(|error| transport::outcome(&error))?;
         let status = response.status().as_u16();
         let Some(pipeline) = self.ok.get(&status) else {
             let word = format!("http-{status}").into();
             let failed = self.fail.contains(&status);
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };
-        let body = Value::Str(text(response, max_response).await?);
+        let body = transport::body(response, max_response).await.map_err(|error| match error {
+            BodyError::TooLong(_) => Outcome::Info("response-too-long".into()),
+            BodyError::Incomplete(_) => Outcome::Info("broken-response".into()),
+        })?;
+        let body = String::from_utf8(body);
+        let body = Value::Str(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
         let result = saved.read(pipeline, body.clone(), call, process)?;
         self.save.of(&body, saved, call, process)?;
         Ok(result)
@@ -227,7 +235,7 @@ fn statuses(
         let pipeline = op::pipeline(steps, &|name| saved.contains(name)).map_err(wrong)?;
         let known: Vec<u16> = match status.strip_suffix("xx") {
             Some(hundred) => {
-                let hundred: u16 = hundred.parse().unwrap_or_default();
+                let hundred: u16 = hundred.parse::<u8>().unwrap_or_default().into();
                 (hundred * 100..hundred * 100 + 100).collect()
             }
             None => vec![status.parse().unwrap_or_default()],

@@ -168,12 +168,21 @@ async fn over_tls() {
     assert_eq!(named.invoke(&read).await, Outcome::Ok(1.into()));
     assert_eq!(named.invoke(&read).await, Outcome::Ok(1.into()));
     assert_eq!(client(r#"{"verify": false}"#).invoke(&read).await, Outcome::Ok(0.into()));
+    // The name is verified, but never connected to.
+    let other_ip = client(r#"{"ca": "ca.pem", "server-name": "127.0.0.2"}"#).invoke(&read).await;
+    assert!(
+        matches!(&other_ip, Outcome::Fail(why) if why.contains("not valid for name")),
+        "{other_ip:?}"
+    );
+    let same_ip = client(r#"{"ca": "ca.pem", "server-name": "127.0.0.1"}"#).invoke(&read).await;
+    assert_eq!(same_ip, Outcome::Ok(0.into()));
     let Outcome::Fail(why) =
         client(r#"{"ca": "ca.pem", "server-name": "x.example"}"#).invoke(&read).await
     else {
         panic!("the certificate has another name")
     };
     assert!(why.starts_with("no-connection: TLS: invalid peer certificate"), "{why}");
+    assert!(why.ends_with("tls.verify-name = false"), "{why}");
     // The request was sent, and the response was invalid.
     assert!(matches!(client("false").invoke(&read).await, Outcome::Info(_)));
 }
@@ -184,6 +193,7 @@ fn mistakes_name_the_step() {
     let at = ["ops", "acquire", "steps", "1", "send"];
     assert_eq!(wrong("{lease} {value", "{laese} {value").at, at);
     assert_eq!(wrong("POST /txn", "POST txn").at, at);
+    assert!(wrong("\"200\"", "\"700xx\"").why.contains("is not an HTTP status"));
     let unknown = wrong("\"effect\"", "\"efect\"");
     assert_eq!(unknown.at[..4], ["ops", "acquire", "steps", "0"]);
     assert!(unknown.why.contains("did you mean `effect`?"), "{unknown}");

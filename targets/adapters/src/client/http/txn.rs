@@ -159,7 +159,7 @@ impl HttpTxn {
                 None => op::value(name, txn, process),
             };
             let request = step.request(http, &value).map_err(fail)?;
-            step.send(http, request, max_response, &mut Saved::default(), txn, process).await
+            step.send(request, max_response, &mut Saved::default(), txn, process).await
         };
         let reads = joined(&self.each_read, copies.iter(), process).map_err(fail)?;
         let read = send(&self.read, &[("reads", reads)]).await;
