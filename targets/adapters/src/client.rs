@@ -3,26 +3,26 @@
 //! To add one: a file here with its [`ClientKind`], a line in [`CLIENTS`], a table of its outcomes in its
 //! own documentation.
 
-mod amqp;
-mod command;
+pub(crate) mod amqp;
+pub(crate) mod command;
 mod drain;
 mod http;
 #[cfg(feature = "mysql")]
-mod mysql;
-mod nats;
+pub(crate) mod mysql;
+pub(crate) mod nats;
 mod op;
 #[cfg(feature = "postgres")]
 mod postgres;
 #[cfg(feature = "redis")]
-mod redis;
+pub(crate) mod redis;
 mod rust;
 mod socket;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-mod sql;
+pub(crate) mod sql;
 mod steps;
-mod tcp_line;
+pub(crate) mod tcp_line;
 mod txn;
-mod zookeeper;
+pub(crate) mod zookeeper;
 
 use std::sync::Arc;
 

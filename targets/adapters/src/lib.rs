@@ -20,6 +20,8 @@ mod cluster_view;
 mod config;
 mod connect;
 mod external;
+#[doc(hidden)]
+pub mod fuzz;
 mod keyspace;
 mod kubernetes;
 mod maelstrom;

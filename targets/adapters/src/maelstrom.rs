@@ -17,6 +17,7 @@
 mod client;
 mod errors;
 mod format;
+pub(crate) mod fuzz;
 mod json;
 mod lines;
 mod link;

@@ -1,4 +1,7 @@
 //! [`Pipeline`]: the meaning of a response, in steps: `json | at /kvs/0/value | base64 | int`.
+//!
+//! No crate parses this, because the steps are danso's own notation: words and their operands,
+//! separated by `|`.
 
 mod expected;
 

@@ -2,6 +2,9 @@
 //!
 //! `{key}` is a name, `{key|base64|json}` one with filters. A brace begins a name only if a letter
 //! follows it and no `$` precedes it, so JSON and `${shell}` are unchanged.
+//!
+//! No template crate is used, because templates are JSON, shell and configuration files whose own
+//! braces must not need escaping.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -47,6 +50,9 @@ const FILTERS: &[(&str, Filter)] = &[
     ("raw", Filter::Raw),
 ];
 
+/// The maximum number of filters of a placeholder. Each `json` can double the length of a value.
+const MAX_FILTERS: usize = 8;
+
 /// The characters that are not encoded in a URL.
 const URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
@@ -73,7 +79,10 @@ impl Template {
                     let mut words = inner.split('|');
                     let name = words.next().unwrap_or_default();
                     known(name)?;
-                    let filters = words.map(filter).collect::<Result<_, _>>()?;
+                    let filters: Vec<_> = words.map(filter).collect::<Result<_, _>>()?;
+                    if filters.len() > MAX_FILTERS {
+                        return Err(format!("`{{{inner}}}` has more than {MAX_FILTERS} filters"));
+                    }
                     if !plain.is_empty() {
                         parts.push(Part::Text(std::mem::take(&mut plain)));
                     }
@@ -190,5 +199,6 @@ mod tests {
         assert_eq!(filled("{node:1.ip}").unwrap(), "10.0.0.1");
         assert_eq!(filled("{kye}").unwrap_err(), "no kye");
         assert!(filled("{key|bse64}").unwrap_err().contains("base64"));
+        assert!(filled(&format!("{{key{}}}", "|json".repeat(64))).unwrap_err().contains("filters"));
     }
 }

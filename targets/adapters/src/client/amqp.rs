@@ -22,8 +22,8 @@
 //! | a `drain` or `dead-letters` that is interrupted | `fail`: the next one reports what it took, see `taken` |
 //! | closed for another reason, a connection that breaks, no response within `response-timeout` | `info` |
 //!
-//! The client implements the protocol itself: the available libraries have threads or tasks of
-//! their own that send and receive in the background, and do not limit what they read.
+//! `lapin` is not used, because it sends and receives on a thread of its own, so danso could not
+//! know what was sent when an operation ends.
 
 mod dead_letters;
 mod frame;
@@ -46,7 +46,7 @@ use tokio::time::{Instant, sleep, timeout};
 use self::dead_letters::{PRECONDITION_FAILED, Queues};
 use self::session::{AmqpError, Confirmation, Login, Message, Session, closed};
 use super::drain::{DrainedMessages, drain_outcome};
-use super::socket::{self, broken, protocol_error};
+use super::socket::{self, Socket, broken, protocol_error};
 use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
@@ -396,4 +396,18 @@ fn value(message: &Message) -> Result<Value, Outcome> {
     let text =
         std::str::from_utf8(&message.body).map_err(|_| broken(&protocol_error("no UTF-8")))?;
     json::from_str(text).map_err(|_| broken(&protocol_error("no value of danso's")))
+}
+
+/// For fuzzing: the outcomes of some operations if the server sends this.
+pub(crate) async fn replay(received: &[u8]) -> Vec<Outcome> {
+    let amqp =
+        Amqp::new(&Value::from_entries([]), &Settings::new()).expect("all keys are optional");
+    let opened = Session::open(Socket::replay(received), amqp.shared.login.clone(), 0).await;
+    let Ok(mut session) = opened else { return Vec::new() };
+    let mut outcomes = Vec::new();
+    for f in ["enqueue", "dequeue", "dequeue"] {
+        let outcome = amqp.shared.perform(&mut session, &Call::new(f, 3).on(0)).await;
+        outcomes.push(outcome.unwrap_or_else(|outcome| outcome));
+    }
+    outcomes
 }

@@ -15,7 +15,7 @@
 //! The first line of a program may report that it is ready. The timeout of an operation begins
 //! after that line; without one, the first answer may take as long as a node may take to be ready.
 
-mod protocol;
+pub(crate) mod protocol;
 mod running;
 
 use std::collections::BTreeMap;

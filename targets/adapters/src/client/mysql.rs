@@ -37,7 +37,7 @@ use crate::template::plain;
 
 mod connection;
 mod panics;
-mod tunnel;
+pub(crate) mod tunnel;
 mod warnings;
 
 /// The registry's row.

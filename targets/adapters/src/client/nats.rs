@@ -21,8 +21,8 @@
 //! | a `drain` that is interrupted | `fail`: the next one reports what it took, see `taken` |
 //! | any other error, no response within `response-timeout`, a connection that breaks | `info` |
 //!
-//! The client implements the protocol itself, which consists of lines of text: with a library that
-//! reconnects and resends in the background, danso could not know what was sent.
+//! `async-nats` is not used, because its reconnecting cannot be turned off (`max_reconnects(0)`
+//! means no limit), so danso could not know what was sent.
 
 mod nkey;
 mod queue;
@@ -48,7 +48,7 @@ use self::queue::{CONSUMER, Queue, jetstream_error, settle};
 use self::registers::ReadMode;
 use self::session::{Login, Session};
 use super::drain::{DrainedMessages, drain_outcome};
-use super::socket::{self, broken};
+use super::socket::{self, Socket, broken};
 use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
@@ -361,4 +361,30 @@ impl Connection {
         self.shared.created().insert(queue.stream.clone());
         Ok(Ok(()))
     }
+}
+
+/// For fuzzing: the outcomes of some operations if the server sends this.
+pub(crate) async fn replay(received: &[u8]) -> Vec<Outcome> {
+    let nats =
+        Nats::new(&Value::from_entries([]), &Settings::new()).expect("all keys are optional");
+    let (shared, socket) = (nats.shared, Socket::replay(received));
+    let opened = Session::open(socket, None, &shared.login, "inbox".to_owned(), RESPONSE_TIMEOUT);
+    let Ok(mut session) = opened.await else { return Vec::new() };
+    let client = Connection { address: String::new(), replicas: 1, shared, session: None };
+    let (queue, mut outcomes) = (Queue { stream: "queue".to_owned() }, Vec::new());
+    for f in ["enqueue", "dequeue", "drain"] {
+        outcomes.push(client.perform(&mut session, &queue, &Call::new(f, 3)).await);
+    }
+    for (f, mode) in
+        [("write", ReadMode::Direct), ("read", ReadMode::Direct), ("read", ReadMode::Leader)]
+    {
+        let call = Call::new(f, 3).on("k");
+        outcomes.push(registers::perform(&client.shared, mode, 1, &mut session, &call).await);
+    }
+    outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(|error| broken(&error))).collect()
+}
+
+/// For fuzzing: whether this is the seed of a user.
+pub(crate) fn is_nkey(seed: &str) -> bool {
+    Nkey::new(seed).is_ok()
 }

@@ -290,3 +290,14 @@ impl Connection {
         Ok(link)
     }
 }
+
+/// For fuzzing: the results of the replies in this data, up to the first malformed one.
+pub(crate) async fn replay(received: &[u8]) -> Vec<Outcome> {
+    let mut stream = tokio::io::AsyncReadExt::take(received, DEFAULT_MAX_RESPONSE);
+    let mut outcomes = Vec::new();
+    while let Ok(reply) = resp::read(&mut stream).await {
+        let value = command::value(reply);
+        outcomes.push(value.map_or_else(|why| Outcome::Info(why.into()), Outcome::Ok));
+    }
+    outcomes
+}

@@ -19,7 +19,8 @@ const MAX_MESSAGE_SIZE: usize = 4 << 20;
 
 /// A connection, and its received data that has not been consumed yet.
 pub(super) struct Socket {
-    stream: Stream,
+    /// `None` if it replays recorded data.
+    stream: Option<Stream>,
     unread: Vec<u8>,
 }
 
@@ -34,7 +35,7 @@ pub(super) async fn connect<S, F: Future<Output = io::Result<S>>>(
 ) -> Result<S, Outcome> {
     let work = async {
         let stream = Stream::connect(address, tls).await?;
-        handshake(Socket { stream, unread: Vec::new() }).await
+        handshake(Socket { stream: Some(stream), unread: Vec::new() }).await
     };
     match limited(work).await {
         Ok(Ok(session)) => Ok(session),
@@ -60,12 +61,17 @@ pub(super) fn protocol_error(what: &str) -> io::Error {
 }
 
 impl Socket {
+    /// A connection to a server that has sent this and closed it. What is sent to it is discarded.
+    pub(super) fn replay(received: &[u8]) -> Socket {
+        Socket { stream: None, unread: received.to_vec() }
+    }
+
     /// Secures a connection that began without TLS. `host` is the server's name or IP address.
     pub(super) async fn secure(self, tls: &Connector, host: &str) -> io::Result<Socket> {
         match self.stream {
-            Stream::Plain(stream) if self.unread.is_empty() => {
+            Some(Stream::Plain(stream)) if self.unread.is_empty() => {
                 let stream = tls.secure(stream, host).await?;
-                Ok(Socket { stream, unread: Vec::new() })
+                Ok(Socket { stream: Some(stream), unread: Vec::new() })
             }
             _ => Err(protocol_error("plain text where TLS begins")),
         }
@@ -73,10 +79,11 @@ impl Socket {
 
     /// Whether the other side has not closed the connection, as far as is known here. Can be called
     /// before anything is sent.
-    pub(super) fn open(&mut self) -> bool {
+    pub(super) fn is_open(&mut self) -> bool {
+        let Some(stream) = &mut self.stream else { return false };
         let mut chunk = [0; READ_SIZE];
         loop {
-            match self.stream.try_read(&mut chunk) {
+            match stream.try_read(&mut chunk) {
                 Ok(0) => return false,
                 Ok(_) if self.unread.len() > MAX_MESSAGE_SIZE => return false,
                 Ok(count) => self.unread.extend_from_slice(&chunk[..count]),
@@ -87,9 +94,10 @@ impl Socket {
 
     /// Sends all of this.
     pub(super) async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.stream.write_all(bytes).await?;
+        let Some(stream) = &mut self.stream else { return Ok(()) };
+        stream.write_all(bytes).await?;
         // TLS may buffer bytes until then.
-        self.stream.flush().await
+        stream.flush().await
     }
 
     /// The next `count` bytes.
@@ -123,7 +131,8 @@ impl Socket {
 
     async fn fill(&mut self) -> io::Result<()> {
         let mut chunk = [0; READ_SIZE];
-        let count = self.stream.read(&mut chunk).await?;
+        let stream = self.stream.as_mut().ok_or(io::ErrorKind::UnexpectedEof)?;
+        let count = stream.read(&mut chunk).await?;
         if count == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
@@ -246,11 +255,11 @@ mod tests {
         assert_eq!(socket.line().await.unwrap(), "two");
         assert_eq!(socket.take(2).await.unwrap(), b"ab");
         assert_eq!(socket.take(1).await.unwrap(), b"c");
-        assert!(socket.open());
+        assert!(socket.is_open());
         socket.send(b"bye").await.unwrap();
         let end = socket.take(1).await.unwrap_err();
         assert_eq!(broken(&end), Outcome::Info("no-response".into()));
-        assert!(!socket.open());
+        assert!(!socket.is_open());
     }
 
     #[tokio::test]

@@ -43,7 +43,7 @@ mod stand_in;
 mod statement;
 mod transaction;
 mod worker;
-mod writes;
+pub(crate) mod writes;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};

@@ -11,6 +11,8 @@
 //! The longest matching prefix counts. A prefix that ends in a letter or digit matches only whole
 //! words: `OK` does not match `OKAY`. A connection with unsolicited data or an outstanding response
 //! is not used again.
+//!
+//! No crate is used, because the test file defines the protocol.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -247,6 +249,14 @@ fn is_usable(connection: &BufReader<TcpStream>) -> bool {
     let nothing = connection.get_ref().try_read(&mut [0]);
     let waits = nothing.is_err_and(|e| e.kind() == std::io::ErrorKind::WouldBlock);
     waits && connection.buffer().is_empty()
+}
+
+/// For fuzzing: the outcome of a read with this response.
+pub(crate) fn replay(line: &str) -> Outcome {
+    let ok = [("VALUE ".to_owned(), "json".to_owned()), ("NONE".to_owned(), "nil".to_owned())];
+    let op =
+        TcpLineOpConfig { send: "GET".to_owned(), ok: ok.into(), fail: vec!["BUSY".to_owned()] };
+    Op::new(&op).expect("a valid operation").outcome(line, &|_| Ok(Value::Nil))
 }
 
 #[cfg(test)]

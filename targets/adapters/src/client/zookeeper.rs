@@ -15,9 +15,8 @@
 //! | no session was established: no connection, no quorum, timeout | `fail`: nothing was sent |
 //! | any other error, a connection that breaks | `info` |
 //!
-//! The client implements the wire protocol itself: it needs only connect, sync, getData, setData
-//! and create. With a library whose session silently moves to another server or resends requests,
-//! danso could not know what was sent.
+//! `zookeeper-client` is not used, because it reconnects in the background, so danso could not know
+//! when nothing was sent; only connect, sync, getData, setData and create are needed.
 
 mod jute;
 #[cfg(test)]
@@ -211,7 +210,7 @@ impl Session {
 
     /// The session, unless the server may have expired it.
     fn usable(mut self) -> Option<Session> {
-        (self.used.elapsed() < MAX_IDLE_TIME && self.socket.open()).then_some(self)
+        (self.used.elapsed() < MAX_IDLE_TIME && self.socket.is_open()).then_some(self)
     }
 
     /// Sends a request and waits: returns 0 or an error code, and the rest of the response.
@@ -328,4 +327,15 @@ impl Session {
 /// An error that is not a regular result: the request may have had an effect.
 fn refused(error: i32) -> Outcome {
     Outcome::Info(format!("zookeeper{error}").into())
+}
+
+/// For fuzzing: the outcomes of some operations if the server sends this.
+pub(crate) async fn replay(received: &[u8]) -> Vec<Outcome> {
+    let Ok(mut session) = Session::open(Socket::replay(received)).await else { return Vec::new() };
+    let outcomes = [
+        session.write("/k", &1.into()).await,
+        session.read("/k", ReadMode::Sync).await,
+        session.cas("/k", &[1, 2].into()).await,
+    ];
+    outcomes.map(|outcome| outcome.unwrap_or_else(|error| broken(&error))).into()
 }

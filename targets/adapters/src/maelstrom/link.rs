@@ -10,6 +10,8 @@
 //! requests an acknowledgement, `a NUMBER` for the acknowledgement. A restarted stand-in starts
 //! again with number 1, so an acknowledgement for its previous process, which it may mistake for
 //! its own, only lets it send a little faster.
+//!
+//! No crate is used, because a reliable transport would hide the faults that these links must show.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -118,10 +120,7 @@ impl Links {
         from: SocketAddr,
         datagram: &'a [u8],
     ) -> Option<&'a [u8]> {
-        let end = datagram.iter().position(|byte| *byte == b'\n')?;
-        let (head, rest) = (std::str::from_utf8(&datagram[..end]).ok()?, &datagram[end + 1..]);
-        let (word, number) = head.split_once(' ')?;
-        let number: u64 = number.parse().ok()?;
+        let (word, number, rest) = split_datagram(datagram)?;
         let link = self.links.values().find(|link| link.at == from)?;
         match word {
             "a" => {
@@ -139,6 +138,13 @@ impl Links {
         }
         Some(rest)
     }
+}
+
+/// The type and the number in the first line of a datagram, and the message after it.
+pub(super) fn split_datagram(datagram: &[u8]) -> Option<(&str, u64, &[u8])> {
+    let end = datagram.iter().position(|byte| *byte == b'\n')?;
+    let (word, number) = std::str::from_utf8(&datagram[..end]).ok()?.split_once(' ')?;
+    Some((word, number.parse().ok()?, &datagram[end + 1..]))
 }
 
 /// Enlarges the receive buffer and returns its size in bytes.

@@ -1,4 +1,7 @@
 //! [`Message`]: one line.
+//!
+//! serde_json parses it; Maelstrom's crates are not used, because they implement nodes, not the
+//! network between them.
 
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};

@@ -41,7 +41,7 @@ pub(super) type Body = Map<String, Json>;
 
 impl Services {
     /// The response of the service called `name` to `src`; without the number of the request.
-    fn answer(&mut self, name: &str, src: &str, body: &Body, seed: u64) -> Json {
+    pub(super) fn answer(&mut self, name: &str, src: &str, body: &Body, seed: u64) -> Json {
         let rng = self.rng.get_or_insert_with(|| Rng::new(seed).split("services"));
         if name == "lin-tso" {
             if body.get("type").and_then(Json::as_str) != Some("ts") {

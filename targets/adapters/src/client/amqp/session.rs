@@ -152,7 +152,7 @@ impl Session {
 
     /// The session, unless the server closed the connection.
     pub(super) fn usable(mut self) -> Option<Session> {
-        self.socket.open().then_some(self)
+        self.socket.is_open().then_some(self)
     }
 
     /// Waits for one of these methods.

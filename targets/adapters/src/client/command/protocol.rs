@@ -1,4 +1,6 @@
 //! The lines that danso and a client's program exchange.
+//!
+//! The lines are JSON, and no crate implements the protocol, which is danso's own.
 
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
@@ -31,7 +33,7 @@ pub(super) fn encode_request(
 }
 
 /// The outcome of operation `number` in a response.
-pub(super) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, String> {
+pub(crate) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, String> {
     let bad = |why: &str| Err(format!("bad-answer: {why}"));
     let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
     let Ok(answer) = json::from_str(text.trim()) else { return bad("not JSON") };
@@ -52,7 +54,7 @@ pub(super) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, Stri
 
 /// Whether the first line of a program reports that it is ready: `{"type":"ready"}`,
 /// `{"ready":true}` or `ready`.
-pub(super) fn is_ready_line(line: &[u8]) -> bool {
+pub(crate) fn is_ready_line(line: &[u8]) -> bool {
     let Ok(text) = std::str::from_utf8(line).map(str::trim) else { return false };
     let ready = |line: Value| {
         line.get("type").and_then(Value::str) == Some("ready")

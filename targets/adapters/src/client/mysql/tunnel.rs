@@ -90,10 +90,7 @@ async fn secure(client: &mut UnixStream, address: &str, tls: &Connector) -> io::
     let mut server = TcpStream::connect(address).await?;
     server.set_nodelay(true)?;
     let (number, greeting) = receive(&mut server).await?;
-    // After the server's version: the id of the connection, and 9 bytes of the challenge.
-    let capabilities = greeting.iter().position(|byte| *byte == 0).map(|end| end + 14);
-    let offered = capabilities.and_then(|at| greeting.get(at + 1)).is_some_and(|c| c & SSL != 0);
-    if !offered && greeting.first() != Some(&ERROR) {
+    if !offers_tls(&greeting) && greeting.first() != Some(&ERROR) {
         return Err(io::Error::other("the server does not offer TLS"));
     }
     send(client, number, &greeting).await?;
@@ -106,6 +103,13 @@ async fn secure(client: &mut UnixStream, address: &str, tls: &Connector) -> io::
     let mut server = tls.secure(server, host).await?;
     send(&mut server, 2, &response).await?;
     Ok(server)
+}
+
+/// Whether a server's greeting has the capability for TLS.
+pub(crate) fn offers_tls(greeting: &[u8]) -> bool {
+    // After the server's version: the id of the connection, and 9 bytes of the challenge.
+    let capabilities = greeting.iter().position(|byte| *byte == 0).map(|end| end + 14);
+    capabilities.and_then(|at| greeting.get(at + 1)).is_some_and(|flags| flags & SSL != 0)
 }
 
 /// Forwards the rest of the login, then all data, until one side closes its connection.

@@ -3,6 +3,9 @@
 //! A key consists of two bytes with its type, 32 bytes, and a checksum (CRC-16/XMODEM, the low byte
 //! first), in base32 without padding. Because of its first byte, the public key of a user begins
 //! with `U`; a seed begins with `S` and the letter for the type of its key.
+//!
+//! The `nkeys` crate is not used, because it brings a second implementation of Ed25519: here ring
+//! signs, and only the encoding is our own.
 
 use std::fmt;
 

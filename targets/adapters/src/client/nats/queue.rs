@@ -182,7 +182,9 @@ impl Queue {
             let value = json::from_str(&text).map_err(|_| protocol_error("no value of danso's"))?;
             let number = number.ok_or_else(|| protocol_error("a message without a number"))?;
             left.push(Value::from_entries([("value", value), ("offset", number.into())]));
-            from = number + 1;
+            // Otherwise a server that repeats a message would fill the memory.
+            let next = number.checked_add(1).filter(|next| *next > from);
+            from = next.ok_or_else(|| protocol_error("a message out of sequence"))?;
         }
     }
 }

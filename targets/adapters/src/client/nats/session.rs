@@ -111,7 +111,7 @@ impl Session {
 
     /// The session, unless the server closed the connection.
     pub(super) fn usable(mut self) -> Option<Session> {
-        self.socket.open().then_some(self)
+        self.socket.is_open().then_some(self)
     }
 
     /// Handles protocol messages of the server.

@@ -289,7 +289,7 @@ impl Command {
 ///
 /// # Errors
 /// If it has no counterpart in [`Value`], or contains an error: which.
-fn value(reply: Reply) -> Result<Value, String> {
+pub(super) fn value(reply: Reply) -> Result<Value, String> {
     Ok(match reply {
         Reply::Nil => Value::Nil,
         Reply::Int(int) => Value::Int(int),

@@ -1,4 +1,7 @@
 //! RESP, the protocol of Redis, in versions 2 and 3: how commands are written and replies read.
+//!
+//! The `redis` crate is not used, because danso manages connections itself to know what was sent,
+//! and would need only its parser.
 
 use std::io;
 

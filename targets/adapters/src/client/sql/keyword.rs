@@ -1,5 +1,7 @@
 //! The first keyword of a statement, which distinguishes statements that may commit on their own
 //! from those that cannot.
+//!
+//! No crate is used, for the reason given in `writes`.
 
 /// The first keyword of `sql` in capitals, after comments and opening parentheses. Empty if there
 /// is none, or if databases disagree on where a comment ends or whether it is one (`/*! … */`).

@@ -3,12 +3,15 @@
 //!
 //! Triggers, rules and views are not visible in the text. They are assumed to write only if the
 //! statement reports affected rows.
+//!
+//! `sqlparser` is not used, because a parser fails on dialects that it does not know, while a list
+//! of tokens is enough to treat everything unfamiliar as a possible write.
 
 use super::keyword;
 
 /// The changes that a successful statement may have made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Writes {
+pub(crate) struct Writes {
     /// The rows that it reports as affected.
     pub(super) affected_rows: bool,
     /// Changes that its response does not show: those of a procedure, a function or a `WITH`.
@@ -37,7 +40,7 @@ const READ_ONLY_CALLS: &str = "\
     TO_JSONB TRIM UNIX_TIMESTAMP UNNEST UPPER UTC_TIMESTAMP";
 
 impl Writes {
-    pub(super) fn from_sql(sql: &str) -> Writes {
+    pub(crate) fn from_sql(sql: &str) -> Writes {
         let first = keyword::first(sql);
         let affected_rows = CHANGES.contains(&first.as_str());
         let known = affected_rows || READS.contains(&first.as_str());

@@ -1,5 +1,7 @@
 //! Jute, ZooKeeper's encoding: big-endian numbers, buffers with a length prefix, and messages with
 //! a length prefix.
+//!
+//! No crate is used, because the five requests of the client need only these four types.
 
 use std::io;
 
