@@ -91,7 +91,7 @@ pub(crate) trait ClientProtocol: Send + Sync {
     fn client(&self, cluster: ClusterView) -> Box<dyn Client>;
 }
 
-/// The dialect of `[client]`, and the role whose nodes receive its requests, if it is limited to
+/// The protocol of `[client]`, and the role whose nodes receive its requests, if it is limited to
 /// one.
 pub(crate) fn build(
     settings: &Settings,

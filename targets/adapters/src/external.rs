@@ -183,7 +183,7 @@ pub(crate) fn build_with(
     };
     let (protocol, role) = client::build(&settings)?;
     if role.is_some() {
-        let why = "a system that runs already has no roles: leave it out";
+        let why = "a target of kind external has no roles: remove `role`";
         return Err(ConfigError::new(why).at("role").at("client"));
     }
     let speaks = protocol.speaks();
@@ -278,7 +278,7 @@ impl Target for External {
         Ok(None)
     }
 
-    fn patience(&self) -> Duration {
+    fn ready_timeout(&self) -> Duration {
         self.ready_timeout
     }
 

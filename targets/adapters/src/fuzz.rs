@@ -62,6 +62,13 @@ pub fn response_line(data: &[u8]) {
     client::tcp_line::replay(&String::from_utf8_lossy(data));
 }
 
+/// The output of `kubectl` or `nft`, which no crate parses.
+pub fn tool_output(data: &[u8]) {
+    let text = String::from_utf8_lossy(data);
+    crate::kubernetes::replay(&text);
+    crate::ssh::replay(&text);
+}
+
 /// A template. One without placeholders is its own text.
 pub fn template(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
@@ -74,6 +81,8 @@ pub fn template(data: &[u8]) {
 pub fn pipeline(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     let (steps, response) = text.split_once('\n').unwrap_or((&text, ""));
+    // Steps such as `split a | text` multiply a length, as the author of a test file asks them to.
+    let steps = &steps[..steps.floor_char_boundary(120)];
     if let Ok(steps) = Pipeline::parse(steps, &|operand| Template::new(operand, &|_| Ok(()))) {
         drop(steps.read(response.into(), &|_| Ok(Value::Int(1))));
     }
@@ -111,6 +120,7 @@ mod tests {
             ("sql", sql),
             ("maelstrom", maelstrom),
             ("response_line", response_line),
+            ("tool_output", tool_output),
             ("template", template),
             ("pipeline", pipeline),
         ];

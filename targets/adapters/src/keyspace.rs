@@ -15,7 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use danso_engine::target::{Client, Fut, Startup};
+use danso_engine::target::{Client, Destination, Fut, Startup};
 use danso_vocab::event::note;
 use danso_vocab::{Call, Outcome, Value};
 
@@ -139,6 +139,10 @@ impl Client for Renaming {
 
     fn startup(&mut self) -> Option<Startup> {
         self.inner.startup()
+    }
+
+    fn destination(&self, call: &Call) -> Destination {
+        self.inner.destination(call)
     }
 }
 
@@ -332,6 +336,22 @@ mod tests {
         let (bank, facts) = mapping(None, std::slice::from_ref(&accounts));
         assert_eq!(facts, BTreeMap::from([(note::TOTAL.to_owned(), 75.into())]));
         assert_eq!(bank.received(&Call::new("read", ()), accounts.clone()), accounts);
+    }
+
+    #[test]
+    fn the_destination_is_that_of_the_inner_client() {
+        struct Roaming;
+        impl Client for Roaming {
+            fn invoke<'a>(&'a mut self, _: &'a Call) -> Fut<'a, Outcome> {
+                Box::pin(async { Outcome::Ok(Value::Nil) })
+            }
+
+            fn destination(&self, _: &Call) -> Destination {
+                Destination::Unknown
+            }
+        }
+        let client = Keyspace::default().client(Box::new(Roaming));
+        assert_eq!(client.destination(&Call::new("read", ())), Destination::Unknown);
     }
 
     #[test]

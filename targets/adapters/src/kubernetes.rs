@@ -1,6 +1,6 @@
 //! Kind `kubernetes`: the pods of a StatefulSet or a label selector are the nodes. danso reaches
 //! them through the system's own `kubectl`, so kubeconfig files and credential plugins work as
-//! usual. Clients, questions and commands are as in kind `external`.
+//! usual. Clients, probes and commands are as in kind `external`.
 //!
 //! | module | content |
 //! | --- | --- |
@@ -243,8 +243,8 @@ impl Target for Kubernetes {
         Ok(None)
     }
 
-    fn patience(&self) -> Duration {
-        self.inner.patience()
+    fn ready_timeout(&self) -> Duration {
+        self.inner.ready_timeout()
     }
 
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -284,4 +284,10 @@ impl Target for Kubernetes {
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
         self.inner.connect(nodes, node, process)
     }
+}
+
+/// For fuzzing: reads this as an error of `kubectl`, and as a quantity.
+pub(crate) fn replay(output: &str) {
+    access::ApiError::new(output);
+    platform::quantity(output);
 }

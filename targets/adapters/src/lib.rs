@@ -5,11 +5,12 @@
 //! | --- | --- |
 //! | [`KINDS`] | kinds of targets a test file can describe: `[target]` |
 //! | [`client`] | client protocols: `[client]` |
+//! | `config`, [`schema`] | how keys are read, and their JSON Schema |
 //! | `template` | `{ip}`, `{key|base64}`: placeholders and their values |
-//! | `reading` | `json | at /value | int`: the meaning of a response |
+//! | `pipeline` | `json | at /value | int`: the meaning of a response |
 //! | `tls`, `secret` | how connections are secured, `{env:PASSWORD}`: what plans do not contain |
 //! | `transport` | HTTP over either |
-//! | `ask` | `GET …`, `tcp …`, `log …`, `run …`: questions to a node |
+//! | `probe` | `GET …`, `tcp …`, `log …`, `run …`: checks of a node |
 //!
 //! The whole description of a system in a test file is in the plan, as options of the target:
 //! `client` is its `[client]`, `dir` the folder of the file. A [`ConfigError`] names the setting it

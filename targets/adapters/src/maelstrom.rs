@@ -10,7 +10,7 @@
 //! | [`node`] | the stand-in: routes the messages of its program |
 //! | [`link`] | messages to other nodes, one datagram each |
 //! | [`client`] | clients: a call is a message, its response another |
-//! | [`format`] | the workloads, as messages |
+//! | [`format`](mod@format) | the workloads, as messages |
 //! | [`errors`] | the meaning of error codes |
 //! | [`services`] | `lin-kv`, `seq-kv`, `lww-kv`, `lin-tso`: in the controller, which no fault disconnects |
 
@@ -126,7 +126,7 @@ fn json_schema(generator: &mut SchemaGenerator) -> Schema {
 
 fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
     if settings.contains_key("client") {
-        let why = "nodes of Maelstrom's kind are asked in their own protocol: leave [client] out";
+        let why = "a target of kind maelstrom has its own client: leave [client] out";
         return Err(ConfigError::new(why).at("client"));
     }
     let (own, others): (Settings, Settings) =
@@ -141,7 +141,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     }
     let of = |why: String, at: &str| ConfigError::new(why).at(at).in_target();
     if let Some(given) = settings.get("availability") {
-        availability(given).map_err(|why| of(why, "availability"))?;
+        availability(given).map_err(|error| error.at("availability").in_target())?;
     }
     let named = table.names.as_ref().map(Vec::len);
     let first_id = config::FIRST_ID.spelling(settings);
@@ -188,7 +188,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
 ///
 /// # Errors
 /// If it is invalid.
-pub fn availability(given: &Value) -> Result<f64, String> {
+pub fn availability(given: &Value) -> Result<f64, ConfigError> {
     let share = match given {
         Value::Str(word) if word == "total" => Some(1.0),
         Value::Str(text) => text.trim().parse::<f64>().ok(),
@@ -196,7 +196,9 @@ pub fn availability(given: &Value) -> Result<f64, String> {
         _ => None,
     };
     share.filter(|share| (0.0..=1.0).contains(share)).ok_or_else(|| {
-        format!("invalid availability {given}: expected \"total\", or a share such as \"0.95\"")
+        ConfigError::new(format!(
+            "invalid availability {given}: expected \"total\", or a share such as \"0.95\""
+        ))
     })
 }
 
@@ -219,21 +221,21 @@ impl Maelstrom {
     /// The stand-in's own arguments.
     fn flags(&self, node: &Member) -> Vec<String> {
         let port = self.port();
-        let called = |id: &NodeId| self.naming.of(*id);
+        let called = |id: &NodeId| self.naming.name_of(*id);
         let names: Vec<String> = node.all.iter().map(called).collect();
         let peers: Vec<String> = (node.all.iter().filter(|id| **id != node.id))
             .map(|id| format!("{}={}", called(id), node.peer(*id, port)))
             .collect();
         // Relays forward only streams.
-        let carry = if node.network.backend() == Backend::Proxy { "tcp" } else { "udp" };
+        let transport = if node.network.backend() == Backend::Proxy { "tcp" } else { "udp" };
         let mut flags: Vec<String> = ["--name", &called(&node.id), "--nodes", &names.join(",")]
             .map(ToOwned::to_owned)
             .into();
         let listen = node.listen(port).to_string();
-        let more = ["--listen", &listen, "--peers", &peers.join(","), "--carry", carry];
+        let more = ["--listen", &listen, "--peers", &peers.join(","), "--transport", transport];
         flags.extend(more.map(ToOwned::to_owned));
         if self.format == MessageFormat::Broadcast {
-            let topology = self.topology.of(&names);
+            let topology = self.topology.neighbours(&names);
             flags.extend(["--topology".to_owned(), topology.to_string()]);
         }
         flags
@@ -273,12 +275,12 @@ impl Target for Maelstrom {
         self.inner.stages(nodes)
     }
 
-    fn patience(&self) -> Duration {
-        self.inner.patience().max(MIN_READY_TIMEOUT)
+    fn ready_timeout(&self) -> Duration {
+        self.inner.ready_timeout().max(MIN_READY_TIMEOUT)
     }
 
-    fn patience_of(&self, node: NodeId) -> Duration {
-        self.inner.patience_of(node).max(MIN_READY_TIMEOUT)
+    fn node_ready_timeout(&self, node: NodeId) -> Duration {
+        self.inner.node_ready_timeout(node).max(MIN_READY_TIMEOUT)
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {

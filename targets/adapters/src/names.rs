@@ -59,7 +59,7 @@ impl Roles {
     }
 
     /// The nodes of a role.
-    pub(crate) fn of(&self, role: usize) -> Vec<NodeId> {
+    pub(crate) fn nodes_of(&self, role: usize) -> Vec<NodeId> {
         let before: u16 = self.roles[..role].iter().map(|(_, count)| count).sum();
         (1..=self.roles[role].1).map(|i| NodeId(before + i)).collect()
     }
@@ -102,7 +102,7 @@ impl Roles {
             NodeId(number)
         } else {
             let role = self.roles.iter().position(|(name, _)| name == word)?;
-            *self.of(role).get(usize::from(number).checked_sub(1)?)?
+            *self.nodes_of(role).get(usize::from(number).checked_sub(1)?)?
         };
         (1..=self.count()).contains(&node.0).then_some((node, of))
     }
@@ -158,7 +158,7 @@ impl Names {
         Ok(Value::Str(entries.collect::<Result<Vec<_>, _>>()?.join(&list.join)))
     }
 
-    /// The same for a name other than that of a list.
+    /// The value of a name other than that of a list.
     fn single(&self, name: &str, me: &Member, party: Party) -> Result<Value, String> {
         let (role, index) = self.roster.role(me.id);
         let common = |name: &str| names::value(name, me, party, &|node| self.first_port(node));

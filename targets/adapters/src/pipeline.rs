@@ -196,7 +196,7 @@ impl Step {
                 Value::Bool(_) => value,
                 Value::Str(s) if s.trim() == "true" => Value::Bool(true),
                 Value::Str(s) if s.trim() == "false" => Value::Bool(false),
-                _ => return Err(protocol_error("a truth value")),
+                _ => return Err(protocol_error("a boolean")),
             },
             Step::Json => json::from_str(text()?)
                 .map_err(|error| protocol_error(&format!("JSON: {error}")))?,

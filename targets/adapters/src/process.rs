@@ -196,16 +196,16 @@ impl Target for ProcessTarget {
             StartOrder::Together => vec![nodes.to_vec()],
             StartOrder::OneByOne => nodes.iter().map(|n| vec![*n]).collect(),
             StartOrder::ByRole => {
-                (0..self.recipes.len()).map(|r| self.names.roster.of(r)).collect()
+                (0..self.recipes.len()).map(|r| self.names.roster.nodes_of(r)).collect()
             }
         }
     }
 
-    fn patience(&self) -> Duration {
+    fn ready_timeout(&self) -> Duration {
         self.recipes.iter().map(|recipe| recipe.ready_timeout).max().unwrap_or_default()
     }
 
-    fn patience_of(&self, node: NodeId) -> Duration {
+    fn node_ready_timeout(&self, node: NodeId) -> Duration {
         self.recipe(node).ready_timeout
     }
 

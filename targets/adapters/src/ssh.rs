@@ -201,12 +201,12 @@ impl Target for Ssh {
         self.inner.stages(nodes)
     }
 
-    fn patience(&self) -> Duration {
-        self.inner.patience()
+    fn ready_timeout(&self) -> Duration {
+        self.inner.ready_timeout()
     }
 
-    fn patience_of(&self, node: NodeId) -> Duration {
-        self.inner.patience_of(node)
+    fn node_ready_timeout(&self, node: NodeId) -> Duration {
+        self.inner.node_ready_timeout(node)
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
@@ -266,4 +266,9 @@ impl Target for Ssh {
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
         self.inner.connect(nodes, node, process)
     }
+}
+
+/// For fuzzing: reads this as the output of `nft list counters`.
+pub(crate) fn replay(output: &str) {
+    rules::counters(output);
 }

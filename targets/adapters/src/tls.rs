@@ -108,7 +108,7 @@ impl Tls {
     /// the folder of the test file.
     ///
     /// # Errors
-    /// If a file cannot be used; the mistake names the setting.
+    /// If a file cannot be used; the error names the setting.
     pub(crate) fn connector(&self, dir: &Path) -> Result<Option<Connector>, ConfigError> {
         let Some(table) = &self.0 else { return Ok(None) };
         Connector::new(table, dir).map(Some).map_err(|error| error.at("tls"))

@@ -121,7 +121,7 @@ fn a_program_that_does_not_come_up_is_named() {
     fails("#!/bin/sh\nprintf '\\377\\376\\n'\nexec cat\n", "is not a message");
     fails(
         "#!/bin/sh\necho '{\"src\":\"n1\",\"dest\":\"n7\",\"body\":{}}'\nexec cat\n",
-        "to `n7`, whom there is not",
+        "to the unknown receiver `n7`",
     );
 }
 

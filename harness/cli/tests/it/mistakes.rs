@@ -53,9 +53,9 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("\"{addr}\"]", "\"{addr|bse64}\"]", "8:30", &["no filter", "did you mean `base64`?"]),
     ("\"{id}\" }\nfiles", "\"{iid}\" }\nfiles", "9:13", &["did you mean `{id}`?"]),
     ("A = \"{id}\"", "A = [3]", "9:13", &["expected a string, a number or a boolean"]),
-    ("{ x = \"{peers}\" }", "{ \"../x\" = \"\" }", "10:20", &["leads out of the folder"]),
+    ("{ x = \"{peers}\" }", "{ \"../x\" = \"\" }", "10:20", &["is outside of the folder"]),
     ("\"{peers}\"", "\"@nothing.conf\"", "10:15", &["nothing.conf: No such file"]),
-    ("\"GET http:", "\"PING http:", "11:9", &["is not a question", "tcp {addr}"]),
+    ("\"GET http:", "\"PING http:", "11:9", &["is not a probe", "tcp {addr}"]),
     ("=> expect x", "=> expct x", "12:11", &["no step `expct`", "did you mean `expect`?"]),
     ("\"3s\"", "\"3 parsecs\"", "13:12", &["is not a time", "500ms"]),
     ("SIGINT", "SIGNIT", "14:19", &["no signal `SIGNIT`", "SIGTERM"]),
@@ -81,7 +81,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("\"int\"", "\"itn\"", "22:44", &["no step `itn`", "did you mean `int`?"]),
     ("200 = \"int\"", "2000 = \"int\"", "22:45", &["`2000` is not an HTTP status"]),
     ("200 = \"int\", 404 = \"nil\"", "", "22:31", &["it can never succeed"]),
-    ("[503]", "[200]", "22:73", &["200 is ok as well"]),
+    ("[503]", "[200]", "22:73", &["200 is listed under both"]),
     ("[503]", "[\"503\"]", "22:74", &["string \"503\"", "expected a number"]),
 ];
 
@@ -121,7 +121,7 @@ fn faults_and_clients_are_blamed_where_they_stand() {
     let tcp = RIGHT.split("[client]").next().unwrap().to_owned();
     let tcp = tcp
         + "[client]\nkind = \"tcp-line\"\n[client.ops]\nread = { send = \"G\", ok = { V = \"int\" }, fail = [\"V\"] }\n";
-    blamed(&tcp, "21:49", &["`V` is ok as well"]);
+    blamed(&tcp, "21:49", &["`V` is listed under both"]);
     blamed(&tcp.replace("\"G\"", "\"G\\nH\""), "21:17", &["more than a line"]);
     let command = RIGHT.split("[client]").next().unwrap().to_owned();
     let command = command + "[client]\nkind = \"command\"\ncommand = [\"sh\", \"{key}\"]\n";

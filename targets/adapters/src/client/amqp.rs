@@ -9,7 +9,7 @@
 //! and acknowledges messages until none has arrived for `drain-idle-timeout`. AMQP does not report which
 //! messages are held for broken connections, so `drain-idle-timeout` must be longer than the server takes to
 //! detect one: about five seconds after the last data. `dead-letters` reads the messages that the
-//! queue dead-lettered, see `dead`.
+//! queue dead-lettered, see `dead_letters`.
 //!
 //! | response | outcome |
 //! | --- | --- |
@@ -19,7 +19,7 @@
 //! | a message, or `get-empty` | `ok`; `ok` with nil |
 //! | no connection, or the queue cannot be declared | `fail`: nothing was sent |
 //! | channel or connection closed with 404 or 405 in response to `dequeue` | `fail`: no such queue now |
-//! | a `drain` or `dead-letters` that is interrupted | `fail`: the next one reports what it took, see `taken` |
+//! | a `drain` or `dead-letters` that is interrupted | `fail`: the next one reports what it took, see `drain` |
 //! | closed for another reason, a connection that breaks, no response within `response-timeout` | `info` |
 //!
 //! `lapin` is not used, because it sends and receives on a thread of its own, so danso could not
@@ -395,7 +395,7 @@ impl Shared {
 fn value(message: &Message) -> Result<Value, Outcome> {
     let text =
         std::str::from_utf8(&message.body).map_err(|_| broken(&protocol_error("no UTF-8")))?;
-    json::from_str(text).map_err(|_| broken(&protocol_error("no value of danso's")))
+    json::from_str(text).map_err(|_| broken(&protocol_error("not a value that danso wrote")))
 }
 
 /// For fuzzing: the outcomes of some operations if the server sends this.

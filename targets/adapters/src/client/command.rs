@@ -155,7 +155,7 @@ impl ClientProtocol for Commands {
 }
 
 impl Shared {
-    /// A word of the command or a variable, for the client at `place`.
+    /// A word of the command or a variable, for the client with this view of the cluster.
     fn fill(&self, text: &Template, cluster: Option<&ClusterView>) -> Result<String, String> {
         text.fill(None, &|name| match name {
             "dir" => Ok(Value::Str(self.dir.to_string_lossy().into())),
@@ -263,7 +263,7 @@ impl ProgramClient {
             return Ok(running);
         }
         if let Some(reason) = self.shared.backoff_reason() {
-            return Err(Outcome::Fail(format!("unasked after {reason}").into()));
+            return Err(Outcome::Fail(format!("not sent after {reason}").into()));
         }
         self.shared.start(&self.cluster).map_err(|error| {
             let reason = format!("client-not-started: {error}");

@@ -25,7 +25,7 @@ impl DrainedMessages {
     }
 
     /// Stores a message. Must be called before the acknowledgement is sent, since that may take
-    /// effect without a response. `again` means that this delivery may not be the first: a message
+    /// effect without a response. `redelivered` means that this delivery may not be the first: a message
     /// of the same identity is then the same message.
     pub(super) fn add(&self, queue: &str, identity: String, redelivered: bool, message: Value) {
         let mut queues = self.queues();

@@ -18,7 +18,7 @@
 //! | 503, no responders: the server has not forwarded the request | `fail` |
 //! | no connection; no stream or consumer could be created yet | `fail`: nothing was sent |
 //! | 409 to a `dequeue`: no message is delivered | `fail` |
-//! | a `drain` that is interrupted | `fail`: the next one reports what it took, see `taken` |
+//! | a `drain` that is interrupted | `fail`: the next one reports what it took, see `drain` |
 //! | any other error, no response within `response-timeout`, a connection that breaks | `info` |
 //!
 //! `async-nats` is not used, because its reconnecting cannot be turned off (`max_reconnects(0)`
@@ -133,7 +133,7 @@ impl NatsConfig {
                 return Err(ConfigError::new("a user needs a password: add one").at("user"));
             }
             (None, Some(_), ..) => {
-                return Err(ConfigError::new("whose password is this? Add `user`").at("password"));
+                return Err(ConfigError::new("a password needs a user: add `user`").at("password"));
             }
             (.., Some(token), _) => Login::Token(token.clone()),
             (.., Some(seed)) => Login::Nkey(

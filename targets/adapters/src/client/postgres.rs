@@ -377,7 +377,7 @@ impl Session for PostgresSession {
 
     fn uncertainty(&self) -> Option<String> {
         let warned = self.state.warned.load(Ordering::Acquire);
-        warned.then(|| "warned: the server has doubts about the commit".to_owned())
+        warned.then(|| "warned: the server sent a warning with the commit".to_owned())
     }
 }
 

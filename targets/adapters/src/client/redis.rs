@@ -9,6 +9,7 @@
 //! | any other error | `info` |
 //! | no connection was established, or the reply to a command of `connect` was not OK | `fail`: nothing was sent |
 //! | no sentinel ever named a primary | `fail`: nothing was sent |
+//! | the primary changed after the history named the previous one as the node | `fail`: nothing was sent |
 //! | a connection that breaks, a reply too long or too late | `info`, and the next call opens a new connection |
 //!
 //! Each step of an operation with several steps ends like this; for the outcome of the whole see
@@ -29,8 +30,9 @@ mod txn;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use danso_engine::target::{Client, Fut};
+use danso_engine::target::{Client, Destination, Fut};
 use danso_vocab::{Call, Outcome, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -164,6 +166,8 @@ impl ClientProtocol for Redis {
             saved: Saved::default(),
             link: None,
             own: None,
+            port: self.port,
+            announced: AtomicBool::new(false),
         })
     }
 }
@@ -180,8 +184,12 @@ struct Connection {
     saved: Saved,
     /// Present only while no reply is outstanding: each call takes it out.
     link: Option<Link>,
-    /// The same, with the process' own node if sentinels name another one.
+    /// The link for operations with `to = "home"`, likewise taken out by each call.
     own: Option<Link>,
+    port: Option<u16>,
+    /// Whether the history names the server of `link` for the next call, which must then not be
+    /// sent to another one.
+    announced: AtomicBool,
 }
 
 impl Client for Connection {
@@ -194,6 +202,19 @@ impl Client for Connection {
                 _ => Outcome::Fail("unsupported".into()),
             }
         })
+    }
+
+    fn destination(&self, call: &Call) -> Destination {
+        let at_home = |commands: &Vec<Command>| commands.iter().any(|command| command.at_home);
+        let sentinels = self.sentinels.as_ref();
+        let Some(sentinels) = sentinels.filter(|_| !self.ops.get(&*call.f).is_some_and(at_home))
+        else {
+            return Destination::Home;
+        };
+        let server = self.link.as_ref().filter(|_| sentinels.is_fresh()).map(Link::server);
+        let host = self.cluster.hosts.iter().find(|host| server == Some(&host.address(self.port)));
+        self.announced.store(host.is_some(), Ordering::Relaxed);
+        host.map_or(Destination::Unknown, |host| Destination::Node(host.id))
     }
 }
 
@@ -260,6 +281,8 @@ impl Connection {
     /// A connection to the current server, with no reply outstanding.
     async fn link(&mut self) -> Result<Link, String> {
         let mut link = self.link.take();
+        let announced = link.as_ref().filter(|_| self.announced.swap(false, Ordering::Relaxed));
+        let announced = announced.map(|link| link.server().to_owned());
         if !link.as_mut().is_some_and(Link::is_usable) {
             link = None;
         }
@@ -275,6 +298,9 @@ impl Connection {
             sentinels.invalidate();
         }
         let primary = sentinels.primary(self.max_response).await?;
+        if announced.is_some_and(|server| server != *primary) {
+            return Err("primary-changed".to_owned());
+        }
         if let Some(link) = link.filter(|link| link.server() == primary) {
             return Ok(link);
         }

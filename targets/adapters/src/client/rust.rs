@@ -17,7 +17,7 @@ pub(super) const KIND: ClientKind = ClientKind {
     schema: |_| schemars::json_schema!({ "type": "object" }),
 };
 
-/// A dialect that only the test's own program implements.
+/// A protocol that only the test's own program implements.
 struct Unavailable;
 
 impl ClientProtocol for Unavailable {

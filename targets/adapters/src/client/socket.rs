@@ -1,7 +1,7 @@
 //! [`Socket`]: a TCP connection for the protocols implemented here, with one call at a time.
 //!
-//! A client takes its wire out for a call and puts it back only when the response is complete. So
-//! the wire of a dropped or failed call is closed, and no late response is mistaken for that of
+//! A client takes its socket out for a call and puts it back only when the response is complete. So
+//! the socket of a dropped or failed call is closed, and no late response is mistaken for that of
 //! another call.
 
 use std::io;
@@ -24,7 +24,7 @@ pub(super) struct Socket {
     unread: Vec<u8>,
 }
 
-/// A connection after the handshake by `greet`; secured first if `tls` is given.
+/// A connection after the handshake by `handshake`; secured first if `tls` is given.
 ///
 /// # Errors
 /// `fail`: no part of an operation was sent.
@@ -161,7 +161,7 @@ pub(super) mod script {
         serve(lines, None).await
     }
 
-    /// The same over TLS.
+    /// A [`server`] that uses TLS.
     pub(in super::super) async fn secure_server(lines: Vec<Line>, tls: TlsAcceptor) -> ClusterView {
         serve(lines, Some(tls)).await
     }

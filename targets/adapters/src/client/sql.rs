@@ -24,7 +24,7 @@
 //! | `transaction` | the statements of a transaction, also of one that consists of micro-operations |
 //! | `keyword` | the kind of a statement |
 //! | `writes` | whether a single statement may have changed something |
-//! | `entry` | the choice of the node, and the settings and tables that a session starts with |
+//! | `login` | the choice of the node, and the settings and tables that a session starts with |
 //! | `worker` | a client, and the outcomes of its operations |
 //!
 //! The definite errors of each database are in a table in its own module.
@@ -164,7 +164,7 @@ impl Isolation {
     }
 }
 
-/// The dialect of `[client]`.
+/// The protocol of `[client]`.
 pub(super) fn protocol<D: Database>(
     table: &Value,
     settings: &Settings,

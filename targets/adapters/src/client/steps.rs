@@ -80,7 +80,10 @@ pub(super) fn ops<T: StepConfig, S>(
             steps.push(make(table, &saved).map_err(wrong)?);
         }
         if steps.is_empty() {
-            return Err(ConfigError::new("there is no step").at("steps").at(f).at("ops"));
+            return Err(ConfigError::new("the list of steps is empty: add a step")
+                .at("steps")
+                .at(f)
+                .at("ops"));
         }
         ops.insert(f.clone(), steps);
     }
@@ -130,7 +133,7 @@ impl Save {
     ///
     /// # Errors
     /// If one is missing: the outcome of the step.
-    pub(super) fn of(
+    pub(super) fn store(
         &self,
         answer: &Value,
         saved: &mut Saved,
@@ -212,14 +215,14 @@ mod tests {
         let x = |saved: &Saved| saved.value("x", &call, Process(1));
         let answer = Value::from_entries([("ID", 7.into())]);
         assert!(x(&saved).is_err());
-        save("at /ID").of(&answer, &mut saved, &call, Process(1)).unwrap();
+        save("at /ID").store(&answer, &mut saved, &call, Process(1)).unwrap();
         assert_eq!(x(&saved), Ok(7.into()));
         assert!(matches!(
-            save("at /id").of(&answer, &mut saved, &call, Process(1)),
+            save("at /id").store(&answer, &mut saved, &call, Process(1)),
             Err(Outcome::Info(_))
         ));
         assert!(matches!(
-            save("at /ID | expect 3").of(&answer, &mut saved, &call, Process(1)),
+            save("at /ID | expect 3").store(&answer, &mut saved, &call, Process(1)),
             Err(Outcome::Fail(_))
         ));
         let taken = ["new", "old", "rest"].map(|name| (name.to_owned(), "nil".to_owned()));

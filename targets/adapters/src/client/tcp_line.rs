@@ -119,10 +119,13 @@ impl Op {
         let send =
             op::template(&op.send, &|_| false).map_err(|e| ConfigError::new(e).at("send"))?;
         if op.send.contains(['\n', '\r']) {
-            return Err(ConfigError::new("this is more than a line").at("send"));
+            return Err(ConfigError::new("the text contains a line break: remove it").at("send"));
         }
         if op.ok.is_empty() {
-            return Err(ConfigError::new("no answer is ok: it can never succeed").at("ok"));
+            return Err(ConfigError::new(
+                "`ok` lists no response, so the operation can never succeed: add one",
+            )
+            .at("ok"));
         }
         let mut responses = Vec::new();
         for (prefix, steps) in &op.ok {
@@ -132,7 +135,7 @@ impl Op {
         }
         for prefix in &op.fail {
             if op.ok.contains_key(prefix) {
-                let why = format!("`{prefix}` is ok as well: give it once");
+                let why = format!("`{prefix}` is listed under both `ok` and `fail`: remove one");
                 return Err(ConfigError::new(why).at("fail"));
             }
             responses.push((prefix.clone(), None));

@@ -224,7 +224,7 @@ impl Session {
         let mut response = Reader::receive(&mut self.socket).await?;
         let (request, _zxid, error) = (response.int()?, response.long()?, response.int()?);
         if request != self.request {
-            return Err(protocol_error("an answer to something else"));
+            return Err(protocol_error("a response to another request"));
         }
         Ok((error, response))
     }

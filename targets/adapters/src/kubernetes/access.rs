@@ -11,10 +11,11 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::sync::OnceCell;
 
-/// How long a request may take, as `kubectl` knows it, and how long `kubectl` itself may take.
+/// How long a request may take, as a flag of `kubectl`.
 const REQUEST_TIMEOUT_FLAG: &str = "--request-timeout=20s";
+/// How long `kubectl` itself may take.
 const KUBECTL_TIMEOUT: Duration = Duration::from_secs(40);
-/// How many times a request is sent, if the reason of its failure may pass.
+/// How many times a request is sent, if its failure is transient.
 const MAX_ATTEMPTS: u32 = 5;
 /// The first pause between two tries; each is twice as long as the one before.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(200);
@@ -68,7 +69,7 @@ impl From<ApiError> for String {
 
 impl ApiError {
     /// Reads the error output of `kubectl`.
-    fn new(text: &str) -> ApiError {
+    pub(super) fn new(text: &str) -> ApiError {
         let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty());
         // Others are warnings about what `kubectl` tried before.
         let output = |line: &&str| ["Error", "error", "The "].iter().any(|w| line.starts_with(w));
@@ -97,7 +98,7 @@ impl ApiError {
         broken || self.is_transient_without_effect()
     }
 
-    /// The same if the request certainly had no effect.
+    /// Whether the request certainly had no effect, and may succeed soon.
     fn is_transient_without_effect(&self) -> bool {
         TRANSIENT_REASONS.contains(&self.reason.as_str())
     }
@@ -244,7 +245,7 @@ pub(super) fn wait<T: Send>(
     };
     let done = std::thread::scope(|scope| scope.spawn(run).join());
     // A thread that panics has printed the reason.
-    done.unwrap_or_else(|_| Err("its thread is lost".to_owned()))
+    done.unwrap_or_else(|_| Err("its thread panicked".to_owned()))
 }
 
 #[cfg(test)]

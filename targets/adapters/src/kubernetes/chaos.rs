@@ -97,7 +97,9 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
                 return not("correlation", "NetworkChaos would affect fewer packets than `share`");
             }
             if is("believably", true) {
-                return not("believably", "NetworkChaos does not adapt checksums");
+                // Plans store this argument under its former name.
+                let why = "fix-checksum = true: NetworkChaos does not adapt checksums";
+                return Err(Unavailable::new(why, "leave fix-checksum out"));
             }
             Ok(Mechanism::Mesh(&NETWORK))
         }
@@ -176,7 +178,7 @@ pub(super) fn specs(fault: &PlatformFault, place: &PodContext) -> Result<Vec<Jso
             let most = args.get("most").and_then(Value::int).map(|mib| mib.cast_unsigned() << 20);
             let taken = limit.saturating_sub(most.unwrap_or(limit / 2));
             if taken == 0 {
-                return Err(format!("most: the container is limited to {} MiB", limit >> 20));
+                return Err(format!("max: the container is limited to {} MiB", limit >> 20));
             }
             let memory = json!({"workers": 1, "size": format!("{taken}B")});
             json!({"stressors": {"memory": memory}, "containerNames": [&place.container]})

@@ -286,7 +286,7 @@ fn uids(observed: &Observed, nodes: &BTreeSet<NodeId>) -> Vec<Option<String>> {
 }
 
 /// A quantity as Kubernetes writes it: `500m`, `2`, `64Mi`.
-fn quantity(text: &str) -> Option<f64> {
+pub(super) fn quantity(text: &str) -> Option<f64> {
     let units = [
         ("Ki", 1024.0),
         ("Mi", 1024.0 * 1024.0),

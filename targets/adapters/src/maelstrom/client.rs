@@ -69,7 +69,7 @@ impl ClientProtocol for RequestCodec {
             codec: self.clone(),
             // c0 is the client that initializes the nodes.
             me: format!("c{}", u64::from(cluster.process.0) + 1),
-            node: host.map(|host| self.naming.of(host.id)).unwrap_or_default(),
+            node: host.map(|host| self.naming.name_of(host.id)).unwrap_or_default(),
             at: host.map(|host| host.address(None)).unwrap_or_default(),
             asked: 0,
             stream: None,

@@ -133,7 +133,7 @@ impl MessageFormat {
         let checked = |name: &str, fits: fn(&Value) -> bool| {
             field(name).and_then(|value| match fits(&value) {
                 true => Ok(value),
-                false => Err(format!("`{name}` is none: {}", brief(&value))),
+                false => Err(format!("invalid `{name}`: {}", brief(&value))),
             })
         };
         let is_list = |value: &Value| value.list().is_some();

@@ -43,11 +43,13 @@ const ACK_TIMEOUT: Duration = Duration::from_secs(1);
 const STREAM_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The transport of messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Transport {
     /// One datagram per message.
+    #[value(name = "udp")]
     Datagrams,
     /// Over TCP.
+    #[value(name = "tcp")]
     Streams,
 }
 

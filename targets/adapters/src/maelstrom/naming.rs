@@ -13,12 +13,12 @@ use super::services;
 pub(super) enum Naming {
     /// `n` and a number, which starts with this one.
     Numbered(u16),
-    /// These.
+    /// The names from the test file.
     Custom(Arc<[String]>),
 }
 
 impl Naming {
-    /// These names.
+    /// Validates the names from the test file.
     ///
     /// # Errors
     /// If one of them is not valid for a node.
@@ -45,7 +45,7 @@ impl Naming {
     }
 
     /// The name of a node.
-    pub(super) fn of(&self, node: NodeId) -> String {
+    pub(super) fn name_of(&self, node: NodeId) -> String {
         match self {
             Naming::Numbered(first) => format!("n{}", node.0 - 1 + first),
             Naming::Custom(names) => names.get(node.index()).cloned().unwrap_or_default(),
@@ -61,8 +61,8 @@ mod tests {
     fn nodes_have_names_that_nothing_else_has() {
         let names =
             |names: &[&str]| Naming::from_names(names.iter().map(ToString::to_string).collect());
-        assert_eq!(names(&["a", "db-2.example:1"]).unwrap().of(NodeId(2)), "db-2.example:1");
-        assert_eq!(Naming::Numbered(0).of(NodeId(1)), "n0");
+        assert_eq!(names(&["a", "db-2.example:1"]).unwrap().name_of(NodeId(2)), "db-2.example:1");
+        assert_eq!(Naming::Numbered(0).name_of(NodeId(1)), "n0");
         for wrong in [["a", "a"], ["a", ""], ["a", "b,c"], ["a", "c1"], ["a", "lin-kv"]] {
             assert!(names(&wrong).is_err(), "{wrong:?}");
         }

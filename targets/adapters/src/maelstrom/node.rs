@@ -18,6 +18,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clap::Parser;
 use danso_engine::target::NodeError;
 use danso_engine::task;
 use serde_json::json;
@@ -46,7 +47,11 @@ const MAX_SHOWN_BYTES: usize = 200;
 /// # Errors
 /// If the program fails, or violates the protocol: one line.
 pub(crate) fn run(args: Vec<String>) -> Result<(), NodeError> {
-    let flags = Flags::parse(args).map_err(NodeError::Usage)?;
+    let flags = match Flags::try_parse_from(args) {
+        Ok(flags) => flags,
+        Err(error) if error.use_stderr() => return Err(NodeError::Usage(flags::one_line(&error))),
+        Err(help) => return Ok(help.print().map_err(|e| format!("cannot print the help: {e}"))?),
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|e| format!("no runtime: {e}"))?;
     let result = runtime.block_on(serve(flags));
@@ -57,7 +62,7 @@ pub(crate) fn run(args: Vec<String>) -> Result<(), NodeError> {
 async fn serve(flags: Flags) -> Result<(), String> {
     let cannot = |e: std::io::Error| format!("cannot listen on {}: {e}", flags.listen);
     let listener = TcpListener::bind(flags.listen).await.map_err(cannot)?;
-    let socket = match flags.carry {
+    let socket = match flags.transport {
         Transport::Datagrams => {
             Some(Arc::new(UdpSocket::bind(flags.listen).await.map_err(cannot)?))
         }
@@ -99,7 +104,9 @@ fn start(command: &[String]) -> Result<Child, String> {
     command.spawn().map_err(|e| {
         let fix = match e.kind() {
             std::io::ErrorKind::PermissionDenied => "; make it executable: chmod +x",
-            std::io::ErrorKind::NotFound => "; is it there, and what its first line names?",
+            std::io::ErrorKind::NotFound => {
+                "; check that it exists, and the interpreter in its first line"
+            }
             _ => "",
         };
         format!("cannot start {program}: {e}{fix}")
@@ -139,10 +146,10 @@ async fn request(hub: &Hub, mut body: serde_json::Value) -> Result<(), String> {
         }
         return Err(why);
     };
-    let answer = answer.map_err(|_| format!("{}: {kind} was forgotten", hub.name()))?;
+    let answer = answer.map_err(|_| format!("{}: the request {kind} was dropped", hub.name()))?;
     if answer.kind() != format!("{kind}_ok") {
         let body = serde_json::Value::Object(answer.body).to_string();
-        return Err(format!("{} answers {kind} with {}", hub.name(), shown(body.as_bytes())));
+        return Err(format!("{} responded to {kind} with {}", hub.name(), shown(body.as_bytes())));
     }
     Ok(())
 }

@@ -34,7 +34,7 @@ fn add_tree2(schema: &mut Schema) {
 
 impl Topology {
     /// Each node's neighbours, by name.
-    pub(super) fn of(self, names: &[String]) -> Json {
+    pub(super) fn neighbours(self, names: &[String]) -> Json {
         let count = names.len();
         let columns = (1..=count).find(|c| c * c >= count).unwrap_or(1);
         let linked = |a: usize, b: usize| match self {
@@ -61,7 +61,7 @@ mod tests {
 
     fn of(shape: Topology, count: usize) -> String {
         let names: Vec<String> = (1..=count).map(|n| format!("n{n}")).collect();
-        shape.of(&names).to_string().replace('"', "")
+        shape.neighbours(&names).to_string().replace('"', "")
     }
 
     #[test]

@@ -193,7 +193,9 @@ fn recipe(
     for (name, text) in &files {
         let wrong = |why: String| ConfigError::new(why).at(name).at("files");
         if Path::new(name).components().any(|c| !matches!(c, Component::Normal(_))) {
-            return Err(wrong(format!("`{name}` leads out of the folder {{conf}}")));
+            return Err(wrong(format!(
+                "`{name}` is outside of the folder {{conf}}: use a relative path without `..`"
+            )));
         }
         // `@path` is the text of a file beside the test file.
         let text = match text.strip_prefix('@') {

@@ -122,7 +122,7 @@ impl HostList {
     /// Runs a script on all of them that fails if something is missing. It prints the reason and,
     /// if there is no `fix`, a line with the fix.
     fn try_all(&self, script: &str, fix: Option<&str>) -> Result<(), Unavailable> {
-        let way = "`ssh -o BatchMode=yes HOST true` must work without a question: see its keys";
+        let way = "`ssh -o BatchMode=yes HOST true` must work without a prompt: check its keys";
         let machines = self.machines().map_err(|why| Unavailable::new(why, way))?;
         machines.run(|_| script.to_owned()).map_err(|why| match (fix, why.split_once("; ")) {
             (Some(fix), _) => Unavailable::new(why, fix),

@@ -49,7 +49,7 @@ impl Machines {
         Machines(Arc::new(machines))
     }
 
-    pub(super) fn of(&self, node: NodeId) -> Result<&Machine, String> {
+    pub(super) fn get(&self, node: NodeId) -> Result<&Machine, String> {
         self.0.get(node.index()).ok_or_else(|| format!("{node} has no host"))
     }
 
@@ -63,7 +63,7 @@ impl Machines {
     ) -> Result<(), String> {
         let mut asked = Vec::new();
         for (node, script) in scripts {
-            let machine = self.of(node)?;
+            let machine = self.get(node)?;
             asked.push((machine, machine.session.begin(script)));
         }
         let answers = asked.into_iter().map(|(machine, answer)| (machine, answer.wait()));
@@ -158,18 +158,18 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
     let done = task::spawn_blocking(work).await;
-    done.unwrap_or_else(|e| Err(format!("its thread is lost: {e}")))
+    done.unwrap_or_else(|e| Err(format!("its thread panicked: {e}")))
 }
 
 impl Remote for Machines {
     fn folder(&self, node: NodeId) -> PathBuf {
-        self.of(node).map(|m| PathBuf::from(&m.mark.folder)).unwrap_or_default()
+        self.get(node).map(|m| PathBuf::from(&m.mark.folder)).unwrap_or_default()
     }
 
     fn stand_in(&self, node: NodeId, script: &Path) -> NodeCommand {
         let words = ["-c", STAND_IN, "stand-in"].map(str::to_owned).into_iter();
         let words = words.chain([script.to_string_lossy().into_owned(), "ssh".to_owned()]);
-        let ssh = self.of(node).map(|m| m.login.share(&m.control, None)).unwrap_or_default();
+        let ssh = self.get(node).map(|m| m.login.share(&m.control, None)).unwrap_or_default();
         let (program, args) = ("/bin/sh".into(), words.chain(ssh).collect());
         NodeCommand { program, args, ..NodeCommand::default() }
     }
@@ -200,7 +200,7 @@ impl Remote for Machines {
     fn helper(&self, node: NodeId, helper: RemoteHelper) -> Command {
         let mut ssh = Command::new("ssh");
         // A node without a host has been rejected long before.
-        if let Ok(machine) = self.of(node) {
+        if let Ok(machine) = self.get(node) {
             let command = script::helper(&machine.mark, helper);
             ssh.args(machine.login.share(&machine.control, Some(&command)));
         }
@@ -210,7 +210,7 @@ impl Remote for Machines {
     fn act(&self, node: NodeId, act: Act) -> Fut<'_, Result<Vec<Pid>, String>> {
         let machines = self.clone();
         Box::pin(blocking(move || {
-            let output = machines.of(node)?.session.run_script(script::act(act))?;
+            let output = machines.get(node)?.session.run_script(script::act(act))?;
             let pids = output.split_whitespace().filter_map(|pid| pid.parse().ok());
             Ok(pids.map(Pid::from_raw).collect())
         }))
@@ -227,8 +227,8 @@ impl Remote for Machines {
             let machines = self.clone();
             // The shell must expand the pattern, so it is not quoted.
             let list = format!("for f in {pattern}; do [ ! -f \"$f\" ] || echo \"$f\"; done");
-            let found = blocking(move || machines.of(node)?.session.run_script(list)).await?;
-            let machine = self.of(node)?;
+            let found = blocking(move || machines.get(node)?.session.run_script(list)).await?;
+            let machine = self.get(node)?;
             let mut copied = 0;
             for path in found.lines().filter(|l| !l.is_empty()) {
                 let file = fresh(to, path).map_err(|e| format!("{}: {e}", to.display()))?;

@@ -50,7 +50,7 @@ impl HostNetwork {
     ) -> Result<HostNetwork, NetworkError> {
         let mut hosts = BTreeMap::new();
         for node in addresses.keys() {
-            let machine = machines.of(*node).map_err(NetworkError)?;
+            let machine = machines.get(*node).map_err(NetworkError)?;
             let host = HostContext {
                 node: *node,
                 table: machine.mark.table(),
@@ -200,7 +200,7 @@ impl Network for HostNetwork {
         let state = lock(&self.state);
         let nodes = nodes.into_iter().filter(|node| state.changed.contains_key(node));
         let asked = nodes.map(|node| {
-            let machine = self.machines.of(node);
+            let machine = self.machines.get(node);
             (node, machine.map(|machine| machine.session.begin("counters".to_owned())))
         });
         let asked: Vec<_> = asked.collect();

@@ -11,7 +11,7 @@ use danso_engine::target::NodeCommand;
 
 /// The environment variable with the mark.
 const VARIABLE: &str = "DANSO_HOST_NODE";
-/// The same for danso's helpers, which keep running when the node ends.
+/// The environment variable that marks danso's helpers, which keep running when the node ends.
 const HELPER: &str = "DANSO_HOST_HELPER";
 
 /// The identity of a run's resources on one host.
@@ -44,7 +44,7 @@ impl RunMarker {
 
     /// The value of `variable` for this node. With this suffix no node's mark is a prefix of
     /// another's.
-    fn of(&self, variable: &str) -> String {
+    fn assignment(&self, variable: &str) -> String {
         format!("{variable}={}-{}.", self.token, self.node)
     }
 
@@ -56,8 +56,8 @@ impl RunMarker {
             quote(&self.folder),
             self.table(),
             quote(&self.interface()),
-            quote(&self.of(VARIABLE)),
-            quote(&self.of(HELPER)),
+            quote(&self.assignment(VARIABLE)),
+            quote(&self.assignment(HELPER)),
         )
     }
 }
@@ -278,10 +278,16 @@ pub(super) fn node(folder: &Path, command: &NodeCommand, files: &[(String, Strin
 pub(super) fn helper(mark: &RunMarker, helper: RemoteHelper) -> String {
     let file = |name: &str| quote(&format!("{}/{name}", mark.folder));
     let args = match helper {
-        RemoteHelper::Clock => format!("clocks {} {}", file("clock"), quote(&mark.of(VARIABLE))),
+        RemoteHelper::Clock => {
+            format!("clocks {} {}", file("clock"), quote(&mark.assignment(VARIABLE)))
+        }
         RemoteHelper::Disk => format!("disk {}", file("disk")),
     };
-    format!("exec env {} {} internal {args}", quote(&mark.of(HELPER)), quote(&mark.binary()))
+    format!(
+        "exec env {} {} internal {args}",
+        quote(&mark.assignment(HELPER)),
+        quote(&mark.binary())
+    )
 }
 
 /// The command that receives danso's binary, for the user's own shell.
@@ -364,7 +370,7 @@ can_change() {
 }
 can_change"#;
 
-/// The same for packets from clients.
+/// Fails with the name of a missing requirement if packets from clients cannot be changed there.
 pub(super) const CAN_CHANGE_INBOUND: &str = r#"
 $S unshare -n sh -c '
   lacks() { echo "its kernel has no $1 ($2)"; echo "load it (modprobe $1), or affect clients in one direction only (direction = "out")"; exit 1; }

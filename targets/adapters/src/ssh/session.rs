@@ -57,7 +57,9 @@ impl Session {
         let mut process = SshProcess::connect(login, control, mark)?;
         let greeting = process.line(Instant::now() + CONNECT_TIMEOUT).and_then(|line| {
             let ready = line.strip_prefix(&format!("@{} ready", mark.token)).map(str::to_owned);
-            ready.ok_or_else(|| format!("its shell says `{line}`"))
+            ready.ok_or_else(|| {
+                format!("its shell printed `{line}` instead of the expected greeting")
+            })
         });
         let greeting = greeting.map_err(|why| process.with_stderr(&why))?;
         // The machine's identity; then the client's address and port, the server's address and

@@ -172,7 +172,7 @@ async fn what_dies_at_once_is_given_a_rest() {
         match client.invoke(&write()).await {
             Outcome::Info(why) => assert_eq!(why, "client-died: exit status: 1"),
             Outcome::Fail(why) => {
-                assert_eq!(why, "unasked after client-died: exit status: 1");
+                assert_eq!(why, "not sent after client-died: exit status: 1");
                 rests += 1;
             }
             Outcome::Ok(_) => panic!("it cannot have answered"),

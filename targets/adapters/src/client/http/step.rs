@@ -101,7 +101,7 @@ pub(super) fn headers(
         let invalid =
             |part: &Part| matches!(part, Part::Text(text) if HeaderValue::from_str(text).is_err());
         if template.parts.iter().any(invalid) {
-            return Err(wrong(format!("`{value}` cannot stand in a header")));
+            return Err(wrong(format!("`{value}` is not valid in a header")));
         }
         headers.push((known, template));
     }
@@ -141,7 +141,9 @@ impl HttpStep {
             path.ok_or_else(|| sent(format!("`{}`: a path begins with a slash", table.send)))?;
         let body = match (words.next(), &table.body) {
             (Some(_), Some(_)) => {
-                return Err(sent("a body here and under `body`: give one".into()));
+                return Err(sent(
+                    "the request has a body in both `send` and `body`: remove one".into(),
+                ));
             }
             (Some(body), None) => Some((body, "send")),
             (None, Some(body)) => Some((body.as_str(), "body")),
@@ -159,7 +161,10 @@ impl HttpStep {
             None => return Err(ConfigError::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };
         if let Some(both) = table.fail.iter().find(|status| ok.contains_key(status)) {
-            return Err(ConfigError::new(format!("{both} is ok as well: give it once")).at("fail"));
+            return Err(ConfigError::new(format!(
+                "{both} is listed under both `ok` and `fail`: remove one"
+            ))
+            .at("fail"));
         }
         let path = template(path, "send")?;
         transport::check_path(&transport::sample(&path)).map_err(sent)?;
@@ -187,7 +192,7 @@ impl HttpStep {
             let text = template.fill(None, value)?;
             // The value may be a secret: it is not shown.
             let text = HeaderValue::from_str(&text)
-                .map_err(|_| format!("unsent: the value of {name} cannot stand in a header"))?;
+                .map_err(|_| format!("unsent: the value of {name} is not valid in a header"))?;
             headers.insert(name, text);
         }
         let body = self.body.as_ref().map(|body| body.fill(None, value)).transpose()?;
@@ -219,7 +224,7 @@ impl HttpStep {
         let body = String::from_utf8(body);
         let body = Value::Str(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
         let result = saved.read(pipeline, body.clone(), call, process)?;
-        self.save.of(&body, saved, call, process)?;
+        self.save.store(&body, saved, call, process)?;
         Ok(result)
     }
 }
@@ -248,7 +253,9 @@ fn statuses(
         }
     }
     if ok.is_empty() {
-        return Err(ConfigError::new("no status is ok: it can never succeed"));
+        return Err(ConfigError::new(
+            "`ok` lists no status, so the operation can never succeed: add one",
+        ));
     }
     Ok(ok)
 }

@@ -123,7 +123,7 @@ async fn headers_are_templates() {
     }
     let wrong = |from: &str, to: &str| protocol(&table.replacen(from, to, 1)).err().unwrap();
     assert_eq!(wrong("{token}", "{tokn}").at, ["headers", "Authorization"]);
-    assert!(wrong("Bearer", "Bearer\\n").why.contains("cannot stand in a header"));
+    assert!(wrong("Bearer", "Bearer\\n").why.contains("is not valid in a header"));
     assert!(wrong("\"ok\": {\"200\": \"int\"}, ", "").why.contains("missing field `ok`"));
 }
 

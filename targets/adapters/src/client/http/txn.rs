@@ -191,7 +191,7 @@ impl HttpTxn {
             || ReadError::BadResponse("not a list with an item for each key".to_owned());
         for (copy, item) in copies.iter_mut().zip(read.ok_or_else(|| protocol_error().outcome())?) {
             copy.call.arg = copy.saved.read(&self.value, item.clone(), &copy.call, process)?;
-            self.save.of(item, &mut copy.saved, &copy.call, process)?;
+            self.save.store(item, &mut copy.saved, &copy.call, process)?;
         }
         Ok(())
     }

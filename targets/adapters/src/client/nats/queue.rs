@@ -179,7 +179,8 @@ impl Queue {
             let data = message.get("data").and_then(Value::str).unwrap_or_default();
             let data = STANDARD.decode(data).map_err(|_| protocol_error("no base64"))?;
             let text = String::from_utf8(data).map_err(|_| protocol_error("no UTF-8"))?;
-            let value = json::from_str(&text).map_err(|_| protocol_error("no value of danso's"))?;
+            let value = json::from_str(&text)
+                .map_err(|_| protocol_error("not a value that danso wrote"))?;
             let number = number.ok_or_else(|| protocol_error("a message without a number"))?;
             left.push(Value::from_entries([("value", value), ("offset", number.into())]));
             // Otherwise a server that repeats a message would fill the memory.

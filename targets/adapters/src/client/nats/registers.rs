@@ -123,5 +123,7 @@ fn stored(response: &Response) -> io::Result<Outcome> {
     let data =
         STANDARD.decode(data.unwrap_or_default()).map_err(|_| protocol_error("no base64"))?;
     let text = String::from_utf8(data).map_err(|_| protocol_error("no UTF-8"))?;
-    json::from_str(&text).map(Outcome::Ok).map_err(|_| protocol_error("no value of danso's"))
+    json::from_str(&text)
+        .map(Outcome::Ok)
+        .map_err(|_| protocol_error("not a value that danso wrote"))
 }

@@ -74,7 +74,7 @@ impl Response {
     /// The body.
     pub(super) fn value(&self) -> io::Result<Value> {
         let text = std::str::from_utf8(&self.body).map_err(|_| protocol_error("no UTF-8"))?;
-        json::from_str(text).map_err(|_| protocol_error("no JSON danso reads"))
+        json::from_str(text).map_err(|_| protocol_error("invalid JSON"))
     }
 }
 
@@ -90,7 +90,8 @@ impl Session {
     ) -> io::Result<Session> {
         let line = socket.line().await?;
         let info = line.strip_prefix("INFO ").and_then(|info| json::from_str(info).ok());
-        let info: Value = info.ok_or_else(|| io::Error::other("it does not speak NATS"))?;
+        let info: Value =
+            info.ok_or_else(|| io::Error::other("the server is not a NATS server"))?;
         match tls {
             Some((tls, host)) => socket = socket.secure(tls, host).await?,
             None if info.get("tls_required") == Some(&Value::Bool(true)) => {
@@ -120,7 +121,7 @@ impl Session {
             "PING" => self.socket.send(b"PONG\r\n").await,
             "-ERR" => Err(io::Error::other(line.to_owned())),
             "PONG" | "+OK" | "INFO" => Ok(()),
-            _ => Err(protocol_error("a line NATS does not have")),
+            _ => Err(protocol_error("an unknown protocol line")),
         }
     }
 
@@ -157,8 +158,7 @@ impl Session {
         loop {
             let line = self.socket.line().await?;
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
-            let length =
-                |text: &str| text.parse().map_err(|_| protocol_error("a length that is none"));
+            let length = |text: &str| text.parse().map_err(|_| protocol_error("an invalid length"));
             let (to, reply, head, all): (_, _, usize, usize) = match words.as_slice() {
                 ["MSG", _, to, all] => (*to, "", 0, length(all)?),
                 ["MSG", _, to, reply, all] => (*to, *reply, 0, length(all)?),
@@ -172,7 +172,7 @@ impl Session {
             let mut bytes = self.socket.take(all).await?;
             self.socket.take(2).await?;
             if head > all {
-                return Err(protocol_error("a head longer than all"));
+                return Err(protocol_error("headers longer than their message"));
             }
             let body = bytes.split_off(head);
             // `NATS/1.0 404 No Messages`, or only headers.

@@ -17,7 +17,7 @@ pub(super) struct Metered<S> {
 }
 
 impl<S> Metered<S> {
-    /// Wraps `stream`; `seen` has the remaining number of bytes.
+    /// Wraps `stream`; `state` has the remaining number of bytes.
     pub(super) fn new(stream: S, state: Arc<ConnectionState>) -> Metered<S> {
         Metered { stream, state }
     }

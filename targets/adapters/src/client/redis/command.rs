@@ -280,7 +280,7 @@ impl Command {
         }
         let value = value(reply).map_err(|why| ReadError::BadResponse(why).outcome())?;
         let result = saved.read(&self.ok, value.clone(), call, process)?;
-        self.save.of(&value, saved, call, process)?;
+        self.save.store(&value, saved, call, process)?;
         Ok(result)
     }
 }

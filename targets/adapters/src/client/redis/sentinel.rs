@@ -20,7 +20,7 @@ use crate::{ConfigError, connect};
 const CACHE_TIME: Duration = Duration::from_millis(500);
 /// How long a client waits for a sentinel before it also asks the next one.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(300);
-/// The same with TLS.
+/// [`ATTEMPT_DELAY`] for connections that need a TLS handshake.
 const TLS_ATTEMPT_DELAY: Duration = Duration::from_millis(900);
 
 /// The sentinels that name the primary. One runs beside every node.
@@ -93,7 +93,12 @@ impl Sentinels {
         Sentinels { all, monitor, queried_at: None, primary: None }
     }
 
-    /// Marks the last response as doubtful: the sentinels are queried before the next call.
+    /// Whether the last response is still valid.
+    pub(super) fn is_fresh(&self) -> bool {
+        self.queried_at.is_some_and(|queried_at| queried_at.elapsed() <= CACHE_TIME)
+    }
+
+    /// Discards the last response: the sentinels are queried before the next call.
     pub(super) fn invalidate(&mut self) {
         self.queried_at = None;
     }
@@ -105,7 +110,7 @@ impl Sentinels {
     /// If no primary was ever named: the reason, in a word.
     pub(super) async fn primary(&mut self, max_response: u64) -> Result<&String, String> {
         let mut why = "no-primary".to_owned();
-        if self.queried_at.is_none_or(|queried_at| queried_at.elapsed() > CACHE_TIME) {
+        if !self.is_fresh() {
             let delay = if self.monitor.handshake.tls.is_some() {
                 TLS_ATTEMPT_DELAY
             } else {

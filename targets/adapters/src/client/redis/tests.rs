@@ -30,14 +30,14 @@ fn settings(text: &str) -> Value {
 }
 
 /// The commands that a server received, by connection.
-type Heard = Arc<Mutex<Vec<Vec<String>>>>;
+type Received = Arc<Mutex<Vec<Vec<String>>>>;
 
 /// A server that responds to each command with the next of these bytes, and closes the connection
 /// at an empty one.
-async fn server(answers: Vec<Vec<u8>>) -> (u16, Heard) {
+async fn server(answers: Vec<Vec<u8>>) -> (u16, Received) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let received = Heard::default();
+    let received = Received::default();
     let output = received.clone();
     tokio::spawn(async move {
         let mut answers = answers.into_iter();
@@ -226,7 +226,7 @@ fn watched(sentinel: u16) -> Box<dyn Client> {
     client(&TABLE.replacen('{', &sentinels, 1), 1)
 }
 
-fn count(received: &Heard) -> usize {
+fn count(received: &Received) -> usize {
     received.lock().unwrap().iter().map(Vec::len).sum()
 }
 
@@ -247,6 +247,32 @@ async fn sentinels_name_whom_to_ask() {
     assert_eq!(output(watched(silent).invoke(&write()).await), "fail no-primary");
     let (locked, _) = server(vec![b"-NOAUTH Authentication required.\r\n".to_vec()]).await;
     assert_eq!(output(watched(locked).invoke(&write()).await), "fail no-primary: NOAUTH");
+}
+
+#[tokio::test]
+async fn a_call_goes_to_the_announced_primary_or_nowhere() {
+    let (old, _) = server(vec![MASTER.to_vec(), b"$1\r\n5\r\n".to_vec()]).await;
+    let (new, received) = server(vec![MASTER.to_vec(), b"$1\r\n6\r\n".to_vec()]).await;
+    let (sentinel, _) = server(vec![named(old), named(new), named(new)]).await;
+    let table = format!(r#"{{"sentinels": {{"port": {sentinel}, "master": "m"}}, "#);
+    let table = settings(&TABLE.replacen('{', &table, 1));
+    let host = |id, port| Host::external(NodeId(id), "127.0.0.1", port);
+    let cluster =
+        ClusterView { hosts: vec![host(1, new), host(2, old)], home: 0, process: Process(0) };
+    let mut client = Redis::new(&table, &Settings::new()).unwrap().client(cluster);
+    // Time passes only where this test advances it: a blocking task keeps it from advancing.
+    tokio::time::pause();
+    let (_running, ended) = std::sync::mpsc::channel::<()>();
+    tokio::task::spawn_blocking(move || ended.recv());
+    assert_eq!(client.destination(&read()), Destination::Unknown);
+    assert_eq!(output(client.invoke(&read()).await), "ok 5");
+    assert_eq!(client.destination(&read()), Destination::Node(NodeId(2)));
+    tokio::time::advance(std::time::Duration::from_secs(1)).await;
+    assert_eq!(output(client.invoke(&read()).await), "fail primary-changed");
+    assert_eq!(count(&received), 0);
+    assert_eq!(client.destination(&read()), Destination::Unknown);
+    assert_eq!(output(client.invoke(&read()).await), "ok 6");
+    assert_eq!(client.destination(&read()), Destination::Node(NodeId(1)));
 }
 
 #[tokio::test]

@@ -17,7 +17,7 @@ use super::keyword;
 pub(super) enum Reply {
     /// Success, with a number of affected rows.
     Done(u64),
-    /// The same, with a warning.
+    /// A success with a warning.
     Warned(u64),
     /// Rows of text.
     Rows(Vec<Vec<String>>),

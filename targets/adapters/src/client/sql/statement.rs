@@ -144,7 +144,7 @@ impl ResultReader {
         let pipeline =
             steps.map(|steps| op::pipeline(steps, &|name| saved.contains(name))).transpose();
         let pipeline = pipeline.map_err(|e| {
-            format!("{e}; before them may stand value (the usual one), rows, map or affected")
+            format!("{e}; the steps may begin with value (the default), rows, map or affected")
         })?;
         Ok(ResultReader(what, pipeline.unwrap_or_default()))
     }
@@ -153,7 +153,11 @@ impl ResultReader {
     ///
     /// # Errors
     /// If the response is invalid, or an `expect` fails.
-    pub(super) fn of(&self, answer: &SqlResponse, values: Values<'_>) -> Result<Value, ReadError> {
+    pub(super) fn read(
+        &self,
+        answer: &SqlResponse,
+        values: Values<'_>,
+    ) -> Result<Value, ReadError> {
         let rows = &answer.rows;
         let value = match self.0 {
             ResultPart::Value => {
@@ -194,7 +198,8 @@ impl SqlOp {
         let plain = |sql: &str| Statement::new(sql, parameter, &known).map_err(|m| m.at("send"));
         let (steps, transaction) = match &table.send {
             Some(_) if !table.steps.is_empty() => {
-                return Err(ConfigError::new("send as well as steps: give one of them").at("send"));
+                return Err(ConfigError::new("`send` and `steps` exclude each other: remove one")
+                    .at("send"));
             }
             Some(Statements::One(sql)) => (vec![plain(sql)?], false),
             Some(Statements::Several(list)) => {
@@ -203,7 +208,7 @@ impl SqlOp {
             None => (stepped(&table.steps, parameter)?, true),
         };
         if steps.is_empty() {
-            return Err(ConfigError::new("no statement: say what to send").at("send"));
+            return Err(ConfigError::new("no statement: add `send` or `steps`").at("send"));
         }
         let partial = steps.iter().any(|step| !D::is_atomic(&step.sql, transaction));
         let writes = Writes::from_sql(&steps[0].sql);

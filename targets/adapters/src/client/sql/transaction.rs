@@ -169,7 +169,7 @@ impl<'a> Transaction<'a> {
         values: Values<'_>,
     ) -> Result<Value, ReadError> {
         match self.result {
-            Returns::Last(take) => take.of(last, values),
+            Returns::Last(take) => take.read(last, values),
             Returns::Mops => Ok(txn::answer(self.call, steps)),
         }
     }

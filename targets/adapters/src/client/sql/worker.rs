@@ -19,7 +19,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use danso_engine::target::{Client, Fut};
+use danso_engine::target::{Client, Destination, Fut};
 use danso_vocab::{Call, Outcome, Value};
 
 use super::login::{Routing, Shared};
@@ -47,8 +47,8 @@ pub(super) struct Worker<D: Database> {
     shared: Arc<Shared<D>>,
     cluster: ClusterView,
     open: SessionSlot<D::Session>,
-    /// For operations and transactions that only read, if they have a node of their own.
-    reads: SessionSlot<D::Session>,
+    /// For operations whose `to` differs from that of `[client]`.
+    other: SessionSlot<D::Session>,
 }
 
 /// An open session, and the node of the next one.
@@ -78,11 +78,12 @@ impl<'a> Work<'a> {
 
     /// Where it goes, if not to the node of most operations.
     fn to<D>(&self, shared: &Shared<D>, call: &Call) -> Option<Routing> {
-        if let Some(op) = shared.ops.get(&*call.f) {
-            return op.to;
-        }
         let reads = matches!(self, Work::Transaction(Transaction { reads: true, .. }));
-        shared.txn.as_ref().filter(|_| reads).and_then(|txn| txn.read_only_to)
+        let to = match shared.ops.get(&*call.f) {
+            Some(op) => op.to,
+            None => shared.txn.as_ref().filter(|_| reads).and_then(|txn| txn.read_only_to),
+        };
+        to.filter(|to| *to != shared.to)
     }
 }
 
@@ -106,7 +107,7 @@ impl<D: Database> Client for Worker<D> {
                 Err(why) => return Outcome::Fail(why.into()),
             };
             let to = work.to(&shared, call);
-            let open = if to.is_some() { &mut self.reads } else { &mut self.open };
+            let open = if to.is_some() { &mut self.other } else { &mut self.open };
             let session = match open.session.take() {
                 Some(session) => Ok(session),
                 None => shared.open(to.unwrap_or(shared.to), &self.cluster, &mut open.at).await,
@@ -124,17 +125,29 @@ impl<D: Database> Client for Worker<D> {
                 }
                 Work::Statement(op) => self.statement(session, op, call).await,
             };
-            let open = if to.is_some() { &mut self.reads } else { &mut self.open };
+            let open = if to.is_some() { &mut self.other } else { &mut self.open };
             open.session = session;
             outcome
         })
+    }
+
+    fn destination(&self, call: &Call) -> Destination {
+        let to = Work::new(&self.shared, call).ok().and_then(|work| work.to(&self.shared, call));
+        if to.unwrap_or(self.shared.to) == Routing::Home || self.cluster.hosts.len() == 1 {
+            return Destination::Home;
+        }
+        // A call never replaces its open session.
+        match if to.is_some() { &self.other } else { &self.open } {
+            SessionSlot { at, session: Some(_) } => Destination::Node(self.cluster.hosts[*at].id),
+            SessionSlot { session: None, .. } => Destination::Unknown,
+        }
     }
 }
 
 impl<D: Database> Worker<D> {
     pub(super) fn new(shared: Arc<Shared<D>>, cluster: ClusterView) -> Worker<D> {
         let open = || SessionSlot { at: cluster.home, session: None };
-        Worker { shared, open: open(), reads: open(), cluster }
+        Worker { shared, open: open(), other: open(), cluster }
     }
 
     /// Whether the user declares that this error means that nothing happened.
@@ -161,7 +174,7 @@ impl<D: Database> Worker<D> {
         }
         let values = values(call, process, &saved);
         match session.run(&step.sql, &args).await {
-            Ok(answer) => match (session.uncertainty(), op.ok.of(&answer, &values)) {
+            Ok(answer) => match (session.uncertainty(), op.ok.read(&answer, &values)) {
                 (Some(uncertainty), _) => Self::uncertain(session, uncertainty).await,
                 (None, Err(ReadError::Mismatch(why))) => match self.committed(op, &answer) {
                     Some(changes) => info(format!("{why}: {changes}"), Some(session)),
@@ -238,11 +251,11 @@ impl<D: Database> Worker<D> {
             let result = step
                 .ok
                 .as_ref()
-                .map(|ok| ok.of(&answer, &values(call, process, &saved)))
+                .map(|ok| ok.read(&answer, &values(call, process, &saved)))
                 .transpose();
             results.push(result.map_err(off)?.unwrap_or_default());
             for (name, take) in &step.save {
-                let value = take.of(&answer, &values(call, process, &saved)).map_err(off)?;
+                let value = take.read(&answer, &values(call, process, &saved)).map_err(off)?;
                 saved.insert(name.clone(), value);
             }
         }

@@ -3,89 +3,74 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use clap::Parser;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use serde_json::Value as Json;
 
 use super::super::link::Transport;
 
-/// The arguments of a stand-in.
-#[derive(Debug)]
+/// The addresses of nodes, by name.
+type Peers = BTreeMap<String, SocketAddr>;
+
+/// Run a Maelstrom program as one node, and forward its messages
+#[derive(Debug, Parser)]
+#[command(bin_name = "danso node maelstrom", no_binary_name = true, args_override_self = true)]
 pub(super) struct Flags {
-    /// Its name.
+    /// The name of this node
+    #[arg(long, allow_hyphen_values = true)]
     pub(super) name: String,
-    /// All nodes' names.
+    /// The names of all nodes
+    #[arg(
+        long,
+        required = true,
+        allow_hyphen_values = true,
+        value_delimiter = ',',
+        value_name = "NAME,..."
+    )]
     pub(super) nodes: Vec<String>,
-    /// The address it listens on.
+    /// The address to listen on
+    #[arg(long, value_name = "IP:PORT")]
     pub(super) listen: SocketAddr,
-    /// The addresses of the other nodes.
-    pub(super) peers: BTreeMap<String, SocketAddr>,
-    /// The transport of messages.
-    pub(super) carry: Transport,
-    /// The neighbours of each node, if the program is to receive them.
+    /// The other nodes
+    #[arg(long, allow_hyphen_values = true, value_name = "NAME=IP:PORT,...", value_parser = peers)]
+    pub(super) peers: Peers,
+    /// The transport of messages between nodes
+    #[arg(long = "transport", alias = "carry")]
+    pub(super) transport: Transport,
+    /// The neighbours of each node, if the program is to receive them
+    #[arg(long, value_name = "JSON", value_parser = |text: &str| serde_json::from_str::<Json>(text))]
     pub(super) topology: Option<Json>,
-    /// The program, and its arguments.
+    /// The program and its arguments
+    #[arg(last = true, required = true, value_name = "PROGRAM")]
     pub(super) command: Vec<String>,
 }
 
-impl Flags {
-    /// Parses these arguments.
-    ///
-    /// # Errors
-    /// If one is missing or invalid.
-    pub(super) fn parse(args: Vec<String>) -> Result<Flags, String> {
-        let mut given = BTreeMap::new();
-        let mut args = args.into_iter();
-        let mut command = Vec::new();
-        while let Some(flag) = args.next() {
-            if flag == "--" {
-                command = args.collect();
-                break;
-            }
-            let value = args.next().ok_or_else(|| format!("{flag} needs a value"))?;
-            given.insert(flag, value);
+fn peers(text: &str) -> Result<Peers, String> {
+    let peer = |peer: &str| {
+        let parsed =
+            peer.split_once('=').and_then(|(name, at)| Some((name.to_owned(), at.parse().ok()?)));
+        parsed.ok_or_else(|| format!("`{peer}` is not a peer: write n2=IP:PORT"))
+    };
+    text.split(',').filter(|peer| !peer.is_empty()).map(peer).collect()
+}
+
+/// clap's message in one line, as the log of a node needs it.
+pub(super) fn one_line(error: &clap::Error) -> String {
+    let problem = match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        (ErrorKind::MissingRequiredArgument, Some(ContextValue::Strings(flags))) => {
+            format!("{} is missing", flags.first().map_or("a flag", String::as_str))
         }
-        let mut want = |flag: &str| {
-            given.remove(flag).ok_or_else(|| {
-                format!(
-                    "{flag} is missing: `danso node maelstrom` needs --name, --nodes, --listen, \
-                     --peers, --carry and the program behind --"
-                )
-            })
-        };
-        let address = |text: &str| -> Result<SocketAddr, String> {
-            text.parse().map_err(|_| format!("`{text}` is not an address: write IP:PORT"))
-        };
-        let (name, nodes, listen) = (want("--name")?, want("--nodes")?, want("--listen")?);
-        let mut peers = BTreeMap::new();
-        for peer in want("--peers")?.split(',').filter(|peer| !peer.is_empty()) {
-            let pair = peer.split_once('=');
-            let (name, at) =
-                pair.ok_or_else(|| format!("`{peer}` is not a peer: write n2=IP:PORT"))?;
-            peers.insert(name.to_owned(), address(at)?);
-        }
-        let carry = match want("--carry")?.as_str() {
-            "udp" => Transport::Datagrams,
-            "tcp" => Transport::Streams,
-            other => return Err(format!("--carry is `{other}`, but must be udp or tcp")),
-        };
-        let topology = given.remove("--topology").map(|text| serde_json::from_str(&text));
-        let topology = topology.transpose().map_err(|e| format!("--topology: {e}"))?;
-        if let Some(flag) = given.keys().next() {
-            return Err(format!("there is no flag `{flag}`"));
-        }
-        if command.is_empty() {
-            return Err("the program is missing: write it behind --".to_owned());
-        }
-        let nodes = nodes.split(',').map(ToOwned::to_owned).collect();
-        Ok(Flags { name, nodes, listen: address(&listen)?, peers, carry, topology, command })
-    }
+        _ => error.to_string().lines().next().unwrap_or_default().replacen("error: ", "", 1),
+    };
+    format!("{problem}; see `danso node maelstrom --help`")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parse(text: &str) -> Result<Flags, String> {
-        Flags::parse(text.split(' ').map(ToOwned::to_owned).collect())
+    fn parse(text: &str) -> Result<Flags, clap::Error> {
+        Flags::try_parse_from(text.split(' '))
     }
 
     #[test]
@@ -94,9 +79,14 @@ mod tests {
         let flags = parse(&format!("{usual} --carry udp -- ./node.py --x y")).unwrap();
         assert_eq!(flags.command, ["./node.py", "--x", "y"]);
         assert_eq!((flags.nodes.len(), flags.peers.len()), (2, 1));
-        assert_eq!(flags.carry, Transport::Datagrams);
+        assert_eq!(flags.transport, Transport::Datagrams);
         for wrong in ["--carry udp", "--carry ip -- x", "-- x", "--carry udp --colour red -- x"] {
             assert!(parse(&format!("{usual} {wrong}")).is_err(), "{wrong}");
         }
+        assert!(one_line(&parse("--name n1").unwrap_err()).contains(" is missing; see"));
+        assert_eq!(parse("--help").unwrap_err().kind(), ErrorKind::DisplayHelp);
+        let alone =
+            "--name n1 --nodes n1 --listen [::1]:1 --peers  --transport tcp --topology {} -- x";
+        assert_eq!(parse(alone).unwrap().topology, Some(serde_json::json!({})));
     }
 }

@@ -155,7 +155,7 @@ impl Hub {
             }
         } else {
             return Err(format!(
-                "{} sends a message to `{to}`, whom there is not; there are {}, clients c1, c2 …, \
+                "{} sends a message to the unknown receiver `{to}`; there are {}, clients c1, c2 …, \
                  {}",
                 self.name,
                 self.nodes.join(", "),

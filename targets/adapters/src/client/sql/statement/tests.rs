@@ -43,7 +43,7 @@ fn mistakes_are_refused() {
         (r#"{"send":[],"ok":"nil"}"#, "no statement"),
         (r#"{"ok":"nil"}"#, "no statement"),
         (r#"{"send":"SELECT 1","ok":"affcted"}"#, "rows, map or affected"),
-        (r#"{"send":"SELECT 1","steps":[{"send":"SELECT 1"}],"ok":"nil"}"#, "one of them"),
+        (r#"{"send":"SELECT 1","steps":[{"send":"SELECT 1"}],"ok":"nil"}"#, "remove one"),
     ] {
         let wrong = op(text).unwrap_err();
         assert!(wrong.why.contains(why), "{text}: {wrong}");
@@ -59,7 +59,7 @@ fn answers_are_taken_apart() {
     let (call, saved) = (Call::new("cas", [2, 3]), BTreeMap::from([("a".to_owned(), 0.into())]));
     let from = |answer: &SqlResponse, text: &str| {
         let take = ResultReader::new(text, &saved.keys().cloned().collect()).unwrap();
-        take.of(answer, &values(&call, Process(1), &saved))
+        take.read(answer, &values(&call, Process(1), &saved))
     };
     let taken = |text: &str| from(&answer, text);
     assert_eq!(taken("affected | expect {old} | nil"), Ok(Value::Nil));

@@ -205,6 +205,24 @@ async fn the_primary_is_looked_for_from_home_on_and_again_after_a_refusal() {
     assert!(test.received().starts_with("open n1:1"), "it begins where it was last");
 }
 
+#[tokio::test]
+async fn the_destination_is_known_while_a_session_with_the_primary_is_open() {
+    let call = Call::new("f", ());
+    let server = |sql: &str| if sql == "primary n3:1" { none() } else { yes() };
+    let mut primary = test::<true>(ONE, Routing::Primary, server);
+    assert_eq!(primary.worker.destination(&call), Destination::Unknown);
+    primary.call().await;
+    assert_eq!(primary.worker.destination(&call), Destination::Node(NodeId(3)));
+    // The setting of an operation overrides that of the client.
+    let routed = |to: &str| format!(r#"{{"send":"UPDATE","ok":"nil","to":"{to}"}}"#);
+    let home = test::<true>(&routed("home"), Routing::Primary, server);
+    assert_eq!(home.worker.destination(&call), Destination::Home);
+    let mut primary = test::<true>(&routed("primary"), Routing::Home, server);
+    assert_eq!(primary.worker.destination(&call), Destination::Unknown);
+    primary.call().await;
+    assert_eq!(primary.worker.destination(&call), Destination::Node(NodeId(3)));
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_node_that_does_not_answer_does_not_hide_the_primary() {
     let server = |sql: &str| match sql {
