@@ -99,7 +99,6 @@ fn short(value: &Value) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Roles {
     pub(crate) anomaly: &'static str,
-    pub(crate) evidence: &'static str,
     /// The maximum number of other operations that are shown as context.
     pub(crate) context: usize,
 }
@@ -109,12 +108,10 @@ impl Roles {
     /// checkers name first the operation that the anomaly concerns.
     pub(crate) fn new(checker: &str) -> Roles {
         match checker {
-            "linearizable" | "sequential" => Roles {
-                anomaly: "anomaly: cannot be ordered",
-                evidence: "evidence",
-                context: usize::MAX,
-            },
-            _ => Roles { anomaly: "anomaly", evidence: "evidence", context: 8 },
+            "linearizable" | "sequential" => {
+                Roles { anomaly: "anomaly: cannot be ordered", context: usize::MAX }
+            }
+            _ => Roles { anomaly: "anomaly", context: 8 },
         }
     }
 }

@@ -89,7 +89,7 @@ fn legend(selection: &Selection<'_>, roles: Roles) -> Markup {
     html! {
         span .legend {
             span .swatch.anomaly { (roles.anomaly) }
-            @if has(OpRole::Evidence) { span .swatch.evidence { (roles.evidence) } }
+            @if has(OpRole::Evidence) { span .swatch.evidence { "evidence" } }
             @if has(OpRole::Context) { span .swatch.context { "context" } }
             span { span .key.ok {} "ok" }
             span { span .key.info {} "info: may take effect at any later time" }

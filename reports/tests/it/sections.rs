@@ -206,7 +206,7 @@ fn who_judged_and_what_was_found() {
     let card = section(&sample::invalid(), "anomalies");
     has(
         &card,
-        "#2944 | p8 | n3 | read | k3 | 853 | 8.278 s | 8.283 s | 5.0 ms | anomaly: cannot be ordered | \
+        "#2944 | p8 | n3 | read | k3 | 853 | 8.278 s | 8.283 s | 5.0 ms | anomaly | \
          #2925 | p5 | n3 | write | k3 | 870 | ok | 8.197 s | 8.201 s | 4.4 ms | evidence",
     );
 }

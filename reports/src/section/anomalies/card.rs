@@ -34,7 +34,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
             @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }
-            @if !ops.is_empty() { (table(record, &ops, number, anomaly, roles)) }
+            @if !ops.is_empty() { (table(record, &ops, number, anomaly)) }
             @if ops.len() > MAX_OPS {
                 p .none { (ops.len() - MAX_OPS) " more operations of this anomaly are listed in results.json." }
             }
@@ -67,13 +67,7 @@ fn in_timeline(ops: &[Op<'_>]) -> Option<Markup> {
     })
 }
 
-fn table(
-    record: &Record<'_>,
-    ops: &[Op<'_>],
-    number: usize,
-    anomaly: &Anomaly,
-    roles: Roles,
-) -> Markup {
+fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) -> Markup {
     let keyed = ops.iter().any(|op| op.key().is_some());
     scroller(
         &format!("The operations of anomaly {number}"),
@@ -87,7 +81,7 @@ fn table(
                 } }
                 tbody {
                     @for (i, op) in ops.iter().take(MAX_OPS).enumerate() {
-                        (row(record, *op, i == 0, keyed, anomaly, roles))
+                        (row(record, *op, i == 0, keyed, anomaly))
                     }
                 }
             }
@@ -95,14 +89,7 @@ fn table(
     )
 }
 
-fn row(
-    record: &Record<'_>,
-    op: Op<'_>,
-    first: bool,
-    keyed: bool,
-    anomaly: &Anomaly,
-    roles: Roles,
-) -> Markup {
+fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anomaly) -> Markup {
     let never = || "–".to_owned();
     let status = op.status().to_string();
     html! {
@@ -117,7 +104,7 @@ fn row(
             td .num { (op.inv_time()) }
             td .num { (op.res_time().map_or_else(never, |t| t.to_string())) }
             td .num { (op.latency().map_or_else(never, human)) }
-            td { @if first { b { (roles.anomaly) } } @else { (roles.evidence) } }
+            td { @if first { b { "anomaly" } } @else { "evidence" } }
         }
     }
 }
