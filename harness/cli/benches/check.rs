@@ -5,6 +5,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark may panic")]
 
+#[path = "../src/commands/allocator.rs"]
+mod allocator;
 #[path = "../../../checkers/benches/isolation/lists.rs"]
 mod lists;
 #[path = "../../../checkers/benches/isolation/registers.rs"]
@@ -26,6 +28,7 @@ use shapes::turns::Size;
 use shapes::{containers, counter, lock, log, register, text};
 
 fn main() {
+    allocator::keep_freed_memory();
     let args: Vec<String> = std::env::args().skip(1).filter(|a| !a.starts_with("--")).collect();
     let full = args.iter().any(|arg| arg == "full");
     let only = args.into_iter().find(|arg| arg != "full").unwrap_or_default();

@@ -1,16 +1,19 @@
 //! The command line: a module for each command. Only these modules know clap.
 
+mod allocator;
 mod args;
 mod bench;
 mod check;
 mod cli;
 mod compare;
+mod completions;
 mod doctor;
 mod exit;
 mod help;
 mod hunt;
 mod list;
 mod maelstrom;
+mod man;
 mod new;
 mod node;
 mod plan;
@@ -45,6 +48,13 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return exit::from_clap(&error),
     };
+    if cli.command.reserves_stdout() {
+        terminal::reserve_stdout();
+    }
+    // Nodes check no histories, and faults limit their memory.
+    if !matches!(cli.command, Command::Node { .. }) {
+        allocator::keep_freed_memory();
+    }
     let result = stop_workflow_commands(&cli.command).and_then(|()| execute(cli.command));
     danso_adapters::disconnect_hosts();
     let exit = result.unwrap_or_else(|error| {
@@ -60,6 +70,7 @@ fn stop_workflow_commands(command: &Command) -> anyhow::Result<()> {
     match command {
         // The output of a node is its log.
         Command::Node { .. } => Ok(()),
+        _ if command.reserves_stdout() => github::stop_commands(Stream::Stderr),
         Command::Run(_) | Command::Suite(_) | Command::Hunt(_) | Command::Maelstrom { .. } => {
             github::stop_commands(Stream::Stdout)
         }
@@ -87,6 +98,8 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Maelstrom { command: MaelstromCommand::Test(args) } => maelstrom::test(&args),
         Command::New { what, name, from } => new::new(what, &name, from.as_deref()),
         Command::Help { topic } => help::help(&topic),
+        Command::Completions { shell } => completions::completions(shell),
+        Command::Man { out } => man::man(out.as_deref()),
         Command::Node { target, args } => node::node(&target, args),
     }
 }

@@ -3,22 +3,51 @@
 pub(crate) mod escape;
 pub(crate) mod github;
 pub(crate) mod hunt;
+pub(crate) mod json;
 pub(crate) mod markdown;
 mod progress;
 mod status_line;
 pub(crate) mod suite;
 pub(crate) mod summary;
+pub(crate) mod table;
 
 use std::any::Any;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use console::style;
+use console::{Style, style};
+
+/// Whether stdout is reserved for a JSON document.
+static STDOUT_IS_RESERVED: AtomicBool = AtomicBool::new(false);
+
+/// Sends all further output for people to stderr.
+pub(crate) fn reserve_stdout() {
+    STDOUT_IS_RESERVED.store(true, Ordering::Relaxed);
+}
+
+/// Prints escaped text and a newline: to stdout, unless that is reserved.
+pub(crate) fn print(text: &str) {
+    if STDOUT_IS_RESERVED.load(Ordering::Relaxed) {
+        eprintln!("{text}")
+    } else {
+        println!("{text}")
+    }
+}
+
+/// An empty style for text that goes to [`print`].
+fn plain_style() -> Style {
+    if STDOUT_IS_RESERVED.load(Ordering::Relaxed) {
+        Style::new().for_stderr()
+    } else {
+        Style::new()
+    }
+}
 
 use crate::common::observer::{Activity, Observer};
 
-/// Like `println!`, for one line that may contain foreign text.
+/// Like `println!` through [`print`], for one line that may contain foreign text.
 macro_rules! say {
     ($($argument:tt)*) => {
-        println!("{}", $crate::terminal::escape::line(format_args!($($argument)*)))
+        $crate::terminal::print(&$crate::terminal::escape::line(format_args!($($argument)*)))
     };
 }
 

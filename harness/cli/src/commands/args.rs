@@ -16,7 +16,7 @@ pub(crate) use self::read::ReadArgs;
 #[derive(Args, Clone, Default)]
 pub(crate) struct TestArgs {
     /// A target's name (see `danso list targets`) or a test file ending in .toml.
-    #[arg(value_name = "TEST.toml|NAME")]
+    #[arg(value_name = "TEST.toml|NAME", value_hint = clap::ValueHint::FilePath)]
     pub(crate) test: String,
     /// The operations of clients (see `danso list workloads`).
     #[arg(long, value_name = "NAME")]

@@ -1,6 +1,9 @@
 //! The command line: all commands with their help.
 
+use std::path::PathBuf;
+
 use clap::{Parser, Subcommand};
+use clap_complete::Shell;
 
 use crate::commands::bench::BenchArgs;
 use crate::commands::check::CheckArgs;
@@ -40,6 +43,7 @@ Examples:
   danso run raft-kv --time 1h --check-live  ends at the first violation
   danso run raft-kv --faults swarm          a random half of the faults at random intervals
   danso run raft-kv --faults kill --nodes 5 --set params.keys=2
+  danso run raft-kv --json > results.json   for programs; progress goes to stderr
   danso run my-test.toml                    a declarative test";
 
 const CHECK_EXAMPLES: &str = "\
@@ -64,6 +68,17 @@ Examples:
   danso maelstrom test -w broadcast --bin ./broadcast.py --node-count 5 --time-limit 20 \\
       --rate 100 --latency 10 --nemesis partition
   danso maelstrom test -w lin-kv --bin ./raft.rb --node-count 3";
+
+const COMPLETIONS_EXAMPLES: &str = "\
+Examples:
+  danso completions bash > ~/.local/share/bash-completion/completions/danso
+  danso completions zsh > ~/.zfunc/_danso           with ~/.zfunc in $fpath
+  danso completions fish > ~/.config/fish/completions/danso.fish";
+
+const MAN_EXAMPLES: &str = "\
+Examples:
+  danso man | man -l -
+  danso man --out ~/.local/share/man/man1";
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -136,6 +151,19 @@ pub(crate) enum Command {
         /// A command or a topic.
         topic: Vec<String>,
     },
+    /// Print the script that completes danso's commands and options in a shell.
+    #[command(after_help = COMPLETIONS_EXAMPLES)]
+    Completions {
+        /// The shell.
+        shell: Shell,
+    },
+    /// Print the man page of danso, or write the man pages of all commands.
+    #[command(after_help = MAN_EXAMPLES)]
+    Man {
+        /// Write danso.1 and a page for each command to this folder.
+        #[arg(long, value_name = "DIR")]
+        out: Option<PathBuf>,
+    },
     /// Run one node of a bundled target (`danso run` does this for you).
     #[command(disable_help_flag = true)]
     Node {
@@ -145,6 +173,19 @@ pub(crate) enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
+}
+
+impl Command {
+    /// Whether the command prints a JSON document, and progress that must go elsewhere then.
+    pub(crate) fn reserves_stdout(&self) -> bool {
+        match self {
+            Command::Run(args) => args.json,
+            Command::Suite(args) => args.json,
+            Command::Hunt(args) => args.json,
+            Command::Doctor(args) => args.json,
+            _ => false,
+        }
+    }
 }
 
 /// What Maelstrom's command line can do here.

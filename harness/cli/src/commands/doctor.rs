@@ -9,11 +9,13 @@ use anyhow::Context;
 use clap::Args;
 use danso_engine::capabilities::{Capabilities, Need, Unavailable};
 use danso_engine::nemesis::{NEMESES, Nemesis};
-use danso_engine::network::{self, Backend, Choice};
+use danso_engine::network::{self, Ability, Backend, Choice};
+use serde::Serialize;
 
 use crate::check::record::machine;
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
+use crate::terminal::json;
 
 #[derive(Args)]
 pub(crate) struct DoctorArgs {
@@ -23,50 +25,101 @@ pub(crate) struct DoctorArgs {
     /// Folder with run folders.
     #[arg(long, value_name = "DIR", default_value = "danso-runs")]
     out: PathBuf,
+    /// Print the answer as JSON; all other output goes to stderr (see `danso help json`).
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// What this machine supports.
+#[derive(Serialize)]
+struct Diagnosis {
+    machine: BTreeMap<String, String>,
+    networks: Vec<Feature>,
+    isolation: Vec<Feature>,
+    disks: Vec<Feature>,
+    /// What each network backend can do to links.
+    links: BTreeMap<&'static str, Vec<&'static str>>,
+    /// The backend that `--network auto` selects.
+    network: &'static str,
+    faults: Vec<Feature>,
+}
+
+/// Something that works on this machine, or the reason why it does not.
+#[derive(Serialize)]
+struct Feature {
+    name: &'static str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    about: &'static str,
+    available: bool,
+    reason: Option<String>,
+    fix: Option<String>,
+}
+
+impl Feature {
+    fn new(name: &'static str, unavailable: Option<Unavailable>) -> Feature {
+        let (reason, fix) = unavailable.map(|why| (why.reason, why.fix)).unzip();
+        Feature { name, about: "", available: reason.is_none(), reason, fix }
+    }
 }
 
 /// Prints which faults work here. `--clean` reverts the changes that killed runs left behind.
 pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
     if args.clean {
-        return clean::clean(&args.out);
+        return clean::clean(&args.out, args.json);
     }
-    for (name, value) in machine() {
-        println!("{name:<10} {value}");
+    if args.json {
+        json::print(&diagnose(|_| {})?)?;
+    } else {
+        diagnose(|text| print!("{text}"))?;
     }
-    println!("\nnetworks, the first that works is --network auto");
-    for capability in network::probe() {
-        row(capability.name, "", capability.unavailable.as_ref());
-    }
-    println!("\nhow nodes' processes are kept together");
-    let exe = std::env::current_exe().context("the danso binary cannot be found")?;
-    let (isolation, unavailable) = danso_engine::process::probe(&exe)?;
-    if let Some(unavailable) = &unavailable {
-        row("PID namespaces", "", Some(unavailable));
-    }
-    row(isolation.word(), "", None);
-    println!("\ndisks");
-    for (name, way) in danso_engine::disk::survey() {
-        row(name, "", way.as_ref().err());
-    }
-    println!("\nwhat can be done to links");
-    print!("{}", network::table_text());
-    let backend = network::choose(Choice::Auto).map_err(usage)?;
-    println!("\nfaults, over the network {}", backend.word());
-    faults(backend);
     Ok(Exit::Valid)
 }
 
-fn row(name: &str, about: &str, unavailable: Option<&Unavailable>) {
-    match unavailable {
-        None => println!("yes  {name:<24} {about}"),
-        Some(unavailable) => {
-            println!("no   {name:<24} {}", unavailable.reason);
-            println!("     {:<24} {}", "", unavailable.fix);
-        }
-    }
+/// Tries everything. `show` receives each section as text, so that an error leaves the earlier ones.
+fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
+    let machine = machine();
+    machine.iter().for_each(|(name, value)| show(&format!("{name:<10} {value}\n")));
+
+    let networks =
+        network::probe().into_iter().map(|tried| Feature::new(tried.name, tried.unavailable));
+    let networks: Vec<_> = networks.collect();
+    show(&section("networks, the first that works is --network auto", &networks));
+
+    let exe = std::env::current_exe().context("the danso binary cannot be found")?;
+    let (used, unavailable) = danso_engine::process::probe(&exe)?;
+    let namespaces = unavailable.map(|why| Feature::new("PID namespaces", Some(why)));
+    let isolation: Vec<_> =
+        namespaces.into_iter().chain([Feature::new(used.word(), None)]).collect();
+    show(&section("how nodes' processes are kept together", &isolation));
+
+    let disks = danso_engine::disk::survey().into_iter();
+    let disks: Vec<_> = disks.map(|(name, tried)| Feature::new(name, tried.err())).collect();
+    show(&section("disks", &disks));
+
+    show(&format!("\nwhat can be done to links\n{}", network::table_text()));
+    let links = Backend::ALL.into_iter().map(|backend| {
+        let abilities = Ability::ALL.into_iter().filter(|ability| backend.can(*ability));
+        (backend.word(), abilities.map(Ability::word).collect())
+    });
+
+    let backend = network::choose(Choice::Auto).map_err(usage)?;
+    let (network, faults) = (backend.word(), faults(backend));
+    show(&section(&format!("faults, over the network {network}"), &faults));
+    Ok(Diagnosis { machine, networks, isolation, disks, links: links.collect(), network, faults })
 }
 
-fn faults(backend: Backend) {
+fn section(title: &str, features: &[Feature]) -> String {
+    let mut text = format!("\n{title}\n");
+    for Feature { name, about, reason, fix, .. } in features {
+        text += &match reason.as_ref().zip(fix.as_ref()) {
+            None => format!("yes  {name:<24} {about}\n"),
+            Some((reason, fix)) => format!("no   {name:<24} {reason}\n     {:<24} {fix}\n", ""),
+        };
+    }
+    text
+}
+
+fn faults(backend: Backend) -> Vec<Feature> {
     // Faults that a target injects on its own do not depend on the machine.
     let hooks = |n: &&Nemesis| n.needs(&BTreeMap::new());
     let hooks = NEMESES.iter().flat_map(hooks).filter_map(|need| match need {
@@ -74,11 +127,12 @@ fn faults(backend: Backend) {
         _ => None,
     });
     let capabilities = Capabilities::new(backend, true, hooks.collect());
-    for nemesis in NEMESES {
+    let feature = |nemesis: &&Nemesis| {
         let needs = nemesis.needs(&BTreeMap::new());
         let unavailable = needs.iter().find_map(|need| capabilities.have(*need).err());
-        let wants = needs.iter().any(|n| matches!(n, Need::Hook(_)));
-        let about = if wants { "if the target can" } else { nemesis.about() };
-        row(nemesis.kind(), about, unavailable.as_ref());
-    }
+        let needs_target = needs.iter().any(|n| matches!(n, Need::Hook(_)));
+        let about = if needs_target { "if the target can" } else { nemesis.about() };
+        Feature { about, ..Feature::new(nemesis.kind(), unavailable) }
+    };
+    NEMESES.iter().map(feature).collect()
 }

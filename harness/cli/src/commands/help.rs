@@ -10,23 +10,21 @@ use danso_vocab::suggest::similar;
 use crate::commands::cli::Cli;
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
-use crate::common::manual::Page;
-use crate::common::manual::pages;
+use crate::common::manual::{Page, pages};
 use crate::plan::spec::no_such;
 use crate::terminal::markdown::render;
-
-/// Columns of text that are comfortable to read.
-const WIDEST: usize = 100;
+use crate::terminal::table::WIDTH;
 
 /// Shows the help of a command, then the page of that name. Without a topic, lists all topics.
 pub(crate) fn help(topic: &[String]) -> anyhow::Result<Exit> {
     let on_terminal = std::io::stdout().is_terminal();
-    let width = usize::from(Term::stdout().size().1).min(WIDEST);
+    let has_colours = console::colors_enabled();
+    let width = usize::from(Term::stdout().size().1).min(WIDTH);
     let page = match topic {
         [topic] => pages().into_iter().find(|page| page.topic == topic),
         _ => None,
     };
-    let command = command_help(topic, on_terminal);
+    let command = command_help(topic, has_colours);
     if command.is_none() && page.is_none() {
         return Err(unknown(topic));
     }
@@ -38,7 +36,11 @@ pub(crate) fn help(topic: &[String]) -> anyhow::Result<Exit> {
         if !text.is_empty() {
             text.push('\n');
         }
-        text += &if on_terminal { render(markdown, width) } else { markdown.to_owned() };
+        text += &match (on_terminal, has_colours) {
+            (false, _) => markdown.to_owned(),
+            (true, true) => render(markdown, width),
+            (true, false) => console::strip_ansi_codes(&render(markdown, width)).into_owned(),
+        };
     }
     show(&text, on_terminal)?;
     Ok(Exit::Valid)

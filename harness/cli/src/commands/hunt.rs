@@ -11,8 +11,8 @@ use crate::commands::{command_line, signals};
 use crate::common::error::usage;
 use crate::hunt::{Options, Prepared};
 use crate::plan::spec::duration;
-use crate::terminal;
 use crate::terminal::hunt::Screen;
+use crate::terminal::{self, json};
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -50,6 +50,9 @@ pub(crate) struct HuntArgs {
     /// Folder for hunts.
     #[arg(long, value_name = "DIR", default_value = "danso-hunts")]
     out: PathBuf,
+    /// Print results as JSON; all other output goes to stderr (see `danso help json`).
+    #[arg(long)]
+    pub(crate) json: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -84,5 +87,8 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
     let interrupt = signals::listen()?;
     let (hunt, folder) = prepared.run(&interrupt, &mut Screen::new())?;
     terminal::hunt::summary(&hunt, &folder);
+    if args.json {
+        json::print_stored(&danso_reports::hunt::write(&hunt), &folder)?;
+    }
     Ok(Exit::from_verdict(hunt.verdict))
 }

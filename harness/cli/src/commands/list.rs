@@ -1,20 +1,26 @@
 //! `danso list`: targets, workloads, faults, checkers and models, or the details of some.
 
 mod entries;
+mod entry;
 
-use self::entries::{Entry, Group, LISTS, List};
+use console::style;
 use danso_vocab::suggest::similar;
 
+use self::entries::{Group, LISTS, List};
+use self::entry::Entry;
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
 use crate::plan::spec::no_such;
+use crate::terminal::{json, table};
 
 /// Examples for `danso list --help`.
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  danso list targets              one line for each
+  danso list targets              what each one checks, and the verdict to expect
   danso list raft-kv              its workloads, options and planted bugs
   danso list faults --details     all faults with their arguments";
+
+const DETAILS_HINT: &str = "\n`danso list NAME` shows the details of an entry";
 
 /// The command line of `danso list`.
 #[derive(clap::Args)]
@@ -25,6 +31,9 @@ pub(crate) struct ListArgs {
     /// Show the details of all entries.
     #[arg(long)]
     details: bool,
+    /// Print the entries with their details as JSON (see `danso help json`).
+    #[arg(long)]
+    json: bool,
 }
 
 /// Prints lists, or entries of them.
@@ -33,60 +42,88 @@ pub(crate) struct ListArgs {
 /// If there is no such entry.
 pub(crate) fn list(args: &ListArgs) -> anyhow::Result<Exit> {
     let scope = args.what.first().and_then(|word| LISTS.iter().find(|list| list.name == word));
-    match (scope, args.what.as_slice()) {
-        (_, []) => {
-            for List { name, about, .. } in &LISTS {
+    let (lists, names) = match scope {
+        Some(list) => (std::slice::from_ref(list), &args.what[1..]),
+        None => (LISTS.as_slice(), args.what.as_slice()),
+    };
+    match (scope, names) {
+        _ if args.json => {
+            let entries: Vec<_> =
+                select(lists, names)?.into_iter().map(|(_, entry)| entry).collect();
+            json::print(&serde_json::json!({ "entries": entries }))?;
+        }
+        (None, []) => {
+            for List { name, about, .. } in lists {
                 println!("danso list {name:<10} {about}");
             }
-            eprintln!("\n`danso list NAME` shows the details of an entry");
+            eprintln!("{DETAILS_HINT}");
         }
-        (Some(list), [_]) => print(&(list.groups)(), args.details),
-        (Some(list), [_, names @ ..]) => find(std::slice::from_ref(list), names)?,
-        (None, names) => find(&LISTS, names)?,
+        (Some(list), []) => print_groups(&(list.groups)()?, args.details),
+        _ => {
+            for (list, entry) in select(lists, names)? {
+                let label = format!("{} {}:", list.one, entry.name);
+                print_lines(table::row(0, &label, label.len() + 1, &entry.about));
+                print_lines(entry.details());
+            }
+        }
     }
     Ok(Exit::Valid)
 }
 
-fn print(groups: &[Group], details: bool) {
+fn print_lines(lines: Vec<String>) {
+    lines.iter().for_each(|line| println!("{line}"));
+}
+
+fn print_groups(groups: &[Group], details: bool) {
+    let widest = |entries: &mut dyn Iterator<Item = &Entry>| {
+        entries.map(|entry| entry.name.len()).max().unwrap_or_default()
+    };
+    let all = || groups.iter().flat_map(|group| &group.entries);
+    // The tests of all real systems share their columns.
+    let widest_test = widest(&mut all().filter(|entry| entry.system.is_some()));
     for (i, Group { title, entries }) in groups.iter().enumerate() {
-        if i > 0 {
-            println!("\n{title}");
+        if !title.is_empty() {
+            println!("{}{}", if i > 0 { "\n" } else { "" }, style(title).bold());
         }
-        let widest = entries.iter().map(|entry| entry.name.len()).max().unwrap_or_default();
-        for Entry { name, about, details: lines } in entries {
-            println!("{name:<widest$} {about}");
-            lines.iter().filter(|_| details).for_each(|line| println!("  {line}"));
+        let widest_here = widest(&mut entries.iter());
+        for entry in entries {
+            let width = if entry.system.is_some() { widest_test } else { widest_here };
+            let label = match &entry.expect {
+                Some(expect) => format!("{:width$}  {:7} ", entry.name, expect.verdict),
+                None => format!("{:width$}", entry.name),
+            };
+            print_lines(table::row(0, &label, label.len() + 1, &entry.about));
+            if details {
+                print_lines(entry.details());
+            }
         }
     }
-    if !details && groups.iter().flat_map(|g| &g.entries).any(|entry| !entry.details.is_empty()) {
-        eprintln!("\n`danso list NAME` shows the details of an entry");
+    if !details && all().any(|entry| !entry.details().is_empty()) {
+        eprintln!("{DETAILS_HINT}");
     }
 }
 
-/// Prints the entries with these names; several lists may have the same name.
-fn find(lists: &[List], names: &[String]) -> anyhow::Result<()> {
-    let entries: Vec<(&str, Entry)> = lists
-        .iter()
-        .flat_map(|list| (list.groups)().into_iter().map(|group| (list.one, group)))
-        .flat_map(|(one, group)| group.entries.into_iter().map(move |entry| (one, entry)))
-        .collect();
+/// The entries with these names in their order, or all without names. Several lists may have the
+/// same name.
+fn select<'a>(lists: &'a [List], names: &[String]) -> anyhow::Result<Vec<(&'a List, Entry)>> {
+    let mut entries = Vec::new();
+    for list in lists {
+        let all = (list.groups)()?.into_iter().flat_map(|group| group.entries);
+        entries.extend(all.map(|entry| (list, entry)));
+    }
     let known: Vec<&str> = entries.iter().map(|(_, entry)| entry.name.as_str()).collect();
     if let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(usage(match lists {
-            [list] => no_such(list.one, unknown, &known),
-            _ => match similar(unknown, &known) {
-                Some(similar) => {
-                    format!("nothing is called `{unknown}`; did you mean `{similar}`?")
-                }
-                None => format!("nothing is called `{unknown}`; `danso list` names the lists"),
-            },
+        return Err(usage(match (lists, similar(unknown, &known)) {
+            ([list], _) => no_such(list.one, unknown, &known),
+            (_, Some(similar)) => {
+                format!("nothing is called `{unknown}`; did you mean `{similar}`?")
+            }
+            (_, None) => format!("nothing is called `{unknown}`; `danso list` names the lists"),
         }));
     }
-    for name in names {
-        for (one, entry) in entries.iter().filter(|(_, entry)| entry.name == *name) {
-            println!("{one} {name}: {}", entry.about);
-            entry.details.iter().for_each(|line| println!("  {line}"));
-        }
+    if !names.is_empty() {
+        entries.retain(|(_, entry)| names.contains(&entry.name));
+        entries.sort_by_key(|(_, entry)| names.iter().position(|name| *name == entry.name));
     }
-    Ok(())
+    Ok(entries)
 }

@@ -82,8 +82,8 @@ fn copy(system: &str, name: &str) -> anyhow::Result<()> {
                  targets` lists the real systems, which have"
             )));
         }
-        let known = embedded::systems();
-        let known: Vec<_> = known.iter().map(|(name, _)| name.as_str()).collect();
+        let known = embedded::tests();
+        let known: Vec<_> = known.iter().map(|test| test.name.as_str()).collect();
         return Err(usage(format!("--from: {}", no_such("system", system, &known))));
     };
     let file = format!("{name}.toml");

@@ -19,7 +19,7 @@ use crate::plan::{headline, planner};
 use crate::run::junit;
 use crate::run::launch::Launch;
 use crate::run::watch::Watch;
-use crate::terminal::{Terminal, github, say, summary};
+use crate::terminal::{Terminal, github, json, say, summary};
 
 #[derive(Args, Clone, Default)]
 pub(crate) struct RunArgs {
@@ -41,6 +41,9 @@ pub(crate) struct RunArgs {
     /// Delete the data folders of the nodes after a valid run. History, logs and report stay.
     #[arg(long)]
     pub(crate) discard_data: bool,
+    /// Print results as JSON; all other output goes to stderr (see `danso help json`).
+    #[arg(long)]
+    pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) limits: LimitArgs,
 }
@@ -82,7 +85,10 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     }
     let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
-    github::tell(&suite)?;
+    github::report(&suite)?;
+    if args.json {
+        json::print_stored(&codec::results::write(&ended.results), ended.site.root())?;
+    }
     Ok(Exit::from_verdict(ended.results.verdict))
 }
 

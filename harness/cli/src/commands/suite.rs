@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use danso_reports::suite::{Outcome, State, Suite};
+use danso_reports::suite::{Outcome, State, Suite, Test};
 
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
@@ -12,7 +12,7 @@ use crate::common::error::usage;
 use crate::plan::spec::duration;
 use crate::suite::{Options, Planned};
 use crate::terminal::suite::Screen;
-use crate::terminal::{self, github, say};
+use crate::terminal::{self, github, json, say};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -72,6 +72,9 @@ pub(crate) struct SuiteArgs {
     /// List the tests without running them.
     #[arg(long)]
     list: bool,
+    /// Print results as JSON; all other output goes to stderr (see `danso help json`).
+    #[arg(long)]
+    pub(crate) json: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -116,12 +119,19 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
     };
     let planned = Planned::new(&options)?;
     if args.list {
-        list(&planned);
+        if args.json {
+            list_as_json(&planned)?
+        } else {
+            list(&planned)
+        }
         return Ok(Exit::Valid);
     }
     let (suite, folder) = planned.run(&options, &signals::listen()?, &mut Screen::new())?;
     terminal::suite::summary(&suite, &folder);
-    github::tell(&suite)?;
+    github::report(&suite)?;
+    if args.json {
+        json::print_stored(&danso_reports::suite::write(&suite), &folder)?;
+    }
     Ok(exit(&suite))
 }
 
@@ -140,6 +150,21 @@ fn list(planned: &Planned) {
     }
 }
 
+fn list_as_json(planned: &Planned) -> anyhow::Result<()> {
+    let entry = |test: &Test| {
+        let skipped = (test.outcome == Outcome::Skipped).then_some(&test.reason);
+        serde_json::json!({
+            "name": test.name,
+            "seed": test.seed,
+            "reproduce": test.reproduce,
+            "expected": test.expected,
+            "skipped": skipped,
+        })
+    };
+    let tests: Vec<_> = planned.tests().iter().map(entry).collect();
+    json::print(&serde_json::json!({ "name": planned.name, "seed": planned.seed, "tests": tests }))
+}
+
 /// The exit of a suite.
 fn exit(suite: &Suite) -> Exit {
     let worst = suite.tests.iter().map(|test| match test.outcome {
@@ -156,7 +181,6 @@ fn exit(suite: &Suite) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use danso_reports::suite::Test;
 
     use super::*;
 

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use include_dir::{Dir, DirEntry, include_dir};
+use include_dir::{Dir, DirEntry, File, include_dir};
 
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../targets/external");
 
@@ -18,25 +18,44 @@ pub(crate) struct UnpackError {
     cause: io::Error,
 }
 
-/// Names and descriptions: the first sentence of the comment at the start of each test file.
-pub(crate) fn systems() -> Vec<(String, String)> {
-    let mut systems = Vec::new();
-    for file in FILES.files().filter(|f| f.path().extension().is_some_and(|e| e == "toml")) {
-        let name = file.path().with_extension("").to_string_lossy().into_owned();
-        systems.push((name, about(file.contents_utf8().unwrap_or_default())));
-    }
-    systems.sort();
-    systems
+/// A bundled test of a real system.
+pub(crate) struct EmbeddedTest {
+    pub(crate) name: String,
+    /// The text of its test file.
+    pub(crate) text: &'static str,
 }
 
-/// The first sentence of the comment at the start of a text.
-fn about(text: &str) -> String {
-    let lines = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
-    let comment = lines.take_while(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
-    match comment.split_once(". ") {
-        Some((first, _)) => format!("{first}."),
-        None => comment,
+impl EmbeddedTest {
+    /// The system that it tests: its name up to the first hyphen.
+    pub(crate) fn system(&self) -> &str {
+        self.name.split_once('-').map_or(&self.name, |(system, _)| system)
     }
+
+    /// What it checks: the first line of the file.
+    pub(crate) fn about(&self) -> &'static str {
+        self.comment().next().unwrap_or_default()
+    }
+
+    /// The rest of the comment at the start of the file, as one line.
+    pub(crate) fn description(&self) -> String {
+        self.comment().skip(1).filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+
+    fn comment(&self) -> impl Iterator<Item = &'static str> {
+        self.text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim)
+    }
+}
+
+/// All tests, sorted by name.
+pub(crate) fn tests() -> Vec<EmbeddedTest> {
+    let files = FILES.files().filter(|file| file.path().extension().is_some_and(|e| e == "toml"));
+    let test = |file: &'static File<'_>| EmbeddedTest {
+        name: file.path().with_extension("").to_string_lossy().into_owned(),
+        text: file.contents_utf8().unwrap_or_default(),
+    };
+    let mut tests: Vec<_> = files.map(test).collect();
+    tests.sort_by(|a, b| a.name.cmp(&b.name));
+    tests
 }
 
 /// A file of a system: its path beside the test file, its contents and its mode.
@@ -161,10 +180,11 @@ mod tests {
 
     #[test]
     fn every_system_says_what_it_is_and_can_be_unpacked() {
-        for (name, about) in systems() {
+        for test in tests() {
+            let (name, about) = (&test.name, test.about());
             assert!(!about.is_empty(), "{name}.toml begins with no comment");
-            assert!(danso_targets::find(&name).is_err(), "{name} is a bundled target as well");
-            let file = unpacked(&name).unwrap().unwrap();
+            assert!(danso_targets::find(name).is_err(), "{name} is a bundled target as well");
+            let file = unpacked(name).unwrap().unwrap();
             assert!(file.is_file(), "{}", file.display());
             let script = file.with_file_name("redis/node.sh");
             assert_eq!(std::fs::metadata(script).unwrap().mode() & 0o777, 0o755);

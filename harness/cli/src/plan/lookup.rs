@@ -38,7 +38,7 @@ pub(crate) enum LookupError {
 pub(crate) fn target_names() -> Vec<String> {
     let names = danso_targets::TARGETS.iter().map(|t| t.name);
     let names = names.chain(danso_adapters::KINDS.iter().map(|k| k.name)).map(str::to_owned);
-    names.chain(embedded::systems().into_iter().map(|(name, _)| name)).collect()
+    names.chain(embedded::tests().into_iter().map(|test| test.name)).collect()
 }
 
 /// The bundled target called `name`.

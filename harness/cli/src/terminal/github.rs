@@ -65,12 +65,12 @@ pub(crate) fn resume_commands() {
 ///
 /// # Errors
 /// If the summary cannot be written.
-pub(crate) fn tell(suite: &Suite) -> anyhow::Result<()> {
+pub(crate) fn report(suite: &Suite) -> anyhow::Result<()> {
     if !is_here() {
         return Ok(());
     }
     resume_commands();
-    print!("{}", github::annotations(suite));
+    github::annotations(suite).lines().for_each(super::print);
     let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|file| !file.is_empty()) else {
         return Ok(());
     };

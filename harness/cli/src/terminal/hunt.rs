@@ -70,7 +70,7 @@ fn behaviours(hunt: &Hunt) -> String {
 
 /// The result.
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
-    println!();
+    super::print("");
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), REASON);
         say!("anomaly     {names}, in {} of {} lifetimes", found.times, hunt.lifetimes.total());

@@ -47,9 +47,9 @@ impl StatusLine {
         }
     }
 
-    /// Prints a line to stdout, above the progress.
+    /// Prints a line above the progress.
     pub(crate) fn print(&self, line: &str) {
-        self.bar.suspend(|| println!("{line}"));
+        self.bar.suspend(|| super::print(line));
     }
 
     /// Postpones the next line: the output just said something.

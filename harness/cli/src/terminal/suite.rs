@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use console::Style;
 use danso_reports::suite::{Outcome, State, Suite, Test};
 
+use super::plain_style;
 use crate::suite::{Options, SuiteObserver};
 use crate::terminal::status_line::StatusLine;
 use crate::terminal::{escape, say};
@@ -40,7 +40,7 @@ impl SuiteObserver for Screen {
             options.jobs
         );
         for test in suite.tests.iter().filter(|t| t.outcome == Outcome::Skipped) {
-            println!("{}", line(test));
+            super::print(&line(test));
         }
     }
 
@@ -107,10 +107,10 @@ fn word(outcome: Outcome) -> String {
         other => other.word(),
     };
     let style = match outcome {
-        Outcome::Passed => Style::new().green(),
-        Outcome::Failed | Outcome::Error => Style::new().red().bold(),
-        Outcome::Unknown => Style::new().yellow(),
-        _ => Style::new().dim(),
+        Outcome::Passed => plain_style().green(),
+        Outcome::Failed | Outcome::Error => plain_style().red().bold(),
+        Outcome::Unknown => plain_style().yellow(),
+        _ => plain_style().dim(),
     };
     style.apply_to(format!("{word:<7}")).to_string()
 }
@@ -121,9 +121,9 @@ fn shown(text: &str) -> String {
 
 /// The last lines: failures come last.
 pub(crate) fn summary(suite: &Suite, root: &Path) {
-    println!();
+    super::print("");
     for test in suite.bad().into_iter().rev() {
-        println!("{} {}", word(test.outcome), shown(&test.name));
+        super::print(&format!("{} {}", word(test.outcome), shown(&test.name)));
         say!("        {}", danso_reports::inert_line(&test.reason, 1000));
         if let Some(flaky) = test.flakiness() {
             say!("        {flaky}, all with seed {}", test.seed);

@@ -10,12 +10,12 @@ use crate::terminal::escape;
 /// Prints the most important results.
 pub(crate) fn print(loaded: &Loaded, results: &Results) {
     let record = record::record(loaded, results, &[]);
-    println!("{}", escape::lines(&danso_reports::text(&record)));
+    super::print(&escape::lines(&danso_reports::text(&record)));
     let expected = loaded.plan.as_ref().and_then(|plan| judge::expectation::outcome(plan, results));
     if let Some(words) = expected {
         say!("expected    {words}");
     }
     if let Some(advice) = judge::advice(results) {
-        println!("{advice}");
+        say!("{advice}");
     }
 }

@@ -2,64 +2,100 @@
 //! run's own undo log lists or that carry a run's mark, and only of runs whose controller is gone.
 
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use danso_engine::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
 use danso_vocab::Value;
+use serde::Serialize;
 
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
+use crate::terminal::{json, say};
+
+/// Something that a run left behind, and what was done about it.
+#[derive(Serialize)]
+struct Action {
+    /// The undo log that lists it, if one does.
+    log: Option<String>,
+    outcome: ActionOutcome,
+    message: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum ActionOutcome {
+    Cleaned,
+    /// Its run is still in progress.
+    Running,
+    Failed,
+}
 
 /// Cleans up behind every dead run under `out`.
-pub(super) fn clean(out: &Path) -> anyhow::Result<Exit> {
-    let mut failed = 0;
-    let mut dead = 0;
-    for log in logs(out) {
-        let shown = log.display();
-        let remains = match leftovers(&log) {
-            Ok(Some(remains)) => remains,
-            Ok(None) => {
-                println!("{shown}: its run goes on, left alone");
-                continue;
-            }
-            Err(error) => {
-                println!("{shown}: {error}");
-                failed += 1;
-                continue;
-            }
-        };
-        dead += usize::from(!remains.open.is_empty());
-        let is = |kind: &str| remains.open.iter().any(|leftover| leftover.kind == kind);
-        let (elsewhere, paused) = (is(ON_PLATFORM), is("pause"));
-        for leftover in &remains.open {
-            let (fault, kind) = (leftover.fault, &leftover.kind);
-            let what = if fault == HOSTS { kind.clone() } else { format!("{fault} {kind}") };
-            match undo(leftover, elsewhere, paused) {
-                Ok(how) => {
-                    println!("{shown}: {what}: {how}");
-                    remains.log.undone(fault).map_err(|e| usage(format!("{shown}: {e}")))?;
-                }
-                Err(error) => {
-                    println!("{shown}: {what} was not reverted: {error}");
-                    failed += 1;
-                }
-            }
+pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
+    let mut actions = Vec::new();
+    let mut record = |log: Option<&Path>, outcome, message: String| {
+        let log = log.map(|log| log.display().to_string());
+        match &log {
+            Some(log) => say!("{log}: {message}"),
+            None => say!("{message}"),
         }
+        actions.push(Action { log, outcome, message });
+    };
+    for log in logs(out) {
+        revert_all(&log, as_json, |outcome, message| record(Some(&log), outcome, message))?;
     }
     // Processes outlive a controller only if its helpers were killed with it.
     for done in danso_engine::process::clean() {
-        dead += 1;
         match done {
-            Ok(how) => println!("{how}"),
+            Ok(how) => record(None, ActionOutcome::Cleaned, how),
+            Err(error) => record(None, ActionOutcome::Failed, format!("not removed: {error}")),
+        }
+    }
+    if actions.iter().all(|action| action.outcome == ActionOutcome::Running) {
+        say!("nothing to clean under {}", out.display());
+    }
+    if as_json {
+        json::print(&serde_json::json!({ "actions": actions }))?;
+    }
+    let failed = actions.iter().any(|action| action.outcome == ActionOutcome::Failed);
+    Ok(if failed { Exit::Internal } else { Exit::Valid })
+}
+
+/// Reverts everything that an undo log lists, unless its run is in progress.
+fn revert_all(
+    log: &Path,
+    as_json: bool,
+    mut record: impl FnMut(ActionOutcome, String),
+) -> anyhow::Result<()> {
+    let remains = match leftovers(log) {
+        Ok(Some(remains)) => remains,
+        Ok(None) => {
+            record(ActionOutcome::Running, "its run goes on, left alone".to_owned());
+            return Ok(());
+        }
+        Err(error) => {
+            record(ActionOutcome::Failed, error.to_string());
+            return Ok(());
+        }
+    };
+    let is = |kind: &str| remains.open.iter().any(|leftover| leftover.kind == kind);
+    let (elsewhere, paused) = (is(ON_PLATFORM), is("pause"));
+    for leftover in &remains.open {
+        let (fault, kind) = (leftover.fault, &leftover.kind);
+        let what = if fault == HOSTS { kind.clone() } else { format!("{fault} {kind}") };
+        // The user's commands must not print into the JSON document.
+        let output = if as_json { std::io::stderr().into() } else { Stdio::inherit() };
+        match undo(leftover, elsewhere, paused, output) {
+            Ok(how) => {
+                record(ActionOutcome::Cleaned, format!("{what}: {how}"));
+                remains.log.undone(fault).map_err(|e| usage(format!("{}: {e}", log.display())))?;
+            }
             Err(error) => {
-                println!("not removed: {error}");
-                failed += 1;
+                record(ActionOutcome::Failed, format!("{what} was not reverted: {error}"))
             }
         }
     }
-    if dead == 0 && failed == 0 {
-        println!("nothing to clean under {}", out.display());
-    }
-    Ok(if failed == 0 { Exit::Valid } else { Exit::Internal })
+    Ok(())
 }
 
 /// The undo logs of the run folders under `out`.
@@ -75,8 +111,13 @@ fn logs(out: &Path) -> Vec<PathBuf> {
 }
 
 /// Reverts one fault of a dead run and returns a description. `elsewhere`: a platform injected the
-/// faults of this run; `paused`: one of them paused nodes.
-fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, String> {
+/// faults of this run; `paused`: one of them paused nodes; `output`: for a command that heals it.
+fn undo(
+    leftover: &Leftover,
+    elsewhere: bool,
+    paused: bool,
+    output: Stdio,
+) -> Result<String, String> {
     if leftover.kind == ON_PLATFORM {
         return danso_adapters::clean_cluster(&leftover.detail, paused);
     }
@@ -95,6 +136,7 @@ fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, St
     let status = std::process::Command::new("/bin/sh")
         .args(["-c", heal])
         .env("DANSO_NODES", nodes.join(" "))
+        .stdout(output)
         .status()
         .map_err(|e| format!("/bin/sh cannot be started: {e}"))?;
     if status.success() {

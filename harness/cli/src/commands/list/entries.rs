@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::Context;
 use danso_checkers::CHECKERS;
-use danso_engine::nemesis::{Arg, NEMESES, SETTINGS, TIMING};
+use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
 use danso_targets::{TARGETS, TargetSpec};
-use danso_vocab::{ParamSpec, Params, Workload};
+use danso_vocab::{Params, Verdict, Workload};
 use danso_workloads::WORKLOADS;
+use serde::Deserialize;
 
-use crate::plan::embedded;
+use super::entry::{CheckerSummary, Entry, Expected, Named, Preset, Setting};
+use crate::plan::embedded::{self, EmbeddedTest};
 
 /// A list.
 pub(super) struct List {
@@ -16,20 +19,13 @@ pub(super) struct List {
     /// What one entry is called.
     pub(super) one: &'static str,
     pub(super) about: &'static str,
-    pub(super) groups: fn() -> Vec<Group>,
+    pub(super) groups: fn() -> anyhow::Result<Vec<Group>>,
 }
 
-/// A part of a list; the main one has no title.
+/// A part of a list. The title of the first one may be empty.
 pub(super) struct Group {
-    pub(super) title: &'static str,
+    pub(super) title: String,
     pub(super) entries: Vec<Entry>,
-}
-
-/// An entry, with its details as lines.
-pub(super) struct Entry {
-    pub(super) name: String,
-    pub(super) about: String,
-    pub(super) details: Vec<String>,
 }
 
 /// All lists.
@@ -56,74 +52,75 @@ pub(super) const LISTS: [List; 5] = [
     },
 ];
 
-fn entry(name: impl Into<String>, about: impl Into<String>, details: Vec<String>) -> Entry {
-    Entry { name: name.into(), about: about.into(), details }
+fn group(title: impl Into<String>, entries: impl IntoIterator<Item = Entry>) -> Group {
+    Group { title: title.into(), entries: entries.into_iter().collect() }
 }
 
-fn pairs(title: &'static str, pairs: &[(&str, &str)]) -> Group {
-    let entries = pairs.iter().map(|(name, about)| entry(*name, *about, Vec::new()));
-    Group { title, entries: entries.collect() }
-}
-
-fn targets() -> Vec<Group> {
-    let bundled = TARGETS.iter().map(|t| entry(t.name, t.about, target(t)));
-    let systems = embedded::systems().into_iter().map(|(name, about)| {
-        let copy = format!("danso new target my-{name} --from {name}: copies its test file");
-        entry(name, about, vec![copy])
-    });
-    let kinds = danso_adapters::KINDS.iter().map(|kind| {
-        let spoken: Vec<_> = danso_adapters::spoken(kind.name).iter().map(|s| s.name).collect();
-        let details = match spoken.is_empty() {
-            true => Vec::new(),
-            false => vec![format!("workloads: {}", spoken.join(", "))],
-        };
-        entry(kind.name, kind.about, details)
-    });
-    let clients = danso_adapters::client::CLIENTS;
-    let clients = clients.iter().map(|client| entry(client.name, client.about, Vec::new()));
-    vec![
-        Group { title: "", entries: bundled.collect() },
-        Group {
-            title: "real systems, if they are installed; run as danso run NAME",
-            entries: systems.collect(),
-        },
-        Group {
-            title: "of your own, described in a test file: [target] kind = …",
-            entries: kinds.collect(),
-        },
-        Group { title: "and reached by [client] kind = …", entries: clients.collect() },
-    ]
-}
-
-fn target(target: &TargetSpec) -> Vec<String> {
-    let sizes: Vec<_> = target.nodes.iter().map(u16::to_string).collect();
-    let mut lines = vec![
-        format!("nodes: {}", sizes.join(", ")),
-        format!("workloads: {}", target.workloads.join(", ")),
-    ];
-    for (workload, name, value) in target.params {
-        let path = if name.contains('.') { "" } else { "params." };
-        lines.push(format!("{workload} runs with {path}{name}={}", value()));
+fn targets() -> anyhow::Result<Vec<Group>> {
+    let title = "bundled systems: name, expected verdict without --bug, what is checked";
+    let mut groups = vec![group(title, TARGETS.iter().map(bundled_target))];
+    let tests = embedded::tests();
+    for tests in tests.chunk_by(|a, b| a.system() == b.system()) {
+        let entries = tests.iter().map(system_test).collect::<anyhow::Result<Vec<_>>>()?;
+        groups.push(group(format!("{}, if it is installed", tests[0].system()), entries));
     }
-    lines.extend(settings("options", target.options));
-    lines.extend(target.bugs.iter().map(|bug| format!("--bug {:<18} {}", bug.name, bug.about)));
-    lines
+    let kinds = danso_adapters::KINDS.iter().map(|kind| Entry {
+        workloads: danso_adapters::spoken(kind.name).iter().map(|alias| alias.name).collect(),
+        ..Entry::new("target-kind", kind.name, kind.about)
+    });
+    groups.push(group("your own system, described in a test file: [target] kind = …", kinds));
+    let clients = danso_adapters::client::CLIENTS.iter();
+    let clients = clients.map(|client| Entry::new("client", client.name, client.about));
+    groups.push(group("its clients: [client] kind = …", clients));
+    Ok(groups)
 }
 
-fn settings(prefix: &str, specs: &[ParamSpec]) -> Vec<String> {
-    let line = |spec: &ParamSpec| {
-        let path = format!("{prefix}.{}={}", spec.name, (spec.default)());
-        format!("--set {path:<34} {}", spec.about)
+fn bundled_target(target: &TargetSpec) -> Entry {
+    let presets = target.params.iter().map(|(workload, name, value)| {
+        let table = if name.contains('.') { "" } else { "params." };
+        Preset { workload, path: format!("{table}{name}"), value: value() }
+    });
+    let bugs = target.bugs.iter().map(|bug| Named { name: bug.name, about: bug.about.to_owned() });
+    Entry {
+        expect: Some(Expected { verdict: Verdict::Valid.to_string(), anomalies: Vec::new() }),
+        nodes: target.nodes,
+        workloads: target.workloads.to_vec(),
+        presets: presets.collect(),
+        options: target.options.iter().map(Setting::from).collect(),
+        bugs: bugs.collect(),
+        ..Entry::new("bundled-target", target.name, target.about)
+    }
+}
+
+fn system_test(test: &EmbeddedTest) -> anyhow::Result<Entry> {
+    // Only this table is read, so that a list needs no folder to unpack the tests into.
+    #[derive(Deserialize)]
+    struct TestFile {
+        #[serde(default)]
+        expect: toml::Table,
+    }
+    let TestFile { expect } =
+        toml::from_str(test.text).with_context(|| format!("{}.toml", test.name))?;
+    let verdict =
+        expect.get("verdict").and_then(toml::Value::as_str).unwrap_or(Verdict::Valid.word());
+    let anomalies = match expect.get("anomaly") {
+        Some(toml::Value::Array(names)) => names.as_slice(),
+        one => one.map(std::slice::from_ref).unwrap_or_default(),
     };
-    specs.iter().map(line).collect()
+    let anomalies = anomalies.iter().filter_map(toml::Value::as_str).map(str::to_owned).collect();
+    Ok(Entry {
+        system: Some(test.system().to_owned()),
+        expect: Some(Expected { verdict: verdict.to_owned(), anomalies }),
+        description: test.description(),
+        ..Entry::new("system-test", &test.name, test.about())
+    })
 }
 
-fn workloads() -> Vec<Group> {
-    let entries = WORKLOADS.iter().map(|w| entry(w.name, w.about, workload(w)));
-    vec![Group { title: "", entries: entries.collect() }]
+fn workloads() -> anyhow::Result<Vec<Group>> {
+    Ok(vec![group("", WORKLOADS.iter().copied().map(workload))])
 }
 
-fn workload(workload: &Workload) -> Vec<String> {
+fn workload(workload: &Workload) -> Entry {
     let bundled = TARGETS.iter().filter(|t| t.workloads.contains(&workload.name));
     let mut targets: Vec<_> = bundled.map(|t| t.name).collect();
     for kind in danso_adapters::KINDS {
@@ -132,53 +129,50 @@ fn workload(workload: &Workload) -> Vec<String> {
             targets.push(kind.name);
         }
     }
-    let mut lines = vec![match targets.is_empty() {
-        true => "targets: your own, described in a test file".to_owned(),
-        false => format!("targets: {}", targets.join(", ")),
-    }];
     let params = Params::complete(workload.params, &Default::default()).unwrap_or_default();
-    for checker in (workload.checkers)(&params) {
-        lines.push(format!("checker: {}: {}", checker.name(), checker.decides()));
-        lines.push(format!("anomalies: {}", checker.anomalies().join(", ")));
+    let checkers = (workload.checkers)(&params).into_iter().map(|checker| CheckerSummary {
+        name: checker.name(),
+        about: checker.decides(),
+        anomalies: checker.anomalies().to_vec(),
+    });
+    let operations = workload.ops.iter().map(|op| Named { name: op.f, about: op.about.to_owned() });
+    Entry {
+        targets: Some(targets),
+        checkers: checkers.collect(),
+        operations: operations.collect(),
+        params: workload.params.iter().map(Setting::from).collect(),
+        ..Entry::new("workload", workload.name, workload.about)
     }
-    lines.extend(workload.ops.iter().map(|op| format!("{:<24} {}", op.f, op.about)));
-    lines.extend(settings("params", workload.params));
-    lines
 }
 
-fn arguments(title: &'static str, args: &[Arg]) -> Group {
-    let entries = args.iter().map(|arg| entry(arg.name, arg.help(), Vec::new()));
-    Group { title, entries: entries.collect() }
-}
-
-fn faults() -> Vec<Group> {
-    let faults = NEMESES.iter().map(|nemesis| {
-        let needs = nemesis.needs(&Default::default());
-        let needs: Vec<_> = needs.iter().map(ToString::to_string).collect();
-        let needs = if needs.is_empty() { "nothing".to_owned() } else { needs.join(", ") };
-        let args = nemesis.args().iter().map(|arg| format!("{:<14} {}", arg.name, arg.help()));
-        let details = [format!("needs {needs}")].into_iter().chain(args);
-        entry(nemesis.kind(), nemesis.about(), details.collect())
+fn faults() -> anyhow::Result<Vec<Group>> {
+    let faults = NEMESES.iter().map(|nemesis| Entry {
+        needs: Some(nemesis.needs(&Default::default()).iter().map(ToString::to_string).collect()),
+        args: nemesis
+            .args()
+            .iter()
+            .map(|arg| Named { name: arg.name, about: arg.help() })
+            .collect(),
+        ..Entry::new("fault", nemesis.kind(), nemesis.about())
     });
-    vec![
-        Group { title: "", entries: faults.collect() },
-        arguments("every fault also takes", TIMING),
-        arguments("and [schedule], or --set schedule.NAME=VALUE, puts them together", SETTINGS),
-    ]
+    let timing = TIMING.iter().map(|arg| Entry::new("fault-timing", arg.name, arg.help()));
+    let settings = SETTINGS.iter().map(|arg| Entry::new("schedule-setting", arg.name, arg.help()));
+    Ok(vec![
+        group("", faults),
+        group("every fault also takes", timing),
+        group("and [schedule], or --set schedule.NAME=VALUE, puts them together", settings),
+    ])
 }
 
-fn models() -> Vec<Group> {
-    let entries = CHECKERS.iter().map(|spec| {
-        let params = spec.params.iter().map(|param| {
-            let default = format!("{}={}", param.name, (param.default)());
-            format!("--param {default:<26} {}", param.about)
-        });
-        entry(spec.name, spec.about, params.collect())
+fn models() -> anyhow::Result<Vec<Group>> {
+    let entries = CHECKERS.iter().map(|spec| Entry {
+        params: spec.params.iter().map(Setting::from).collect(),
+        ..Entry::new("model", spec.name, spec.about)
     });
-    vec![Group { title: "", entries: entries.collect() }]
+    Ok(vec![group("", entries)])
 }
 
-fn checkers() -> Vec<Group> {
+fn checkers() -> anyhow::Result<Vec<Group>> {
     // A name can belong to several variants of a checker: the first one is the usual one.
     let mut seen = BTreeMap::new();
     for workload in WORKLOADS {
@@ -190,16 +184,11 @@ fn checkers() -> Vec<Group> {
     for checker in CHECKERS.iter().filter_map(|spec| spec.checker(&Default::default()).ok()) {
         seen.entry(checker.name()).or_insert(checker.decides());
     }
-    let entries = seen.into_iter().map(|(name, decides)| entry(name, decides, Vec::new()));
-    vec![
-        Group { title: "", entries: entries.collect() },
-        pairs(
-            "of every run",
-            &[
-                ("nodes", "no node terminated unexpectedly"),
-                ("availability", "as many operations succeeded as the test file requires"),
-                ("coverage", "the run tested something: operations succeeded, faults took effect"),
-            ],
-        ),
-    ]
+    let of_runs = [
+        ("nodes", "no node terminated unexpectedly"),
+        ("availability", "as many operations succeeded as the test file requires"),
+        ("coverage", "the run tested something: operations succeeded, faults took effect"),
+    ];
+    let entry = |(name, about): (&str, &str)| Entry::new("checker", name, about);
+    Ok(vec![group("", seen.into_iter().map(entry)), group("of every run", of_runs.map(entry))])
 }
