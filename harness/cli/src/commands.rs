@@ -44,6 +44,7 @@ pub fn main() -> ExitCode {
         return exit;
     }
     exit::on_failed_output();
+    terminal::init_colours();
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return exit::from_clap(&error),

@@ -1,5 +1,6 @@
 //! What all stages share.
 
+pub(crate) mod clock;
 pub(crate) mod error;
 pub(crate) mod files;
 pub(crate) mod manual;

@@ -1,22 +1,22 @@
-//! `danso hunt`: searches for anomalies without a schedule made by hand. Many clusters live for a
-//! few seconds each, with different faults and loads. Schedules that show new behaviour are kept
+//! `danso hunt`: searches for anomalies without a schedule made by hand. It makes many runs of a
+//! few seconds each, with different faults and loads. Schedules that show new coverage are kept
 //! and changed, as a coverage-guided fuzzer does with its inputs.
 
-mod absence;
-mod behaviour;
 mod corpus;
+mod coverage;
 mod faults;
 mod finding;
 mod jobs;
-mod lifetime;
+mod leader_outage;
 mod mutate;
+mod novelty;
 mod outcome;
 mod runner;
 mod search;
 mod store;
-mod subject;
+mod system;
 mod template;
-mod tried;
+mod trial;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,13 +24,13 @@ use std::time::Duration;
 use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
 use danso_reports::hunt::{Found, Hunt};
-use danso_vocab::Timestamp;
 
 use self::corpus::Corpus;
-use self::faults::Role;
-use self::search::Search;
-use self::store::Store;
-use self::subject::Subject;
+use self::faults::FaultRole;
+use self::search::PlanSearch;
+use self::store::CorpusStore;
+use self::system::HuntedSystem;
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::folder_name;
 use crate::common::shell;
@@ -39,7 +39,7 @@ use crate::plan::planner;
 use crate::plan::spec::is_test_file;
 
 /// How to hunt.
-pub(crate) struct Options {
+pub(crate) struct HuntOptions {
     pub(crate) test: TestOptions,
     /// When no further cluster is started.
     pub(crate) budget: Duration,
@@ -47,7 +47,7 @@ pub(crate) struct Options {
     pub(crate) jobs: Option<usize>,
     /// Where schedules are kept between hunts.
     pub(crate) corpus: Option<PathBuf>,
-    /// Whether schedules that showed new behaviour are changed, or all are drawn anew.
+    /// Whether schedules that showed new coverage are changed, or all are drawn anew.
     pub(crate) guided: bool,
     /// Whether to end at the first anomaly.
     pub(crate) until_found: bool,
@@ -71,45 +71,45 @@ pub(crate) trait HuntObserver {
 }
 
 /// A hunt that is ready to start.
-pub(crate) struct Prepared {
-    options: Options,
+pub(crate) struct PreparedHunt {
+    options: HuntOptions,
     site: Site,
-    search: Search,
-    store: Option<Store>,
+    search: PlanSearch,
+    store: Option<CorpusStore>,
     hunt: Hunt,
 }
 
-impl Prepared {
+impl PreparedHunt {
     /// Plans the first runs, opens the corpus and creates the folder of the hunt.
     ///
     /// # Errors
     /// If the options are invalid, or this machine cannot run the test.
-    pub(crate) fn new(options: Options) -> anyhow::Result<Prepared> {
-        let subject = Subject::new(&options.test)?;
+    pub(crate) fn new(options: HuntOptions) -> anyhow::Result<PreparedHunt> {
+        let system = HuntedSystem::new(&options.test)?;
         let seed = planner::seed_or_random(options.test.seed)?;
-        let name = folder_name(&subject.name, "hunt");
+        let name = folder_name(&system.name, "hunt");
         let (store, corpus) = match &options.corpus {
             Some(folder) => {
-                Store::open(folder, &name).map(|(store, corpus)| (Some(store), corpus))?
+                CorpusStore::open(folder, &name).map(|(store, corpus)| (Some(store), corpus))?
             }
             None => (None, Corpus::default()),
         };
-        let stamp = Timestamp::now().compact();
+        let stamp = now().compact();
         let site = Site::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
             let out = options.out.display();
             usage(format!("--out {out}: {e}; name a folder that can be written"))
         })?;
         let hunt = Hunt {
-            name: subject.name.clone(),
+            name: system.name.clone(),
             seed,
             reproduce: shell::danso_with_seed(&options.command_line, seed),
-            started: Timestamp::now().to_string(),
-            known: corpus.behaviours.len(),
-            roles: Role::EVERY.map(|role| role.word().to_owned()).into(),
+            started: now().to_string(),
+            known: corpus.points.len(),
+            roles: FaultRole::ALL.map(|role| role.word().to_owned()).into(),
             ..Hunt::default()
         };
-        let search = Search::new(subject, corpus, options.guided, seed);
-        Ok(Prepared { options, site, search, store, hunt })
+        let search = PlanSearch::new(system, corpus, options.guided, seed);
+        Ok(PreparedHunt { options, site, search, store, hunt })
     }
 
     /// Runs the hunt. Returns its results and its folder.
@@ -121,7 +121,7 @@ impl Prepared {
         interrupt: &Interrupt,
         observer: &mut dyn HuntObserver,
     ) -> anyhow::Result<(Hunt, PathBuf)> {
-        let Prepared { options, site, search, store, hunt } = self;
+        let PreparedHunt { options, site, search, store, hunt } = self;
         let hunt = runner::run(&options, &site, search, store.as_ref(), hunt, interrupt, observer)?;
         Ok((hunt, site.root().to_owned()))
     }
@@ -129,7 +129,7 @@ impl Prepared {
 
 /// Where tests of anomalies are written: beside the user's test file, because the paths in it are
 /// relative to its folder, otherwise in the folder of the hunt.
-fn tests_folder(options: &Options, site: &Site) -> PathBuf {
+fn tests_folder(options: &HuntOptions, site: &Site) -> PathBuf {
     let test = Path::new(&options.test.test);
     let folder = test.parent().filter(|_| is_test_file(&options.test.test));
     folder.map_or_else(|| site.root().to_owned(), Path::to_owned)

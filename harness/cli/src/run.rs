@@ -3,10 +3,10 @@
 pub(crate) mod child;
 pub(crate) mod junit;
 pub(crate) mod launch;
+pub(crate) mod live_check;
 mod log;
 pub(crate) mod outcome;
 pub(crate) mod repeat;
 pub(crate) mod run_lock;
 mod run_name;
 pub(crate) mod stored;
-pub(crate) mod watch;

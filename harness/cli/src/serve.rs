@@ -3,6 +3,8 @@
 //! Part of what it serves comes from targets: names, values, logs, whole files. Pages are escaped
 //! and forbid foreign scripts, reports are isolated from everything else (`files`), any other file
 //! can only be downloaded, and nothing outside the folder can be accessed (`root`).
+//!
+//! It uses hyper without a framework: there are few routes, and each has explicit limits.
 
 mod files;
 mod guard;
@@ -33,15 +35,15 @@ use pages::App;
 pub(crate) use runs::began;
 
 /// The maximum number of connections; further ones wait.
-const CONNECTIONS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 /// How long a browser may take to send a request.
-const PATIENCE: Duration = Duration::from_secs(30);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum duration of one connection, whatever it transfers.
-const LONGEST: Duration = Duration::from_secs(3600);
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Threads that read the disk.
-const READERS: usize = 8;
+const READER_THREADS: usize = 8;
 /// The maximum number of bytes of a request's head.
-const HEAD: usize = 32 << 10;
+const MAX_HEADER_BYTES: usize = 32 << 10;
 
 /// What to serve, and where.
 pub(crate) struct ServeOptions {
@@ -61,7 +63,7 @@ pub(crate) fn run(
 ) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
-        .max_blocking_threads(READERS)
+        .max_blocking_threads(READER_THREADS)
         .enable_all()
         .build()?;
     let served = runtime.block_on(serve(options, on_listening));
@@ -90,7 +92,7 @@ async fn serve(
 }
 
 async fn accept(listener: TcpListener, app: Arc<App>, bound: IpAddr) -> anyhow::Result<()> {
-    let slots = Arc::new(Semaphore::new(CONNECTIONS));
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let slot = slots.clone().acquire_owned().await?;
         // The connection was closed already, or no descriptor is available: the next one may
@@ -107,11 +109,11 @@ async fn accept(listener: TcpListener, app: Arc<App>, bound: IpAddr) -> anyhow::
         task::spawn(async move {
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(PATIENCE)
-                .max_buf_size(HEAD)
+                .header_read_timeout(HEADER_TIMEOUT)
+                .max_buf_size(MAX_HEADER_BYTES)
                 .serve_connection(TokioIo::new(stream), service);
             // A browser that disconnects early is not an error.
-            let _ = tokio::time::timeout(LONGEST, connection).await;
+            let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
             drop(slot);
         });
     }

@@ -1,11 +1,11 @@
 //! `danso suite`: runs many tests in separate processes, and writes the results again after each.
 
-mod budget;
 mod cases;
 mod file;
 mod hunts;
 mod matrix;
 mod outcome;
+mod policy;
 mod queue;
 mod runner;
 mod store;
@@ -16,17 +16,17 @@ use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Test};
-use danso_vocab::Timestamp;
 
-use self::cases::Case;
-use self::file::Read;
-use self::store::Store;
+use self::cases::TestCase;
+use self::file::SuiteFile;
+use self::store::SuiteStore;
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::shell;
 use crate::plan::planner;
 
 /// How to run a suite.
-pub(crate) struct Options {
+pub(crate) struct SuiteOptions {
     pub(crate) file: PathBuf,
     pub(crate) jobs: usize,
     pub(crate) timeout: Option<Duration>,
@@ -49,7 +49,7 @@ pub(crate) struct Options {
 /// Receives the progress of a suite.
 pub(crate) trait SuiteObserver {
     /// The suite has started.
-    fn started(&mut self, suite: &Suite, options: &Options);
+    fn started(&mut self, suite: &Suite, options: &SuiteOptions);
 
     /// A test has started.
     fn begun(&mut self, test: &Test);
@@ -65,19 +65,19 @@ pub(crate) trait SuiteObserver {
 }
 
 /// A suite as read from its file.
-pub(crate) struct Planned {
+pub(crate) struct PlannedSuite {
     pub(crate) name: String,
     pub(crate) seed: u64,
-    cases: Vec<Case>,
+    cases: Vec<TestCase>,
 }
 
-impl Planned {
+impl PlannedSuite {
     /// Reads the suite file and plans all its tests.
     ///
     /// # Errors
     /// If the file is invalid, or a test that it names cannot be run.
-    pub(crate) fn new(options: &Options) -> anyhow::Result<Planned> {
-        let read = Read::open(&options.file)?;
+    pub(crate) fn new(options: &SuiteOptions) -> anyhow::Result<PlannedSuite> {
+        let read = SuiteFile::open(&options.file)?;
         let seed = planner::seed_or_random(options.seed.or(read.file.seed))?;
         let stem = options.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let name = read.file.name.clone().unwrap_or(stem);
@@ -91,7 +91,7 @@ impl Planned {
                 )));
             }
         }
-        Ok(Planned { name, seed, cases })
+        Ok(PlannedSuite { name, seed, cases })
     }
 
     /// The records of the tests before their first runs.
@@ -105,25 +105,25 @@ impl Planned {
     /// If danso cannot start itself, or the folder cannot be written.
     pub(crate) fn run(
         self,
-        options: &Options,
+        options: &SuiteOptions,
         interrupt: &Interrupt,
         observer: &mut dyn SuiteObserver,
     ) -> anyhow::Result<(Suite, PathBuf)> {
         let previous = store::previous(&options.out, &self.name);
-        let store = Store::create(&options.out, &self.name, options.junit.clone())?;
+        let store = SuiteStore::create(&options.out, &self.name, options.junit.clone())?;
         let suite = runner::run(options, self, previous.as_ref(), &store, interrupt, observer)?;
         Ok((suite, store.root().to_owned()))
     }
 }
 
 /// The record of a suite before its first run.
-fn record(options: &Options, planned: &Planned) -> Suite {
+fn record(options: &SuiteOptions, planned: &PlannedSuite) -> Suite {
     Suite {
         name: planned.name.clone(),
         file: Some(options.file.to_string_lossy().into_owned()),
         seed: planned.seed,
         reproduce: shell::danso_with_seed(&options.command_line, planned.seed),
-        started: Timestamp::now().to_string(),
+        started: now().to_string(),
         took: Duration::ZERO,
         state: State::Running,
         unknown_passes: options.unknown_passes,
@@ -132,7 +132,7 @@ fn record(options: &Options, planned: &Planned) -> Suite {
 }
 
 /// The record of a test before its first run.
-fn test(case: &Case) -> Test {
+fn test(case: &TestCase) -> Test {
     Test {
         name: case.name.clone(),
         target: case.target.clone(),

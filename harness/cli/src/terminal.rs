@@ -19,6 +19,14 @@ use console::{Style, style};
 /// Whether stdout is reserved for a JSON document.
 static STDOUT_IS_RESERVED: AtomicBool = AtomicBool::new(false);
 
+/// Lets `NO_COLOR` override `CLICOLOR_FORCE`, as it does in clap's help.
+pub(crate) fn init_colours() {
+    if std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()) {
+        console::set_colors_enabled(false);
+        console::set_colors_enabled_stderr(false);
+    }
+}
+
 /// Sends all further output for people to stderr.
 pub(crate) fn reserve_stdout() {
     STDOUT_IS_RESERVED.store(true, Ordering::Relaxed);
@@ -79,6 +87,6 @@ impl Observer for Terminal {
     }
 
     fn begin(&self, activity: Activity) -> Box<dyn Any> {
-        Box::new(progress::Live::new(activity))
+        Box::new(progress::ProgressDisplay::new(activity))
     }
 }

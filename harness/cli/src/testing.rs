@@ -170,13 +170,13 @@ impl Test {
             budget: &budget,
             pcap: false,
             traffic: false,
-            watch: None,
+            live_check: None,
             interrupt: Interrupt::default(),
             reproduce: reproduce(&plan, spec.seed.is_some()),
             observer: &Silent,
         }
         .run(&prepared)?;
-        ended.whole()?;
+        ended.ensure_complete()?;
         Ok(Report::new(name, seed, ended, prepared.backend.word(), prepared.notes))
     }
 }

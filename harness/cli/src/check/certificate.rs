@@ -12,7 +12,7 @@ use danso_vocab::{Certificate, Checker, Finding, History, Limits, Results, Value
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
 use crate::check::load::Loaded;
-use crate::check::model::Selected;
+use crate::check::model::SelectedChecker;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::plan::parts::stored_workload;
@@ -37,7 +37,7 @@ pub(crate) enum ProofError {
 ///
 /// # Errors
 /// If its checkers have no certificates.
-pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<Selected> {
+pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
     let Some(plan) = &loaded.plan else { return Err(unsupported()) };
     let (workload, params) = stored_workload(plan)?;
     let checkers = (workload.checkers)(&params);
@@ -48,8 +48,8 @@ pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<Selected> {
     selected(certifiers.next().map(Certifier::model).ok_or_else(unsupported)?, BTreeMap::new())
 }
 
-fn selected(model: &str, params: BTreeMap<String, Value>) -> anyhow::Result<Selected> {
-    Ok(Selected::new(find(model).ok_or_else(unsupported)?, params)?)
+fn selected(model: &str, params: BTreeMap<String, Value>) -> anyhow::Result<SelectedChecker> {
+    Ok(SelectedChecker::new(find(model).ok_or_else(unsupported)?, params)?)
 }
 
 fn unsupported() -> anyhow::Error {
@@ -64,7 +64,7 @@ fn unsupported() -> anyhow::Error {
 pub(crate) fn write(
     file: &Path,
     loaded: &Loaded,
-    selected: &Selected,
+    selected: &SelectedChecker,
     results: &Results,
     budget: &Budget,
 ) -> anyhow::Result<Result<Verdict, ProofError>> {
@@ -101,7 +101,7 @@ pub(crate) fn write(
 /// The verdict, and a certificate of it as a file.
 fn prove(
     checker: &dyn Checker,
-    selected: &Selected,
+    selected: &SelectedChecker,
     history: &History,
     finding: Option<&Finding>,
     limits: &Limits,

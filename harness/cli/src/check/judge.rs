@@ -71,8 +71,8 @@ pub(crate) fn advice(results: &Results) -> Option<&'static str> {
 /// Why the recording ends early, if it does.
 fn interruption(history: &History, is_run: bool) -> Option<String> {
     let mut notes = history.notes();
-    let said = notes.find(|(_, _, n)| n.f == note::INTERRUPTED);
-    if let Some((_, _, note)) = said {
+    let noted = notes.find(|(_, _, n)| n.f == note::INTERRUPTED);
+    if let Some((_, _, note)) = noted {
         return Some(note.value.str().unwrap_or("for an unknown reason").to_owned());
     }
     let ended = history.notes().any(|(_, _, n)| n.f == note::PHASE && n.value.str() == Some("end"));

@@ -1,10 +1,10 @@
 //! Loads histories and run folders.
 
+mod jepsen_store;
 mod limits;
+mod log_time;
 mod logs;
 mod merge;
-mod stamp;
-mod store;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -74,7 +74,7 @@ fn read_path(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
     if !path.is_dir() {
         return load_file(path, options);
     }
-    match store::history(path) {
+    match jepsen_store::history(path) {
         Some(file) => load_file(&file, options),
         None => read_run(path, &options.stop),
     }
@@ -103,7 +103,7 @@ pub(crate) fn load_within(
     };
     let mut loaded = match path.join("plan.json").exists() {
         true => without_history(path)?,
-        false => of_history(path.display().to_string(), History::default()),
+        false => from_history(path.display().to_string(), History::default()),
     };
     loaded.unread = Some(limit);
     Ok(loaded)
@@ -114,7 +114,7 @@ fn read_as(path: &Path, load: &LoadOptions, stop: &Stop) -> anyhow::Result<Loade
     options.stop = stop.clone();
     let mut loaded = if load.merge {
         let paths = [&[path.to_owned()], load.more.as_slice()].concat();
-        of_file(merge::name(&paths), merge::read(&paths, &options)?)
+        from_file(merge::name(&paths), merge::read(&paths, &options)?)
     } else if load.more.is_empty() {
         read_path(path, &options)?
     } else {
@@ -145,17 +145,17 @@ fn load_file(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {
     let name = path.display().to_string();
     let input = Input::open(path, &options.stop).map_err(|e| usage(format!("{name}: {e}")))?;
     let loaded = history::read_with(input, options).map_err(|e| usage(place(path, &e)))?;
-    Ok(of_file(name, loaded))
+    Ok(from_file(name, loaded))
 }
 
 /// A history that does not come from a run.
-fn of_file(name: String, loaded: history::Loaded) -> Loaded {
+fn from_file(name: String, loaded: history::Loaded) -> Loaded {
     let history::Loaded { history, format, notices, disorder, .. } = loaded;
-    Loaded { format, notices, disorder, ..of_history(name, history) }
+    Loaded { format, notices, disorder, ..from_history(name, history) }
 }
 
 /// A history in danso's own format, without anything that belongs to it.
-pub(crate) fn of_history(name: String, history: History) -> Loaded {
+pub(crate) fn from_history(name: String, history: History) -> Loaded {
     Loaded {
         name,
         history,
@@ -220,7 +220,7 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
         }
         Err(_) => None,
     };
-    let empty = of_history(path.display().to_string(), History::default());
+    let empty = from_history(path.display().to_string(), History::default());
     Ok(Loaded { plan: Some(plan), results, site: Some(site), ..empty })
 }
 
@@ -235,7 +235,7 @@ fn no_run(path: &Path) -> String {
             "{name}: not a run folder; for a history write `danso check {name} --report FILE.html`"
         );
     }
-    let fix = match store::history(path) {
+    let fix = match jepsen_store::history(path) {
         Some(file) => format!("did you mean `danso check {} --report FILE.html`?", file.display()),
         None => "name a history, or add --merge to read all in this folder as one".to_owned(),
     };

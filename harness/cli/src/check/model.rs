@@ -25,7 +25,7 @@ pub(crate) struct ModelOptions {
 
 /// A checker from the registry and its parameters.
 #[derive(Clone)]
-pub(crate) struct Selected {
+pub(crate) struct SelectedChecker {
     pub(crate) spec: &'static CheckerSpec,
     params: BTreeMap<String, Value>,
     /// The value of the parameter that `--initial` sets, if it is given.
@@ -37,7 +37,7 @@ impl ModelOptions {
     ///
     /// # Errors
     /// If the model or a parameter is unknown, or a value is invalid.
-    pub(crate) fn selected(&self) -> anyhow::Result<Option<Selected>> {
+    pub(crate) fn selected(&self) -> anyhow::Result<Option<SelectedChecker>> {
         self.model.as_deref().map(|name| self.select(name)).transpose()
     }
 
@@ -45,7 +45,7 @@ impl ModelOptions {
     ///
     /// # Errors
     /// If there is none, or it has no such parameter, or a value is invalid.
-    pub(crate) fn select(&self, name: &str) -> anyhow::Result<Selected> {
+    pub(crate) fn select(&self, name: &str) -> anyhow::Result<SelectedChecker> {
         let spec = find(name).ok_or_else(|| unknown(name))?;
         let mut params = self.params()?;
         let initial = self.initial.as_deref().map(initial).transpose()?;
@@ -60,7 +60,7 @@ impl ModelOptions {
             (None, Some(initial)) => begins_empty(spec.name, initial)?,
             (_, None) => {}
         }
-        Selected::new(spec, params).map_err(|error| {
+        SelectedChecker::new(spec, params).map_err(|error| {
             let flag = match param(&error) {
                 param if initial.is_some() && own == Some(param) => "--initial".to_owned(),
                 param => self.flag(param),
@@ -114,7 +114,7 @@ impl ModelOptions {
     }
 }
 
-impl Selected {
+impl SelectedChecker {
     /// This checker with these parameters.
     ///
     /// # Errors
@@ -122,10 +122,10 @@ impl Selected {
     pub(crate) fn new(
         spec: &'static CheckerSpec,
         params: BTreeMap<String, Value>,
-    ) -> Result<Selected, ParamError> {
+    ) -> Result<SelectedChecker, ParamError> {
         spec.checker(&params)?;
         let initial = spec.initial().and_then(|param| params.get(param.name).cloned());
-        Ok(Selected { spec, params, initial })
+        Ok(SelectedChecker { spec, params, initial })
     }
 
     /// The checker.
@@ -150,7 +150,7 @@ impl Selected {
     /// Applies the convention for the initial value in histories like this one, unless a value is
     /// given: empty text for Porcupine's keys, 0 for Knossos' registers where there are several.
     /// Returns a note about it.
-    pub(crate) fn begin_as_usual(
+    pub(crate) fn apply_default_initial(
         &mut self,
         format: Format,
         history: &History,
@@ -292,8 +292,8 @@ fn knossos(history: &History) -> bool {
 }
 
 /// The error for a history without a model: the models that have its operations.
-pub(crate) fn which(history: &History) -> String {
-    const SHOWN: usize = 8;
+pub(crate) fn missing_model(history: &History) -> String {
+    const MAX_SHOWN: usize = 8;
     const LIST: &str = "`danso list models` lists all";
     if history.is_empty() {
         return format!("--model is missing: the kind of object; {LIST}");
@@ -302,7 +302,7 @@ pub(crate) fn which(history: &History) -> String {
         [] => with_operations(history),
         models => models.to_vec(),
     };
-    let operations: Vec<&str> = history.fs().take(SHOWN).collect();
+    let operations: Vec<&str> = history.fs().take(MAX_SHOWN).collect();
     let operations = operations.join(", ");
     match fitting.as_slice() {
         [] => format!(
@@ -312,7 +312,7 @@ pub(crate) fn which(history: &History) -> String {
         [model] => format!("--model is missing: add --model {model}; {LIST}"),
         models => format!(
             "--model is missing: by its operations ({operations}) this can be a history of {}; {LIST}",
-            models[..models.len().min(SHOWN)].join(", ")
+            models[..models.len().min(MAX_SHOWN)].join(", ")
         ),
     }
 }
@@ -360,7 +360,11 @@ fn transactions(history: &History) -> &'static [&'static str] {
 mod tests {
     use super::*;
 
-    fn selected(model: &str, params: &[&str], initial: Option<&str>) -> Result<Selected, String> {
+    fn selected(
+        model: &str,
+        params: &[&str],
+        initial: Option<&str>,
+    ) -> Result<SelectedChecker, String> {
         let args = ModelOptions {
             model: Some(model.to_owned()),
             params: params.iter().map(ToString::to_string).collect(),

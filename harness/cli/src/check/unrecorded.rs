@@ -4,9 +4,9 @@
 use danso_vocab::{Finding, History, Value, Verdict};
 
 /// The findings without anomalies that an unrecorded value may explain.
-pub(crate) fn doubted(history: &History, findings: Vec<Finding>) -> Vec<Finding> {
+pub(crate) fn discount(history: &History, findings: Vec<Finding>) -> Vec<Finding> {
     let Some(first) = history.unrecorded().next() else { return findings };
-    let doubted = |key: Option<&Value>| {
+    let is_explained = |key: Option<&Value>| {
         let same = |op: danso_vocab::Op<'_>| op.key().as_deref() == key;
         key.is_none() || history.unrecorded().any(same)
     };
@@ -14,8 +14,9 @@ pub(crate) fn doubted(history: &History, findings: Vec<Finding>) -> Vec<Finding>
         if finding.verdict != Verdict::Invalid {
             return finding;
         }
-        let (checker, because) = (finding.checker.clone(), finding.reason.clone());
-        let certain = finding.anomalies.into_iter().filter(|a| !doubted(a.key.as_ref()));
+        let found = finding.anomalies.len();
+let (checker, because) = (finding.checker.clone(), finding.reason.clone());
+        let certain = finding.anomalies.into_iter().filter(|a| !is_explained(a.key.as_ref()));
         let certain: Vec<_> = certain.collect();
         if certain.is_empty() {
             let why = format!(
@@ -23,8 +24,16 @@ pub(crate) fn doubted(history: &History, findings: Vec<Finding>) -> Vec<Finding>
             );
             return Finding::unknown(checker, why);
         }
+        let is_reduced = certain.len() < found;
         let mut left = Finding::invalid(checker, certain);
         left.stats = finding.stats;
+        if is_reduced {
+            // Reports take the number of anomalies from these, which include the dropped ones.
+            left.stats.retain(|stat, _| {
+                let is_anomaly = left.anomalies.iter().any(|anomaly| anomaly.name == *stat);
+                stat != "keys-violated" && !stat.starts_with("anomalies-") && !is_anomaly
+            });
+        }
         left
     });
     each.collect()

@@ -57,7 +57,7 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
             budget: &budget,
             pcap: false,
             traffic: false,
-            watch: None,
+            live_check: None,
             interrupt: Interrupt::default(),
             reproduce: String::new(),
             observer: &Terminal,

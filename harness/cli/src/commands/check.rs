@@ -12,7 +12,7 @@ use serde_json::json;
 use self::elle::ElleArgs;
 use crate::check::budget::Budget;
 use crate::check::load::{self, Loaded};
-use crate::check::model::{self, Selected, change_params};
+use crate::check::model::{self, SelectedChecker, change_params};
 use crate::check::{certificate, checkers, judge, order, recheck_run, record, unrecorded};
 use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs};
 use crate::commands::exit::Exit;
@@ -132,13 +132,13 @@ fn check_one(
     more: &[PathBuf],
     args: &CheckArgs,
     budget: &Budget,
-    mut selected: Option<Selected>,
+    mut selected: Option<SelectedChecker>,
 ) -> anyhow::Result<(Exit, Results)> {
     let budget = &budget.started();
     let mut loaded = load::load_within(path, &args.read.options(more), budget)?;
-    let is_open = selected.as_ref().is_some_and(Selected::lacks_initial);
+    let is_open = selected.as_ref().is_some_and(SelectedChecker::lacks_initial);
     if let Some(selected) = &mut selected {
-        let notice = selected.begin_as_usual(loaded.format, &loaded.history);
+        let notice = selected.apply_default_initial(loaded.format, &loaded.history);
         loaded.notices.extend(notice.map(str::to_owned));
     } else if let Some(plan) = &mut loaded.plan {
         // The verdict would be about another object than the certificate.
@@ -159,15 +159,17 @@ fn check_one(
             let selected = [checker.into_checker()];
             let (findings, mut levels) = checkers::check(&loaded.history, &selected, budget);
             let before: Vec<_> = findings.iter().map(|finding| finding.verdict).collect();
-            let findings = unrecorded::doubted(&loaded.history, findings);
-            let doubted =
+            let findings = unrecorded::discount(&loaded.history, findings);
+            let changed =
                 findings.iter().zip(before).filter(|(after, before)| after.verdict != *before);
-            doubted.for_each(|(finding, _)| drop(levels.remove(&finding.checker)));
+            changed.for_each(|(finding, _)| drop(levels.remove(&finding.checker)));
             let results = judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
             Ok(Results { levels, ..results })
         }
         (None, Some(_)) => recheck_run(loaded, budget),
-        (None, None) => Err(usage(format!("{}: {}", loaded.name, model::which(&loaded.history)))),
+        (None, None) => {
+            Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
+        }
     };
     let verdict = |results: &Results| results.verdict;
     let (results, took) = timed(|| match loaded.results_if_unread() {

@@ -12,7 +12,7 @@ use crate::commands::doctor::DoctorArgs;
 use crate::commands::hunt::{self, HuntArgs};
 use crate::commands::list::{self, ListArgs};
 use crate::commands::maelstrom::MaelstromArgs;
-use crate::commands::new::Made;
+use crate::commands::new::Template;
 use crate::commands::plan::PlanArgs;
 use crate::commands::replay::{self, ReplayArgs};
 use crate::commands::report::ReportArgs;
@@ -136,7 +136,7 @@ pub(crate) enum Command {
     New {
         /// What to write.
         #[arg(value_enum)]
-        what: Made,
+        what: Template,
         /// Its name. Writes NAME.toml or NAME.rs and never overwrites a file.
         name: String,
         /// Copy this test of a real system with its scripts (see `danso list targets`).

@@ -85,7 +85,7 @@ fn unknown(words: &[String]) -> anyhow::Error {
 /// The commands that show the pages about a word: those with a heading that contains it, or else
 /// those that contain it most often.
 fn about(word: &str) -> Vec<String> {
-    const SHOWN: usize = 3;
+    const MAX_SHOWN: usize = 3;
     let word = word.to_lowercase();
     let count = |page: &Page, headings: bool| {
         let lines = page.text.lines().filter(|line| !headings || line.starts_with('#'));
@@ -98,7 +98,7 @@ fn about(word: &str) -> Vec<String> {
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));
-    found.into_iter().take(SHOWN).map(|(_, topic)| format!("`danso help {topic}`")).collect()
+    found.into_iter().take(MAX_SHOWN).map(|(_, topic)| format!("`danso help {topic}`")).collect()
 }
 
 /// Prints the text, on a terminal through the user's pager.

@@ -9,9 +9,9 @@ use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
 use crate::common::error::usage;
-use crate::hunt::{Options, Prepared};
+use crate::hunt::{HuntOptions, PreparedHunt};
 use crate::plan::spec::duration;
-use crate::terminal::hunt::Screen;
+use crate::terminal::hunt::HuntScreen;
 use crate::terminal::{self, json};
 
 /// Examples of `--help`.
@@ -21,7 +21,7 @@ Examples:
   danso hunt raft-kv --bug stale-read --budget 1m --until-found
   danso hunt my-system.toml --budget 1h --corpus hunts/corpus
 
-Each cluster lives for some seconds, with faults and a load of its own. Ctrl-C ends the hunt.
+Each run takes some seconds, with faults and a load of its own. Ctrl-C ends the hunt.
 Exit codes: 0 no anomaly, 1 an anomaly was found, 2 unknown: interrupted, or too little was tested.";
 
 /// Where to hunt, and for how long.
@@ -35,11 +35,11 @@ pub(crate) struct HuntArgs {
     /// Clusters that run at once. Default: as many as do not compete for processors.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
-    /// Keep schedules that showed new behaviour in this folder, and continue with those in it.
+    /// Keep schedules that showed new coverage in this folder, and continue with those in it.
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
     /// How schedules are chosen.
-    #[arg(long, value_enum, default_value = "behaviour")]
+    #[arg(long, value_enum, default_value = "coverage")]
     guide: Guide,
     /// End at the first anomaly.
     #[arg(long)]
@@ -57,8 +57,9 @@ pub(crate) struct HuntArgs {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Guide {
-    /// Change schedules that showed new behaviour.
-    Behaviour,
+    /// Change schedules that showed new coverage.
+    #[value(alias = "behaviour")]
+    Coverage,
     /// Draw every schedule anew.
     Random,
 }
@@ -72,12 +73,12 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
     if budget.is_zero() {
         return Err(usage("--budget 0s tests nothing: give it at least some seconds"));
     }
-    let prepared = Prepared::new(Options {
+    let prepared = PreparedHunt::new(HuntOptions {
         budget,
         shrink: time("--shrink", &args.shrink)?.min(budget / 2),
         jobs: args.jobs.map(usize::from),
         corpus: args.corpus,
-        guided: args.guide == Guide::Behaviour,
+        guided: args.guide == Guide::Coverage,
         until_found: args.until_found,
         out: args.out,
         test: args.test.options(),
@@ -85,7 +86,7 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
     })?;
     // Only now: the network is chosen while the process has a single thread.
     let interrupt = signals::listen()?;
-    let (hunt, folder) = prepared.run(&interrupt, &mut Screen::new())?;
+    let (hunt, folder) = prepared.run(&interrupt, &mut HuntScreen::new())?;
     terminal::hunt::summary(&hunt, &folder);
     if args.json {
         json::print_stored(&danso_reports::hunt::write(&hunt), &folder)?;

@@ -14,7 +14,7 @@ use crate::commands::signals;
 use crate::common::error::usage;
 use crate::common::shell;
 use crate::plan::planner;
-use crate::run::child::{self, Order};
+use crate::run::child::{self, ChildSpec};
 use crate::terminal::say;
 
 pub(crate) use self::flags::MaelstromArgs;
@@ -59,9 +59,9 @@ fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
             vec![file.to_string_lossy().into_owned(), "--seed".into(), seed.to_string()];
         words.extend(args.network.iter().flat_map(|word| ["--network".into(), word.clone()]));
         words.extend((args.log_net_send || args.log_net_recv).then(|| "--traffic".to_owned()));
-        let order = Order { args: &words, out: &args.out, timeout: None };
-        let ended = child::run(&order, &interrupt)?;
-        println!("{}", ended.said);
+        let spec = ChildSpec { args: &words, out: &args.out, timeout: None };
+        let ended = child::run(&spec, &interrupt)?;
+        println!("{}", ended.output);
         match (ended.code, ended.results.map(|results| results.verdict)) {
             (Some(0), _) => {}
             (Some(1 | 2), Some(verdict @ (Verdict::Invalid | Verdict::Unknown))) => {

@@ -18,7 +18,7 @@ const STORE: &str = include_str!("../../../../docs/examples/kv.py");
 
 /// What `new` writes.
 #[derive(Clone, Copy, ValueEnum)]
-pub(crate) enum Made {
+pub(crate) enum Template {
     /// A test file for your own system.
     Target,
     /// A workload and its model, in Rust.
@@ -29,16 +29,16 @@ pub(crate) enum Made {
 ///
 /// # Errors
 /// If the name is invalid, or one of its files exists already.
-pub(crate) fn new(made: Made, name: &str, from: Option<&str>) -> anyhow::Result<Exit> {
+pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow::Result<Exit> {
     let fits = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(fits) {
         return Err(usage(format!(
             "invalid name `{name}`: write letters, digits and dashes, as in my-system"
         )));
     }
-    match (made, from) {
-        (Made::Target, Some(system)) => copy(system, name)?,
-        (Made::Target, None) => {
+    match (template, from) {
+        (Template::Target, Some(system)) => copy(system, name)?,
+        (Template::Target, None) => {
             let file = format!("{name}.toml");
             write(&file, TARGET.replace("NAME", name).as_bytes(), 0o644)?;
             println!("{file}: a test that works as it is");
@@ -51,12 +51,12 @@ pub(crate) fn new(made: Made, name: &str, from: Option<&str>) -> anyhow::Result<
             }
             println!("next: danso plan {file}; danso run {file}");
         }
-        (Made::Workload, Some(_)) => {
+        (Template::Workload, Some(_)) => {
             return Err(usage(
                 "--from copies the test of a system: danso new target NAME --from …",
             ));
         }
-        (Made::Workload, None) => {
+        (Template::Workload, None) => {
             let name = name.replace('-', "_");
             let file = format!("{name}.rs");
             let text = WORKLOAD.replace("SUMS", &name.to_uppercase());

@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::commands::exit::Exit;
 use crate::commands::signals;
 use crate::plan::headline;
-use crate::run::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use crate::run::stored;
 use crate::terminal::{Terminal, say};
 
@@ -21,7 +21,7 @@ Examples:
   danso replay danso-runs/latest -n 20 --jobs 2
   danso replay danso-runs/latest --until-found
 
-Clusters are real: the plan fixes what is asked and what breaks, not how processes interleave.
+Clusters are real: the plan fixes operations and faults, but not timing.
 Exit codes: of the worst verdict among the runs.";
 
 /// What to replay, and how often.
@@ -127,18 +127,21 @@ fn line(attempt: &Attempt, times: u32) -> String {
             format!("{head}{}{found}  {}", results.verdict, report.display())
         }
         _ => {
-            format!("{head}no results: {}", ended.said.lines().last().unwrap_or("it said nothing"))
+            format!(
+                "{head}no results: {}",
+                ended.output.lines().last().unwrap_or("it printed nothing")
+            )
         }
     }
 }
 
 /// How often each anomaly was found; those of the original are included even if never found.
-fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Rate> {
+fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Frequency> {
     let of = decided(attempts).count() as u32;
     let mut rates: BTreeMap<_, _> =
-        wanted.iter().map(|name| (name.clone(), Rate { found: 0, of })).collect();
+        wanted.iter().map(|name| (name.clone(), Frequency { found: 0, of })).collect();
     for name in decided(attempts).flat_map(Attempt::anomalies) {
-        rates.entry(name).or_insert(Rate { found: 0, of }).found += 1;
+        rates.entry(name).or_insert(Frequency { found: 0, of }).found += 1;
     }
     rates
 }
@@ -148,12 +151,12 @@ fn decided(attempts: &[Attempt]) -> impl Iterator<Item = &Attempt> {
     attempts.iter().filter(|attempt| attempt.ended.results.is_some())
 }
 
-fn any(attempts: &[Attempt]) -> Rate {
+fn any(attempts: &[Attempt]) -> Frequency {
     let found = decided(attempts).filter(|attempt| !attempt.anomalies().is_empty()).count() as u32;
-    Rate { found, of: decided(attempts).count() as u32 }
+    Frequency { found, of: decided(attempts).count() as u32 }
 }
 
-fn summary(rates: &BTreeMap<String, Rate>, attempts: &[Attempt]) -> Vec<String> {
+fn summary(rates: &BTreeMap<String, Frequency>, attempts: &[Attempt]) -> Vec<String> {
     let mut lines: Vec<String> =
         rates.iter().map(|(name, rate)| format!("{name} in {rate}")).collect();
     if rates.len() != 1 {
@@ -166,8 +169,12 @@ fn summary(rates: &BTreeMap<String, Rate>, attempts: &[Attempt]) -> Vec<String> 
     lines
 }
 
-fn as_json(attempts: &[Attempt], rates: &BTreeMap<String, Rate>, out: &Path) -> serde_json::Value {
-    let rate = |rate: Rate| {
+fn as_json(
+    attempts: &[Attempt],
+    rates: &BTreeMap<String, Frequency>,
+    out: &Path,
+) -> serde_json::Value {
+    let rate = |rate: Frequency| {
         let (low, high) = rate.interval();
         json!({ "runs": rate.found, "of": rate.of, "share": rate.share(), "low": low, "high": high })
     };
@@ -182,7 +189,7 @@ fn as_json(attempts: &[Attempt], rates: &BTreeMap<String, Rate>, out: &Path) -> 
             "cut": ended.cut,
             "seconds": ended.took.as_secs_f64(),
             "folder": ended.folder,
-            "said": if word.is_none() { Some(&ended.said) } else { None },
+            "said": if word.is_none() { Some(&ended.output) } else { None },
         })
     };
     let rates: BTreeMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).collect();
@@ -202,7 +209,7 @@ mod tests {
     use danso_vocab::{Anomaly, Finding, Verdict};
 
     use super::*;
-    use crate::run::child::Ended;
+    use crate::run::child::ChildResult;
 
     fn attempt(number: u32, names: &[&'static str], code: i32) -> Attempt {
         let anomaly = |name: &&'static str| Anomaly {
@@ -218,12 +225,12 @@ mod tests {
             .then(|| Finding::invalid("linearizable", names.iter().map(anomaly).collect()));
         let results =
             Results { verdict, findings: found.into_iter().collect(), ..Results::default() };
-        let ended = Ended {
+        let ended = ChildResult {
             code: Some(code),
             cut: None,
             folder: None,
             results: (code < 254).then_some(results),
-            said: "error: no such thing".to_owned(),
+            output: "error: no such thing".to_owned(),
             took: Duration::from_secs(1),
         };
         Attempt { number, ended }

@@ -18,7 +18,7 @@ use crate::plan::spec::{Spec, is_test_file};
 use crate::plan::{headline, planner};
 use crate::run::junit;
 use crate::run::launch::Launch;
-use crate::run::watch::Watch;
+use crate::run::live_check::LiveCheck;
 use crate::terminal::{Terminal, github, json, say, summary};
 
 #[derive(Args, Clone, Default)]
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     // Before any thread is started: a rootless network moves this process into a namespace.
     let choice: Choice = plan.network.parse().map_err(usage)?;
     let prepared = network::prepare(choice).map_err(usage)?;
-    let watch = args.check_live.then(|| Watch::from_parts(&parts, &budget)).transpose()?;
+    let live_check = args.check_live.then(|| LiveCheck::from_parts(&parts, &budget)).transpose()?;
     let interrupt = signals::listen()?;
     let mut ended = Launch {
         plan: &plan,
@@ -71,14 +71,14 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         budget: &budget,
         pcap: args.pcap,
         traffic: args.traffic,
-        watch,
+        live_check,
         interrupt,
         reproduce: reproduce(&plan),
         observer: &Terminal,
     }
     .run(&prepared)?;
     summary::print(&ended.loaded, &ended.results);
-    ended.whole()?;
+    ended.ensure_complete()?;
     say!("report      {}", ended.site.report().display());
     if args.discard_data && ended.results.verdict == Verdict::Valid {
         discard_data(&ended.site, &plan);

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::check::checkers::within;
 use crate::check::load::{self, Loaded};
-use crate::check::model::{self, ModelOptions, Selected};
+use crate::check::model::{self, ModelOptions, SelectedChecker};
 use crate::check::{judge, order, record, unrecorded};
 use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs, without_transactions};
 use crate::commands::exit::Exit;
@@ -21,7 +21,7 @@ use crate::common::files::write_whole;
 use crate::common::{shell, text};
 use crate::plan::parts::stored_workload;
 use crate::plan::spec::duration;
-use crate::shrink::history::{Small, small};
+use crate::shrink::history::{ShrunkHistory, small};
 use crate::shrink::rerun::{self, RerunOptions};
 use crate::terminal::{Terminal, say};
 
@@ -132,7 +132,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let mut selected = selected(&args.select.options(), &loaded)?;
     loaded
         .notices
-        .extend(selected.begin_as_usual(loaded.format, &loaded.history).map(str::to_owned));
+        .extend(selected.apply_default_initial(loaded.format, &loaded.history).map(str::to_owned));
     let checker = selected.checker()?;
     if loaded.disorder.is_some()
         || loaded.history.tied() > 0
@@ -144,7 +144,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             |found: &Vec<Finding>| found[0].verdict,
             |loaded| {
                 let found = within(&budget, |limits| checker.check(&loaded.history, limits));
-                Ok(unrecorded::doubted(&loaded.history, vec![found]))
+                Ok(unrecorded::discount(&loaded.history, vec![found]))
             },
         )?;
         if found[0].verdict == Verdict::Unknown {
@@ -182,12 +182,12 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
 }
 
 /// The checker to shrink by: the selected one, or that of the run's workload.
-fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<Selected> {
+fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
     if let Some(selected) = options.selected()? {
         return Ok(selected);
     }
     let Some(plan) = &loaded.plan else {
-        return Err(usage(format!("{}: {}", loaded.name, model::which(&loaded.history))));
+        return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };
     let (workload, params) = stored_workload(plan)?;
     let checkers = (workload.checkers)(&params);
@@ -208,7 +208,7 @@ fn unnamed(workload: &str) -> anyhow::Error {
 
 fn print(
     loaded: &Loaded,
-    small: &Small,
+    small: &ShrunkHistory,
     took: std::time::Duration,
     args: &ShrinkArgs,
     model: &str,
@@ -247,7 +247,7 @@ fn print(
     say!("check       {}", shell::quote(words));
 }
 
-fn as_json(small: &Small, out: &Path) -> serde_json::Value {
+fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
     let anomaly = &small.shrunk.anomaly;
     let without = |without: &Without| match without {
         Without::Valid => json!("valid"),
@@ -273,10 +273,10 @@ fn as_json(small: &Small, out: &Path) -> serde_json::Value {
 }
 
 /// The report of the small history.
-fn report(args: &ShrinkArgs, small: Small) -> anyhow::Result<String> {
+fn report(args: &ShrinkArgs, small: ShrunkHistory) -> anyhow::Result<String> {
     let mut results = judge::judge(&small.history, None, &[], vec![small.finding], None);
     results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
-    let loaded = load::of_history(args.out.display().to_string(), small.history);
+    let loaded = load::from_history(args.out.display().to_string(), small.history);
     record::html(&loaded, &results)
 }

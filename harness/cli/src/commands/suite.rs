@@ -10,8 +10,8 @@ use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
 use crate::common::error::usage;
 use crate::plan::spec::duration;
-use crate::suite::{Options, Planned};
-use crate::terminal::suite::Screen;
+use crate::suite::{PlannedSuite, SuiteOptions};
+use crate::terminal::suite::SuiteScreen;
 use crate::terminal::{self, github, json, say};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -19,9 +19,9 @@ Examples:
   danso suite ci/suites/smoke.toml --list           what would be run
   danso suite ci/suites/smoke.toml --jobs 2 --junit junit.xml
   danso suite ci/suites/smoke.toml --filter raft-kv --retries 3
-  danso suite ci/suites/matrix.toml --budget 10m    spends the time where it teaches most
+  danso suite ci/suites/matrix.toml --budget 10m    selects the most informative tests
 
-Exit codes: 0 every test did what it was to do; 1 one did not; 2 one came to no answer, or not all
+Exit codes: 0 every test had its expected result; 1 one did not; 2 one was unknown, or not all
 were run; 254 bad usage or bad input; 255 a run failed before it could be judged.";
 
 /// What decides a suite.
@@ -101,7 +101,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
     if args.jobs == 0 {
         return Err(usage("--jobs 0 runs nothing: say at least 1"));
     }
-    let options = Options {
+    let options = SuiteOptions {
         file: args.file.clone(),
         jobs: args.jobs,
         timeout: time("--timeout", &args.timeout)?,
@@ -117,7 +117,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         discard_data: args.discard_data,
         command_line: command_line(),
     };
-    let planned = Planned::new(&options)?;
+    let planned = PlannedSuite::new(&options)?;
     if args.list {
         if args.json {
             list_as_json(&planned)?
@@ -126,7 +126,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         }
         return Ok(Exit::Valid);
     }
-    let (suite, folder) = planned.run(&options, &signals::listen()?, &mut Screen::new())?;
+    let (suite, folder) = planned.run(&options, &signals::listen()?, &mut SuiteScreen::new())?;
     terminal::suite::summary(&suite, &folder);
     github::report(&suite)?;
     if args.json {
@@ -136,7 +136,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
 }
 
 /// Shows the tests without running them.
-fn list(planned: &Planned) {
+fn list(planned: &PlannedSuite) {
     let tests = planned.tests();
     say!("suite {}: {} tests, seed {}", planned.name, tests.len(), planned.seed);
     for test in tests {
@@ -150,7 +150,7 @@ fn list(planned: &Planned) {
     }
 }
 
-fn list_as_json(planned: &Planned) -> anyhow::Result<()> {
+fn list_as_json(planned: &PlannedSuite) -> anyhow::Result<()> {
     let entry = |test: &Test| {
         let skipped = (test.outcome == Outcome::Skipped).then_some(&test.reason);
         serde_json::json!({

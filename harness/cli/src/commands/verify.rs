@@ -14,7 +14,7 @@ use crate::common::error::usage;
 use crate::terminal::say;
 
 /// The number of operations that are printed.
-const SHOWN: usize = 20;
+const MAX_SHOWN: usize = 20;
 
 #[derive(Args)]
 pub(crate) struct VerifyArgs {
@@ -92,9 +92,9 @@ pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
             say!("verified: {}", certificate.words(&claim));
             let shown = certificate.contradiction();
             let ops = shown.iter().filter_map(|id| loaded.history.op(*id));
-            ops.take(SHOWN).for_each(|op| say!("  {op}"));
-            if shown.len() > SHOWN {
-                say!("  and {} more", shown.len() - SHOWN);
+            ops.take(MAX_SHOWN).for_each(|op| say!("  {op}"));
+            if shown.len() > MAX_SHOWN {
+                say!("  and {} more", shown.len() - MAX_SHOWN);
             }
             Ok(Exit::Valid)
         }
@@ -169,7 +169,7 @@ fn check(
     verified.ok_or_else(|| usage(format!("the model {} has no such certificates", spec.name)))
 }
 
-/// The same for transactions: `valid (52 transactions satisfy serializable, list-append)`.
+/// A verified claim about transactions: `valid (52 transactions satisfy serializable, list-append)`.
 fn txn_words(certificate: &TxnCertificate, claim: &Claim) -> String {
     let param = |name: &str| certificate.params.get(name).and_then(Value::str);
     let levels = param("consistency").filter(|levels| *levels != "none");

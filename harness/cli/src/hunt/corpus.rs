@@ -1,40 +1,40 @@
-//! [`Corpus`]: the behaviours seen so far, and the schedules that showed a new one.
+//! [`Corpus`]: the coverage points seen so far, and the schedules that showed a new one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::{Plan, Rng};
 
-use super::behaviour::Observed;
+use super::coverage::Coverage;
 use super::faults::Combination;
 
 /// The maximum number of schedules.
-const MOST: usize = 1_000;
+const MAX_SCHEDULES: usize = 1_000;
 /// The maximum number of moments of a schedule.
-const MOMENTS: usize = 20;
-/// The weight of a behaviour that a single lifetime showed.
-const WEIGHT: u64 = 1 << 20;
+const MAX_MOMENTS: usize = 20;
+/// The weight of a coverage point that a single run showed.
+const UNIQUE_WEIGHT: u64 = 1 << 20;
 
-/// See the [module](self).
+/// The coverage of all runs so far, and the schedules that added to it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Corpus {
-    /// The number of lifetimes in which each behaviour was seen.
-    pub(super) behaviours: BTreeMap<String, u32>,
-    /// The number of lifetimes in which each kind of fault affected each role.
+    /// The number of runs in which each coverage point was seen.
+    pub(super) points: BTreeMap<String, u32>,
+    /// The number of runs in which each kind of fault affected each role.
     pub(super) combinations: BTreeMap<Combination, u32>,
     /// The schedules.
-    pub(super) kept: Vec<Kept>,
-    /// The number of all lifetimes.
-    pub(super) lifetimes: u32,
+    pub(super) kept: Vec<CorpusEntry>,
+    /// The number of all runs.
+    pub(super) runs: u32,
 }
 
-/// A schedule that showed a new behaviour.
+/// A schedule that showed new coverage.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Kept {
-    /// The number of its lifetime.
+pub(super) struct CorpusEntry {
+    /// The number of its run.
     pub(super) number: u32,
     pub(super) plan: Plan,
-    /// The behaviours that no earlier lifetime had shown.
+    /// The coverage points that no earlier run had shown.
     pub(super) first: Vec<String>,
     /// When some of them appeared, since the start of the load.
     pub(super) moments: Vec<Duration>,
@@ -45,40 +45,40 @@ pub(super) struct Kept {
 }
 
 impl Corpus {
-    /// Adds a lifetime. Returns the number of new behaviours.
-    pub(super) fn learn(&mut self, plan: &Plan, observed: Observed) -> usize {
-        let new = observed.behaviours.iter().filter(|(b, _)| !self.behaviours.contains_key(*b));
+    /// Adds a run. Returns the number of new coverage points.
+    pub(super) fn learn(&mut self, plan: &Plan, observed: Coverage) -> usize {
+        let new = observed.points.iter().filter(|(b, _)| !self.points.contains_key(*b));
         let (first, moments): (Vec<_>, Vec<_>) = new.map(|(b, at)| (b.clone(), *at)).unzip();
         let mut moments: Vec<Duration> = moments.into_iter().flatten().collect();
-        moments.truncate(MOMENTS);
-        for behaviour in observed.behaviours.into_keys() {
-            *self.behaviours.entry(behaviour).or_default() += 1;
+        moments.truncate(MAX_MOMENTS);
+        for point in observed.points.into_keys() {
+            *self.points.entry(point).or_default() += 1;
         }
         for combination in observed.combinations {
             *self.combinations.entry(combination).or_default() += 1;
         }
-        self.lifetimes += 1;
+        self.runs += 1;
         let count = first.len();
         if count > 0 {
-            if self.kept.len() >= MOST
+            if self.kept.len() >= MAX_SCHEDULES
                 && let Some(least) =
                     (0..self.kept.len()).min_by_key(|i| self.weight(&self.kept[*i]))
             {
                 self.kept.remove(least);
             }
-            let (number, plan, texts) = (self.lifetimes, plan.clone(), observed.texts);
-            self.kept.push(Kept { number, plan, first, moments, texts, used: 0 });
+            let (number, plan, texts) = (self.runs, plan.clone(), observed.texts);
+            self.kept.push(CorpusEntry { number, plan, first, moments, texts, used: 0 });
         }
         count
     }
 
     /// A schedule to derive others from, for plans with this name and number of nodes. Those are
-    /// preferred that showed what few lifetimes show, and were not used often.
+    /// preferred that showed what few runs show, and were not used often.
     pub(super) fn pick(&self, like: &Plan, rng: &mut Rng) -> Option<usize> {
-        let fits = |kept: &Kept| {
+        let fits = |kept: &CorpusEntry| {
             kept.plan.name == like.name && kept.plan.target.nodes() == like.target.nodes()
         };
-        let weight = |kept: &Kept| if fits(kept) { self.weight(kept) } else { 0 };
+        let weight = |kept: &CorpusEntry| if fits(kept) { self.weight(kept) } else { 0 };
         let weights: Vec<u64> = self.kept.iter().map(weight).collect();
         let mut at = rng.below(weights.iter().sum());
         weights.iter().position(|weight| {
@@ -88,9 +88,9 @@ impl Corpus {
         })
     }
 
-    fn weight(&self, kept: &Kept) -> u64 {
-        let times = |behaviour| self.behaviours.get(behaviour).copied().unwrap_or(1).max(1);
-        let rarity: u64 = kept.first.iter().map(|b| WEIGHT / u64::from(times(b))).sum();
+    fn weight(&self, kept: &CorpusEntry) -> u64 {
+        let times = |point| self.points.get(point).copied().unwrap_or(1).max(1);
+        let rarity: u64 = kept.first.iter().map(|b| UNIQUE_WEIGHT / u64::from(times(b))).sum();
         rarity / u64::from(kept.used + 1) + 1
     }
 }
@@ -102,7 +102,7 @@ pub(super) mod tests {
     use danso_vocab::Schedule;
     use danso_vocab::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
 
-    use super::super::faults::Role;
+    use super::super::faults::FaultRole;
     use super::*;
 
     pub(in crate::hunt) fn plan(name: &str) -> Plan {
@@ -131,20 +131,20 @@ pub(super) mod tests {
         }
     }
 
-    /// When each behaviour appears.
+    /// When each coverage point appears.
     const MOMENT: Duration = Duration::from_secs(2);
 
-    pub(in crate::hunt) fn observed(behaviours: &[&str]) -> Observed {
-        Observed {
-            behaviours: behaviours.iter().map(|b| ((*b).to_owned(), Some(MOMENT))).collect(),
-            combinations: [("kill".to_owned(), Role::Leader)].into_iter().collect(),
+    pub(in crate::hunt) fn observed(points: &[&str]) -> Coverage {
+        Coverage {
+            points: points.iter().map(|b| ((*b).to_owned(), Some(MOMENT))).collect(),
+            combinations: [("kill".to_owned(), FaultRole::Leader)].into_iter().collect(),
             texts: vec!["became leader".to_owned()],
             recovery: None,
         }
     }
 
     #[test]
-    fn only_schedules_with_a_new_behaviour_are_kept() {
+    fn only_schedules_with_new_coverage_are_kept() {
         let mut corpus = Corpus::default();
         assert_eq!(corpus.learn(&plan("a"), observed(&["x", "y"])), 2);
         assert_eq!(corpus.learn(&plan("a"), observed(&["y", "x"])), 0);
@@ -152,8 +152,8 @@ pub(super) mod tests {
         let kept: Vec<_> = corpus.kept.iter().map(|kept| (kept.number, kept.first.len())).collect();
         assert_eq!(kept, [(1, 2), (3, 1)]);
         assert_eq!(corpus.kept[1].moments, [MOMENT]);
-        assert_eq!((corpus.behaviours["y"], corpus.lifetimes), (3, 3));
-        assert_eq!(corpus.combinations[&("kill".to_owned(), Role::Leader)], 3);
+        assert_eq!((corpus.points["y"], corpus.runs), (3, 3));
+        assert_eq!(corpus.combinations[&("kill".to_owned(), FaultRole::Leader)], 3);
     }
 
     #[test]

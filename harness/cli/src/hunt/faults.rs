@@ -1,4 +1,4 @@
-//! The faults of a lifetime as they happened: when each was in force, and which part of the cluster
+//! The faults of a run as they happened: when each was in force, and which part of the cluster
 //! it affected.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,11 +8,11 @@ use danso_vocab::event::note;
 use danso_vocab::{FaultId, History, NodeId, Time, Value};
 
 /// A shorter one can have other causes.
-const INTERRUPTION: Duration = Duration::from_millis(50);
+const MIN_INTERRUPTION: Duration = Duration::from_millis(50);
 
 /// The part of the cluster that a fault affected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Role {
+pub(super) enum FaultRole {
     /// A node that led at that time, and no majority.
     Leader,
     /// Nodes that did not lead, and no majority.
@@ -23,52 +23,53 @@ pub(super) enum Role {
     All,
 }
 
-impl Role {
-    pub(super) const EVERY: [Role; 4] = [Role::Leader, Role::Others, Role::Majority, Role::All];
+impl FaultRole {
+    pub(super) const ALL: [FaultRole; 4] =
+        [FaultRole::Leader, FaultRole::Others, FaultRole::Majority, FaultRole::All];
 
     /// The word in reports and stored files.
     pub(super) fn word(self) -> &'static str {
         match self {
-            Role::Leader => "leader",
-            Role::Others => "others",
-            Role::Majority => "majority",
-            Role::All => "all",
+            FaultRole::Leader => "leader",
+            FaultRole::Others => "others",
+            FaultRole::Majority => "majority",
+            FaultRole::All => "all",
         }
     }
 
-    pub(super) fn of_word(word: &str) -> Option<Role> {
-        Role::EVERY.into_iter().find(|role| role.word() == word)
+    pub(super) fn from_word(word: &str) -> Option<FaultRole> {
+        FaultRole::ALL.into_iter().find(|role| role.word() == word)
     }
 
-    fn of(affected: &[NodeId], leaders: &[NodeId], count: usize) -> Role {
+    fn new(affected: &[NodeId], leaders: &[NodeId], count: usize) -> FaultRole {
         if affected.len() >= count {
-            Role::All
+            FaultRole::All
         } else if affected.len() * 2 > count {
-            Role::Majority
+            FaultRole::Majority
         } else if affected.iter().any(|node| leaders.contains(node)) {
-            Role::Leader
+            FaultRole::Leader
         } else {
-            Role::Others
+            FaultRole::Others
         }
     }
 }
 
 /// A kind of fault and the part of the cluster it affected.
-pub(super) type Combination = (String, Role);
+pub(super) type Combination = (String, FaultRole);
 
 /// A fault with an observed effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Window {
+pub(super) struct FaultWindow {
     pub(super) kind: String,
-    pub(super) role: Role,
+    pub(super) role: FaultRole,
     pub(super) start: Time,
     pub(super) stop: Time,
 }
 
 /// The faults that took effect, in order of their start.
-pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
+pub(super) fn windows(history: &History, count: usize) -> Vec<FaultWindow> {
     let mut leaders: &[NodeId] = &[];
-    let mut begun = BTreeMap::<FaultId, Window>::new();
+    let mut begun = BTreeMap::<FaultId, FaultWindow>::new();
     let mut effective = BTreeSet::new();
     for (_, time, noted) in history.notes() {
         if noted.f == note::LEADER {
@@ -76,9 +77,9 @@ pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
         }
         let Some(id) = noted.fault.filter(|_| noted.f != note::FAULT_FAILED) else { continue };
         if noted.f != note::HEAL {
-            let role = Role::of(&noted.nodes, leaders, count);
+            let role = FaultRole::new(&noted.nodes, leaders, count);
             let kind = noted.f.to_string();
-            begun.insert(id, Window { kind, role, start: time, stop: history.end() });
+            begun.insert(id, FaultWindow { kind, role, start: time, stop: history.end() });
         } else if let Some(window) = begun.get_mut(&id) {
             window.stop = time;
             if noted.value.get("bit").and_then(Value::bool) == Some(true) {
@@ -95,7 +96,7 @@ pub(super) fn windows(history: &History, count: usize) -> Vec<Window> {
 /// How long the cluster usually takes to serve again: from the beginning of a fault of a few nodes,
 /// or the end of one of a majority, until an operation that began later succeeds. `None` if it was
 /// hardly interrupted.
-pub(super) fn recovery(history: &History, windows: &[Window]) -> Option<Duration> {
+pub(super) fn recovery(history: &History, windows: &[FaultWindow]) -> Option<Duration> {
     let mut served: Vec<(Time, Time)> = history
         .ops()
         .filter(|op| op.is_ok())
@@ -108,14 +109,14 @@ pub(super) fn recovery(history: &History, windows: &[Window]) -> Option<Duration
         first = first.min(*answered);
         *answered = first;
     }
-    let recovered = |window: &Window| {
-        let few = matches!(window.role, Role::Leader | Role::Others);
+    let recovered = |window: &FaultWindow| {
+        let few = matches!(window.role, FaultRole::Leader | FaultRole::Others);
         let lost = if few { window.start } else { window.stop };
         let next = served.partition_point(|(began, _)| *began < lost);
         Some(served.get(next)?.1.since_start().saturating_sub(lost.since_start()))
     };
     let mut times: Vec<Duration> = windows.iter().filter_map(recovered).collect();
-    times.retain(|time| *time >= INTERRUPTION);
+    times.retain(|time| *time >= MIN_INTERRUPTION);
     times.sort_unstable();
     times.get(times.len() / 2).copied()
 }
@@ -152,13 +153,13 @@ mod tests {
             .map(|window| (window.kind, window.role, window.start.0, window.stop.0))
             .collect();
         let wanted = [
-            ("kill", Role::Leader, 2, 4),
-            ("pause", Role::Others, 5, 6),
-            ("loss", Role::Majority, 9, 10),
+            ("kill", FaultRole::Leader, 2, 4),
+            ("pause", FaultRole::Others, 5, 6),
+            ("loss", FaultRole::Majority, 9, 10),
         ];
         assert_eq!(found, wanted.map(|(kind, role, from, to)| (kind.to_owned(), role, from, to)));
-        for role in Role::EVERY {
-            assert_eq!(Role::of_word(role.word()), Some(role));
+        for role in FaultRole::ALL {
+            assert_eq!(FaultRole::from_word(role.word()), Some(role));
         }
     }
 
@@ -173,15 +174,19 @@ mod tests {
         };
         let events = [read(1, 10, 20), read(1, 110, 900), read(1, 1_000, 1_010)].concat();
         let history = History::from_events(events).unwrap();
-        let window = |role, from, to| Window {
+        let window = |role, from, to| FaultWindow {
             kind: "kill".to_owned(),
             role,
             start: ms(from),
             stop: ms(to),
         };
-        let time = |windows: &[Window]| recovery(&history, windows).map(|time| time.as_millis());
-        assert_eq!(time(&[window(Role::Leader, 100, 950)]), Some(800));
-        assert_eq!(time(&[window(Role::All, 100, 950)]), Some(60));
-        assert_eq!(time(&[window(Role::Others, 5, 8), window(Role::All, 100, 2_000)]), None);
+        let time =
+            |windows: &[FaultWindow]| recovery(&history, windows).map(|time| time.as_millis());
+        assert_eq!(time(&[window(FaultRole::Leader, 100, 950)]), Some(800));
+        assert_eq!(time(&[window(FaultRole::All, 100, 950)]), Some(60));
+        assert_eq!(
+            time(&[window(FaultRole::Others, 5, 8), window(FaultRole::All, 100, 2_000)]),
+            None
+        );
     }
 }

@@ -13,14 +13,14 @@ use crate::run::child;
 
 /// How often the original plan and each smaller one are run, and the smallest one at the end.
 const TRIES: &str = "2";
-const CONFIRM: &str = "3";
+const CONFIRMATIONS: &str = "3";
 /// The name of the smallest history, in the run folder.
-const SMALLEST: &str = "shrunk.jsonl";
+const SHRUNK_HISTORY: &str = "shrunk.jsonl";
 /// The longest time to look for it, and the time that it gets if the budget is spent.
-const OF_HISTORY: Duration = Duration::from_secs(60);
-const OF_HISTORY_AT_LEAST: Duration = Duration::from_secs(2);
+const MAX_HISTORY_TIME: Duration = Duration::from_secs(60);
+const MIN_HISTORY_TIME: Duration = Duration::from_secs(2);
 /// How long the run may take that is in progress when the budget is spent, if it hangs.
-const LAST_RUN: Duration = Duration::from_secs(300);
+const LAST_RUN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The identities of all anomalies in these results. An anomaly has one name whatever its keys and
 /// values are; a node can crash for different reasons.
@@ -41,7 +41,7 @@ fn identity(anomaly: &Anomaly) -> String {
 
 /// The smallest test of an anomaly.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Smallest {
+pub(super) struct Reproducer {
     /// The few operations of the recorded history that prove the anomaly.
     pub(super) history: Option<PathBuf>,
     /// The test file, or a plan if no test file can express it.
@@ -74,20 +74,21 @@ pub(super) fn shrink(
     budget: Duration,
     deadline: Instant,
     interrupt: &Interrupt,
-) -> anyhow::Result<Smallest> {
+) -> anyhow::Result<Reproducer> {
     std::fs::create_dir_all(out)?;
     let left = || deadline.saturating_duration_since(Instant::now());
     let history =
-        shrink_history(run, out, left().clamp(OF_HISTORY_AT_LEAST, OF_HISTORY), interrupt)?;
+        shrink_history(run, out, left().clamp(MIN_HISTORY_TIME, MAX_HISTORY_TIME), interrupt)?;
     let limit = format!("--time-limit={}ms", left().as_millis());
     let search = format!("--budget={}ms", budget.as_millis());
-    let flags = ["--schedule", "--tries", TRIES, "--confirm", CONFIRM, &search, &limit, "--test"];
+    let flags =
+        ["--schedule", "--tries", TRIES, "--confirm", CONFIRMATIONS, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let printed = out.join("shrink.txt");
-    child::command(words, &printed, Some(left() + LAST_RUN), interrupt)?;
-    let said = std::fs::read(&printed).unwrap_or_default();
-    Ok(Smallest { history, ..smallest(test, &String::from_utf8_lossy(&said)) })
+    child::command(words, &printed, Some(left() + LAST_RUN_TIMEOUT), interrupt)?;
+    let output = std::fs::read(&printed).unwrap_or_default();
+    Ok(Reproducer { history, ..smallest(test, &String::from_utf8_lossy(&output)) })
 }
 
 /// Writes the operations that prove the anomaly to a file in the run folder. Only some kinds of
@@ -98,22 +99,22 @@ fn shrink_history(
     timeout: Duration,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Option<PathBuf>> {
-    let file = run.join(SMALLEST);
+    let file = run.join(SHRUNK_HISTORY);
     let words = [OsStr::new("shrink"), run.as_os_str(), OsStr::new("--out"), file.as_os_str()];
     child::command(words, &out.join("history.txt"), Some(timeout), interrupt)?;
     Ok(Some(file).filter(|file| file.is_file()))
 }
 
 /// The result of `danso shrink --schedule`, from its files and its output.
-fn smallest(test: &Path, said: &str) -> Smallest {
+fn smallest(test: &Path, output: &str) -> Reproducer {
     let plan = test.with_extension("json");
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
-    let last = |start: &str| said.lines().rev().find_map(|line| line.strip_prefix(start));
+    let last = |start: &str| output.lines().rev().find_map(|line| line.strip_prefix(start));
     let words = match &file {
         Some(_) => last("recurs in").and_then(|rest| rest.split(": ").next()),
-        None => said.lines().rev().find(|line| !line.trim().is_empty()),
+        None => output.lines().rev().find(|line| !line.trim().is_empty()),
     };
-    Smallest { history: None, file, words: words.unwrap_or_default().trim().to_owned() }
+    Reproducer { history: None, file, words: words.unwrap_or_default().trim().to_owned() }
 }
 
 #[cfg(test)]
@@ -149,11 +150,11 @@ mod tests {
     fn what_shrink_says_is_read() {
         let dir = tempfile::tempdir().unwrap();
         let test = free_file(dir.path(), "stale-read");
-        let said = "recurs in   1 of 3 runs (33 %, 95 % interval 6–79 %): x\n\
+        let output = "recurs in   1 of 3 runs (33 %, 95 % interval 6–79 %): x\n\
                     recurs in   2 of 3 runs (67 %, 95 % interval 21–94 %): 1 injection\ntest file x\n";
         assert_eq!(smallest(&test, "a\nnot again in 2 runs\n\n").words, "not again in 2 runs");
         std::fs::write(&test, "").unwrap();
-        let found = smallest(&test, said);
+        let found = smallest(&test, output);
         assert_eq!(found.words, "2 of 3 runs (67 %, 95 % interval 21–94 %)");
         assert_eq!(found.file.as_ref(), Some(&test));
         assert_eq!(free_file(dir.path(), "stale-read"), dir.path().join("stale-read-2.toml"));

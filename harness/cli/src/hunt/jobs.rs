@@ -1,15 +1,15 @@
-//! [`Jobs`]: how many clusters run at once. Clusters that compete for processors distort each
+//! [`JobLimiter`]: how many clusters run at once. Clusters that compete for processors distort each
 //! other's timing, so another one starts only if enough processor time is left for it.
 
 use std::time::{Duration, Instant};
 
 /// The time over which the use of the processors is measured.
-const SPAN: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The share of all processors that may be in use.
-const USABLE: f64 = 0.8;
+const MAX_UTILIZATION: f64 = 0.8;
 
-/// See the [module](self).
-pub(super) struct Jobs {
+/// Decides whether another cluster may start.
+pub(super) struct JobLimiter {
     /// As many as the user requests.
     fixed: Option<usize>,
     processors: usize,
@@ -17,15 +17,15 @@ pub(super) struct Jobs {
     since: Option<(Instant, Counters)>,
     /// Clusters that started during the current span.
     started: usize,
-    last: Option<Use>,
+    last: Option<CpuUsage>,
 }
 
 /// The use of the processors during a span.
 #[derive(Clone, Copy, Debug)]
-struct Use {
+struct CpuUsage {
     /// The number of processors in use, whatever for: other programs compete as well.
     processors: f64,
-    /// The same for each cluster.
+    /// That number divided by the number of clusters.
     each: f64,
     /// Clusters that started during it or later, which it does not contain in full.
     new: usize,
@@ -38,10 +38,10 @@ struct Counters {
     all: u64,
 }
 
-impl Jobs {
-    pub(super) fn new(fixed: Option<usize>) -> Jobs {
+impl JobLimiter {
+    pub(super) fn new(fixed: Option<usize>) -> JobLimiter {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        Jobs { fixed, processors, since: None, started: 0, last: None }
+        JobLimiter { fixed, processors, since: None, started: 0, last: None }
     }
 
     /// Whether another cluster may start while this many are running.
@@ -50,7 +50,7 @@ impl Jobs {
             return running < fixed;
         }
         self.measure(running);
-        let room = |last: Use| room(self.processors, last);
+        let room = |last: CpuUsage| room(self.processors, last);
         running == 0 || running < self.processors && self.last.is_some_and(room)
     }
 
@@ -64,7 +64,7 @@ impl Jobs {
 
     fn measure(&mut self, running: usize) {
         let before = match self.since {
-            Some((since, _)) if since.elapsed() < SPAN => return,
+            Some((since, _)) if since.elapsed() < SAMPLE_INTERVAL => return,
             Some((_, before)) => Some(before),
             None => None,
         };
@@ -76,13 +76,13 @@ impl Jobs {
         let all = now.all.saturating_sub(before.all).max(1);
         let busy = all.saturating_sub(now.idle.saturating_sub(before.idle));
         let processors = busy as f64 / all as f64 * self.processors as f64;
-        self.last = Some(Use { processors, each: processors / (running - new) as f64, new });
+        self.last = Some(CpuUsage { processors, each: processors / (running - new) as f64, new });
     }
 }
 
 /// Whether a further cluster fits.
-fn room(processors: usize, last: Use) -> bool {
-    last.processors + last.each * (last.new + 1) as f64 <= USABLE * processors as f64
+fn room(processors: usize, last: CpuUsage) -> bool {
+    last.processors + last.each * (last.new + 1) as f64 <= MAX_UTILIZATION * processors as f64
 }
 
 /// Reads the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal.
@@ -100,12 +100,12 @@ mod tests {
 
     #[test]
     fn a_busy_machine_runs_one_cluster() {
-        let room = |of, processors, each, new| room(of, Use { processors, each, new });
+        let room = |of, processors, each, new| room(of, CpuUsage { processors, each, new });
         assert!(room(8, 1.0, 1.0, 0) && room(8, 3.0, 1.5, 1));
         assert!(!room(2, 1.0, 1.0, 0) && !room(8, 3.0, 1.5, 2));
-        let mut jobs = Jobs::new(None);
+        let mut jobs = JobLimiter::new(None);
         assert!(jobs.allow(0) && !jobs.allow(1), "nothing is measured yet");
-        let mut jobs = Jobs::new(Some(2));
+        let mut jobs = JobLimiter::new(Some(2));
         assert!(jobs.allow(1) && !jobs.allow(2));
     }
 

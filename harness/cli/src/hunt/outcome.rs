@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use danso_reports::hunt::Hunt;
 use danso_vocab::Verdict;
 
-/// The lifetimes of each mode, by the name of their plans.
+/// The runs of each mode, by the name of their plans.
 #[derive(Debug, Default)]
-pub(super) struct Modes(BTreeMap<String, Tally>);
+pub(super) struct ModeTallies(BTreeMap<String, Tally>);
 
 #[derive(Debug, Default)]
 struct Tally {
@@ -16,7 +16,7 @@ struct Tally {
     otherwise: Option<String>,
 }
 
-impl Modes {
+impl ModeTallies {
     pub(super) fn count(&mut self, mode: &str, verdict: Verdict, reason: &str) {
         let tally = self.0.entry(mode.to_owned()).or_default();
         match verdict {
@@ -33,18 +33,22 @@ impl Modes {
 }
 
 /// The verdict and its reason; `interrupted` is the reason for an early end.
-pub(super) fn verdict(hunt: &Hunt, modes: &Modes, interrupted: Option<&str>) -> (Verdict, String) {
+pub(super) fn verdict(
+    hunt: &Hunt,
+    modes: &ModeTallies,
+    interrupted: Option<&str>,
+) -> (Verdict, String) {
     if let Some(first) = hunt.found.first() {
         return (Verdict::Invalid, first.reason.clone());
     }
     let (all, valid) = (hunt.lifetimes.total(), hunt.lifetimes.valid);
-    let lifetimes = if all == 1 { "1 lifetime".to_owned() } else { format!("{all} lifetimes") };
+    let runs = if all == 1 { "1 run".to_owned() } else { format!("{all} runs") };
     if let Some(why) = interrupted {
-        return (Verdict::Unknown, format!("interrupted ({why}); no anomaly in {lifetimes}"));
+        return (Verdict::Unknown, format!("interrupted ({why}); no anomaly in {runs}"));
     }
     if valid == 0 {
         let why = modes.untested().map_or("no cluster ran", |(_, why)| why);
-        return (Verdict::Unknown, format!("nothing was tested in {lifetimes}: {why}"));
+        return (Verdict::Unknown, format!("nothing was tested in {runs}: {why}"));
     }
     if let Some((mode, why)) = modes.untested() {
         return (Verdict::Unknown, format!("nothing was tested in the mode {mode}: {why}"));
@@ -52,15 +56,15 @@ pub(super) fn verdict(hunt: &Hunt, modes: &Modes, interrupted: Option<&str>) -> 
     if valid * 2 < all {
         let last = modes.0.values().filter_map(|tally| tally.otherwise.as_deref()).next_back();
         let why = last.map_or_else(String::new, |why| format!("; the last of the others: {why}"));
-        return (Verdict::Unknown, format!("only {valid} of {lifetimes} tested anything{why}"));
+        return (Verdict::Unknown, format!("only {valid} of {runs} tested anything{why}"));
     }
     let quiet = hunt.took.saturating_sub(hunt.last_new().unwrap_or_default());
-    let behaviour = match quiet.as_secs() {
-        0 => "the last one still showed new behaviour".to_owned(),
-        1..120 => format!("no new behaviour for {} s", quiet.as_secs()),
-        long => format!("no new behaviour for {} min", long / 60),
+    let coverage = match quiet.as_secs() {
+        0 => "the last one still showed new coverage".to_owned(),
+        1..120 => format!("no new coverage for {} s", quiet.as_secs()),
+        long => format!("no new coverage for {} min", long / 60),
     };
-    (Verdict::Valid, format!("no anomaly in {lifetimes}; {behaviour}"))
+    (Verdict::Valid, format!("no anomaly in {runs}; {coverage}"))
 }
 
 #[cfg(test)]
@@ -69,8 +73,13 @@ mod tests {
 
     use super::*;
 
-    fn of(valid: u32, unknown: u32, found: usize, interrupted: Option<&str>) -> (Verdict, String) {
-        let mut modes = Modes::default();
+    fn verdict_of(
+        valid: u32,
+        unknown: u32,
+        found: usize,
+        interrupted: Option<&str>,
+    ) -> (Verdict, String) {
+        let mut modes = ModeTallies::default();
         (0..valid).for_each(|_| modes.count("a", Verdict::Valid, ""));
         (0..unknown).for_each(|_| modes.count("a", Verdict::Unknown, "no read succeeded"));
         let hunt = Hunt {
@@ -83,21 +92,21 @@ mod tests {
 
     #[test]
     fn a_hunt_that_tested_nothing_is_unknown() {
-        assert_eq!(of(0, 0, 0, None).0, Verdict::Unknown);
-        let (verdict, reason) = of(0, 3, 0, None);
+        assert_eq!(verdict_of(0, 0, 0, None).0, Verdict::Unknown);
+        let (verdict, reason) = verdict_of(0, 3, 0, None);
         assert_eq!(verdict, Verdict::Unknown);
-        assert!(reason.contains("3 lifetimes: no read succeeded"), "{reason}");
-        let (verdict, reason) = of(2, 5, 0, None);
+        assert!(reason.contains("3 runs: no read succeeded"), "{reason}");
+        let (verdict, reason) = verdict_of(2, 5, 0, None);
         assert_eq!(verdict, Verdict::Unknown);
         assert!(reason.ends_with("the last of the others: no read succeeded"), "{reason}");
-        assert_eq!(of(9, 0, 0, Some("SIGINT")).0, Verdict::Unknown);
-        assert_eq!(of(5, 2, 0, None).0, Verdict::Valid);
-        assert_eq!(of(5, 2, 1, Some("SIGINT")).0, Verdict::Invalid);
+        assert_eq!(verdict_of(9, 0, 0, Some("SIGINT")).0, Verdict::Unknown);
+        assert_eq!(verdict_of(5, 2, 0, None).0, Verdict::Valid);
+        assert_eq!(verdict_of(5, 2, 1, Some("SIGINT")).0, Verdict::Invalid);
     }
 
     #[test]
     fn every_mode_must_be_tested() {
-        let mut modes = Modes::default();
+        let mut modes = ModeTallies::default();
         modes.count("a", Verdict::Valid, "");
         modes.count("b", Verdict::Unknown, "no leader");
         let lifetimes = Lifetimes { valid: 1, unknown: 1, ..Lifetimes::default() };

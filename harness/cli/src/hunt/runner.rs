@@ -1,4 +1,4 @@
-//! Runs the lifetimes of a hunt, several at once, and makes a small test of each new anomaly while
+//! Runs the runs of a hunt, several at once, and makes a small test of each new anomaly while
 //! nothing else is running.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -11,48 +11,48 @@ use danso_engine::site::Site;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
 use danso_vocab::Verdict;
 
-use super::faults::Role;
-use super::finding::{self, Smallest, free_file};
-use super::jobs::Jobs;
-use super::lifetime::{self, Lifetime, Seen};
-use super::outcome::{self, Modes};
-use super::search::Search;
-use super::store::Store;
-use super::{HuntObserver, Options, tests_folder};
+use super::faults::FaultRole;
+use super::finding::{self, Reproducer, free_file};
+use super::jobs::JobLimiter;
+use super::outcome::{self, ModeTallies};
+use super::search::PlanSearch;
+use super::store::CorpusStore;
+use super::trial::{self, Trial, TrialResult};
+use super::{HuntObserver, HuntOptions, tests_folder};
 use crate::check::record::WARNINGS;
 use crate::common::error::usage;
 use crate::common::files::{folder_name, write_whole};
 use crate::common::shell;
 
 /// How often the screen is refreshed.
-const TICK: Duration = Duration::from_millis(200);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 /// After this many failures, and no history, the hunt ends.
-const FAILURES: u32 = 3;
+const MAX_FAILED_RUNS: u32 = 3;
 
 /// The messages of the threads.
-enum Said {
-    /// A lifetime is over; its number.
-    Ended(u32, Box<Lifetime>),
+enum WorkerEvent {
+    /// A run is over; its number.
+    Ended(u32, Box<Trial>),
     /// The search for a smaller test is over; the number of the anomaly.
-    Shrunk(usize, Smallest),
+    Shrunk(usize, Reproducer),
     /// danso cannot go on: the reason.
     Broken(anyhow::Error),
 }
 
-/// Runs lifetimes until the budget is spent. Returns the results.
+/// Runs runs until the budget is spent. Returns the results.
 ///
 /// # Errors
 /// If no cluster can be run, or the results cannot be stored.
 pub(super) fn run(
-    options: &Options,
+    options: &HuntOptions,
     site: &Site,
-    search: Search,
-    store: Option<&Store>,
+    search: PlanSearch,
+    store: Option<&CorpusStore>,
     hunt: Hunt,
     interrupt: &Interrupt,
     observer: &mut dyn HuntObserver,
 ) -> anyhow::Result<Hunt> {
-    let mut round = Round {
+    let mut state = HuntState {
         options,
         site,
         store,
@@ -62,15 +62,15 @@ pub(super) fn run(
         since: Instant::now(),
         begun: 0,
         took: Duration::ZERO,
-        modes: Modes::default(),
+        modes: ModeTallies::default(),
         known: BTreeMap::new(),
         to_shrink: VecDeque::new(),
         has_warned: false,
     };
-    round.announce();
-    round.write()?;
-    let (say, said) = mpsc::channel();
-    let mut jobs = Jobs::new(options.jobs);
+    state.announce();
+    state.write()?;
+    let (sender, receiver) = mpsc::channel();
+    let mut jobs = JobLimiter::new(options.jobs);
     let mut broken = None;
     std::thread::scope(|scope| {
         let (mut running, mut shrinking) = (0, false);
@@ -78,39 +78,39 @@ pub(super) fn run(
             if running == 0
                 && broken.is_none()
                 && interrupt.raised().is_none()
-                && let Some(i) = round.to_shrink.pop_front()
+                && let Some(i) = state.to_shrink.pop_front()
             {
-                let (say, run, test) = (say.clone(), round.run_folder(i), round.test_file(i));
+                let (sender, run, test) = (sender.clone(), state.run_folder(i), state.test_file(i));
                 let out = site.root().join(format!("s{}", i + 1));
-                let deadline = round.since + options.budget;
+                let deadline = state.since + options.budget;
                 scope.spawn(move || {
                     let shrunk =
                         finding::shrink(&run, &test, &out, options.shrink, deadline, interrupt);
                     // The receiver outlives all threads.
-                    let _ = say.send(match shrunk {
-                        Ok(smallest) => Said::Shrunk(i, smallest),
-                        Err(error) => Said::Broken(error),
+                    let _ = sender.send(match shrunk {
+                        Ok(smallest) => WorkerEvent::Shrunk(i, smallest),
+                        Err(error) => WorkerEvent::Broken(error),
                     });
                 });
                 (running, shrinking) = (1, true);
             }
-            while !shrinking && broken.is_none() && round.goes_on(interrupt) && jobs.allow(running)
+            while !shrinking && broken.is_none() && state.goes_on(interrupt) && jobs.allow(running)
             {
-                let (number, out) = round.next();
-                let proposal = match round.search.propose() {
+                let (number, out) = state.next();
+                let proposal = match state.search.propose() {
                     Ok(proposal) => proposal,
                     Err(error) => {
                         broken = Some(error);
                         break;
                     }
                 };
-                let say = say.clone();
+                let sender = sender.clone();
                 scope.spawn(move || {
-                    let said = match lifetime::run(proposal, &out, interrupt) {
-                        Ok(lifetime) => Said::Ended(number, Box::new(lifetime)),
-                        Err(error) => Said::Broken(error),
+                    let event = match trial::run(proposal, &out, interrupt) {
+                        Ok(trial) => WorkerEvent::Ended(number, Box::new(trial)),
+                        Err(error) => WorkerEvent::Broken(error),
                     };
-                    let _ = say.send(said);
+                    let _ = sender.send(event);
                 });
                 running += 1;
                 jobs.started();
@@ -118,21 +118,21 @@ pub(super) fn run(
             if running == 0 {
                 break;
             }
-            let done = match said.recv_timeout(TICK) {
-                Ok(Said::Ended(number, lifetime)) => {
+            let done = match receiver.recv_timeout(REFRESH_INTERVAL) {
+                Ok(WorkerEvent::Ended(number, trial)) => {
                     running -= 1;
-                    round.ended(number, *lifetime, interrupt)
+                    state.ended(number, *trial, interrupt)
                 }
-                Ok(Said::Shrunk(i, smallest)) => {
+                Ok(WorkerEvent::Shrunk(i, smallest)) => {
                     (running, shrinking) = (0, false);
-                    round.shrunk(i, smallest)
+                    state.shrunk(i, smallest)
                 }
-                Ok(Said::Broken(error)) => {
+                Ok(WorkerEvent::Broken(error)) => {
                     running -= 1;
                     Err(error)
                 }
                 Err(_) => {
-                    round.tick(running, shrinking);
+                    state.tick(running, shrinking);
                     Ok(())
                 }
             };
@@ -145,39 +145,39 @@ pub(super) fn run(
     });
     match broken {
         Some(error) => Err(error),
-        None => round.finish(interrupt),
+        None => state.finish(interrupt),
     }
 }
 
 /// A hunt that is running.
-struct Round<'a> {
-    options: &'a Options,
+struct HuntState<'a> {
+    options: &'a HuntOptions,
     site: &'a Site,
-    store: Option<&'a Store>,
-    search: Search,
+    store: Option<&'a CorpusStore>,
+    search: PlanSearch,
     hunt: Hunt,
     observer: &'a mut dyn HuntObserver,
     since: Instant,
-    /// The number of lifetimes that have started.
+    /// The number of runs that have started.
     begun: u32,
     /// How long the last one took.
     took: Duration,
-    modes: Modes,
+    modes: ModeTallies,
     /// The anomalies by identity: their places in `hunt.found`.
     known: BTreeMap<String, usize>,
     /// Anomalies without a small test yet.
     to_shrink: VecDeque<usize>,
-    /// Whether the warnings of a lifetime were printed: the others usually have the same.
+    /// Whether the warnings of a run were printed: the others usually have the same.
     has_warned: bool,
 }
 
-impl Round<'_> {
+impl HuntState<'_> {
     fn announce(&self) {
-        let (subject, options) = (&self.search.subject, self.options);
+        let (system, options) = (&self.search.system, self.options);
         let jobs =
             options.jobs.map_or("as many clusters as fit".to_owned(), |n| format!("{n} at once"));
         let guide = if options.guided { "guided" } else { "random" };
-        let modes = match subject.modes() {
+        let modes = match system.modes() {
             1 => String::new(),
             n => format!(" in {n} modes"),
         };
@@ -186,49 +186,42 @@ impl Round<'_> {
             self.hunt.name,
             self.hunt.seed,
             options.budget,
-            subject.load()
+            system.load()
         ));
-        subject
-            .left_out
-            .iter()
-            .for_each(|mode| self.observer.message(&format!("left out: {mode}")));
+        system.left_out.iter().for_each(|mode| self.observer.message(&format!("left out: {mode}")));
         if self.hunt.known > 0 {
             let (known, kept) = (self.hunt.known, self.search.corpus.kept.len());
-            self.observer.message(&format!("corpus      {kept} schedules, {known} behaviours"));
+            self.observer
+                .message(&format!("corpus      {kept} schedules, {known} coverage points"));
         }
     }
 
-    /// Whether another lifetime starts.
+    /// Whether another run starts.
     fn goes_on(&self, interrupt: &Interrupt) -> bool {
         let over = self.options.until_found && !self.hunt.found.is_empty();
         let fits = self.begun == 0 || self.since.elapsed() + self.took < self.options.budget;
         fits && !over && self.to_shrink.is_empty() && interrupt.raised().is_none()
     }
 
-    /// The number of the next lifetime, and a folder for it. The name is short: the folders of
+    /// The number of the next trial, and a folder for it. The name is short: the folders of
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
         self.begun += 1;
         (self.begun, self.site.root().join(self.begun.to_string()))
     }
 
-    fn ended(
-        &mut self,
-        number: u32,
-        lifetime: Lifetime,
-        interrupt: &Interrupt,
-    ) -> anyhow::Result<()> {
+    fn ended(&mut self, number: u32, trial: Trial, interrupt: &Interrupt) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let out = self.site.root().join(number.to_string());
-        let invalid = lifetime.seen.as_ref().is_some_and(|seen| seen.verdict == Verdict::Invalid);
+        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == Verdict::Invalid);
         if interrupt.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
         }
-        self.took = lifetime.ended.took;
-        let Lifetime { plan, ended, seen } = lifetime;
-        let Some(Seen { verdict, reason, observed }) = seen else {
-            return self.failed(&plan.name, &ended.said, ended.code, &out);
+        self.took = trial.ended.took;
+        let Trial { plan, ended, seen } = trial;
+        let Some(TrialResult { verdict, reason, observed }) = seen else {
+            return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         self.modes.count(&plan.name, verdict, &reason);
         match verdict {
@@ -237,7 +230,7 @@ impl Round<'_> {
             Verdict::Invalid => self.hunt.lifetimes.invalid += 1,
         }
         if self.search.learn(&plan, observed) > 0 {
-            let behaviours = self.search.corpus.behaviours.len();
+            let behaviours = self.search.corpus.points.len();
             self.hunt.growth.push(Growth { after: self.hunt.took, behaviours });
         }
         if let Some(store) = self.store {
@@ -245,7 +238,7 @@ impl Round<'_> {
         }
         let warnings = ended.results.as_ref().and_then(|results| results.environment.get(WARNINGS));
         if let Some(warnings) = warnings.filter(|_| !self.has_warned) {
-            self.observer.message(&format!("warning     lifetime {number}: {warnings}"));
+            self.observer.message(&format!("warning     run {number}: {warnings}"));
             self.has_warned = true;
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
@@ -294,22 +287,24 @@ impl Round<'_> {
         }
     }
 
-    /// A lifetime without a history.
+    /// A run without a history.
     fn failed(
         &mut self,
         mode: &str,
-        said: &str,
+        output: &str,
         code: Option<i32>,
         out: &std::path::Path,
     ) -> anyhow::Result<()> {
-        let lines = || said.lines().rev().filter(|line| !line.is_empty());
+        let lines = || output.lines().rev().filter(|line| !line.is_empty());
         let error =
             lines().find_map(|line| line.strip_prefix("error: ")).or_else(|| lines().next());
         let error = error.unwrap_or("the run printed nothing").to_owned();
         self.hunt.lifetimes.failed += 1;
         self.modes.count(mode, Verdict::Unknown, &error);
         let counts = self.hunt.lifetimes;
-        if counts.failed == counts.total() && (code == Some(254) || counts.failed >= FAILURES) {
+        if counts.failed == counts.total()
+            && (code == Some(254) || counts.failed >= MAX_FAILED_RUNS)
+        {
             return Err(match code {
                 Some(254) => usage(error),
                 _ => anyhow::anyhow!("{error}; see {}", out.display()),
@@ -330,7 +325,7 @@ impl Round<'_> {
         free_file(&tests_folder(self.options, self.site), &stem)
     }
 
-    fn shrunk(&mut self, i: usize, smallest: Smallest) -> anyhow::Result<()> {
+    fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let found = &mut self.hunt.found[i];
         found.recurs = smallest.words;
@@ -377,10 +372,10 @@ impl Round<'_> {
         }
         let tried = &self.search.corpus.combinations;
         let kinds: BTreeSet<&String> =
-            self.search.subject.kinds.iter().chain(tried.keys().map(|(kind, _)| kind)).collect();
+            self.search.system.kinds.iter().chain(tried.keys().map(|(kind, _)| kind)).collect();
         let row = |kind: &&String| FaultCoverage {
             kind: (*kind).clone(),
-            lifetimes: Role::EVERY
+            lifetimes: FaultRole::ALL
                 .map(|role| tried.get(&((*kind).clone(), role)).copied().unwrap_or_default())
                 .into(),
         };
@@ -391,7 +386,7 @@ impl Round<'_> {
     }
 }
 
-/// Removes the folder of a lifetime that is no longer needed.
+/// Removes the folder of a run that is no longer needed.
 fn remove(folder: &std::path::Path) -> anyhow::Result<()> {
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {

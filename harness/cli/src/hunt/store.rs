@@ -1,5 +1,5 @@
-//! [`Store`]: the folder of `--corpus`. For each system it has a folder with the schedules, one
-//! plan in each file, and `corpus.json`, which lists them with the behaviours seen so far.
+//! [`CorpusStore`]: the folder of `--corpus`. For each system it has a folder with the schedules,
+//! one plan in each file, and `corpus.json`, which lists them with the coverage points seen so far.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -11,18 +11,21 @@ use danso_vocab::codec;
 use danso_vocab::codec::FORMAT;
 use serde::{Deserialize, Serialize};
 
-use super::corpus::{Corpus, Kept};
-use super::faults::Role;
+use super::corpus::{Corpus, CorpusEntry};
+use super::faults::FaultRole;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::run::run_lock::RunLock;
 use crate::run::run_lock::is_held;
 
+/// `corpus.json`. Its keys are those of the first release.
 #[derive(Serialize, Deserialize)]
 struct StoredCorpus {
     format: u32,
-    lifetimes: u32,
-    behaviours: BTreeMap<String, u32>,
+    #[serde(rename = "lifetimes")]
+    runs: u32,
+    #[serde(rename = "behaviours")]
+    points: BTreeMap<String, u32>,
     faults: Vec<StoredCombination>,
     schedules: Vec<StoredSchedule>,
 }
@@ -31,13 +34,15 @@ struct StoredCorpus {
 struct StoredCombination {
     kind: String,
     role: String,
-    lifetimes: u32,
+    #[serde(rename = "lifetimes")]
+    runs: u32,
 }
 
 #[derive(Serialize, Deserialize)]
 struct StoredSchedule {
-    /// The number of its lifetime, and the name of its file.
-    lifetime: u32,
+    /// The number of its run, and the name of its file.
+    #[serde(rename = "lifetime")]
+    run: u32,
     first: Vec<String>,
     #[serde(default)]
     moments_ms: Vec<u64>,
@@ -46,17 +51,17 @@ struct StoredSchedule {
 }
 
 /// The corpus of one system on disk, for this process only.
-pub(super) struct Store {
+pub(super) struct CorpusStore {
     folder: PathBuf,
     _lock: RunLock,
 }
 
-impl Store {
+impl CorpusStore {
     /// Opens the corpus of a system, which may be empty.
     ///
     /// # Errors
     /// If it cannot be used or read: one line, with the fix.
-    pub(super) fn open(folder: &Path, name: &str) -> anyhow::Result<(Store, Corpus)> {
+    pub(super) fn open(folder: &Path, name: &str) -> anyhow::Result<(CorpusStore, Corpus)> {
         let folder = folder.join(name);
         let shown = folder.display().to_string();
         let unusable = |e: std::io::Error| {
@@ -67,7 +72,7 @@ impl Store {
             return Err(usage(format!("--corpus: {shown}: another hunt is using it")));
         }
         let lock = RunLock::hold(&folder).map_err(unusable)?;
-        let store = Store { folder, _lock: lock };
+        let store = CorpusStore { folder, _lock: lock };
         let corpus = store.read()?;
         Ok((store, corpus))
     }
@@ -100,23 +105,24 @@ impl Store {
         }
         let mut kept = Vec::new();
         for schedule in stored.schedules {
-            let path = self.plan(schedule.lifetime);
+            let path = self.plan(schedule.run);
             let bytes = std::fs::read(&path).map_err(|e| wrong(&path, e.to_string()))?;
             let plan = codec::plan::read(&bytes).map_err(|e| wrong(&path, e.to_string()))?;
-            let StoredSchedule { lifetime: number, first, moments_ms, texts, used } = schedule;
+            let StoredSchedule { run: number, first, moments_ms, texts, used } = schedule;
             let moments = moments_ms.into_iter().map(Duration::from_millis).collect();
-            kept.push(Kept { number, plan, first, moments, texts, used });
+            kept.push(CorpusEntry { number, plan, first, moments, texts, used });
         }
         let role = |word: &str| {
-            Role::of_word(word).ok_or_else(|| wrong(&index, format!("unknown role `{word}`")))
+            FaultRole::from_word(word)
+                .ok_or_else(|| wrong(&index, format!("unknown role `{word}`")))
         };
         let faults = stored.faults.into_iter();
-        let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.lifetimes)));
+        let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.runs)));
         Ok(Corpus {
-            behaviours: stored.behaviours,
+            points: stored.points,
             combinations: combinations.collect::<Result<_, _>>()?,
             kept,
-            lifetimes: stored.lifetimes,
+            runs: stored.runs,
         })
     }
 
@@ -132,14 +138,13 @@ impl Store {
                 write_whole(&path, &codec::plan::write(&kept.plan))?;
             }
         }
-        let faults =
-            corpus.combinations.iter().map(|((kind, role), lifetimes)| StoredCombination {
-                kind: kind.clone(),
-                role: role.word().to_owned(),
-                lifetimes: *lifetimes,
-            });
+        let faults = corpus.combinations.iter().map(|((kind, role), runs)| StoredCombination {
+            kind: kind.clone(),
+            role: role.word().to_owned(),
+            runs: *runs,
+        });
         let schedules = corpus.kept.iter().map(|kept| StoredSchedule {
-            lifetime: kept.number,
+            run: kept.number,
             first: kept.first.clone(),
             moments_ms: kept.moments.iter().map(|at| at.as_millis() as u64).collect(),
             texts: kept.texts.clone(),
@@ -147,8 +152,8 @@ impl Store {
         });
         let stored = StoredCorpus {
             format: FORMAT,
-            lifetimes: corpus.lifetimes,
-            behaviours: corpus.behaviours.clone(),
+            runs: corpus.runs,
+            points: corpus.points.clone(),
             faults: faults.collect(),
             schedules: schedules.collect(),
         };
@@ -182,7 +187,7 @@ mod tests {
     #[test]
     fn a_corpus_reads_as_it_was_written() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, mut corpus) = Store::open(dir.path(), "x").unwrap();
+        let (store, mut corpus) = CorpusStore::open(dir.path(), "x").unwrap();
         assert_eq!(corpus, Corpus::default());
         corpus.learn(&plan("x"), observed(&["a", "`b #`"]));
         corpus.learn(&plan("x"), observed(&["c"]));
@@ -191,10 +196,10 @@ mod tests {
         corpus.kept[0].used = 7;
         std::fs::write(dir.path().join("x/notes.txt"), "of the user").unwrap();
         store.write(&corpus).unwrap();
-        let error = Store::open(dir.path(), "x").err().unwrap().to_string();
+        let error = CorpusStore::open(dir.path(), "x").err().unwrap().to_string();
         assert!(error.contains("another hunt"), "{error}");
         drop(store);
-        assert_eq!(Store::open(dir.path(), "x").unwrap().1, corpus);
+        assert_eq!(CorpusStore::open(dir.path(), "x").unwrap().1, corpus);
         let mut names: Vec<_> = std::fs::read_dir(dir.path().join("x"))
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
@@ -206,7 +211,7 @@ mod tests {
     #[test]
     fn damaged_files_are_named() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, mut corpus) = Store::open(dir.path(), "x").unwrap();
+        let (store, mut corpus) = CorpusStore::open(dir.path(), "x").unwrap();
         corpus.learn(&plan("x"), observed(&["a"]));
         store.write(&corpus).unwrap();
         drop(store);
@@ -214,7 +219,7 @@ mod tests {
             let path = dir.path().join("x").join(file);
             let before = std::fs::read(&path).unwrap();
             std::fs::write(&path, text).unwrap();
-            let error = Store::open(dir.path(), "x").err().unwrap().to_string();
+            let error = CorpusStore::open(dir.path(), "x").err().unwrap().to_string();
             std::fs::write(&path, before).unwrap();
             assert!(error.contains(file), "{error}");
             error
@@ -224,6 +229,6 @@ mod tests {
         let index = std::fs::read_to_string(dir.path().join("x/corpus.json")).unwrap();
         let later = index.replace("\"format\": 1", "\"format\": 2");
         assert!(refused("corpus.json", &later).contains("format 2"));
-        assert!(Store::open(dir.path(), "x").is_ok());
+        assert!(CorpusStore::open(dir.path(), "x").is_ok());
     }
 }

@@ -1,18 +1,18 @@
 //! Log lines as templates: what a program says, without the numbers and names in it.
 
 /// The placeholder for a number or a name.
-const BLANK: char = '#';
+const PLACEHOLDER: char = '#';
 /// The length of a template in characters; the rest of a line is ignored.
-const LONGEST: usize = 120;
+const MAX_TEMPLATE_CHARS: usize = 120;
 /// The shortest text that identifies a line.
-const SHORTEST: usize = 8;
+const MIN_FRAGMENT_LEN: usize = 8;
 
 /// A line without times, numbers, addresses and the names of nodes and keys: every word with a digit
 /// in it becomes `#`, and a sequence of such words becomes a single one.
 pub(super) fn template(line: &str) -> String {
     let mut out = String::new();
     let mut rest = line.trim();
-    while let Some(first) = rest.chars().next().filter(|_| out.len() < 4 * LONGEST) {
+    while let Some(first) = rest.chars().next().filter(|_| out.len() < 4 * MAX_TEMPLATE_CHARS) {
         if !first.is_alphanumeric() {
             out.push(first);
             rest = &rest[first.len_utf8()..];
@@ -26,13 +26,13 @@ pub(super) fn template(line: &str) -> String {
             continue;
         }
         // Only punctuation since the last placeholder: both belong to one time, address or list.
-        let since = out.rfind(BLANK).map(|at| at + BLANK.len_utf8());
+        let since = out.rfind(PLACEHOLDER).map(|at| at + PLACEHOLDER.len_utf8());
         match since.filter(|at| !out[*at..].contains(char::is_alphanumeric)) {
             Some(at) => out.truncate(at),
-            None => out.push(BLANK),
+            None => out.push(PLACEHOLDER),
         }
     }
-    if let Some((end, _)) = out.char_indices().nth(LONGEST) {
+    if let Some((end, _)) = out.char_indices().nth(MAX_TEMPLATE_CHARS) {
         out.truncate(end);
     }
     out
@@ -40,8 +40,8 @@ pub(super) fn template(line: &str) -> String {
 
 /// The longest text that every line of a template contains, if it is long enough to identify them.
 pub(super) fn fragment(template: &str) -> Option<&str> {
-    let parts = template.split(BLANK).map(str::trim);
-    parts.max_by_key(|part| part.len()).filter(|part| part.len() >= SHORTEST)
+    let parts = template.split(PLACEHOLDER).map(str::trim);
+    parts.max_by_key(|part| part.len()).filter(|part| part.len() >= MIN_FRAGMENT_LEN)
 }
 
 #[cfg(test)]
@@ -64,7 +64,7 @@ mod tests {
             assert_eq!(template(line), wanted);
         }
         assert_eq!(template("peers n1, n2 up"), template("peers n1, n2, n3 up"));
-        assert!(template(&"é ".repeat(1_000)).chars().count() <= LONGEST);
+        assert!(template(&"é ".repeat(1_000)).chars().count() <= MAX_TEMPLATE_CHARS);
     }
 
     #[test]

@@ -2,10 +2,12 @@
 //! are part of the binary, so `danso run etcd` works without a checkout.
 
 use std::fs::Permissions;
+use std::hash::Hasher;
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use fnv::FnvHasher;
 use include_dir::{Dir, DirEntry, File, include_dir};
 
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../targets/external");
@@ -59,11 +61,11 @@ pub(crate) fn tests() -> Vec<EmbeddedTest> {
 }
 
 /// A file of a system: its path beside the test file, its contents and its mode.
-pub(crate) type Part = (&'static Path, &'static [u8], u32);
+pub(crate) type EmbeddedFile = (&'static Path, &'static [u8], u32);
 
 /// The test file of a system, and the files beside it that it names: scripts come with all files of
 /// their folder, since they may use each other. `None` if there is no such system.
-pub(crate) fn parts(name: &str) -> Option<(&'static str, Vec<Part>)> {
+pub(crate) fn parts(name: &str) -> Option<(&'static str, Vec<EmbeddedFile>)> {
     let test = FILES.get_file(format!("{name}.toml"))?.contents_utf8()?;
     let named = FILES.dirs().filter(|dir| test.contains(&format!("{}/", dir.path().display())));
     let mut parts = Vec::new();
@@ -71,7 +73,7 @@ pub(crate) fn parts(name: &str) -> Option<(&'static str, Vec<Part>)> {
     Some((test, parts))
 }
 
-fn all(dir: &'static Dir<'_>, parts: &mut Vec<Part>) {
+fn all(dir: &'static Dir<'_>, parts: &mut Vec<EmbeddedFile>) {
     parts.extend(dir.files().map(|file| (file.path(), file.contents(), mode(file.contents()))));
     dir.dirs().for_each(|dir| all(dir, parts));
 }
@@ -104,25 +106,22 @@ pub(crate) fn restore(dir: &Path) -> Result<(), UnpackError> {
 /// The path: nodes that run as other users must be able to read it, so it is not in a home
 /// directory.
 fn folder() -> PathBuf {
+    let mut hasher = FnvHasher::default();
+    hash_files(&FILES, &mut hasher);
     let user = nix::unistd::geteuid();
-    std::env::temp_dir().join(format!("danso-systems-{user}-{:016x}", fingerprint(&FILES, BASIS)))
+    std::env::temp_dir().join(format!("danso-systems-{user}-{:016x}", hasher.finish()))
 }
 
-/// FNV-1a of all names and contents.
-fn fingerprint(dir: &Dir<'_>, basis: u64) -> u64 {
-    let step = |hash: u64, bytes: &[u8]| {
-        bytes.iter().fold(hash, |hash, b| (hash ^ u64::from(*b)).wrapping_mul(0x0100_0000_01b3))
-    };
-    dir.entries().iter().fold(basis, |hash, entry| {
-        let hash = step(hash, entry.path().as_os_str().as_encoded_bytes());
+/// Adds all names and contents to a hash.
+fn hash_files(dir: &Dir<'_>, hasher: &mut FnvHasher) {
+    for entry in dir.entries() {
+        hasher.write(entry.path().as_os_str().as_encoded_bytes());
         match entry {
-            DirEntry::File(file) => step(hash, file.contents()),
-            DirEntry::Dir(dir) => fingerprint(dir, hash),
+            DirEntry::File(file) => hasher.write(file.contents()),
+            DirEntry::Dir(dir) => hash_files(dir, hasher),
         }
-    })
+    }
 }
-
-const BASIS: u64 = 0xcbf2_9ce4_8422_2325;
 
 fn unpack(folder: &Path) -> Result<(), UnpackError> {
     let written = private(folder).and_then(|()| write(&FILES, folder));

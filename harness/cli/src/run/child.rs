@@ -16,16 +16,17 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 /// How long a child may take to heal and to write its report after SIGINT.
-const PATIENCE: Duration = Duration::from_secs(30);
+const GRACE_PERIOD: Duration = Duration::from_secs(30);
 /// The polling interval.
-const TICK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The variables by which a GitHub runner identifies itself and takes the summary. Runs that danso starts
-/// itself do not inherit them: their output goes to files, and their parent reports for them.
+/// The variables by which a GitHub runner identifies itself and takes the summary. Runs that danso
+/// starts itself do not inherit them: their output goes to files, and their parent reports for
+/// them.
 const GITHUB_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
 /// What to run.
-pub(crate) struct Order<'a> {
+pub(crate) struct ChildSpec<'a> {
     /// The arguments after `danso run`, without `--out`.
     pub(crate) args: &'a [String],
     /// A folder for this child only: it contains the run folder and the child's output.
@@ -36,7 +37,7 @@ pub(crate) struct Order<'a> {
 
 /// How a child ended.
 #[derive(Debug)]
-pub(crate) struct Ended {
+pub(crate) struct ChildResult {
     /// Its exit code; `None` if it was killed.
     pub(crate) code: Option<i32>,
     /// Why it was interrupted: it exceeded its timeout, or this process was interrupted.
@@ -46,7 +47,7 @@ pub(crate) struct Ended {
     /// Its results, if it has any.
     pub(crate) results: Option<Results>,
     /// Its last line of output: the reason, if it has no results.
-    pub(crate) said: String,
+    pub(crate) output: String,
     /// How long it took.
     pub(crate) took: Duration,
 }
@@ -55,15 +56,15 @@ pub(crate) struct Ended {
 ///
 /// # Errors
 /// If it cannot be started, or its folder cannot be written.
-pub(crate) fn run(order: &Order<'_>, interrupt: &Interrupt) -> anyhow::Result<Ended> {
-    let unwritable = || format!("{}: name a folder that can be written", order.out.display());
-    std::fs::create_dir_all(order.out).with_context(unwritable)?;
-    let printed = order.out.join("printed.txt");
+pub(crate) fn run(spec: &ChildSpec<'_>, interrupt: &Interrupt) -> anyhow::Result<ChildResult> {
+    let unwritable = || format!("{}: name a folder that can be written", spec.out.display());
+    std::fs::create_dir_all(spec.out).with_context(unwritable)?;
+    let printed = spec.out.join("printed.txt");
     let since = Instant::now();
-    let words = [OsStr::new("run")].into_iter().chain(order.args.iter().map(OsStr::new));
-    let words = words.chain([OsStr::new("--out"), order.out.as_os_str()]);
-    let (status, cut) = command(words, &printed, order.timeout, interrupt)?;
-    Ok(ended(order.out, &printed, status, cut, since.elapsed()))
+    let words = [OsStr::new("run")].into_iter().chain(spec.args.iter().map(OsStr::new));
+    let words = words.chain([OsStr::new("--out"), spec.out.as_os_str()]);
+    let (status, cut) = command(words, &printed, spec.timeout, interrupt)?;
+    Ok(ended(spec.out, &printed, status, cut, since.elapsed()))
 }
 
 /// Runs any command of danso until it ends; its output goes to the file `printed`. It gets SIGINT
@@ -88,6 +89,8 @@ pub(crate) fn command<'a>(
     for variable in GITHUB_VARIABLES {
         command.env_remove(variable);
     }
+    // Its output goes to a file, which is parsed.
+    command.env_remove("CLICOLOR_FORCE");
     // A Ctrl-C at the terminal goes to this process only, which forwards it once.
     command.process_group(0);
     let parent = nix::unistd::getpid();
@@ -104,7 +107,7 @@ pub(crate) fn command<'a>(
     let mut child = command.spawn().context("danso cannot start itself")?;
     let pid = Pid::from_raw(i32::try_from(child.id())?);
     let mut cut = None;
-    let mut reported = None;
+    let mut signalled = None;
     let status = loop {
         if let Some(status) = child.try_wait()? {
             break status;
@@ -112,14 +115,14 @@ pub(crate) fn command<'a>(
         let late = timeout.is_some_and(|timeout| since.elapsed() > timeout);
         if cut.is_none() && (late || interrupt.raised().is_some()) {
             cut = Some(if late { "timeout" } else { "interrupted" });
-            reported = Some(Instant::now());
+            signalled = Some(Instant::now());
             // The child may just have ended.
             let _ = kill(pid, Signal::SIGINT);
         }
-        if reported.is_some_and(|reported: Instant| reported.elapsed() > PATIENCE) {
+        if signalled.is_some_and(|signalled: Instant| signalled.elapsed() > GRACE_PERIOD) {
             child.kill()?;
         }
-        std::thread::sleep(TICK);
+        std::thread::sleep(POLL_INTERVAL);
     };
     Ok((status, cut))
 }
@@ -130,15 +133,15 @@ fn ended(
     status: ExitStatus,
     cut: Option<&'static str>,
     took: Duration,
-) -> Ended {
+) -> ChildResult {
     let folder = out.join("latest").canonicalize().ok();
     let results = folder.as_ref().and_then(|folder| {
         let bytes = std::fs::read(folder.join("results.json")).ok()?;
         codec::results::read(&bytes).ok()
     });
-    let said = std::fs::read(printed).unwrap_or_default();
-    let said = String::from_utf8_lossy(&said).trim_end().to_owned();
-    Ended { code: status.code(), cut, folder, results, said, took }
+    let output = std::fs::read(printed).unwrap_or_default();
+    let output = String::from_utf8_lossy(&output).trim_end().to_owned();
+    ChildResult { code: status.code(), cut, folder, results, output, took }
 }
 
 /// Writes a plan for `danso run` to take.

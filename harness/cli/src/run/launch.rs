@@ -15,17 +15,18 @@ use danso_engine::progress::{Interrupt, Monitor};
 use danso_engine::site::Site;
 use danso_engine::{Facts, RunError, Setup};
 use danso_vocab::event::note;
-use danso_vocab::{History, NodeId, Plan, Results, Timestamp, Value, codec, warning};
+use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 
 use crate::check::budget::Budget;
 use crate::check::load::{self, LoadOptions, Loaded, TIME_ZERO};
 use crate::check::{check_run, judge, record};
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::{Activity, Observer};
 use crate::plan::parts::Parts;
+use crate::run::live_check::LiveCheck;
 use crate::run::run_lock::RunLock;
-use crate::run::watch::Watch;
 use crate::run::{junit, log, run_name};
 
 /// Everything a run needs except the network.
@@ -39,7 +40,7 @@ pub(crate) struct Launch<'a> {
     pub(crate) budget: &'a Budget,
     pub(crate) pcap: bool,
     pub(crate) traffic: bool,
-    pub(crate) watch: Option<Watch>,
+    pub(crate) live_check: Option<LiveCheck>,
     pub(crate) interrupt: Interrupt,
     /// The command that reproduces the run.
     pub(crate) reproduce: String,
@@ -47,7 +48,7 @@ pub(crate) struct Launch<'a> {
 }
 
 /// A finished run.
-pub(crate) struct Ended {
+pub(crate) struct FinishedRun {
     pub(crate) site: Site,
     pub(crate) loaded: Loaded,
     pub(crate) results: Results,
@@ -56,12 +57,12 @@ pub(crate) struct Ended {
     stored: anyhow::Result<()>,
 }
 
-impl Ended {
+impl FinishedRun {
     /// Fails if the run folder lacks something, whatever the verdict.
     ///
     /// # Errors
     /// If the history or the report could not be written.
-    pub(crate) fn whole(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn ensure_complete(&mut self) -> anyhow::Result<()> {
         if let Some(why) = &self.torn {
             let history = self.site.history();
             anyhow::bail!("{}: {why}; free some space and run again", history.display());
@@ -75,17 +76,17 @@ impl Launch<'_> {
     ///
     /// # Errors
     /// If there is no history to check.
-    pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<Ended> {
-        fits(self.plan, self.parts, prepared.backend)?;
+    pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
+        ensure_supported(self.plan, self.parts, prepared.backend)?;
         let site = site(self.out, self.plan)?;
         let _lock =
             RunLock::hold(site.root()).with_context(|| site.root().display().to_string())?;
         let _log = log::start(&site, self.observer)?;
         prepared.notes.iter().for_each(|note| self.observer.message(&format!("network: {note}")));
-        let wiring = self.wiring(&site);
+        let network_spec = self.network_spec(&site);
         let network = match self.parts.target.hosts() {
-            Some(hosts) => hosts.open(&wiring)?,
-            None => prepared.open(&wiring)?,
+            Some(hosts) => hosts.open(&network_spec)?,
+            None => prepared.open(&network_spec)?,
         };
         let elsewhere = self.parts.target.platform().is_some();
         let (word, about) = match elsewhere {
@@ -95,9 +96,9 @@ impl Launch<'_> {
             false => (network.backend().word(), network.describe()),
         };
         self.observer.message(&format!("network: {word}: {about}"));
-        let carrier = network.clone();
-        if let Some(watch) = &mut self.watch {
-            watch.follow(site.root())?;
+        let network_handle = network.clone();
+        if let Some(live_check) = &mut self.live_check {
+            live_check.follow(site.root())?;
         }
         let facts = match self.execute(&site, network) {
             Ok(facts) => Some(facts),
@@ -109,22 +110,22 @@ impl Launch<'_> {
             self.observer
                 .message(&format!("left on hosts: {left}; `danso doctor --clean` removes it"));
         }
-        let watched = self.watch.take().map(Watch::finish);
-        watched.iter().for_each(|said| self.observer.message(&format!("live check  {said}")));
+        let live_result = self.live_check.take().map(LiveCheck::finish);
+        live_result.iter().for_each(|text| self.observer.message(&format!("live check  {text}")));
         self.observer.message("checking…");
         // The cause of the interruption may have prevented its record in the history.
         let interrupted = self.interrupt.raised();
         let (loaded, mut results) = conclude(&site, self.parts, self.budget, interrupted)?;
         loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
         results.environment =
-            environment(&about, (!elsewhere).then_some(&*carrier), facts.as_ref());
+            environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
         if let Some(found) = opening(&loaded.history) {
             self.observer.message(&format!("system: {found}"));
             results.environment.insert("system before the load".to_owned(), found);
         }
-        drop(carrier);
-        if let Some(said) = watched {
-            results.environment.insert("live check".to_owned(), said);
+        drop(network_handle);
+        if let Some(text) = live_result {
+            results.environment.insert("live check".to_owned(), text);
         }
         if let Some(words) = judge::expectation::outcome(self.plan, &results) {
             results.environment.insert("expected".to_owned(), words);
@@ -136,7 +137,7 @@ impl Launch<'_> {
         results.reproduce.clone_from(&self.reproduce);
         let stored = store(&site, &loaded, &results);
         let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
-        Ok(Ended { site, loaded, results, torn, stored })
+        Ok(FinishedRun { site, loaded, results, torn, stored })
     }
 
     /// Runs the plan and records the history.
@@ -161,7 +162,7 @@ impl Launch<'_> {
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),
             observer: None,
-            stop_load: self.watch.as_ref().map(Watch::stop_load).unwrap_or_default(),
+            stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),
             monitor: monitor.clone(),
         };
         let _activity = self.observer.begin(Activity::Running(monitor));
@@ -169,7 +170,7 @@ impl Launch<'_> {
     }
 
     /// The network that the run requires.
-    fn wiring(&self, site: &Site) -> NetworkSpec {
+    fn network_spec(&self, site: &Site) -> NetworkSpec {
         let nodes = NodeId::all(self.plan.target.nodes());
         let mut spec = NetworkSpec::new(nodes, self.parts.target.ports().to_vec());
         if self.plan.ipv6 {
@@ -183,7 +184,7 @@ impl Launch<'_> {
 }
 
 /// Fails if this machine cannot run a plan, which may have been drawn on another one.
-fn fits(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
+fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
     let capabilities = Capabilities::for_target(backend, &*parts.target);
     if plan.ipv6 {
         let have = capabilities.have(Need::Link(Ability::Ipv6));
@@ -204,7 +205,7 @@ fn fits(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
 
 /// Creates the run folder and stores the plan in it.
 fn site(out: &Path, plan: &Plan) -> anyhow::Result<Site> {
-    let stamp = Timestamp::now().compact();
+    let stamp = now().compact();
     let unwritable = |e: std::io::Error| {
         usage(format!("--out {}: {e}; name a folder that can be written", out.display()))
     };
@@ -256,17 +257,17 @@ fn opening(history: &History) -> Option<String> {
 /// The environment of the run.
 fn environment(
     network: &str,
-    carrier: Option<&dyn Network>,
+    network_handle: Option<&dyn Network>,
     facts: Option<&Facts>,
 ) -> BTreeMap<String, String> {
     let mut environment = record::machine();
     environment.insert("network".to_owned(), network.to_owned());
-    if let Some(carrier) = carrier {
-        links(&mut environment, carrier, facts);
+    if let Some(network_handle) = network_handle {
+        links(&mut environment, network_handle, facts);
     }
     if let Some(facts) = facts {
         let seconds = |d: Duration| format!("{:.3} s", d.as_secs_f64());
-        let zero = Timestamp::now() - facts.base.elapsed();
+        let zero = now() - facts.base.elapsed();
         environment.insert(TIME_ZERO.to_owned(), format!("{zero:.6}"));
         environment.insert("cluster ready after".to_owned(), seconds(facts.ready));
         environment.insert("nodes kept together by".to_owned(), facts.isolation.clone());
@@ -283,20 +284,24 @@ fn environment(
 }
 
 /// What is to be known about the links of danso's own network.
-fn links(environment: &mut BTreeMap<String, String>, carrier: &dyn Network, facts: Option<&Facts>) {
-    let backend = carrier.backend();
+fn links(
+    environment: &mut BTreeMap<String, String>,
+    network_handle: &dyn Network,
+    facts: Option<&Facts>,
+) {
+    let backend = network_handle.backend();
     for (name, can) in [("links can have", true), ("links cannot have", false)] {
         let abilities = Ability::ALL.into_iter().filter(|a| backend.can(*a) == can);
         let words: Vec<_> = abilities.map(Ability::word).collect();
         environment.insert(name.to_owned(), words.join(", "));
     }
-    let shortfall = carrier.shortfall();
+    let shortfall = network_handle.shortfall();
     if shortfall != Shortfall::default() {
         environment.insert("not carried".to_owned(), shortfall.to_string());
     }
-    if let (Some(opened), Some(facts)) = (carrier.opened(), facts) {
+    if let (Some(opened), Some(facts)) = (network_handle.opened(), facts) {
         let ahead = facts.base.saturating_duration_since(opened).as_nanos();
-        let said = format!("times count from {ahead} ns before time 0 of the history");
-        environment.insert("traffic.jsonl".to_owned(), said);
+        let text = format!("times count from {ahead} ns before time 0 of the history");
+        environment.insert("traffic.jsonl".to_owned(), text);
     }
 }

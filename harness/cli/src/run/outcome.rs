@@ -19,7 +19,7 @@ pub(crate) fn anomalies(results: &Results) -> Vec<String> {
 
 /// The outcome of a run, given its plan; `cut` is the reason if it was interrupted.
 pub(crate) fn judged(plan: &Plan, results: &Results, cut: Option<&str>) -> (Outcome, String) {
-    let reason = &results.reason;
+    let reason = &danso_reports::reason_with_count(results);
     match (expectation(plan, results), results.verdict, cut) {
         // An interrupted run has no verdict of its own.
         (_, Verdict::Unknown, Some(cut)) => (Outcome::Unknown, format!("{cut}: {reason}")),

@@ -11,16 +11,16 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Plan, Results};
 
 use crate::common::observer::{Activity, Observer};
-use crate::run::child::{self, Ended, Order};
+use crate::run::child::{self, ChildResult, ChildSpec};
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
-const BESIDE_LOAD: Duration = Duration::from_secs(180);
+const MAX_OVERHEAD: Duration = Duration::from_secs(180);
 
 /// One run of the plan.
 pub(crate) struct Attempt {
     /// Its number, from 1.
     pub(crate) number: u32,
-    pub(crate) ended: Ended,
+    pub(crate) ended: ChildResult,
 }
 
 impl Attempt {
@@ -70,12 +70,12 @@ impl Repeat<'_> {
         let _activity =
             self.observer.begin(Activity::Repeating { done: count.clone(), total: self.times });
         let one = |number: u32| -> anyhow::Result<()> {
-            let order = Order {
+            let spec = ChildSpec {
                 args: &args,
                 out: &self.out.join(number.to_string()),
-                timeout: Some(self.plan.load.time * 2 + BESIDE_LOAD),
+                timeout: Some(self.plan.load.time * 2 + MAX_OVERHEAD),
             };
-            let attempt = Attempt { number, ended: child::run(&order, self.interrupt)? };
+            let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };
             count.fetch_add(1, Ordering::Relaxed);
             over.fetch_or(stop_load(&attempt), Ordering::Relaxed);
             let mut done = done.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
@@ -111,12 +111,12 @@ impl Repeat<'_> {
 
 /// A number of occurrences out of a number of runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Rate {
+pub(crate) struct Frequency {
     pub(crate) found: u32,
     pub(crate) of: u32,
 }
 
-impl Rate {
+impl Frequency {
     /// The interval that contains the true share in 95 of 100 cases, by Wilson's score interval:
     /// unlike the usual one it is accurate for few runs, and for none or all of them.
     pub(crate) fn interval(self) -> (f64, f64) {
@@ -138,7 +138,7 @@ impl Rate {
 }
 
 /// As in `4 of 5 runs (80 %, 95 % interval 38–96 %)`.
-impl fmt::Display for Rate {
+impl fmt::Display for Frequency {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |share: f64| (share * 100.0).round();
         let (low, high) = self.interval();
@@ -161,12 +161,12 @@ mod tests {
 
     #[test]
     fn a_rate_says_how_sure_it_is() {
-        let rate = |found, of| Rate { found, of }.to_string();
+        let rate = |found, of| Frequency { found, of }.to_string();
         assert_eq!(rate(4, 5), "4 of 5 runs (80 %, 95 % interval 38–96 %)");
         assert_eq!(rate(0, 5), "0 of 5 runs (0 %, 95 % interval 0–43 %)");
         assert_eq!(rate(1, 1), "1 of 1 run (100 %, 95 % interval 21–100 %)");
         assert_eq!(rate(0, 0), "0 of 0 runs (0 %, 95 % interval 0–100 %)");
-        let (low, high) = Rate { found: 50, of: 100 }.interval();
+        let (low, high) = Frequency { found: 50, of: 100 }.interval();
         assert!((low - 0.403_8).abs() < 1e-3 && (high - 0.596_2).abs() < 1e-3);
     }
 }

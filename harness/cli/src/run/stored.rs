@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_vocab::{Plan, Results, Timestamp, codec};
+use danso_vocab::{Plan, Results, codec};
 
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::plan::parts::Parts;
 
@@ -40,6 +41,6 @@ pub(crate) fn ensure_runnable(plan: &Plan, run: &Path) -> anyhow::Result<()> {
 
 /// A new folder below `out` for the runs that the command `command` makes of a plan.
 pub(crate) fn repeats_folder(out: &Path, command: &str, plan: &Plan) -> PathBuf {
-    let stamp = Timestamp::now().compact();
+    let stamp = now().compact();
     out.join(format!("{command}-{stamp}-{}", plan.seed))
 }

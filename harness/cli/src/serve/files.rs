@@ -15,11 +15,11 @@ use hyper::{Response, StatusCode};
 pub(super) type Body = UnsyncBoxBody<Bytes, std::io::Error>;
 
 /// The number of bytes read at a time.
-const PIECE: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// The policy for a report: its script runs, isolated from this server and everything else. Should
 /// a target manage to write a report, it can display anything and read nothing.
-const REPORT: &str = "sandbox allow-scripts allow-downloads allow-popups \
+const REPORT_POLICY: &str = "sandbox allow-scripts allow-downloads allow-popups \
                       allow-popups-to-escape-sandbox; default-src 'none'; \
                       script-src 'unsafe-inline'; style-src 'unsafe-inline'; \
                       img-src data: blob:; base-uri 'none'; form-action 'none'; \
@@ -35,12 +35,12 @@ pub(super) fn page(html: Body) -> Response<Body> {
     let mut response = Response::new(html);
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
-    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(REPORT));
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(REPORT_POLICY));
     response
 }
 
 /// A page that danso wrote, from its file.
-pub(super) fn page_of(file: File, len: u64) -> Response<Body> {
+pub(super) fn stored_page(file: File, len: u64) -> Response<Body> {
     page(body(file, len))
 }
 
@@ -135,7 +135,7 @@ fn body(file: File, len: u64) -> Body {
     let file = tokio::fs::File::from_std(file);
     Body::new(StreamBody::new(stream::try_unfold((file, len), |(mut file, left)| async move {
         use tokio::io::AsyncReadExt;
-        let mut piece = vec![0; PIECE.min(usize::try_from(left).unwrap_or(PIECE))];
+        let mut piece = vec![0; CHUNK_BYTES.min(usize::try_from(left).unwrap_or(CHUNK_BYTES))];
         if piece.is_empty() {
             return Ok(None);
         }

@@ -12,14 +12,14 @@ use super::files::Body;
 use super::pages::{self, App, refusal};
 
 /// The maximum length of an address.
-const ADDRESS: usize = 8 << 10;
+const MAX_URI_BYTES: usize = 8 << 10;
 
 /// Pages run the server's own script and no other, whatever a target sent.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
                       img-src 'self' data:; form-action 'self'; base-uri 'none'; \
                       frame-ancestors 'none'";
 
-const ALWAYS: [(HeaderName, &str); 5] = [
+const SECURITY_HEADERS: [(HeaderName, &str); 5] = [
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (header::X_FRAME_OPTIONS, "DENY"),
     (header::REFERRER_POLICY, "no-referrer"),
@@ -29,7 +29,7 @@ const ALWAYS: [(HeaderName, &str); 5] = [
 
 /// Answers a request to a server that is bound to this address.
 pub(super) async fn answer(app: Arc<App>, bound: IpAddr, request: Parts) -> Response<Body> {
-    let mut response = match objection(bound, &request) {
+    let mut response = match rejection(bound, &request) {
         Some((status, words)) => refusal(status, &words),
         None => pages::answer(app, request).await,
     };
@@ -38,7 +38,7 @@ pub(super) async fn answer(app: Arc<App>, bound: IpAddr, request: Parts) -> Resp
     if is_method_refused {
         headers.insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
     }
-    for (name, value) in ALWAYS {
+    for (name, value) in SECURITY_HEADERS {
         headers.insert(name, HeaderValue::from_static(value));
     }
     // A report has a stricter policy of its own.
@@ -47,16 +47,16 @@ pub(super) async fn answer(app: Arc<App>, bound: IpAddr, request: Parts) -> Resp
     response
 }
 
-fn objection(bound: IpAddr, request: &Parts) -> Option<(StatusCode, String)> {
+fn rejection(bound: IpAddr, request: &Parts) -> Option<(StatusCode, String)> {
     if !matches!(request.method, Method::GET | Method::HEAD) {
         let words = "There is nothing to change here: ask with GET.".to_owned();
         return Some((StatusCode::METHOD_NOT_ALLOWED, words));
     }
-    if request.uri.to_string().len() > ADDRESS {
+    if request.uri.to_string().len() > MAX_URI_BYTES {
         return Some((StatusCode::URI_TOO_LONG, "The address is too long.".to_owned()));
     }
     let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    match host.map(|host| (host, answers_to(host, bound))) {
+    match host.map(|host| (host, is_own_host(host, bound))) {
         Some((_, true)) => None,
         // A foreign host name that resolves to this server (DNS rebinding): its pages must not read
         // ours.
@@ -69,7 +69,7 @@ fn objection(bound: IpAddr, request: &Parts) -> Option<(StatusCode, String)> {
 }
 
 /// Whether a server bound to this address accepts this host name.
-fn answers_to(host: &str, bound: IpAddr) -> bool {
+fn is_own_host(host: &str, bound: IpAddr) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };
     let name = authority.host().trim_start_matches('[').trim_end_matches(']');
     if let Ok(ip) = name.parse::<IpAddr>() {
@@ -92,7 +92,7 @@ mod tests {
     fn a_foreign_name_is_not_ours() {
         let here: IpAddr = "127.0.0.1".parse().unwrap();
         for host in ["127.0.0.1:8428", "localhost", "LOCALHOST:1", "[::1]:8428", "127.0.0.9"] {
-            assert!(answers_to(host, here), "{host}");
+            assert!(is_own_host(host, here), "{host}");
         }
         for host in [
             "evil.example",
@@ -102,9 +102,9 @@ mod tests {
             "",
             "a b",
         ] {
-            assert!(!answers_to(host, here), "{host}");
+            assert!(!is_own_host(host, here), "{host}");
         }
         let wide: IpAddr = "0.0.0.0".parse().unwrap();
-        assert!(answers_to("192.168.1.7:8428", wide) && !answers_to("evil.example", wide));
+        assert!(is_own_host("192.168.1.7:8428", wide) && !is_own_host("evil.example", wide));
     }
 }

@@ -12,30 +12,30 @@ use danso_vocab::event::note;
 use danso_vocab::history::{Counts, Status};
 use danso_vocab::{Plan, Value};
 
-use super::root::Place;
+use super::root::RelativePath;
 
 /// The maximum number of runs that are followed at once.
-const RUNS: usize = 8;
+const MAX_FOLLOWERS: usize = 8;
 /// The maximum number of bytes read for one request of a page.
-const ONCE: u64 = 32 << 20;
+const MAX_READ_BYTES: u64 = 32 << 20;
 /// The number of seconds that are kept: more than a day.
-const SECONDS: usize = 100_000;
+const MAX_SECONDS: usize = 100_000;
 /// The number of events that are shown.
-const EVENTS: usize = 14;
+const MAX_EVENTS: usize = 14;
 /// The number of names of operations, nodes and faults that are kept.
-const NAMES: usize = 256;
+const MAX_NAMES: usize = 256;
 
 /// The runs that browsers currently show.
 #[derive(Default)]
 pub(super) struct Followers {
-    all: Mutex<HashMap<Place, Arc<Mutex<Follower>>>>,
+    all: Mutex<HashMap<RelativePath, Arc<Mutex<Follower>>>>,
 }
 
 impl Followers {
     /// The follower of a run.
-    pub(super) fn of(&self, place: &Place) -> Arc<Mutex<Follower>> {
+    pub(super) fn get(&self, place: &RelativePath) -> Arc<Mutex<Follower>> {
         let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
-        if all.len() >= RUNS && !all.contains_key(place) {
+        if all.len() >= MAX_FOLLOWERS && !all.contains_key(place) {
             // The histories of runs that are still viewed are read again from the start.
             all.clear();
         }
@@ -43,7 +43,7 @@ impl Followers {
     }
 
     /// Removes a run that is over.
-    pub(super) fn forget(&self, place: &Place) {
+    pub(super) fn forget(&self, place: &RelativePath) {
         self.all.lock().unwrap_or_else(PoisonError::into_inner).remove(place);
     }
 }
@@ -70,7 +70,7 @@ impl Follower {
     pub(super) fn read(&mut self, mut file: File) -> io::Result<()> {
         file.seek(SeekFrom::Start(self.read))?;
         let mut bytes = Vec::new();
-        file.take(ONCE).read_to_end(&mut bytes)?;
+        file.take(MAX_READ_BYTES).read_to_end(&mut bytes)?;
         // The last line may not be complete yet.
         let whole = bytes.iter().rposition(|b| *b == b'\n').map_or(0, |end| end + 1);
         for line in bytes[..whole].split(|b| *b == b'\n') {
@@ -97,11 +97,11 @@ impl Follower {
             _ => return,
         };
         let f = text("f");
-        if self.counts.len() < NAMES || self.counts.contains_key(f) {
+        if self.counts.len() < MAX_NAMES || self.counts.contains_key(f) {
             self.counts.entry(f.to_owned()).or_default().add(status);
         }
         let second = self.now.as_secs() as usize;
-        if second < SECONDS {
+        if second < MAX_SECONDS {
             self.seconds.resize(self.seconds.len().max(second + 1), Counts::default());
             self.seconds[second].add(status);
         }
@@ -121,7 +121,7 @@ impl Follower {
             _ => None,
         };
         if let Some(state) = state {
-            for node in nodes.iter().take(NAMES) {
+            for node in nodes.iter().take(MAX_NAMES) {
                 self.nodes.insert((*node).to_owned(), state.to_owned());
             }
         }
@@ -143,7 +143,7 @@ impl Follower {
                 format!("fault {id} could not be injected: {value}")
             }
             (_, Some(id)) if state.is_none() => {
-                if self.active.len() < NAMES {
+                if self.active.len() < MAX_NAMES {
                     self.active.insert(id, format!("{f}{on}"));
                 }
                 format!("{f}{on}")
@@ -152,14 +152,14 @@ impl Follower {
             _ => format!("{f}{on}: {value}"),
         };
         self.moments.push_front(Moment { at: self.now, what: what.chars().take(400).collect() });
-        self.moments.truncate(EVENTS);
+        self.moments.truncate(MAX_EVENTS);
     }
 
     /// The page; `len` is the current length of the history.
     pub(super) fn page(&self, run: &Run, plan: &Plan, len: u64) -> String {
         let run = Run { counts: self.counts.clone(), ..run.clone() };
         let moments: Vec<Moment> = self.moments.iter().cloned().collect();
-        let behind = (len > self.read + ONCE / 32).then(|| self.read as f64 / len as f64);
+        let behind = (len > self.read + MAX_READ_BYTES / 32).then(|| self.read as f64 / len as f64);
         danso_reports::browse::live(&Live {
             run: &run,
             phase: &self.phase,

@@ -17,21 +17,21 @@ use tokio::sync::Semaphore;
 
 use super::files::{self, Body};
 use super::live::Followers;
-use super::root::{Found, Place, Root, entries};
+use super::root::{Found, RelativePath, Root, entries};
 use super::runs::{self, Runs};
 use crate::check::load;
 use crate::check::record;
 
 /// The number of runs on a page.
-const PAGE: usize = 100;
+const RUNS_PER_PAGE: usize = 100;
 /// The maximum number of entries of a folder that are listed.
-const ENTRIES: usize = 2_000;
+const MAX_ENTRIES: usize = 2_000;
 /// The number of bytes of a log that are shown.
-const TAIL: u64 = 64 << 10;
+const TAIL_BYTES: u64 = 64 << 10;
 /// The maximum size of a history that is read as a whole, for latencies or a report.
-const HISTORY: u64 = 1 << 30;
+const MAX_HISTORY_BYTES: u64 = 1 << 30;
 /// The number of other runs of the same name that are offered for comparison.
-const OTHERS: usize = 8;
+const MAX_OTHER_RUNS: usize = 8;
 
 /// Everything that the pages are made from.
 pub(super) struct App {
@@ -50,10 +50,10 @@ impl App {
     }
 }
 
-type Answer = Result<Response<Body>, Refusal>;
+type PageResult = Result<Response<Body>, HttpError>;
 
 /// Why there is no page.
-struct Refusal(StatusCode, String);
+struct HttpError(StatusCode, String);
 
 /// The page with this error.
 pub(super) fn refusal(status: StatusCode, words: &str) -> Response<Body> {
@@ -62,21 +62,21 @@ pub(super) fn refusal(status: StatusCode, words: &str) -> Response<Body> {
     response
 }
 
-fn missing() -> Refusal {
-    Refusal(StatusCode::NOT_FOUND, "There is nothing at this address.".to_owned())
+fn missing() -> HttpError {
+    HttpError(StatusCode::NOT_FOUND, "There is nothing at this address.".to_owned())
 }
 
-fn unreadable(error: &dyn std::fmt::Display) -> Refusal {
-    Refusal(StatusCode::INTERNAL_SERVER_ERROR, format!("It cannot be read: {error}"))
+fn unreadable(error: &dyn std::fmt::Display) -> HttpError {
+    HttpError(StatusCode::INTERNAL_SERVER_ERROR, format!("It cannot be read: {error}"))
 }
 
 /// The response to a `GET` or `HEAD` request.
 pub(super) async fn answer(app: Arc<App>, request: Parts) -> Response<Body> {
-    route(app, request).await.unwrap_or_else(|Refusal(status, words)| refusal(status, &words))
+    route(app, request).await.unwrap_or_else(|HttpError(status, words)| refusal(status, &words))
 }
 
 /// All addresses.
-async fn route(app: Arc<App>, Parts { uri, headers, .. }: Parts) -> Answer {
+async fn route(app: Arc<App>, Parts { uri, headers, .. }: Parts) -> PageResult {
     match uri.path() {
         "/" => list(app, uri.query()).await,
         "/latest" => latest(app).await,
@@ -93,8 +93,8 @@ async fn route(app: Arc<App>, Parts { uri, headers, .. }: Parts) -> Answer {
     }
 }
 
-fn decoded(path: &str) -> Result<String, Refusal> {
-    let wrong = |_| Refusal(StatusCode::BAD_REQUEST, "The address is not UTF-8.".to_owned());
+fn decoded(path: &str) -> Result<String, HttpError> {
+    let wrong = |_| HttpError(StatusCode::BAD_REQUEST, "The address is not UTF-8.".to_owned());
     percent_decode_str(path).decode_utf8().map(String::from).map_err(wrong)
 }
 
@@ -109,13 +109,19 @@ fn typed(kind: &'static str, body: Body) -> Response<Body> {
 }
 
 /// Reads the disk on a thread that does not block other requests.
-async fn on_disk(app: Arc<App>, work: impl FnOnce(&App) -> Answer + Send + 'static) -> Answer {
+async fn on_disk(
+    app: Arc<App>,
+    work: impl FnOnce(&App) -> PageResult + Send + 'static,
+) -> PageResult {
     let done = task::spawn_blocking(move || work(&app)).await;
     done.unwrap_or_else(|error| Err(unreadable(&error)))
 }
 
 /// As [`on_disk`], one at a time.
-async fn slowly(app: Arc<App>, work: impl FnOnce(&App) -> Answer + Send + 'static) -> Answer {
+async fn slowly(
+    app: Arc<App>,
+    work: impl FnOnce(&App) -> PageResult + Send + 'static,
+) -> PageResult {
     let shared = app.clone();
     let _turn = shared.heavy.acquire().await.map_err(|e| unreadable(&e))?;
     on_disk(app, work).await
@@ -125,7 +131,7 @@ fn fields(query: Option<&str>) -> Vec<(String, String)> {
     form_urlencoded::parse(query.unwrap_or_default().as_bytes()).into_owned().collect()
 }
 
-async fn list(app: Arc<App>, query: Option<&str>) -> Answer {
+async fn list(app: Arc<App>, query: Option<&str>) -> PageResult {
     let mut choice = Choice { page: 1, ..Choice::default() };
     for (name, value) in fields(query) {
         match name.as_str() {
@@ -141,14 +147,14 @@ async fn list(app: Arc<App>, query: Option<&str>) -> Answer {
         let all = app.runs.all().map_err(|e| unreadable(&e))?;
         let found: Vec<&Run> =
             all.runs.iter().map(|run| &**run).filter(|run| choice.takes(run)).collect();
-        let pages = found.len().div_ceil(PAGE).max(1);
+        let pages = found.len().div_ceil(RUNS_PER_PAGE).max(1);
         choice.page = choice.page.clamp(1, pages);
         let names = |of: fn(&Run) -> &str| -> Vec<&str> {
             let names: std::collections::BTreeSet<&str> =
                 all.runs.iter().map(|run| of(run)).collect();
             names.into_iter().filter(|name| !name.is_empty()).collect()
         };
-        let shown = found.chunks(PAGE).nth(choice.page - 1).unwrap_or_default();
+        let shown = found.chunks(RUNS_PER_PAGE).nth(choice.page - 1).unwrap_or_default();
         let note = "There are more folders than are looked into: serve one further down.";
         Ok(html(browse::list(&List {
             folder: &app.root.path().display().to_string(),
@@ -166,7 +172,7 @@ async fn list(app: Arc<App>, query: Option<&str>) -> Answer {
     .await
 }
 
-async fn latest(app: Arc<App>) -> Answer {
+async fn latest(app: Arc<App>) -> PageResult {
     on_disk(app, |app| {
         let all = app.runs.all().map_err(|e| unreadable(&e))?;
         let newest = all.runs.first().ok_or_else(missing)?;
@@ -180,13 +186,14 @@ async fn latest(app: Arc<App>) -> Answer {
 }
 
 /// The run that an address refers to.
-fn named(app: &App, path: &str) -> Result<(Place, Arc<Run>), Refusal> {
-    let place = Place::parse(path).filter(|place| app.runs.is_run(place)).ok_or_else(missing)?;
+fn named(app: &App, path: &str) -> Result<(RelativePath, Arc<Run>), HttpError> {
+    let place =
+        RelativePath::parse(path).filter(|place| app.runs.is_run(place)).ok_or_else(missing)?;
     let run = app.runs.read(&place).map_err(|e| unreadable(&e))?;
     Ok((place, run))
 }
 
-async fn run(app: Arc<App>, path: String) -> Answer {
+async fn run(app: Arc<App>, path: String) -> PageResult {
     on_disk(app, move |app| {
         let (place, run) = named(app, &path)?;
         if run.state == RunState::Running {
@@ -198,9 +205,9 @@ async fn run(app: Arc<App>, path: String) -> Answer {
     .await
 }
 
-fn live(app: &App, place: &Place, run: &Run) -> Answer {
+fn live(app: &App, place: &RelativePath, run: &Run) -> PageResult {
     let plan = app.runs.plan(place).map_err(|why| unreadable(&why))?;
-    let follower = app.followers.of(place);
+    let follower = app.followers.get(place);
     let mut follower = follower.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     let mut len = 0;
     // The history does not exist before the cluster has started.
@@ -211,30 +218,30 @@ fn live(app: &App, place: &Place, run: &Run) -> Answer {
     Ok(html(follower.page(run, &plan, len)))
 }
 
-fn overview(app: &App, place: &Place, run: &Run) -> Answer {
+fn overview(app: &App, place: &RelativePath, run: &Run) -> PageResult {
     let results = app.runs.results(place).ok();
     let files = listed(app, place)?;
     let all = app.runs.all().map_err(|e| unreadable(&e))?;
     let others = all.runs.iter().filter(|other| other.name == run.name && other.path != run.path);
-    let has = |name: &str| runs::there(&app.root, &place.join(name));
+    let has = |name: &str| runs::exists(&app.root, &place.join(name));
     Ok(html(browse::run(&Overview {
         run,
-        anomalies: results.as_ref().map(stories).unwrap_or_default(),
+        anomalies: results.as_ref().map(explanations).unwrap_or_default(),
         reproduce: results.as_ref().map_or("", |results| &results.reproduce),
         files: &files,
         logs: &logs(app, place),
-        others: others.take(OTHERS).map(|run| &**run).collect(),
+        others: others.take(MAX_OTHER_RUNS).map(|run| &**run).collect(),
         has_report: has("report.html") || results.is_some() && has("history.jsonl"),
     })))
 }
 
-fn stories(results: &Results) -> Vec<(String, String)> {
+fn explanations(results: &Results) -> Vec<(String, String)> {
     let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
     anomalies.map(|anomaly| (anomaly.name.to_string(), anomaly.because.clone())).collect()
 }
 
 /// The files in a folder.
-fn listed(app: &App, place: &Place) -> Result<Vec<File>, Refusal> {
+fn listed(app: &App, place: &RelativePath) -> Result<Vec<File>, HttpError> {
     let folder = app.root.folder(place).map_err(|_| missing())?;
     let entries = entries(&folder).map_err(|e| unreadable(&e))?;
     let file =
@@ -243,7 +250,7 @@ fn listed(app: &App, place: &Place) -> Result<Vec<File>, Refusal> {
 }
 
 /// The output of a run's nodes, and danso's own log.
-fn logs(app: &App, place: &Place) -> Vec<File> {
+fn logs(app: &App, place: &RelativePath) -> Vec<File> {
     let mut logs = Vec::new();
     let mut add = |name: String| {
         if let Ok((_, about)) = app.root.file(&place.join(&name))
@@ -263,12 +270,12 @@ fn logs(app: &App, place: &Place) -> Vec<File> {
     logs
 }
 
-async fn compare(app: Arc<App>, query: Option<&str>) -> Answer {
+async fn compare(app: Arc<App>, query: Option<&str>) -> PageResult {
     let runs: Vec<String> =
         fields(query).into_iter().filter(|(name, _)| name == "run").map(|(_, path)| path).collect();
     let Ok([one, other]) = <[String; 2]>::try_from(runs) else {
         let words = "Two runs can be compared: tick two in the list.".to_owned();
-        return Err(Refusal(StatusCode::BAD_REQUEST, words));
+        return Err(HttpError(StatusCode::BAD_REQUEST, words));
     };
     slowly(app, move |app| {
         let (one, other) = (named(app, &one)?, named(app, &other)?);
@@ -277,7 +284,7 @@ async fn compare(app: Arc<App>, query: Option<&str>) -> Answer {
     .await
 }
 
-fn side<'a>(app: &App, (place, run): &'a (Place, Arc<Run>)) -> Side<'a> {
+fn side<'a>(app: &App, (place, run): &'a (RelativePath, Arc<Run>)) -> Side<'a> {
     let results = app.runs.results(place).unwrap_or_default();
     let loaded = whole(app, place);
     let measured = loaded.map(|run| Measured::new(&record::record(&run, &results, &[])));
@@ -285,11 +292,11 @@ fn side<'a>(app: &App, (place, run): &'a (Place, Arc<Run>)) -> Side<'a> {
 }
 
 /// A run with its history.
-fn whole(app: &App, place: &Place) -> Result<load::Loaded, String> {
+fn whole(app: &App, place: &RelativePath) -> Result<load::Loaded, String> {
     // Only files that are reached without a link and are not too large.
     for name in ["plan.json", "history.jsonl"] {
         let (_, about) = app.root.file(&place.join(name)).map_err(|e| format!("{name}: {e}"))?;
-        if about.len() > HISTORY {
+        if about.len() > MAX_HISTORY_BYTES {
             return Err(format!("{name} is too large to be read here"));
         }
     }
@@ -303,21 +310,21 @@ fn whole(app: &App, place: &Place) -> Result<load::Loaded, String> {
     load::load_run(&run).map_err(|e| e.to_string())
 }
 
-async fn top(app: Arc<App>) -> Answer {
-    on_disk(app, |app| folder(app, &Place::ROOT)).await
+async fn top(app: Arc<App>) -> PageResult {
+    on_disk(app, |app| folder(app, &RelativePath::ROOT)).await
 }
 
-fn folder(app: &App, place: &Place) -> Answer {
+fn folder(app: &App, place: &RelativePath) -> PageResult {
     let mut files = listed(app, place)?;
-    let more = files.len().saturating_sub(ENTRIES);
-    files.truncate(ENTRIES);
+    let more = files.len().saturating_sub(MAX_ENTRIES);
+    files.truncate(MAX_ENTRIES);
     Ok(html(browse::folder(&Folder { path: &place.to_string(), files: &files, more })))
 }
 
-async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> Answer {
-    let place = Place::parse(&path).ok_or_else(missing)?;
+async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> PageResult {
+    let place = RelativePath::parse(&path).ok_or_else(missing)?;
     let Some((above, name)) = place.split() else {
-        return on_disk(app, |app| folder(app, &Place::ROOT)).await;
+        return on_disk(app, |app| folder(app, &RelativePath::ROOT)).await;
     };
     let (above, name) = (above, name.to_owned());
     let report = name == "report.html";
@@ -337,7 +344,7 @@ async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> Answer {
             let ours = report && app.runs.is_run(&above)
                 || name == "index.html" && app.runs.is_suite(&above);
             Ok(match ours {
-                true => files::page_of(file, about.len()),
+                true => files::stored_page(file, about.len()),
                 false => files::download(&name, file, about.len(), &asked),
             })
         }
@@ -346,21 +353,25 @@ async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> Answer {
 }
 
 /// Whether a run has results and no report.
-async fn missing_report(app: &Arc<App>, run: &Place, report: &Place) -> Result<bool, Refusal> {
+async fn missing_report(
+    app: &Arc<App>,
+    run: &RelativePath,
+    report: &RelativePath,
+) -> Result<bool, HttpError> {
     let (app, run, report) = (app.clone(), run.clone(), report.clone());
     let asked = task::spawn_blocking(move || {
         app.root.find(&report).is_err()
             && app.runs.is_run(&run)
-            && runs::there(&app.root, &run.join("results.json"))
+            && runs::exists(&app.root, &run.join("results.json"))
     });
     asked.await.map_err(|e| unreadable(&e))
 }
 
-async fn log(app: Arc<App>, path: String) -> Answer {
+async fn log(app: Arc<App>, path: String) -> PageResult {
     on_disk(app, move |app| {
-        let place = Place::parse(&path).ok_or_else(missing)?;
+        let place = RelativePath::parse(&path).ok_or_else(missing)?;
         let (file, about) = app.root.file(&place).map_err(|_| missing())?;
-        let text = runs::end(file, about.len(), TAIL).map_err(|e| unreadable(&e))?;
+        let text = runs::end(file, about.len(), TAIL_BYTES).map_err(|e| unreadable(&e))?;
         Ok(html(browse::tail(&Tail { path: &place.to_string(), text: &text, bytes: about.len() })))
     })
     .await

@@ -12,45 +12,45 @@ use nix::sys::stat::Mode;
 
 /// A path below the root: names of entries, none of which leads up or outside.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Place {
+pub(super) struct RelativePath {
     parts: Vec<String>,
 }
 
-impl Place {
+impl RelativePath {
     /// The root itself.
-    pub(super) const ROOT: Place = Place { parts: Vec::new() };
+    pub(super) const ROOT: RelativePath = RelativePath { parts: Vec::new() };
 
     /// Parses the decoded path of an address. `None` if it would lead outside.
-    pub(super) fn parse(text: &str) -> Option<Place> {
+    pub(super) fn parse(text: &str) -> Option<RelativePath> {
         let text = text.strip_suffix('/').unwrap_or(text);
         if text.is_empty() {
-            return Some(Place::ROOT);
+            return Some(RelativePath::ROOT);
         }
         let is_name = |part: &str| !matches!(part, "" | "." | "..") && !part.contains('\0');
         let parts: Vec<_> = text.split('/').map(str::to_owned).collect();
-        parts.iter().all(|part| is_name(part)).then_some(Place { parts })
+        parts.iter().all(|part| is_name(part)).then_some(RelativePath { parts })
     }
 
     /// An entry of this folder.
-    pub(super) fn join(&self, name: &str) -> Place {
+    pub(super) fn join(&self, name: &str) -> RelativePath {
         let mut parts = self.parts.clone();
         parts.extend(name.split('/').map(str::to_owned));
-        Place { parts }
+        RelativePath { parts }
     }
 
     /// The parent folder and the name in it; `None` for the root.
-    pub(super) fn split(&self) -> Option<(Place, &str)> {
+    pub(super) fn split(&self) -> Option<(RelativePath, &str)> {
         let (name, above) = self.parts.split_last()?;
-        Some((Place { parts: above.to_vec() }, name))
+        Some((RelativePath { parts: above.to_vec() }, name))
     }
 
     /// This path and all folders above it except the root.
-    pub(super) fn upwards(&self) -> impl Iterator<Item = Place> + '_ {
-        (1..=self.parts.len()).rev().map(|n| Place { parts: self.parts[..n].to_vec() })
+    pub(super) fn upwards(&self) -> impl Iterator<Item = RelativePath> + '_ {
+        (1..=self.parts.len()).rev().map(|n| RelativePath { parts: self.parts[..n].to_vec() })
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for RelativePath {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.parts.join("/"))
     }
@@ -91,7 +91,7 @@ impl Root {
     ///
     /// # Errors
     /// If there is no such entry.
-    pub(super) fn find(&self, place: &Place) -> io::Result<Found> {
+    pub(super) fn find(&self, place: &RelativePath) -> io::Result<Found> {
         let mut here = self.handle.try_clone()?;
         for part in &place.parts {
             here = step(&here, part)?;
@@ -108,7 +108,7 @@ impl Root {
     ///
     /// # Errors
     /// If there is none.
-    pub(super) fn file(&self, place: &Place) -> io::Result<(File, Metadata)> {
+    pub(super) fn file(&self, place: &RelativePath) -> io::Result<(File, Metadata)> {
         match self.find(place)? {
             Found::File(file, about) => Ok((file, about)),
             Found::Folder(_) => Err(Errno::EISDIR.into()),
@@ -119,24 +119,24 @@ impl Root {
     ///
     /// # Errors
     /// If there is none.
-    pub(super) fn folder(&self, place: &Place) -> io::Result<File> {
+    pub(super) fn folder(&self, place: &RelativePath) -> io::Result<File> {
         match self.find(place)? {
             Found::Folder(folder) => Ok(folder),
             Found::File(..) => Err(Errno::ENOTDIR.into()),
         }
     }
 
-    /// A whole file of at most `most` bytes.
+    /// A whole file of at most `max_bytes` bytes.
     ///
     /// # Errors
     /// If there is none, or it is larger.
-    pub(super) fn read(&self, place: &Place, most: u64) -> io::Result<Vec<u8>> {
+    pub(super) fn read(&self, place: &RelativePath, max_bytes: u64) -> io::Result<Vec<u8>> {
         let (file, about) = self.file(place)?;
-        if about.len() > most {
+        if about.len() > max_bytes {
             return Err(Errno::EFBIG.into());
         }
         let mut bytes = Vec::new();
-        file.take(most).read_to_end(&mut bytes)?;
+        file.take(max_bytes).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
 }
@@ -185,7 +185,7 @@ mod tests {
         symlink("b", inside.join("a/same")).unwrap();
         nix::unistd::mkfifo(&inside.join("pipe"), Mode::S_IRWXU).unwrap();
         let root = Root::open(&inside).unwrap();
-        let read = |text: &str| root.read(&Place::parse(text)?, 10).ok();
+        let read = |text: &str| root.read(&RelativePath::parse(text)?, 10).ok();
         assert_eq!(read("a/b/c").unwrap(), b"y");
         for out in [
             "../secret",
@@ -203,12 +203,12 @@ mod tests {
         ] {
             assert_eq!(read(out), None, "{out:?}");
         }
-        let names: Vec<_> = entries(&root.folder(&Place::ROOT).unwrap())
+        let names: Vec<_> = entries(&root.folder(&RelativePath::ROOT).unwrap())
             .unwrap()
             .into_iter()
             .map(|e| e.name)
             .collect();
         assert_eq!(names, ["a"], "links and pipes are not listed");
-        assert!(root.read(&Place::parse("a/b/c").unwrap(), 0).is_err(), "too large");
+        assert!(root.read(&RelativePath::parse("a/b/c").unwrap(), 0).is_err(), "too large");
     }
 }

@@ -10,22 +10,22 @@ use danso_reports::browse::{Listed, Run, State};
 use danso_vocab::codec::{self, json};
 use danso_vocab::{Plan, Results, Timestamp};
 
-use super::root::{Entry, Found, Place, Root, entries};
+use super::root::{Entry, Found, RelativePath, Root, entries};
 use crate::run::run_lock;
 
 /// The maximum number of bytes of a plan or of results.
-const MOST: u64 = 64 << 20;
+const MAX_FILE_BYTES: u64 = 64 << 20;
 /// The maximum number of folders to search, and their depth: the runs of a suite are seven levels
 /// down.
-const FOLDERS: usize = 100_000;
-const DEPTH: usize = 10;
+const MAX_FOLDERS: usize = 100_000;
+const MAX_DEPTH: usize = 10;
 /// The number of bytes at the end of a history that are searched for its last line.
-const LAST: u64 = 64 << 10;
+const TAIL_BYTES: u64 = 64 << 10;
 
 /// The run folders below a root. Their data is cached until the files change.
 pub(super) struct Runs {
     root: Arc<Root>,
-    known: Mutex<HashMap<Place, Known>>,
+    known: Mutex<HashMap<RelativePath, Known>>,
 }
 
 struct Known {
@@ -62,11 +62,11 @@ impl Runs {
     pub(super) fn all(&self) -> io::Result<All> {
         let mut found = All::default();
         let mut places = Vec::new();
-        let mut todo = vec![(Place::ROOT, 0)];
+        let mut todo = vec![(RelativePath::ROOT, 0)];
         let mut looked = 0;
         while let Some((place, depth)) = todo.pop() {
             looked += 1;
-            if looked > FOLDERS {
+            if looked > MAX_FOLDERS {
                 found.cut = true;
                 break;
             }
@@ -85,7 +85,7 @@ impl Runs {
                 found.suites.push(Listed { path: place.to_string() });
             }
             let below = listed.iter().filter(|e| e.is_folder && !e.name.starts_with('.'));
-            if depth < DEPTH {
+            if depth < MAX_DEPTH {
                 todo.extend(below.map(|e| (place.join(&e.name), depth + 1)));
             }
         }
@@ -93,24 +93,24 @@ impl Runs {
         found.runs.sort_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
         found.suites.sort_by(|a, b| b.path.cmp(&a.path));
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        let there: std::collections::HashSet<&Place> = places.iter().collect();
-        known.retain(|place, _| there.contains(place));
+        let exists: std::collections::HashSet<&RelativePath> = places.iter().collect();
+        known.retain(|place, _| exists.contains(place));
         Ok(found)
     }
 
     /// Whether there is a run folder at a path, and not inside the files of another run.
-    pub(super) fn is_run(&self, place: &Place) -> bool {
+    pub(super) fn is_run(&self, place: &RelativePath) -> bool {
         let mut above = place.upwards();
         above.next().is_some_and(|place| self.has(&place, is_run))
             && !above.any(|place| self.has(&place, is_run))
     }
 
     /// Whether there is a suite's folder at a path, and not inside the files of a run.
-    pub(super) fn is_suite(&self, place: &Place) -> bool {
+    pub(super) fn is_suite(&self, place: &RelativePath) -> bool {
         self.has(place, is_suite) && !place.upwards().any(|place| self.has(&place, is_run))
     }
 
-    fn has(&self, place: &Place, what: fn(&[Entry]) -> bool) -> bool {
+    fn has(&self, place: &RelativePath, what: fn(&[Entry]) -> bool) -> bool {
         self.root.folder(place).and_then(|f| entries(&f)).is_ok_and(|listed| what(&listed))
     }
 
@@ -118,7 +118,7 @@ impl Runs {
     ///
     /// # Errors
     /// If there is no run folder.
-    pub(super) fn read(&self, place: &Place) -> io::Result<Arc<Run>> {
+    pub(super) fn read(&self, place: &RelativePath) -> io::Result<Arc<Run>> {
         let folder = self.root.folder(place)?;
         let plan = self.root.file(&place.join("plan.json"))?.1;
         // Checked before the results are searched: the run can at most end in between.
@@ -142,7 +142,7 @@ impl Runs {
         Ok(Arc::new((*run).clone().unfinished(lives, self.lasted(place))))
     }
 
-    fn fresh(&self, place: &Place, about: &Metadata, is_over: bool) -> Run {
+    fn fresh(&self, place: &RelativePath, about: &Metadata, is_over: bool) -> Run {
         let leaf = place.split().map_or("", |(_, leaf)| leaf);
         let results = is_over.then(|| self.results(place));
         let began = began(leaf, about);
@@ -154,8 +154,8 @@ impl Runs {
     ///
     /// # Errors
     /// If it cannot be read: the reason.
-    pub(super) fn plan(&self, place: &Place) -> Result<Plan, String> {
-        let bytes = self.root.read(&place.join("plan.json"), MOST);
+    pub(super) fn plan(&self, place: &RelativePath) -> Result<Plan, String> {
+        let bytes = self.root.read(&place.join("plan.json"), MAX_FILE_BYTES);
         let bytes = bytes.map_err(|e| format!("plan.json cannot be read: {e}"))?;
         codec::plan::read(&bytes)
             .map_err(|e| format!("plan.json:{}:{}: {}", e.line, e.column, e.message))
@@ -165,17 +165,17 @@ impl Runs {
     ///
     /// # Errors
     /// If they cannot be read: the reason.
-    pub(super) fn results(&self, place: &Place) -> Result<Results, String> {
-        let bytes = self.root.read(&place.join("results.json"), MOST);
+    pub(super) fn results(&self, place: &RelativePath) -> Result<Results, String> {
+        let bytes = self.root.read(&place.join("results.json"), MAX_FILE_BYTES);
         let bytes = bytes.map_err(|e| format!("results.json cannot be read: {e}"))?;
         codec::results::read(&bytes)
             .map_err(|e| format!("results.json:{}:{}: {}", e.line, e.column, e.message))
     }
 
     /// The time of the last event.
-    fn lasted(&self, place: &Place) -> Option<Duration> {
+    fn lasted(&self, place: &RelativePath) -> Option<Duration> {
         let (file, about) = self.root.file(&place.join("history.jsonl")).ok()?;
-        let text = end(file, about.len(), LAST).ok()?;
+        let text = end(file, about.len(), TAIL_BYTES).ok()?;
         let line = text.trim_end().rsplit('\n').find(|line| line.ends_with('}'))?;
         let time = json::from_str(line).ok()?.get("time")?.int()?;
         u64::try_from(time).ok().map(Duration::from_nanos)
@@ -186,10 +186,10 @@ impl Runs {
 ///
 /// # Errors
 /// If it cannot be read.
-pub(super) fn end(mut file: File, len: u64, most: u64) -> io::Result<String> {
-    file.seek(SeekFrom::Start(len.saturating_sub(most)))?;
+pub(super) fn end(mut file: File, len: u64, max_bytes: u64) -> io::Result<String> {
+    file.seek(SeekFrom::Start(len.saturating_sub(max_bytes)))?;
     let mut bytes = Vec::new();
-    file.take(most).read_to_end(&mut bytes)?;
+    file.take(max_bytes).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -219,6 +219,6 @@ pub(crate) fn began(leaf: &str, plan: &Metadata) -> String {
 }
 
 /// Whether a path exists.
-pub(super) fn there(root: &Root, place: &Place) -> bool {
+pub(super) fn exists(root: &Root, place: &RelativePath) -> bool {
     matches!(root.find(place), Ok(Found::File(..)))
 }

@@ -10,7 +10,7 @@ use crate::check::checkers::within;
 use crate::common::error::usage;
 
 /// A witness and its file.
-pub(crate) struct Small {
+pub(crate) struct ShrunkHistory {
     pub(crate) shrunk: Shrunk,
     /// The content of the file.
     pub(crate) history: History,
@@ -31,7 +31,7 @@ pub(crate) fn small(
     history: &History,
     checker: &AnyChecker,
     budget: &Budget,
-) -> anyhow::Result<Result<Small, Refusal>> {
+) -> anyhow::Result<Result<ShrunkHistory, Refusal>> {
     let shrunk = within(budget, |limits| match checker.object() {
         Some(object) => shrink(history, object, limits),
         None => shrink_any(history, &**checker, limits),
@@ -51,7 +51,7 @@ pub(crate) fn small(
     let history = jsonl::read(&file, Tail::Strict).map_err(usage)?.history;
     // Shrinking may have used all the time, and its result is worth keeping.
     let finding = within(&budget.started(), |limits| checker.check(&history, limits));
-    let small = Small { shrunk, history, file, finding, shift, timed };
+    let small = ShrunkHistory { shrunk, history, file, finding, shift, timed };
     anyhow::ensure!(
         small.anomaly().is_some(),
         "what is left does not show its {} when it is read back: please report this",
@@ -60,7 +60,7 @@ pub(crate) fn small(
     Ok(Ok(small))
 }
 
-impl Small {
+impl ShrunkHistory {
     /// The anomaly, as found in the file.
     pub(crate) fn anomaly(&self) -> Option<&Anomaly> {
         let wanted = &self.shrunk.anomaly;

@@ -6,17 +6,18 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
-use danso_vocab::{Anomaly, History, Plan, Results, Timestamp, Value, Verdict};
+use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
-use super::schedule::{Answer, described, in_milliseconds, minimize};
+use super::schedule::{Recurrence, described, in_milliseconds, minimize};
 use super::test_file;
 use crate::check::load;
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
 use crate::plan::headline;
-use crate::run::repeat::{Attempt, Rate, Repeat, anomalies};
+use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use crate::run::{child, stored};
 
 /// How to shrink a plan.
@@ -95,7 +96,7 @@ pub(crate) fn shrink(
     }
     let search_ends = limit.map(|limit| began + limit * 2 / 3);
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
-    let at = runner.recurred.as_ref().and_then(|(folder, names)| came_to_light(folder, names));
+    let at = runner.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
     let smallest = minimize(&plan, at, |plan| runner.answer(plan))?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
@@ -151,15 +152,15 @@ impl Runner<'_> {
         Ok(found > 0)
     }
 
-    fn answer(&mut self, plan: &Plan) -> anyhow::Result<Answer> {
+    fn answer(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
         if self.over().is_some() {
-            return Ok(Answer::Over);
+            return Ok(Recurrence::Over);
         }
         let found = self.tried(plan, false)?;
         Ok(match found >= self.needed {
-            true => Answer::Recurs,
-            false if self.interrupt.raised().is_some() || self.is_late() => Answer::Over,
-            false => Answer::Gone,
+            true => Recurrence::Recurs,
+            false if self.interrupt.raised().is_some() || self.is_late() => Recurrence::Over,
+            false => Recurrence::Gone,
         })
     }
 
@@ -188,14 +189,14 @@ impl Runner<'_> {
         let (what, runs) = (described(plan), attempts.len());
         let took = since.elapsed().as_secs_f64();
         let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect();
-        let said: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
+        let recurring: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.
         let lost = attempts.iter().find(|attempt| attempt.ended.results.is_none());
-        let why = lost.and_then(|attempt| attempt.ended.said.lines().last());
+        let why = lost.and_then(|attempt| attempt.ended.output.lines().last());
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
         let often = hit.len() as u32;
-        let word = if said.is_empty() { "gone".to_owned() } else { said.join(", ") };
+        let word = if recurring.is_empty() { "gone".to_owned() } else { recurring.join(", ") };
         self.observer.message(&format!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}"));
         let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
         match folder.filter(|_| often >= self.needed || all) {
@@ -230,7 +231,7 @@ impl Runner<'_> {
         let mut best = Confirmed { plan: smallest, rate: None, folder: None };
         self.accepted.pop_if(|last| *last == best.plan);
         let mut candidate = best.plan.clone();
-        for step in 0..=TAKEN_BACK {
+        for step in 0..=MAX_REVERTED_STEPS {
             let Some((rate, folder)) = self.confirmed(&candidate, times, step)? else { break };
             self.observer.message(&format!("recurs in   {rate}: {}", described(&candidate)));
             if best.rate.is_none_or(|before| before.share() < rate.share()) {
@@ -253,7 +254,7 @@ impl Runner<'_> {
         plan: &Plan,
         times: u32,
         step: usize,
-    ) -> anyhow::Result<Option<(Rate, Option<PathBuf>)>> {
+    ) -> anyhow::Result<Option<(Frequency, Option<PathBuf>)>> {
         if self.interrupt.raised().is_some() || self.is_late() {
             return Ok(None);
         }
@@ -275,7 +276,7 @@ impl Runner<'_> {
         let attempts = repeat.run(shown, |_| self.is_late())?;
         let counted = attempts.iter().filter(|attempt| attempt.ended.results.is_some());
         let hits = || attempts.iter().filter(|attempt| found(&attempt.anomalies()));
-        let rate = Rate { found: hits().count() as u32, of: counted.count() as u32 };
+        let rate = Frequency { found: hits().count() as u32, of: counted.count() as u32 };
         Ok(Some((rate, hits().find_map(|attempt| attempt.ended.folder.clone()))))
     }
 }
@@ -284,16 +285,16 @@ impl Runner<'_> {
 struct Confirmed {
     plan: Plan,
     /// `None` if there was no time to count.
-    rate: Option<Rate>,
+    rate: Option<Frequency>,
     /// A run folder in which the anomaly recurred.
     folder: Option<PathBuf>,
 }
 
 /// The maximum number of steps that are reverted.
-const TAKEN_BACK: usize = 5;
+const MAX_REVERTED_STEPS: usize = 5;
 
 /// When the first of the anomalies was complete, according to the history of a run.
-fn came_to_light(folder: &Path, wanted: &BTreeSet<String>) -> Option<Duration> {
+fn first_anomaly_time(folder: &Path, wanted: &BTreeSet<String>) -> Option<Duration> {
     let loaded = load::load_run(folder).ok()?;
     let results = loaded.results.as_ref()?;
     let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
@@ -326,11 +327,11 @@ fn heading(
     small: &Plan,
     wanted: &BTreeSet<String>,
     sentence: Option<&str>,
-    rate: Option<Rate>,
+    rate: Option<Frequency>,
     run: &Path,
 ) -> Vec<String> {
     let names: Vec<&str> = wanted.iter().map(String::as_str).collect();
-    let day = Timestamp::now().date();
+    let day = now().date();
     let folder = run.canonicalize().unwrap_or_else(|_| run.to_owned());
     let name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
     let mut lines = vec![match sentence {

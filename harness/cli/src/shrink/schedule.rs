@@ -1,5 +1,9 @@
 //! Smaller plans: fewer and shorter injections, closer together, less time, fewer clients. Each is
 //! tried by running it, so this module handles only plans and their results.
+//!
+//! Injections are removed as in delta debugging (Zeller and Hildebrandt, 2002), in chunks of halving
+//! size; the other steps are greedy. The best plan so far has always shown the anomaly. A round takes
+//! a number of trials that is about linear in the number of injections.
 
 use std::time::Duration;
 
@@ -7,14 +11,14 @@ use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
 /// The minimum time between the start of the load and the first injection, between two injections,
 /// and after the last: room for the anomaly to occur.
-const ROOM: Duration = Duration::from_millis(500);
+const MARGIN: Duration = Duration::from_millis(500);
 /// The minimum length of an injection and of the load.
-const SHORTEST_FAULT: Duration = Duration::from_millis(100);
-const SHORTEST_LOAD: Duration = Duration::from_secs(1);
+const MIN_FAULT_DURATION: Duration = Duration::from_millis(100);
+const MIN_LOAD: Duration = Duration::from_secs(1);
 
 /// Whether the anomaly recurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum Recurrence {
     Recurs,
     Gone,
     /// There is no time left to try: the best plan so far is the result.
@@ -42,7 +46,7 @@ pub(crate) fn described(plan: &Plan) -> String {
 pub(crate) fn minimize(
     plan: &Plan,
     at: Option<Duration>,
-    recurs: impl FnMut(&Plan) -> anyhow::Result<Answer>,
+    recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<Plan> {
     let mut search = Search { best: plan.clone(), recurs, over: false };
     if let Some(at) = at {
@@ -68,18 +72,18 @@ struct Search<R> {
     over: bool,
 }
 
-impl<R: FnMut(&Plan) -> anyhow::Result<Answer>> Search<R> {
+impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
     /// Continues with this plan if the anomaly recurs with it.
     fn consider(&mut self, plan: Plan) -> anyhow::Result<bool> {
         if self.over || plan == self.best {
             return Ok(false);
         }
         let answer = (self.recurs)(&plan)?;
-        self.over = answer == Answer::Over;
-        if answer == Answer::Recurs {
+        self.over = answer == Recurrence::Over;
+        if answer == Recurrence::Recurs {
             self.best = plan;
         }
-        Ok(answer == Answer::Recurs)
+        Ok(answer == Recurrence::Recurs)
     }
 
     fn count(&self) -> usize {
@@ -110,10 +114,10 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Answer>> Search<R> {
         for i in 0..self.count() {
             for divisor in [1, 2] {
                 let injections = &self.best.schedule.injections;
-                let before = injections[..i].iter().map(end).max().unwrap_or_default() + ROOM;
+                let before = injections[..i].iter().map(end).max().unwrap_or_default() + MARGIN;
                 let gap = start(&injections[i]).saturating_sub(before) / divisor;
                 let gap = rounded(gap);
-                if gap < ROOM {
+                if gap < MARGIN {
                     break;
                 }
                 let mut closer = injections.clone();
@@ -144,7 +148,7 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Answer>> Search<R> {
             loop {
                 let mut plan = self.best.clone();
                 let lasts = &mut plan.schedule.injections[i].lasts;
-                let half = rounded(*lasts / 2).max(SHORTEST_FAULT);
+                let half = rounded(*lasts / 2).max(MIN_FAULT_DURATION);
                 if half >= *lasts {
                     break;
                 }
@@ -179,15 +183,15 @@ fn cut(plan: &Plan, at: Duration) -> Plan {
     let all = plan.schedule.injections.iter();
     let begun = all.filter(|injection| start(injection) < at).cloned();
     let mut plan = with(plan, begun.collect());
-    plan.load.time = fitting(&plan, rounded(at + 2 * ROOM)).min(plan.load.time);
+    plan.load.time = fitting(&plan, rounded(at + 2 * MARGIN)).min(plan.load.time);
     plan
 }
 
 /// The shortest load of at least `time` that has room for all injections.
 fn fitting(plan: &Plan, time: Duration) -> Duration {
     let last = plan.schedule.injections.iter().map(end).max();
-    let needed = last.map_or(SHORTEST_LOAD, |last| last + ROOM);
-    time.max(needed).max(SHORTEST_LOAD)
+    let needed = last.map_or(MIN_LOAD, |last| last + MARGIN);
+    time.max(needed).max(MIN_LOAD)
 }
 
 fn start(injection: &Injection) -> Duration {
@@ -283,7 +287,7 @@ mod tests {
                 .position(|i| i.fault.kind == "partition" && i.lasts >= Duration::from_millis(400));
             let killed = all.iter().rposition(|i| i.fault.kind == "kill");
             let both = parted.is_some() && parted < killed && plan.load.workers() >= 3;
-            Ok(if both { Answer::Recurs } else { Answer::Gone })
+            Ok(if both { Recurrence::Recurs } else { Recurrence::Gone })
         })
         .unwrap();
         let left: Vec<_> = small.schedule.injections.iter().map(|i| &*i.fault.kind).collect();
@@ -301,12 +305,12 @@ mod tests {
         let mut left = 1;
         let small = minimize(&whole, None, |_| {
             left -= 1;
-            Ok(if left < 0 { Answer::Over } else { Answer::Recurs })
+            Ok(if left < 0 { Recurrence::Over } else { Recurrence::Recurs })
         })
         .unwrap();
         assert_eq!(small.schedule.injections.len(), 0, "the first candidate was accepted");
         assert_eq!(left, -1, "and after the end nothing is tried");
-        let same = minimize(&whole, None, |_| Ok(Answer::Gone)).unwrap();
+        let same = minimize(&whole, None, |_| Ok(Recurrence::Gone)).unwrap();
         assert_eq!(same, whole);
     }
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use danso_engine::nemesis;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
@@ -17,7 +18,7 @@ use crate::plan::spec::Spec;
 
 /// The content of a test file, by table; faults one by one.
 #[derive(Clone, Default)]
-struct Said {
+struct TestFile {
     /// The lines before the first table.
     top: Vec<(&'static str, Value)>,
     params: BTreeMap<String, Value>,
@@ -36,33 +37,33 @@ struct Said {
 /// If no test file draws it, with the reason: then the plan itself must be used.
 pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Result<String> {
     let trial = Trial { plan, path: path.with_extension("try.toml") };
-    let mut said = said(plan);
+    let mut file = without_faults(plan);
     for injection in &plan.schedule.injections {
-        let ways = ways(injection);
+        let candidates = candidate_args(injection);
         let kind = injection.fault.kind.to_string();
-        let so_far = said.faults.len();
+        let so_far = file.faults.len();
         // Random choices depend on their position in the file.
-        let fits = |way: &BTreeMap<String, Value>| {
-            let mut more = said.clone();
-            more.faults.push((kind.clone(), way.clone()));
+        let fits = |args: &BTreeMap<String, Value>| {
+            let mut more = file.clone();
+            more.faults.push((kind.clone(), args.clone()));
             let drawn = trial.drawn(&more).ok().map(|drawn| drawn.schedule.injections);
             drawn.is_some_and(|all| {
                 all.len() == so_far + 1 && all.last().is_some_and(|last| same(last, injection))
             })
         };
-        let way = ways.iter().find(|way| fits(way)).or(ways.first());
-        let way = way.cloned().unwrap_or_default();
-        said.faults.push((kind, way));
+        let args = candidates.iter().find(|args| fits(args)).or(candidates.first());
+        let args = args.cloned().unwrap_or_default();
+        file.faults.push((kind, args));
     }
-    trial.draws(&said)?;
-    trial.leave_out(&mut said, |said| &mut said.params);
-    trial.leave_out(&mut said, |said| &mut said.load);
-    for i in 0..said.faults.len() {
-        trial.leave_out(&mut said, |said| &mut said.faults[i].1);
+    trial.draws(&file)?;
+    trial.leave_out(&mut file, |file| &mut file.params);
+    trial.leave_out(&mut file, |file| &mut file.load);
+    for i in 0..file.faults.len() {
+        trial.leave_out(&mut file, |file| &mut file.faults[i].1);
     }
-    trial.leave_out_options(&mut said);
+    trial.leave_out_options(&mut file);
     let comments = heading.iter().map(|line| format!("# {}\n", one_line(line)));
-    Ok(comments.collect::<String>() + &text(&said))
+    Ok(comments.collect::<String>() + &text(&file))
 }
 
 /// Draws plans from the text to write.
@@ -73,9 +74,9 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    fn drawn(&self, said: &Said) -> anyhow::Result<Plan> {
+    fn drawn(&self, file: &TestFile) -> anyhow::Result<Plan> {
         let shown = || self.path.display().to_string();
-        std::fs::write(&self.path, text(said)).with_context(shown)?;
+        std::fs::write(&self.path, text(file)).with_context(shown)?;
         let test = self.path.to_string_lossy().into_owned();
         let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() });
         let drawn = spec.and_then(|spec| planner::draw(&spec, self.plan.seed));
@@ -84,8 +85,8 @@ impl Trial<'_> {
     }
 
     /// Fails unless this draws the plan.
-    fn draws(&self, said: &Said) -> anyhow::Result<()> {
-        let (drawn, plan) = (self.drawn(said)?, self.plan);
+    fn draws(&self, file: &TestFile) -> anyhow::Result<()> {
+        let (drawn, plan) = (self.drawn(file)?, self.plan);
         let differs = [
             ("the target", drawn.target != plan.target),
             ("the workload", drawn.workload != plan.workload),
@@ -103,61 +104,61 @@ impl Trial<'_> {
     /// Removes settings that equal the defaults.
     fn leave_out(
         &self,
-        said: &mut Said,
-        table: impl Fn(&mut Said) -> &mut BTreeMap<String, Value>,
+        file: &mut TestFile,
+        table: impl Fn(&mut TestFile) -> &mut BTreeMap<String, Value>,
     ) {
         // The duration of a fault is worth reading, even if it is the default.
-        let names: Vec<String> = table(said).keys().filter(|n| *n != "for").cloned().collect();
+        let names: Vec<String> = table(file).keys().filter(|n| *n != "for").cloned().collect();
         for name in names {
-            let mut less = said.clone();
+            let mut less = file.clone();
             table(&mut less).remove(&name);
             if self.draws(&less).is_ok() {
-                *said = less;
+                *file = less;
             }
         }
     }
 
-    /// The same for the options of a bundled target.
-    fn leave_out_options(&self, said: &mut Said) {
-        let Some(options) = said.target.get("options").and_then(Value::map).cloned() else {
+    /// Removes the options of a bundled target that equal the defaults.
+    fn leave_out_options(&self, file: &mut TestFile) {
+        let Some(options) = file.target.get("options").and_then(Value::map).cloned() else {
             return;
         };
         let mut kept = options.clone();
         for name in options.keys() {
             let mut fewer = kept.clone();
             fewer.remove(name);
-            let mut less = said.clone();
+            let mut less = file.clone();
             less.target.insert("options".to_owned(), Value::Map(fewer.clone()));
             if self.draws(&less).is_ok() {
-                (*said, kept) = (less, fewer);
+                (*file, kept) = (less, fewer);
             }
         }
         if kept.is_empty() {
-            said.target.remove("options");
+            file.target.remove("options");
         }
     }
 }
 
 /// Everything but the faults.
-fn said(plan: &Plan) -> Said {
-    let mut said = Said::default();
-    said.top.push(("name", plan.name.as_str().into()));
+fn without_faults(plan: &Plan) -> TestFile {
+    let mut file = TestFile::default();
+    file.top.push(("name", plan.name.as_str().into()));
     // TOML cannot represent one of more than 63 bits, so reading it back fails.
-    said.top.push(("seed", Value::Int(plan.seed.cast_signed())));
-    said.top.push(("workload", plan.workload.name.as_str().into()));
+    file.top.push(("seed", Value::Int(plan.seed.cast_signed())));
+    file.top.push(("workload", plan.workload.name.as_str().into()));
     if plan.network != "auto" {
-        said.top.push(("network", plan.network.as_str().into()));
+        file.top.push(("network", plan.network.as_str().into()));
     }
     if plan.ipv6 {
-        said.top.push(("ip", "v6".into()));
+        file.top.push(("ip", "v6".into()));
     }
     let given = |map: &BTreeMap<String, Value>| -> BTreeMap<String, Value> {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
         some.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
-    said.params = given(&plan.workload.params);
+    file.params = given(&plan.workload.params);
     let load = &plan.load;
-    let mut put = |name: &str, value: Value| said.load.insert(name.to_owned(), value);
+    let mut put = |name: &str, value: Value| file.load.insert(name.to_owned(), value);
     put("processes", Value::Int(i64::from(load.workers())));
     put("time", time(load.time));
     put("timeout", time(load.timeout));
@@ -168,8 +169,8 @@ fn said(plan: &Plan) -> Said {
         put("client", resilience(&load.resilience));
     }
     let mut options = given(&plan.target.options);
-    said.target.insert("kind".to_owned(), plan.target.name.as_str().into());
-    said.target.insert("nodes".to_owned(), Value::Int(i64::from(plan.target.nodes())));
+    file.target.insert("kind".to_owned(), plan.target.name.as_str().into());
+    file.target.insert("nodes".to_owned(), Value::Int(i64::from(plan.target.nodes())));
     if danso_adapters::find(&plan.target.name).is_some() {
         options.remove("dir");
         // Some kinds get the workload's name automatically.
@@ -177,32 +178,32 @@ fn said(plan: &Plan) -> Said {
         if let Some(called) =
             called.filter(|_| !danso_adapters::spoken(&plan.target.name).is_empty())
         {
-            said.top
+            file.top
                 .iter_mut()
                 .filter(|(name, _)| *name == "workload")
                 .for_each(|(_, v)| *v = called.clone());
         }
         if let Some(Value::Map(client)) = options.remove("client") {
-            said.client = client;
+            file.client = client;
         }
-        said.target.extend(options);
+        file.target.extend(options);
     } else {
         if let Some(bug) = options.remove("bug") {
-            said.target.insert("bug".to_owned(), bug);
+            file.target.insert("bug".to_owned(), bug);
         }
-        said.target.insert("options".to_owned(), Value::Map(options));
+        file.target.insert("options".to_owned(), Value::Map(options));
     }
     let expect = &plan.expect;
-    said.expect.insert("verdict".to_owned(), expect.verdict.word().into());
+    file.expect.insert("verdict".to_owned(), expect.verdict.word().into());
     if expect.verdict == Verdict::Invalid && !expect.anomalies.is_empty() {
         let names = expect.anomalies.iter().map(|name| name.as_str().into());
-        said.expect.insert("anomaly".to_owned(), Value::List(names.collect()));
+        file.expect.insert("anomaly".to_owned(), Value::List(names.collect()));
     }
-    said.ok_rate = Some(expect.ok_rate).filter(|rate| *rate != Expect::default().ok_rate);
+    file.ok_rate = Some(expect.ok_rate).filter(|rate| *rate != Expect::default().ok_rate);
     if expect.min_ops != 1 {
-        said.expect.insert("min-ops".to_owned(), Value::Int(expect.min_ops.cast_signed()));
+        file.expect.insert("min-ops".to_owned(), Value::Int(expect.min_ops.cast_signed()));
     }
-    said
+    file
 }
 
 fn resilience(client: &Resilience) -> Value {
@@ -222,7 +223,7 @@ fn resilience(client: &Resilience) -> Value {
 }
 
 /// Arguments that may draw this injection, the simplest first.
-fn ways(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
+fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
     let mut timing: BTreeMap<_, _> = [("for".to_owned(), time(injection.lasts))].into();
     let at = match &injection.start {
         Start::At(at) => at,
@@ -243,6 +244,9 @@ fn ways(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         role => role.word().unwrap_or_default().into(),
     };
     let mut drawn = args.map().cloned().unwrap_or_default();
+    if let Some(nemesis) = nemesis::find(&injection.fault.kind) {
+        drawn = nemesis.current_names(&drawn);
+    }
     drawn.retain(|_, value| !value.is_nil());
     let cut = drawn.remove("cut");
     let with = |args: &BTreeMap<String, Value>, nodes: bool, own: Value| {
@@ -253,14 +257,14 @@ fn ways(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         }
         all
     };
-    let mut ways = vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];
+    let mut candidates = vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];
     if let Some(cut) = cut {
         let mut links = drawn;
         links.insert("shape".to_owned(), "links".into());
         links.insert("links".to_owned(), cut);
-        ways.push(with(&links, false, Value::Nil));
+        candidates.push(with(&links, false, Value::Nil));
     }
-    ways
+    candidates
 }
 
 fn same_schedule(one: &Plan, other: &Plan) -> bool {
@@ -300,28 +304,28 @@ fn time(time: Duration) -> Value {
     })
 }
 
-fn text(said: &Said) -> String {
+fn text(file: &TestFile) -> String {
     let mut text = String::new();
     let mut line = |name: &str, value: &Value| {
         text += &format!("{} = {}\n", key(name), as_toml(value));
     };
-    said.top.iter().for_each(|(name, value)| line(name, value));
-    for (name, table) in [("params", &said.params), ("load", &said.load)] {
+    file.top.iter().for_each(|(name, value)| line(name, value));
+    for (name, table) in [("params", &file.params), ("load", &file.load)] {
         if !table.is_empty() {
             line(name, &Value::Map(table.clone()));
         }
     }
-    put_table(&mut text, "target", &said.target);
-    put_table(&mut text, "client", &said.client);
-    for (kind, args) in &said.faults {
+    put_table(&mut text, "target", &file.target);
+    put_table(&mut text, "client", &file.client);
+    for (kind, args) in &file.faults {
         text += &format!(
             "\n[[fault]]\nkind = {}\nargs = {}\n",
             as_toml(&kind.as_str().into()),
             as_toml(&Value::Map(args.clone()))
         );
     }
-    put_table(&mut text, "expect", &said.expect);
-    if let Some(rate) = said.ok_rate {
+    put_table(&mut text, "expect", &file.expect);
+    if let Some(rate) = file.ok_rate {
         text += &format!("ok-rate = {rate:?}\n");
     }
     text

@@ -1,4 +1,4 @@
-//! [`Case`]: one run of a suite.
+//! [`TestCase`]: one run of a suite.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::plan::spec::is_test_file;
 
 /// One run of a suite.
 #[derive(Clone)]
-pub(super) struct Case {
+pub(super) struct TestCase {
     pub(super) name: String,
     /// The target, or the test file's name.
     pub(super) target: String,
@@ -35,13 +35,13 @@ pub(super) struct Case {
     pub(super) skipped: Option<String>,
 }
 
-impl Case {
+impl TestCase {
     /// The test file, if it comes from one.
     pub(super) fn file(&self) -> Option<String> {
         is_test_file(&self.args.test).then(|| self.args.test.clone())
     }
 
-    /// The arguments of [`Case::command`].
+    /// The arguments of [`TestCase::command`].
     pub(super) fn words(&self) -> Vec<String> {
         let mut words = words(&self.args);
         words.extend(self.hunt.map(|budget| format!("--budget={}ms", budget.as_millis())));
@@ -59,8 +59,8 @@ impl Case {
         shell::quote(["danso", self.command()].into_iter().chain(words.iter().map(String::as_str)))
     }
 
-    /// The same case with another seed.
-    pub(super) fn with_seed(&self, seed: u64) -> Case {
+    /// This case with another seed.
+    pub(super) fn with_seed(&self, seed: u64) -> TestCase {
         let mut case = self.clone();
         case.name = format!("{}/seed-{seed}", stem(&case.name, case.seed));
         case.seed = seed;

@@ -1,4 +1,4 @@
-//! [`File`]: the content of a suite file. Errors name file, line, column and the nearest name.
+//! [`SuiteToml`]: the content of a suite file. Errors name file, line, column and the nearest name.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,21 +13,21 @@ use crate::plan::spec::text;
 /// A suite file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct File {
+pub(super) struct SuiteToml {
     pub(super) name: Option<String>,
     /// The seed for tests without seeds.
     pub(super) seed: Option<u64>,
     /// The defaults of every test.
     #[serde(default)]
-    pub(super) defaults: Settings,
+    pub(super) defaults: TestSettings,
     #[serde(default)]
-    pub(super) test: Vec<Entry>,
+    pub(super) test: Vec<TestEntry>,
 }
 
 /// `[[test]]`: a test or, where something is a list, a matrix of them.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct Entry {
+pub(super) struct TestEntry {
     pub(super) name: Option<String>,
     pub(super) target: Option<String>,
     #[serde(default)]
@@ -40,12 +40,12 @@ pub(super) struct Entry {
     pub(super) workload: Option<String>,
     #[serde(default)]
     pub(super) workloads: Vec<String>,
-    pub(super) faults: Option<Faults>,
+    pub(super) faults: Option<FaultChoice>,
     pub(super) seed: Option<u64>,
     pub(super) seeds: Option<Seeds>,
     /// The budget of a hunt, if this is one.
     pub(super) hunt: Option<String>,
-    // As in `Settings`: serde cannot both flatten and reject unknown names.
+    // As in `TestSettings`: serde cannot both flatten and reject unknown names.
     time: Option<String>,
     timeout: Option<String>,
     nodes: Option<u16>,
@@ -59,12 +59,12 @@ pub(super) struct Entry {
     expect: Option<Expect>,
 }
 
-/// `[defaults]`, and the same of a test.
+/// `[defaults]`, and the settings of a test that override them.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct Settings {
+pub(super) struct TestSettings {
     pub(super) workload: Option<String>,
-    pub(super) faults: Option<Faults>,
+    pub(super) faults: Option<FaultChoice>,
     pub(super) seeds: Option<Seeds>,
     pub(super) time: Option<String>,
     pub(super) timeout: Option<String>,
@@ -79,11 +79,11 @@ pub(super) struct Settings {
     pub(super) expect: Option<Expect>,
 }
 
-impl Entry {
+impl TestEntry {
     /// Its settings, with missing ones from the defaults.
-    pub(super) fn settings(&self, defaults: &Settings) -> Settings {
+    pub(super) fn settings(&self, defaults: &TestSettings) -> TestSettings {
         let usual = defaults.clone();
-        Settings {
+        TestSettings {
             workload: self.workload.clone().or(usual.workload),
             faults: self.faults.clone().or(usual.faults),
             seeds: self.seeds.clone().or(usual.seeds),
@@ -116,7 +116,7 @@ pub(super) struct Exclude {
     untagged,
     expecting = "faults must be kinds, as in \"partition,kill\", or a list of such texts"
 )]
-pub(super) enum Faults {
+pub(super) enum FaultChoice {
     One(String),
     Matrix(Vec<String>),
 }
@@ -148,7 +148,7 @@ pub(super) enum OneOrMore {
 }
 
 impl Expect {
-    /// The same in the notation of `--set`.
+    /// These expectations in the notation of `--set`.
     pub(super) fn sets(&self) -> Vec<String> {
         let mut sets = Vec::new();
         let mut set = |name: &str, value: Option<String>| {
@@ -169,20 +169,20 @@ impl Expect {
 }
 
 /// A suite file, and the positions in it.
-pub(super) struct Read {
-    pub(super) file: File,
+pub(super) struct SuiteFile {
+    pub(super) file: SuiteToml,
     places: Places,
 }
 
-impl Read {
+impl SuiteFile {
     /// Reads a file.
     ///
     /// # Errors
     /// If it cannot be read, or contains an invalid setting.
-    pub(super) fn open(path: &Path) -> anyhow::Result<Read> {
+    pub(super) fn open(path: &Path) -> anyhow::Result<SuiteFile> {
         let places = text::read(&path.to_string_lossy())?;
-        let file: File = text::parse(&places)?;
-        let read = Read { file, places };
+        let file: SuiteToml = text::parse(&places)?;
+        let read = SuiteFile { file, places };
         read.check()?;
         Ok(read)
     }

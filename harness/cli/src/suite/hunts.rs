@@ -14,7 +14,7 @@ use crate::plan::options::TestOptions;
 use crate::plan::planner;
 use crate::plan::spec::Spec;
 use crate::run::child;
-use crate::run::child::Order;
+use crate::run::child::ChildSpec;
 use crate::run::outcome::{anomalies, judged};
 
 /// What a suite needs of hunt.json.
@@ -35,18 +35,18 @@ struct StoredFound {
 /// # Errors
 /// If it cannot be started, or its folder cannot be written.
 pub(super) fn run(
-    order: &Order<'_>,
+    spec: &ChildSpec<'_>,
     args: &TestOptions,
     root: &Path,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Try> {
     let since = Instant::now();
-    std::fs::create_dir_all(order.out).with_context(|| order.out.display().to_string())?;
-    let words = [OsStr::new("hunt")].into_iter().chain(order.args.iter().map(OsStr::new));
-    let words = words.chain([OsStr::new("--out"), order.out.as_os_str()]);
-    let printed = order.out.join("printed.txt");
-    let (status, cut) = child::command(words, &printed, order.timeout, interrupt)?;
-    let folder = order.out.join("latest").canonicalize().ok();
+    std::fs::create_dir_all(spec.out).with_context(|| spec.out.display().to_string())?;
+    let words = [OsStr::new("hunt")].into_iter().chain(spec.args.iter().map(OsStr::new));
+    let words = words.chain([OsStr::new("--out"), spec.out.as_os_str()]);
+    let printed = spec.out.join("printed.txt");
+    let (status, cut) = child::command(words, &printed, spec.timeout, interrupt)?;
+    let folder = spec.out.join("latest").canonicalize().ok();
     let stored = folder.as_ref().and_then(|folder| {
         let bytes = std::fs::read(folder.join("hunt.json")).ok()?;
         serde_json::from_slice::<Stored>(&bytes).ok()
@@ -54,13 +54,13 @@ pub(super) fn run(
     let results = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(results);
     let (outcome, reason) = match &results {
         Some(results) => {
-            let spec = Spec::from_options(args)?;
-            let plan: Plan = planner::draw(&spec, args.seed.unwrap_or_default())?;
+            let plan: Plan =
+                planner::draw(&Spec::from_options(args)?, args.seed.unwrap_or_default())?;
             judged(&plan, results, cut)
         }
         None => {
-            let said = std::fs::read_to_string(&printed).unwrap_or_default();
-            let last = said.lines().rev().find(|line| !line.is_empty()).unwrap_or("no output");
+            let output = std::fs::read_to_string(&printed).unwrap_or_default();
+            let last = output.lines().rev().find(|line| !line.is_empty()).unwrap_or("no output");
             (Outcome::Error, format!("{status}: {last}"))
         }
     };

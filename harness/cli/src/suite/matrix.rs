@@ -1,4 +1,4 @@
-//! From a suite file to its [`Case`]s. Every combination is planned before anything runs:
+//! From a suite file to its [`TestCase`]s. Every combination is planned before anything runs:
 //! combinations that the user named must be possible; impossible ones that result from a matrix are
 //! listed as skipped.
 
@@ -9,8 +9,8 @@ use std::time::Duration;
 use danso_engine::nemesis;
 use danso_vocab::Plan;
 
-use super::cases::{Case, drawn_seed};
-use super::file::{Entry, Faults, Read, Seeds, Settings};
+use super::cases::{TestCase, drawn_seed};
+use super::file::{FaultChoice, Seeds, SuiteFile, TestEntry, TestSettings};
 use crate::check::judge;
 use crate::common::error::is_usage;
 use crate::plan::options::TestOptions;
@@ -21,13 +21,13 @@ use crate::plan::{lookup, planner};
 ///
 /// # Errors
 /// If a named combination cannot be run, or two tests have one name.
-pub(super) fn cases(read: &Read, path: &Path, seed: u64) -> anyhow::Result<Vec<Case>> {
+pub(super) fn cases(read: &SuiteFile, path: &Path, seed: u64) -> anyhow::Result<Vec<TestCase>> {
     let mut cases = Vec::new();
     let folder = path.parent().unwrap_or(Path::new("")).to_owned();
     for (i, entry) in read.file.test.iter().enumerate() {
         let settings = entry.settings(&read.file.defaults);
         let number = i.to_string();
-        let entry = Reader { read, entry, settings, folder: &folder, number: &number, seed };
+        let entry = EntryExpander { read, entry, settings, folder: &folder, number: &number, seed };
         entry.expand(&mut cases)?;
     }
     let mut names = BTreeSet::new();
@@ -39,10 +39,10 @@ pub(super) fn cases(read: &Read, path: &Path, seed: u64) -> anyhow::Result<Vec<C
 }
 
 /// One entry of the file that is being read.
-struct Reader<'a> {
-    read: &'a Read,
-    entry: &'a Entry,
-    settings: Settings,
+struct EntryExpander<'a> {
+    read: &'a SuiteFile,
+    entry: &'a TestEntry,
+    settings: TestSettings,
     folder: &'a Path,
     /// Its number in the file.
     number: &'a str,
@@ -72,12 +72,12 @@ impl Combination {
     }
 }
 
-impl Reader<'_> {
+impl EntryExpander<'_> {
     fn blame(&self, key: &str, why: &str) -> anyhow::Error {
         self.read.blame(&["test", self.number, key], why)
     }
 
-    fn expand(&self, cases: &mut Vec<Case>) -> anyhow::Result<()> {
+    fn expand(&self, cases: &mut Vec<TestCase>) -> anyhow::Result<()> {
         let tests = self.tests()?;
         let workloads: Vec<Option<String>> = match self.entry.workloads.as_slice() {
             [] => vec![self.settings.workload.clone()],
@@ -85,8 +85,8 @@ impl Reader<'_> {
         };
         let faults: Vec<Option<String>> = match &self.settings.faults {
             None => vec![None],
-            Some(Faults::One(kinds)) => vec![Some(kinds.clone())],
-            Some(Faults::Matrix(sets)) => sets.iter().cloned().map(Some).collect(),
+            Some(FaultChoice::One(kinds)) => vec![Some(kinds.clone())],
+            Some(FaultChoice::Matrix(sets)) => sets.iter().cloned().map(Some).collect(),
         };
         self.known(&workloads, &faults)?;
         let matrix = self.is_matrix();
@@ -122,7 +122,7 @@ impl Reader<'_> {
         !self.entry.targets.is_empty()
             || self.entry.files.is_some()
             || !self.entry.workloads.is_empty()
-            || matches!(self.settings.faults, Some(Faults::Matrix(_)))
+            || matches!(self.settings.faults, Some(FaultChoice::Matrix(_)))
     }
 
     /// The tests: as arguments of `danso run`, and in short form.
@@ -199,7 +199,12 @@ impl Reader<'_> {
     }
 
     /// A combination with each of its seeds.
-    fn combine(&self, of: &Combination, matrix: bool, cases: &mut Vec<Case>) -> anyhow::Result<()> {
+    fn combine(
+        &self,
+        of: &Combination,
+        matrix: bool,
+        cases: &mut Vec<TestCase>,
+    ) -> anyhow::Result<()> {
         let arm = cases.len();
         let args = self.args(of);
         let seeds = match (&self.settings.seeds, self.entry.seed) {
@@ -239,7 +244,7 @@ impl Reader<'_> {
             faults: of.faults.clone(),
             // The default is the duration of runs, not of the many clusters of a hunt.
             time: match self.entry.hunt {
-                Some(_) => self.entry.settings(&Settings::default()).time,
+                Some(_) => self.entry.settings(&TestSettings::default()).time,
                 None => settings.time.clone(),
             },
             seed: None,
@@ -261,11 +266,11 @@ impl Reader<'_> {
         args: TestOptions,
         plan: &Plan,
         arm: usize,
-    ) -> anyhow::Result<Case> {
+    ) -> anyhow::Result<TestCase> {
         let load = plan.load.time;
         let timeout = match &self.settings.timeout {
             Some(text) => {
-                let own = self.entry.settings(&Settings::default()).timeout.is_some();
+                let own = self.entry.settings(&TestSettings::default()).timeout.is_some();
                 let path = ["test", self.number, "timeout"];
                 let path: &[&str] = if own { &path } else { &["defaults", "timeout"] };
                 Some(self.read.duration(path, text)?)
@@ -285,7 +290,7 @@ impl Reader<'_> {
             }
             None => "auto".to_owned(),
         };
-        Ok(Case {
+        Ok(TestCase {
             name: self.name(of, &args, Some(&plan.workload.name)),
             target: match danso_adapters::find(&plan.target.name) {
                 Some(_) => of.target.clone(),
@@ -305,8 +310,8 @@ impl Reader<'_> {
         })
     }
 
-    fn skipped(&self, of: &Combination, args: TestOptions, why: &str, arm: usize) -> Case {
-        Case {
+    fn skipped(&self, of: &Combination, args: TestOptions, why: &str, arm: usize) -> TestCase {
+        TestCase {
             name: self.name(of, &args, None),
             target: of.target.clone(),
             workload: of.workload.clone().unwrap_or_default(),
@@ -334,7 +339,7 @@ impl Reader<'_> {
         if !entry.workloads.is_empty() || !named && !file {
             parts.extend(of.workload.as_deref().or(workload).map(str::to_owned));
         }
-        if matches!(self.settings.faults, Some(Faults::Matrix(_))) || !named && !file {
+        if matches!(self.settings.faults, Some(FaultChoice::Matrix(_))) || !named && !file {
             let faults = of.faults.as_deref().unwrap_or("auto").replace(',', "+").replace(' ', "");
             parts.push(if faults.is_empty() { "none".to_owned() } else { faults });
         }
@@ -349,7 +354,7 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// If everything was excluded.
-    fn nothing(&self, arm: usize) -> anyhow::Result<Case> {
+    fn nothing(&self, arm: usize) -> anyhow::Result<TestCase> {
         let Some(pattern) = &self.entry.files else {
             return Err(self.blame("exclude", "everything is excluded: nothing is left to test"));
         };

@@ -5,11 +5,11 @@ use std::path::Path;
 use danso_reports::suite::{Outcome, Try};
 use danso_vocab::{Verdict, codec};
 
-use crate::run::child::Ended;
+use crate::run::child::ChildResult;
 use crate::run::outcome::{anomalies, judged};
 
 /// The record of a try, from the result of its child; `root` is the folder of the suite.
-pub(super) fn tried(ended: &Ended, root: &Path) -> Try {
+pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {
     let plan = ended
         .folder
         .as_ref()
@@ -40,11 +40,11 @@ fn code(verdict: Verdict) -> i32 {
 }
 
 /// Why there is no run to judge: the last output of the child.
-fn without_results(ended: &Ended) -> String {
-    let said = ended.said.lines().rev();
-    let error = said.clone().find(|line| line.starts_with("error:"));
-    let last = error.or_else(|| said.clone().find(|line| !line.is_empty()));
-    let last = last.unwrap_or("it said nothing");
+fn without_results(ended: &ChildResult) -> String {
+    let output = ended.output.lines().rev();
+    let error = output.clone().find(|line| line.starts_with("error:"));
+    let last = error.or_else(|| output.clone().find(|line| !line.is_empty()));
+    let last = last.unwrap_or("it printed nothing");
     match (ended.cut, ended.code) {
         (Some(cut), _) => format!("{cut}, before there was anything to judge: {last}"),
         (None, None) => format!("it was killed: {last}"),
@@ -58,21 +58,21 @@ mod tests {
 
     use super::*;
 
-    fn ended(code: Option<i32>, cut: Option<&'static str>, said: &str) -> Ended {
-        Ended {
+    fn ended(code: Option<i32>, cut: Option<&'static str>, output: &str) -> ChildResult {
+        ChildResult {
             code,
             cut,
             folder: None,
             results: None,
-            said: said.to_owned(),
+            output: output.to_owned(),
             took: Duration::from_secs(1),
         }
     }
 
     #[test]
     fn without_results_there_is_nothing_to_pass() {
-        for (code, cut, said, words) in [
-            (Some(0), None, "", "ended with 0: it said nothing"),
+        for (code, cut, output, words) in [
+            (Some(0), None, "", "ended with 0: it printed nothing"),
             (
                 Some(254),
                 None,
@@ -82,7 +82,7 @@ mod tests {
             (None, None, "half a line", "killed: half a line"),
             (None, Some("timeout"), "seed 1", "timeout, before"),
         ] {
-            let tried = tried(&ended(code, cut, said), Path::new("/"));
+            let tried = tried(&ended(code, cut, output), Path::new("/"));
             assert_eq!(tried.outcome, Outcome::Error);
             assert!(tried.reason.contains(words), "{}", tried.reason);
         }

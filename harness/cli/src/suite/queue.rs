@@ -1,4 +1,4 @@
-//! [`Queue`]: selects the next test.
+//! [`TestQueue`]: selects the next test.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -6,26 +6,26 @@ use std::time::Duration;
 use danso_reports::suite::{Suite, Try};
 use std::collections::BTreeMap;
 
-use super::budget::{Arm, Policy};
-use super::cases::{Case, drawn_seed, stem};
+use super::cases::{TestCase, drawn_seed, stem};
+use super::policy::{Arm, Policy};
 
 /// The time of a run besides its load: starting, healing, closing operations, checking.
-const BESIDE: Duration = Duration::from_secs(8);
+const ESTIMATED_OVERHEAD: Duration = Duration::from_secs(8);
 
 /// The tests of a suite, and the order they are run in.
-pub(super) struct Queue {
-    cases: Vec<Case>,
-    order: Order,
+pub(super) struct TestQueue {
+    cases: Vec<TestCase>,
+    order: QueueOrder,
 }
 
-enum Order {
+enum QueueOrder {
     /// The order of the file, each once.
-    File(VecDeque<usize>),
+    SuiteToml(VecDeque<usize>),
     /// The most informative test next, until the time is spent.
-    Budget(Budget),
+    BudgetedOrder(BudgetedOrder),
 }
 
-struct Budget {
+struct BudgetedOrder {
     policy: Policy,
     arms: Vec<Seeds>,
     /// The suite's.
@@ -43,15 +43,19 @@ struct Seeds {
     drawn: u32,
 }
 
-impl Queue {
+impl TestQueue {
     /// Runs each case of the file once.
-    pub(super) fn in_order(cases: Vec<Case>) -> Queue {
+    pub(super) fn in_order(cases: Vec<TestCase>) -> TestQueue {
         let runnable = (0..cases.len()).filter(|i| cases[*i].skipped.is_none()).collect();
-        Queue { cases, order: Order::File(runnable) }
+        TestQueue { cases, order: QueueOrder::SuiteToml(runnable) }
     }
 
     /// Uses a limited time best, with the results of an earlier suite.
-    pub(super) fn by_budget(cases: Vec<Case>, seed: u64, previous: Option<&Suite>) -> Queue {
+    pub(super) fn by_budget(
+        cases: Vec<TestCase>,
+        seed: u64,
+        previous: Option<&Suite>,
+    ) -> TestQueue {
         let mut arms = Vec::<Arm>::new();
         let mut seeds = Vec::<Seeds>::new();
         let mut of_arm = BTreeMap::<usize, usize>::new();
@@ -69,19 +73,19 @@ impl Queue {
             seeds[at].waiting.push_back(i);
             seeds[at].used.insert(case.seed);
         }
-        let budget = Budget { policy: Policy::new(arms), arms: seeds, seed };
-        Queue { cases, order: Order::Budget(budget) }
+        let budget = BudgetedOrder { policy: Policy::new(arms), arms: seeds, seed };
+        TestQueue { cases, order: QueueOrder::BudgetedOrder(budget) }
     }
 
-    pub(super) fn case(&self, i: usize) -> &Case {
+    pub(super) fn case(&self, i: usize) -> &TestCase {
         &self.cases[i]
     }
 
     /// The number of the next test, which may be a new one, and the reason for the choice.
     pub(super) fn next(&mut self, left: Duration) -> Option<(usize, Option<String>)> {
         let budget = match &mut self.order {
-            Order::File(waiting) => return waiting.pop_front().map(|i| (i, None)),
-            Order::Budget(budget) => budget,
+            QueueOrder::SuiteToml(waiting) => return waiting.pop_front().map(|i| (i, None)),
+            QueueOrder::BudgetedOrder(budget) => budget,
         };
         let (arm, why) = budget.policy.next(left)?;
         let seeds = &mut budget.arms[arm];
@@ -107,7 +111,7 @@ impl Queue {
     /// Adds the result of a run.
     pub(super) fn learn(&mut self, i: usize, tried: &Try) {
         let arm = self.cases[i].arm;
-        if let Order::Budget(budget) = &mut self.order
+        if let QueueOrder::BudgetedOrder(budget) = &mut self.order
             && let Some(at) = budget.arms.iter().position(|seeds| seeds.arm == arm)
         {
             budget.policy.learn(at, tried);
@@ -115,7 +119,7 @@ impl Queue {
     }
 }
 
-fn arm(case: &Case, previous: Option<&Suite>) -> Arm {
+fn arm(case: &TestCase, previous: Option<&Suite>) -> Arm {
     let of_it = |test: &&danso_reports::suite::Test| {
         stem(&test.name, test.seed) == stem(&case.name, case.seed)
     };
@@ -124,7 +128,7 @@ fn arm(case: &Case, previous: Option<&Suite>) -> Arm {
     let took: Duration = tries.iter().map(|t| t.took).sum();
     let estimate = match u32::try_from(tries.len()) {
         Ok(n @ 1..) => took / n,
-        _ => case.load + BESIDE,
+        _ => case.load + ESTIMATED_OVERHEAD,
     };
     Arm::new(&case.target, &case.kinds, estimate, !tries.is_empty())
 }

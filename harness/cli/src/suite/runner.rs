@@ -8,18 +8,18 @@ use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
 
 use super::SuiteObserver;
-use super::cases::Case;
-use super::queue::Queue;
-use super::store::Store;
-use super::{Options, Planned, hunts, outcome, record, test};
+use super::cases::TestCase;
+use super::queue::TestQueue;
+use super::store::SuiteStore;
+use super::{PlannedSuite, SuiteOptions, hunts, outcome, record, test};
 use crate::check::record::WARNINGS;
 use crate::run::child;
 
 /// How often the screen is refreshed.
-const TICK: Duration = Duration::from_millis(200);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The messages of a test's thread.
-enum Said {
+enum WorkerEvent {
     /// A run is over.
     Tried(usize, Try),
     /// A run has warnings.
@@ -35,95 +35,96 @@ enum Said {
 /// # Errors
 /// If danso cannot start itself, or the folder cannot be written.
 pub(super) fn run(
-    options: &Options,
-    planned: Planned,
+    options: &SuiteOptions,
+    planned: PlannedSuite,
     previous: Option<&Suite>,
-    store: &Store,
+    store: &SuiteStore,
     interrupt: &Interrupt,
     observer: &mut dyn SuiteObserver,
 ) -> anyhow::Result<Suite> {
     let mut suite = record(options, &planned);
     let queue = match options.budget {
-        None => Queue::in_order(planned.cases),
-        Some(_) => Queue::by_budget(planned.cases, planned.seed, previous),
+        None => TestQueue::in_order(planned.cases),
+        Some(_) => TestQueue::by_budget(planned.cases, planned.seed, previous),
     };
     store.write(&mut suite)?;
     observer.started(&suite, options);
     let since = Instant::now();
-    let (say, said) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let running = BTreeMap::new();
     let keep_passed = options.keep_passed;
-    let mut round = Round { store, suite, queue, observer, running, keep_passed };
+    let mut state = SuiteState { store, suite, queue, observer, running, keep_passed };
     let mut broken = None;
     std::thread::scope(|scope| {
         let mut stop = None::<String>;
         loop {
-            while stop.is_none() && broken.is_none() && round.running.len() < options.jobs {
+            while stop.is_none() && broken.is_none() && state.running.len() < options.jobs {
                 let left =
                     options.budget.map_or(Duration::MAX, |b| b.saturating_sub(since.elapsed()));
-                let Some((i, why)) = round.queue.next(left) else { break };
-                if let Err(error) = round.begin(i, why) {
+                let Some((i, why)) = state.queue.next(left) else { break };
+                if let Err(error) = state.begin(i, why) {
                     broken = Some(error);
                     break;
                 }
-                let (case, say) = (round.queue.case(i).clone(), say.clone());
+                let (case, sender) = (state.queue.case(i).clone(), sender.clone());
                 scope.spawn(move || {
-                    let over = tries(options, store, interrupt, i, &case, &say);
+                    let over = tries(options, store, interrupt, i, &case, &sender);
                     // The receiver outlives all threads.
-                    let _ = say.send(over.map_or_else(Said::Broken, |()| Said::Over(i)));
+                    let _ = sender
+                        .send(over.map_or_else(WorkerEvent::Broken, |()| WorkerEvent::Over(i)));
                 });
             }
-            if round.running.is_empty() {
+            if state.running.is_empty() {
                 break;
             }
-            let heard = match said.recv_timeout(TICK) {
-                Ok(Said::Tried(i, tried)) => round.tried(i, tried),
-                Ok(Said::Warned(i, warnings)) => {
-                    round.observer.warned(&round.suite.tests[i], &warnings);
+            let handled = match receiver.recv_timeout(REFRESH_INTERVAL) {
+                Ok(WorkerEvent::Tried(i, tried)) => state.tried(i, tried),
+                Ok(WorkerEvent::Warned(i, warnings)) => {
+                    state.observer.warned(&state.suite.tests[i], &warnings);
                     Ok(())
                 }
-                Ok(Said::Over(i)) => round.over(i).map(|bad| {
+                Ok(WorkerEvent::Over(i)) => state.over(i).map(|bad| {
                     if bad && options.fail_fast && stop.is_none() {
                         stop = Some("a test went wrong, and --fail-fast was asked for".to_owned());
                     }
                 }),
-                Ok(Said::Broken(error)) => {
-                    round.running.clear();
+                Ok(WorkerEvent::Broken(error)) => {
+                    state.running.clear();
                     Err(error)
                 }
                 Err(_) => {
-                    round.observer.tick(&round.suite, &round.running);
+                    state.observer.tick(&state.suite, &state.running);
                     Ok(())
                 }
             };
-            if let Err(error) = heard {
+            if let Err(error) = handled {
                 // There is no point in running tests whose results cannot be stored.
                 interrupt.raise("the suite cannot go on");
                 broken = broken.take().or(Some(error));
             }
             stop = stop.or_else(|| interrupt.raised());
         }
-        round.suite.state = stop.map_or(State::Ended, State::CutShort);
+        state.suite.state = stop.map_or(State::Ended, State::CutShort);
     });
-    store.write(&mut round.suite)?;
+    store.write(&mut state.suite)?;
     match broken {
         Some(error) => Err(error),
-        None => Ok(round.suite),
+        None => Ok(state.suite),
     }
 }
 
 /// A suite that is running.
-struct Round<'a> {
-    store: &'a Store,
+struct SuiteState<'a> {
+    store: &'a SuiteStore,
     suite: Suite,
-    queue: Queue,
+    queue: TestQueue,
     observer: &'a mut dyn SuiteObserver,
     /// Running tests, and when they started.
     running: BTreeMap<usize, Instant>,
     keep_passed: bool,
 }
 
-impl Round<'_> {
+impl SuiteState<'_> {
     fn begin(&mut self, i: usize, why: Option<String>) -> anyhow::Result<()> {
         if i == self.suite.tests.len() {
             self.suite.tests.push(test(self.queue.case(i)));
@@ -165,12 +166,12 @@ impl Round<'_> {
 
 /// Runs a test, and repeats it as often as requested if it does not pass.
 fn tries(
-    options: &Options,
-    store: &Store,
+    options: &SuiteOptions,
+    store: &SuiteStore,
     interrupt: &Interrupt,
     i: usize,
-    case: &Case,
-    say: &mpsc::Sender<Said>,
+    case: &TestCase,
+    sender: &mpsc::Sender<WorkerEvent>,
 ) -> anyhow::Result<()> {
     let mut words = case.words();
     words.extend(options.discard_data.then(|| "--discard-data".to_owned()));
@@ -180,22 +181,22 @@ fn tries(
     loop {
         attempt += 1;
         let out = store.run(i, attempt);
-        let order = child::Order { args: &words, out: &out, timeout: Some(timeout) };
+        let spec = child::ChildSpec { args: &words, out: &out, timeout: Some(timeout) };
         let tried = match case.hunt {
-            Some(_) => hunts::run(&order, &case.args, store.root(), interrupt)?,
+            Some(_) => hunts::run(&spec, &case.args, store.root(), interrupt)?,
             None => {
-                let ended = child::run(&order, interrupt)?;
+                let ended = child::run(&spec, interrupt)?;
                 let environment = ended.results.as_ref().map(|results| &results.environment);
                 if let Some(warnings) = environment.and_then(|all| all.get(WARNINGS)) {
                     // The receiver outlives all threads.
-                    let _ = say.send(Said::Warned(i, warnings.clone()));
+                    let _ = sender.send(WorkerEvent::Warned(i, warnings.clone()));
                 }
                 outcome::tried(&ended, store.root())
             }
         };
         let bad = tried.outcome > Outcome::Passed;
         // The receiver outlives all threads.
-        let _ = say.send(Said::Tried(i, tried));
+        let _ = sender.send(WorkerEvent::Tried(i, tried));
         let again = (bad || attempt > 1) && attempt <= options.retries as usize;
         if !again || interrupt.raised().is_some() {
             return Ok(());

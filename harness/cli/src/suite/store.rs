@@ -1,4 +1,4 @@
-//! [`Store`]: the folder of a suite. Its files are written again after every change, each
+//! [`SuiteStore`]: the folder of a suite. Its files are written again after every change, each
 //! completely or not at all: after a suite is killed, the results of finished tests are available.
 
 use std::path::{Path, PathBuf};
@@ -7,30 +7,34 @@ use std::time::Instant;
 use anyhow::Context;
 use danso_engine::site::Site;
 use danso_reports::suite::{self, Suite};
-use danso_vocab::Timestamp;
 
+use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::{folder_name, write_whole};
 
 /// The folder of a suite.
-pub(super) struct Store {
+pub(super) struct SuiteStore {
     site: Site,
     junit: Option<PathBuf>,
     since: Instant,
 }
 
-impl Store {
+impl SuiteStore {
     /// Creates the folder.
     ///
     /// # Errors
     /// If it cannot be created.
-    pub(super) fn create(out: &Path, name: &str, junit: Option<PathBuf>) -> anyhow::Result<Store> {
-        let stamp = Timestamp::now().compact();
+    pub(super) fn create(
+        out: &Path,
+        name: &str,
+        junit: Option<PathBuf>,
+    ) -> anyhow::Result<SuiteStore> {
+        let stamp = now().compact();
         let site = Site::create(out, &folder_name(name, "suite"), &stamp).map_err(|e| {
             let out = out.display();
             usage(format!("--out {out}: {e}; name a folder that can be written"))
         })?;
-        Ok(Store { site, junit, since: Instant::now() })
+        Ok(SuiteStore { site, junit, since: Instant::now() })
     }
 
     pub(super) fn root(&self) -> &Path {

@@ -3,7 +3,10 @@ use std::path::Path;
 use super::*;
 
 /// The result of reading a suite file: its cases, or the error.
-fn planned(files: &[(&str, &str)], more: impl FnOnce(&mut Options)) -> Result<Planned, String> {
+fn planned(
+    files: &[(&str, &str)],
+    more: impl FnOnce(&mut SuiteOptions),
+) -> Result<PlannedSuite, String> {
     let dir = tempfile::tempdir().unwrap();
     for (name, text) in files {
         let path = dir.path().join(name);
@@ -12,11 +15,11 @@ fn planned(files: &[(&str, &str)], more: impl FnOnce(&mut Options)) -> Result<Pl
     }
     let mut options = options(&dir.path().join(files[0].0));
     more(&mut options);
-    Planned::new(&options).map_err(|e| e.to_string())
+    PlannedSuite::new(&options).map_err(|e| e.to_string())
 }
 
-fn options(file: &Path) -> Options {
-    Options {
+fn options(file: &Path) -> SuiteOptions {
+    SuiteOptions {
         file: file.to_owned(),
         jobs: 1,
         timeout: None,

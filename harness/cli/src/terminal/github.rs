@@ -10,9 +10,9 @@ use danso_reports::github;
 use danso_reports::suite::Suite;
 
 /// A summary is limited to one mebibyte; a longer one is rejected as a whole.
-const MOST: usize = 900 << 10;
+const MAX_SUMMARY_BYTES: usize = 900 << 10;
 
-fn is_here() -> bool {
+fn is_on_runner() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true")
 }
 
@@ -40,7 +40,7 @@ fn print_command(command: &str, stream: Stream) {
 /// # Errors
 /// If the machine has no randomness: the token that resumes them must be unpredictable.
 pub(crate) fn stop_commands(stream: Stream) -> anyhow::Result<()> {
-    if !is_here() {
+    if !is_on_runner() {
         return Ok(());
     }
     let mut bytes = [0; 16];
@@ -66,7 +66,7 @@ pub(crate) fn resume_commands() {
 /// # Errors
 /// If the summary cannot be written.
 pub(crate) fn report(suite: &Suite) -> anyhow::Result<()> {
-    if !is_here() {
+    if !is_on_runner() {
         return Ok(());
     }
     resume_commands();
@@ -75,7 +75,7 @@ pub(crate) fn report(suite: &Suite) -> anyhow::Result<()> {
         return Ok(());
     };
     let mut text = github::summary(suite);
-    let mut end = text.len().min(MOST);
+    let mut end = text.len().min(MAX_SUMMARY_BYTES);
     while !text.is_char_boundary(end) {
         end -= 1;
     }

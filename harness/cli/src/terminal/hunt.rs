@@ -1,5 +1,5 @@
-//! [`Screen`]: what a hunt prints: a line for each event, a moving one with its progress, and the
-//! result at the end.
+//! [`HuntScreen`]: what a hunt prints: a line for each event, a moving one with its progress, and
+//! the result at the end.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,33 +12,31 @@ use crate::terminal::status_line::StatusLine;
 use crate::terminal::{escape, say};
 
 /// How often a line is printed if the output is not a terminal.
-const LINE: Duration = Duration::from_secs(30);
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of characters of a reason.
-const REASON: usize = 400;
+const MAX_REASON_CHARS: usize = 400;
 /// How many combinations of faults and roles are named.
-const NAMED: usize = 6;
+const MAX_NAMED: usize = 6;
 
-/// See the [module](self).
-pub(crate) struct Screen(StatusLine);
+/// The display of a running hunt.
+pub(crate) struct HuntScreen(StatusLine);
 
-impl Screen {
-    pub(crate) fn new() -> Screen {
-        Screen(StatusLine::new(LINE))
+impl HuntScreen {
+    pub(crate) fn new() -> HuntScreen {
+        HuntScreen(StatusLine::new(LINE_INTERVAL))
     }
 }
 
-impl HuntObserver for Screen {
+impl HuntObserver for HuntScreen {
     fn message(&self, line: &str) {
         self.0.print(&escape::line(line));
     }
 
     fn found(&self, found: &Found) {
         let (names, after) = (found.anomalies.join(", "), found.after.as_secs_f64());
-        let (names, reason) = (inert_line(&names, REASON), inert_line(&found.reason, REASON));
-        self.message(&format!(
-            "found       {names} after {after:.1} s, lifetime {}",
-            found.lifetime
-        ));
+        let (names, reason) =
+            (inert_line(&names, MAX_REASON_CHARS), inert_line(&found.reason, MAX_REASON_CHARS));
+        self.message(&format!("found       {names} after {after:.1} s, run {}", found.lifetime));
         self.message(&format!("            {reason}"));
     }
 
@@ -50,21 +48,21 @@ impl HuntObserver for Screen {
 fn progress(hunt: &Hunt, doing: &str) -> String {
     let (tried, of) = hunt.combinations();
     format!(
-        "{:>5.0} s  {} lifetimes, {doing}  {}  {tried} of {of} faults × roles  {} found",
+        "{:>5.0} s  {} runs, {doing}  coverage: {}  {tried} of {of} faults × roles  {} found",
         hunt.took.as_secs_f64(),
         hunt.lifetimes.total(),
-        behaviours(hunt),
+        coverage(hunt),
         hunt.found.len(),
     )
 }
 
-fn behaviours(hunt: &Hunt) -> String {
+fn coverage(hunt: &Hunt) -> String {
     match hunt.last_new() {
         Some(last) => {
             let since = hunt.took.saturating_sub(last).as_secs();
-            format!("{} behaviours, the last new one {since} s ago", hunt.behaviours())
+            format!("{} points, the last new one {since} s ago", hunt.behaviours())
         }
-        None => format!("{} behaviours, none of them new", hunt.behaviours()),
+        None => format!("{} points, none of them new", hunt.behaviours()),
     }
 }
 
@@ -72,14 +70,14 @@ fn behaviours(hunt: &Hunt) -> String {
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     super::print("");
     for found in &hunt.found {
-        let names = inert_line(&found.anomalies.join(", "), REASON);
-        say!("anomaly     {names}, in {} of {} lifetimes", found.times, hunt.lifetimes.total());
-        say!("            {}", inert_line(&found.reason, REASON));
+        let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
+        say!("anomaly     {names}, in {} of {} runs", found.times, hunt.lifetimes.total());
+        say!("            {}", inert_line(&found.reason, MAX_REASON_CHARS));
         if let Some(test) = &found.test {
             say!("            test       {test}");
         }
         if !found.recurs.is_empty() {
-            say!("            recurs in  {}", inert_line(&found.recurs, REASON));
+            say!("            recurs in  {}", inert_line(&found.recurs, MAX_REASON_CHARS));
         }
         if let Some(folder) = &found.folder {
             say!("            report     {}", root.join(folder).join("report.html").display());
@@ -91,7 +89,7 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     }
     let counts = hunt.lifetimes;
     say!(
-        "lifetimes   {} in {:.1} s: {} valid, {} invalid, {} unknown, {} failed",
+        "runs        {} in {:.1} s: {} valid, {} invalid, {} unknown, {} failed",
         counts.total(),
         hunt.took.as_secs_f64(),
         counts.valid,
@@ -99,14 +97,14 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
         counts.unknown,
         counts.failed
     );
-    say!("behaviours  {}", behaviours(hunt));
+    say!("coverage    {}", coverage(hunt));
     let (tried, of) = hunt.combinations();
     say!(
         "faults      {tried} of {of} combinations of a fault and a role took effect{}",
         missing(hunt)
     );
     say!("verdict     {}", hunt.verdict);
-    say!("reason      {}", inert_line(&hunt.reason, REASON));
+    say!("reason      {}", inert_line(&hunt.reason, MAX_REASON_CHARS));
     say!("reproduce   {}", inert_line(&hunt.reproduce, 2000));
     say!("report      {}", root.join("report.html").display());
 }
@@ -114,14 +112,13 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
 /// Some of the combinations that did not take effect.
 fn missing(hunt: &Hunt) -> String {
     let missing = hunt.faults.iter().flat_map(|fault| {
-        let roles =
-            hunt.roles.iter().zip(&fault.lifetimes).filter(|(_, lifetimes)| **lifetimes == 0);
+        let roles = hunt.roles.iter().zip(&fault.lifetimes).filter(|(_, runs)| **runs == 0);
         roles.map(|(role, _)| format!("{} of {role}", fault.kind))
     });
     let missing: Vec<String> = missing.collect();
     match missing.len() {
         0 => String::new(),
-        n if n <= NAMED => format!("; not yet: {}", missing.join(", ")),
-        n => format!("; not yet: {} and {} more", missing[..NAMED].join(", "), n - NAMED),
+        n if n <= MAX_NAMED => format!("; not yet: {}", missing.join(", ")),
+        n => format!("; not yet: {} and {} more", missing[..MAX_NAMED].join(", "), n - MAX_NAMED),
     }
 }

@@ -1,4 +1,6 @@
 //! Markdown for a terminal: headings, wrapped paragraphs, lists, tables and code blocks.
+//!
+//! No crate is used, since it reads only our own pages, which use a small part of Markdown.
 
 use std::fmt::Write as _;
 
@@ -30,6 +32,10 @@ pub(crate) fn render(markdown: &str, width: usize) -> String {
             continue;
         }
         header = None;
+        // A terminal cannot show images.
+        if trimmed.starts_with("![") {
+            continue;
+        }
         let hashes = line.bytes().take_while(|byte| *byte == b'#').count();
         if hashes > 0 && line[hashes..].starts_with(' ') {
             paragraph.flush(&mut out, width);

@@ -1,4 +1,4 @@
-//! [`Live`]: the progress of work that takes time, on stderr.
+//! [`ProgressDisplay`]: the progress of work that takes time, on stderr.
 
 use std::sync::atomic::Ordering;
 use std::sync::mpsc;
@@ -12,47 +12,47 @@ use crate::common::observer::Activity;
 use crate::terminal::status_line::StatusLine;
 
 /// How often a terminal is refreshed.
-const TICK: Duration = Duration::from_millis(250);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a line is printed if the output is not a terminal.
-const LINE: Duration = Duration::from_secs(5);
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long checking may take before its progress is shown.
-const SOON: Duration = Duration::from_secs(2);
+const SHOW_AFTER: Duration = Duration::from_secs(2);
 
 /// Shows progress until dropped.
-pub(super) struct Live {
+pub(super) struct ProgressDisplay {
     stop: Option<mpsc::Sender<()>>,
     thread: Option<std::thread::JoinHandle<()>>,
 }
 
-impl Live {
+impl ProgressDisplay {
     /// Shows the progress of a run at once, and that of other work if it takes long enough.
-    pub(super) fn new(activity: Activity) -> Live {
+    pub(super) fn new(activity: Activity) -> ProgressDisplay {
         match activity {
             Activity::Running(monitor) => {
                 let mut last = (Duration::ZERO, 0);
-                Live::showing(move |elapsed| Some(running(&monitor, elapsed, &mut last)))
+                ProgressDisplay::showing(move |elapsed| Some(running(&monitor, elapsed, &mut last)))
             }
-            Activity::Checking(progress) => {
-                Live::showing(move |elapsed| (elapsed >= SOON).then(|| checked(&progress, elapsed)))
-            }
-            Activity::Repeating { done, total } => Live::showing(move |elapsed| {
+            Activity::Checking(progress) => ProgressDisplay::showing(move |elapsed| {
+                (elapsed >= SHOW_AFTER).then(|| checked(&progress, elapsed))
+            }),
+            Activity::Repeating { done, total } => ProgressDisplay::showing(move |elapsed| {
                 let (seconds, done) = (elapsed.as_secs_f64(), done.load(Ordering::Relaxed));
                 let line = || format!("{seconds:>5.1} s  {done} of at most {total} runs done");
-                (elapsed >= SOON).then(line)
+                (elapsed >= SHOW_AFTER).then(line)
             }),
         }
     }
 
-    fn showing(line: impl FnMut(Duration) -> Option<String> + Send + 'static) -> Live {
+    fn showing(line: impl FnMut(Duration) -> Option<String> + Send + 'static) -> ProgressDisplay {
         let (stop, stopped) = mpsc::channel();
         let show = move || show(line, &stopped);
         let thread = task::spawn_thread("display", show).ok();
-        Live { stop: Some(stop), thread }
+        ProgressDisplay { stop: Some(stop), thread }
     }
 }
 
-impl Drop for Live {
+impl Drop for ProgressDisplay {
     fn drop(&mut self) {
         self.stop = None;
         if let Some(thread) = self.thread.take() {
@@ -64,8 +64,8 @@ impl Drop for Live {
 
 fn show(mut line: impl FnMut(Duration) -> Option<String>, stopped: &mpsc::Receiver<()>) {
     let start = Instant::now();
-    let mut status = StatusLine::new(LINE);
-    while stopped.recv_timeout(TICK) == Err(mpsc::RecvTimeoutError::Timeout) {
+    let mut status = StatusLine::new(LINE_INTERVAL);
+    while stopped.recv_timeout(REFRESH_INTERVAL) == Err(mpsc::RecvTimeoutError::Timeout) {
         if !status.is_due() {
             continue;
         }

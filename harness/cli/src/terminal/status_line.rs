@@ -7,7 +7,8 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::terminal::{escape, say_on_stderr};
 
-/// See the [module](self). Where stderr is not a terminal, it becomes a new line now and then.
+/// A line that is updated in place. Where stderr is not a terminal, it becomes a new line now and
+/// then.
 pub(crate) struct StatusLine {
     bar: ProgressBar,
     moving: bool,

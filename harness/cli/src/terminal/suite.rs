@@ -1,5 +1,5 @@
-//! [`Screen`]: a line for each finished test, a moving one for running tests, and the failures at
-//! the end, where users look first.
+//! [`SuiteScreen`]: a line for each finished test, a moving one for running tests, and the failures
+//! at the end, where users look first.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,29 +8,29 @@ use std::time::{Duration, Instant};
 use danso_reports::suite::{Outcome, State, Suite, Test};
 
 use super::plain_style;
-use crate::suite::{Options, SuiteObserver};
+use crate::suite::{SuiteObserver, SuiteOptions};
 use crate::terminal::status_line::StatusLine;
 use crate::terminal::{escape, say};
 
 /// How often a line is printed if the output is not a terminal.
-const LINE: Duration = Duration::from_secs(30);
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of characters of a reason in a line.
-const REASON: usize = 160;
+const MAX_REASON_CHARS: usize = 160;
 
 /// The display of a running suite.
-pub(crate) struct Screen {
+pub(crate) struct SuiteScreen {
     status: StatusLine,
     since: Instant,
 }
 
-impl Screen {
-    pub(crate) fn new() -> Screen {
-        Screen { status: StatusLine::new(LINE), since: Instant::now() }
+impl SuiteScreen {
+    pub(crate) fn new() -> SuiteScreen {
+        SuiteScreen { status: StatusLine::new(LINE_INTERVAL), since: Instant::now() }
     }
 }
 
-impl SuiteObserver for Screen {
-    fn started(&mut self, suite: &Suite, options: &Options) {
+impl SuiteObserver for SuiteScreen {
+    fn started(&mut self, suite: &Suite, options: &SuiteOptions) {
         let budget = options.budget.map_or_else(String::new, |b| format!(", for {b:?}"));
         say!(
             "suite {}: {} tests, seed {}, {} at once{budget}",
@@ -91,7 +91,7 @@ fn line(test: &Test) -> String {
         Outcome::Passed => String::new(),
         _ => escape::line(format_args!(
             "{flaky}  {}",
-            danso_reports::inert_line(&test.reason, REASON)
+            danso_reports::inert_line(&test.reason, MAX_REASON_CHARS)
         )),
     };
     format!("{} {time:>9}    {}{reason}", word(test.outcome), shown(&test.name))

@@ -56,14 +56,14 @@ fn suits(path: &Path) -> anyhow::Result<()> {
     let ours = env!("CARGO_PKG_VERSION");
     let mut asked = Command::new(path);
     asked.arg("--version").stdin(Stdio::null()).stderr(Stdio::null());
-    let said = asked.output().map_err(|e| {
+    let output = asked.output().map_err(|e| {
         usage(format!("{}: {e}; set {VARIABLE} to the path of danso", path.display()))
     })?;
-    let said = String::from_utf8_lossy(&said.stdout);
-    if said.trim() == format!("{NAME} {ours}") {
+    let output = String::from_utf8_lossy(&output.stdout);
+    if output.trim() == format!("{NAME} {ours}") {
         return Ok(());
     }
-    let line = said.lines().next().unwrap_or_default().trim();
+    let line = output.lines().next().unwrap_or_default().trim();
     let is = if line.starts_with(&format!("{NAME} ")) { line } else { "not danso" };
     Err(usage(format!(
         "{} is {is}, but this is the library danso {ours}: run `{INSTALL}` in a checkout of that \
@@ -80,8 +80,8 @@ mod tests {
     fn other_programs_than_danso_are_refused() {
         let refused = |path: &str| suits(Path::new(path)).unwrap_err().to_string();
         assert!(refused("/nonexistent/danso").contains("DANSO_BIN"));
-        let said = refused("/bin/true");
-        assert!(said.contains("/bin/true is not danso"), "{said}");
-        assert!(said.contains("cargo install --path"), "{said}");
+        let output = refused("/bin/true");
+        assert!(output.contains("/bin/true is not danso"), "{output}");
+        assert!(output.contains("cargo install --path"), "{output}");
     }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use danso_vocab::{Results, Verdict};
 
-use crate::run::launch::Ended;
+use crate::run::launch::FinishedRun;
 
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].
@@ -24,7 +24,7 @@ impl Report {
     pub(super) fn new(
         name: String,
         seed: u64,
-        ended: Ended,
+        ended: FinishedRun,
         network: &'static str,
         notes: Vec<String>,
     ) -> Report {

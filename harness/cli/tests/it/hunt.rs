@@ -69,7 +69,7 @@ fn a_corpus_is_continued() {
     let hunt = |seed| {
         let words = "hunt raft-kv --time 1s --faults kill,pause --budget 8s --corpus kept --seed";
         let words: Vec<&str> = words.split(' ').chain([seed]).collect();
-        // On a busy machine no lifetime may be long enough to test anything.
+        // On a busy machine no run may be long enough to test anything.
         let said = danso(dir.path(), &words);
         said.exits_with_any(&[0, 2]);
         said
@@ -135,7 +135,7 @@ fn mistakes_are_refused_before_anything_starts() {
         ("raft-kv --budget 0s", "tests nothing"),
         ("raft-kv --budget soon", "--budget"),
         ("raft-kv --jobs 0", "--jobs"),
-        ("raft-kv --guide luck", "behaviour"),
+        ("raft-kv --guide luck", "coverage"),
         ("raft-kv --faults kil", "kill"),
         ("plan.json", "danso replay"),
         ("raft-kv --corpus /dev/null/x", "--corpus"),

@@ -7,7 +7,7 @@ use crate::plan::planner::expect::UNAVAILABLE;
 /// Reasons with this prefix are danso's own: the operation cannot be expressed and was never sent.
 const UNSENT: &str = "unsupported";
 /// At most this many of the operations that did not succeed are shown.
-const SHOWN: usize = 10;
+const MAX_SHOWN: usize = 10;
 
 /// Whether as many operations succeeded as `availability` requires; `None` if it is not set.
 pub(super) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
@@ -20,7 +20,7 @@ pub(super) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
         all += 1;
         if op.status() == Status::Ok {
             ok += 1;
-        } else if others.len() < SHOWN {
+        } else if others.len() < MAX_SHOWN {
             others.push(op.id());
         }
     }

@@ -15,7 +15,7 @@ use super::{asked_for, effects};
 /// The name of the finding.
 pub(super) const NAME: &str = "coverage";
 /// Fewer successes of one kind of operation are mentioned if most of its operations failed.
-const FEW: u64 = 5;
+const MIN_SUCCESSES: u64 = 5;
 /// The maximum number of such kinds that are mentioned.
 const MAX_RARE: usize = 3;
 /// Operations of Jepsen that always end with `info`.
@@ -69,7 +69,7 @@ pub(super) fn coverage(
 /// Kinds of operations that succeeded so rarely that the verdict says little about them. That can
 /// be correct, as for a contended lock, so it is only mentioned.
 fn rarely_succeeded(history: &History) -> Vec<String> {
-    let is_rare = |ok: u64, total: u64| ok * 10 < total || ok < FEW && ok * 2 < total;
+    let is_rare = |ok: u64, total: u64| ok * 10 < total || ok < MIN_SUCCESSES && ok * 2 < total;
     let rare =
         history.counts().into_iter().filter(|(_, counts)| is_rare(counts.ok, counts.total()));
     let words = rare.filter(|(f, _)| !NEVER_OK.contains(f)).take(MAX_RARE).map(|(f, counts)| {
@@ -151,8 +151,8 @@ fn answered(history: &History, plan: &Plan, from: Time) -> bool {
     let mut last = BTreeMap::new();
     for op in history.ops().filter(|op| op.inv_time() >= from) {
         // A worker's next process has its number plus that of all workers.
-        let question = (op.process().0 % workers, op.f_id(), op.key_id(), op.arg_id());
-        let latest = last.entry(question).or_insert((op.inv_rank(), op.is_ok()));
+        let call = (op.process().0 % workers, op.f_id(), op.key_id(), op.arg_id());
+        let latest = last.entry(call).or_insert((op.inv_rank(), op.is_ok()));
         *latest = (*latest).max((op.inv_rank(), op.is_ok()));
     }
     last.values().all(|(_, ok)| *ok)

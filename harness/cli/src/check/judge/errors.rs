@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use danso_vocab::Op;
 
 /// The number of different errors that are quoted.
-const QUOTED: usize = 3;
+const MAX_QUOTED: usize = 3;
 /// The maximum number of characters of each.
-const LONGEST: usize = 200;
+const MAX_ERROR_CHARS: usize = 200;
 
 /// The errors of these operations with their counts, in parentheses, to append to a sentence: `
 /// (errors: 180 × connection refused, 4 × timeout)`. Empty if there are none.
@@ -23,8 +23,8 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
     if errors.is_empty() {
         return String::new();
     }
-    let others: u32 = errors.iter().skip(QUOTED).map(|(_, count)| count).sum();
-    let mut words: Vec<_> = errors.iter().take(QUOTED).map(|(e, n)| one(e, *n)).collect();
+    let others: u32 = errors.iter().skip(MAX_QUOTED).map(|(_, count)| count).sum();
+    let mut words: Vec<_> = errors.iter().take(MAX_QUOTED).map(|(e, n)| one(e, *n)).collect();
     if others > 0 {
         words.push(format!("{others} others"));
     }
@@ -34,7 +34,7 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
 /// One error with its count, in one line.
 fn one(error: &str, count: u32) -> String {
     let mut text = error.split_whitespace().collect::<Vec<_>>().join(" ");
-    if let Some((end, _)) = text.char_indices().nth(LONGEST) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_ERROR_CHARS) {
         text.truncate(end);
         text.push('…');
     }

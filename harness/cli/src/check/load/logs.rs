@@ -12,18 +12,18 @@ use danso_vocab::event::note;
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
 use nix::fcntl::OFlag;
 
-use super::stamp;
+use super::log_time;
 
 /// The number of bytes at the end of a log that a report contains.
-const TAIL: usize = 16 << 10;
+const TAIL_BYTES: usize = 16 << 10;
 /// The number of bytes at the end of a log that are read to find them.
-const READ: u64 = 8 << 20;
+const MAX_READ_BYTES: u64 = 8 << 20;
 /// The time before and after each event.
-const AROUND: Duration = Duration::from_millis(500);
+const CONTEXT_TIME: Duration = Duration::from_millis(500);
 /// The maximum number of lines of one log.
-const LINES: usize = 200;
+const MAX_LINES: usize = 200;
 /// The maximum number of bytes of a line.
-const LINE: usize = 400;
+const MAX_LINE_CHARS: usize = 400;
 /// The key in a run's environment for the wall-clock time of its time 0.
 pub(crate) const TIME_ZERO: &str = "time 0";
 
@@ -37,7 +37,8 @@ pub(crate) fn logs(site: &Site, plan: &Plan, history: &History, results: &Result
             let path = site.node(node).join(format!("{name}.log"));
             let Some(text) = read_log(&path).ok().filter(|text| !text.is_empty()) else { continue };
             let around = zero.and_then(|zero| around(&text, zero, history.end(), &moments));
-            let tail = text[text.ceil_char_boundary(text.len().saturating_sub(TAIL))..].to_owned();
+            let tail =
+                text[text.ceil_char_boundary(text.len().saturating_sub(TAIL_BYTES))..].to_owned();
             logs.push(NodeLog { node, name: name.to_owned(), tail, around });
         }
     }
@@ -56,9 +57,9 @@ pub(crate) fn read_log(path: &Path) -> io::Result<String> {
     if !about.is_file() {
         return Err(io::ErrorKind::InvalidInput.into());
     }
-    file.seek(SeekFrom::Start(about.len().saturating_sub(READ)))?;
+    file.seek(SeekFrom::Start(about.len().saturating_sub(MAX_READ_BYTES)))?;
     let mut bytes = Vec::new();
-    file.take(READ).read_to_end(&mut bytes)?;
+    file.take(MAX_READ_BYTES).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -74,7 +75,9 @@ fn moments(history: &History, results: &Results) -> Vec<(Time, Time)> {
     let single = faults.chain(crashes.map(|(_, time, _)| time)).map(|time| (time, time));
     let mut all: Vec<(Time, Time)> = anomalies
         .chain(single)
-        .map(|(from, to)| (Time::from(from.since_start().saturating_sub(AROUND)), to + AROUND))
+        .map(|(from, to)| {
+            (Time::from(from.since_start().saturating_sub(CONTEXT_TIME)), to + CONTEXT_TIME)
+        })
         .collect();
     all.sort();
     let mut apart: Vec<(Time, Time)> = Vec::new();
@@ -99,15 +102,15 @@ fn around(
     let mut now: Option<Time> = None;
     let mut lines: Vec<Stamped> = Vec::new();
     for line in text.lines() {
-        if let Some(stamp) = stamp::parse(line) {
-            let since = stamp.since_1970().checked_sub(zero.since_1970());
+        if let Some(log_time) = log_time::parse(line) {
+            let since = log_time.since_1970().checked_sub(zero.since_1970());
             now = since.map(|since| Time::ZERO + since).filter(|time| *time <= end);
             aligned |= now.is_some();
         }
         let Some(time) = now else { continue };
         let at = moments.partition_point(|(_, to)| *to < time);
-        if lines.len() < LINES && moments.get(at).is_some_and(|(from, _)| *from <= time) {
-            let line = line[..line.floor_char_boundary(LINE)].to_owned();
+        if lines.len() < MAX_LINES && moments.get(at).is_some_and(|(from, _)| *from <= time) {
+            let line = line[..line.floor_char_boundary(MAX_LINE_CHARS)].to_owned();
             lines.push(Stamped { time, line });
         }
     }

@@ -10,11 +10,11 @@ use super::place;
 use crate::common::error::usage;
 
 /// The file of each client in the results of etcd's robustness tests.
-const ETCD: &str = "operations.json";
+const ETCD_FILE: &str = "operations.json";
 /// Extensions of files that can be histories. That of a compression may follow.
 const HISTORIES: [&str; 9] =
     ["jsonl", "ndjson", "json", "csv", "tsv", "edn", "log", "txt", "history"];
-const PACKED: [&str; 3] = ["gz", "zst", "zstd"];
+const COMPRESSIONS: [&str; 3] = ["gz", "zst", "zstd"];
 
 /// Reads these files, and those in these folders, as one history.
 ///
@@ -31,7 +31,7 @@ pub(super) fn read(paths: &[PathBuf], options: &ReadOptions) -> anyhow::Result<h
             files.push(path.clone());
         }
     }
-    let inputs = files.iter().map(|path| Lazy { path, file: None });
+    let inputs = files.iter().map(|path| LazyFile { path, file: None });
     let mut loaded = read_merged(inputs, options)
         .map_err(|MergeError { input, error, .. }| usage(place(&files[input], &error)))?;
     loaded.notices.extend(notices);
@@ -71,13 +71,13 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
         }
     }
     let all = files.len();
-    if files.iter().any(|file| file.ends_with(ETCD)) {
-        files.retain(|file| file.ends_with(ETCD));
+    if files.iter().any(|file| file.ends_with(ETCD_FILE)) {
+        files.retain(|file| file.ends_with(ETCD_FILE));
     }
     let notice = (files.len() < all).then(|| {
         let (read, left) = (files.len(), all - files.len());
         format!(
-            "{}: read the {read} files named {ETCD}, not the {left} others; to read those, name them",
+            "{}: read the {read} files named {ETCD_FILE}, not the {left} others; to read those, name them",
             root.display()
         )
     });
@@ -94,18 +94,18 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
 
 fn is_history(path: &Path) -> bool {
     let ending = |path: &Path| path.extension()?.to_str().map(str::to_lowercase);
-    let packed = ending(path).is_some_and(|ending| PACKED.contains(&ending.as_str()));
+    let packed = ending(path).is_some_and(|ending| COMPRESSIONS.contains(&ending.as_str()));
     let path = if packed { path.with_extension("") } else { path.to_owned() };
     ending(&path).is_some_and(|ending| HISTORIES.contains(&ending.as_str()))
 }
 
 /// A file that is opened when it is read: there may be more files than a process may have open.
-struct Lazy<'p> {
+struct LazyFile<'p> {
     path: &'p Path,
     file: Option<Box<dyn Read>>,
 }
 
-impl Read for Lazy<'_> {
+impl Read for LazyFile<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let file = match &mut self.file {
             Some(file) => file,

@@ -119,10 +119,11 @@ fn undo(
     output: Stdio,
 ) -> Result<String, String> {
     if leftover.kind == ON_PLATFORM {
-        return danso_adapters::clean_cluster(&leftover.detail, paused);
+        return danso_adapters::clean_cluster(&leftover.detail, paused)
+            .map_err(|error| error.to_string());
     }
     if leftover.fault == HOSTS {
-        return danso_adapters::clean_hosts(&leftover.detail);
+        return danso_adapters::clean_hosts(&leftover.detail).map_err(|error| error.to_string());
     }
     if leftover.kind != "custom" {
         let how = if elsewhere { "see `platform`" } else { "it died with its controller" };

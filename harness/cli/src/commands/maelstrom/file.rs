@@ -19,7 +19,7 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
     if !bin.is_file() {
         return Err(format!("--bin {}: there is no such file", args.bin.display()));
     }
-    let mut notes = args.idle.notes();
+    let mut notes = args.ignored.notes();
     let words = [bin.to_string_lossy().into_owned()].into_iter().chain(args.args.iter().cloned());
     let command: Vec<String> = words.map(|word| quoted(&word)).collect();
     let (count, naming) = nodes(args)?;
@@ -74,7 +74,7 @@ fn known(workload: &str) -> Result<(), String> {
 /// How many nodes there are, and the setting that names them.
 fn nodes(args: &MaelstromArgs) -> Result<(u16, String), String> {
     if let Some(count) = args.node_count {
-        return Ok((count, "first = 0\n".to_owned()));
+        return Ok((count, "first-id = 0\n".to_owned()));
     }
     let mut names = Vec::new();
     if let Some(file) = &args.nodes_file {
@@ -98,7 +98,7 @@ fn nodes(args: &MaelstromArgs) -> Result<(u16, String), String> {
         |first: usize| names.iter().enumerate().all(|(i, name)| *name == format!("n{}", i + first));
     let naming = match (numbered(1), numbered(0)) {
         (true, _) => String::new(),
-        (_, true) => "first = 0\n".to_owned(),
+        (_, true) => "first-id = 0\n".to_owned(),
         _ => {
             let names: Vec<_> = names.iter().map(|name| quoted(name)).collect();
             format!("names = [{}]\n", names.join(", "))

@@ -77,7 +77,7 @@ pub(crate) struct MaelstromArgs {
     /// Record traffic between nodes in traffic.jsonl of the run folder.
     #[arg(long)]
     pub(super) log_net_send: bool,
-    /// The same.
+    /// Another name for --log-net-send.
     #[arg(long)]
     pub(super) log_net_recv: bool,
     /// Seed of all random choices. Default: a random one, which is printed.
@@ -93,13 +93,13 @@ pub(crate) struct MaelstromArgs {
     #[arg(long, value_name = "DIR", default_value = "danso-runs")]
     pub(super) out: PathBuf,
     #[command(flatten)]
-    pub(super) idle: IdleArgs,
+    pub(super) ignored: IgnoredArgs,
 }
 
 /// Flags that are accepted, so that command lines for Maelstrom work, and change nothing.
 #[derive(Args)]
 #[command(next_help_heading = "Accepted, without effect")]
-pub(crate) struct IdleArgs {
+pub(crate) struct IgnoredArgs {
     /// Standard error of nodes is always recorded, in nodes/*/stderr.log of the run folder.
     #[arg(long)]
     log_stderr: bool,
@@ -126,7 +126,7 @@ pub(crate) struct IdleArgs {
     logging_json: bool,
 }
 
-impl IdleArgs {
+impl IgnoredArgs {
     /// A note for each flag that was given.
     pub(super) fn notes(&self) -> Vec<String> {
         let here = "nodes run on this machine";

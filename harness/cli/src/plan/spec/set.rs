@@ -1,7 +1,7 @@
 //! `--set PATH=VALUE`: any setting of a test, from the command line. Its path is that of the
 //! setting in a test file; entries of a list are numbered from 0, as in `fault.0.args.for=5s`.
 
-use danso_engine::nemesis::Request;
+use danso_engine::nemesis::{self, Request};
 use danso_vocab::codec::json;
 use danso_vocab::{ParamSpec, Value};
 use danso_workloads::WORKLOADS;
@@ -87,6 +87,7 @@ impl Spec {
             }
             ["target" | "client", _, ..] if self.declared => {
                 let within = if words[0] == "target" { &words[1..] } else { &words };
+                danso_adapters::remove_other_spelling(&mut self.options, within);
                 let mut options = Value::Map(std::mem::take(&mut self.options));
                 let put = put(&mut options, within, value()?);
                 if let Value::Map(options) = options {
@@ -169,6 +170,11 @@ fn change(request: &mut Request, path: &[&str], value: Value) -> Result<(), Stri
         (["fault", _, "args", within @ ..] | ["faults", _, within @ ..], value)
             if !within.is_empty() =>
         {
+            // The file may have the argument under another of its names.
+            let arg = nemesis::find(&request.kind).and_then(|nemesis| nemesis.arg(within[0]));
+            for name in arg.iter().flat_map(|arg| arg.names()).filter(|name| *name != within[0]) {
+                request.args.remove(name);
+            }
             let mut args = Value::Map(std::mem::take(&mut request.args));
             let put = put(&mut args, within, value);
             if let Value::Map(args) = args {

@@ -60,18 +60,18 @@ fn nodes_are_called_as_there() {
     let hosts = hosts.to_string_lossy().into_owned();
     for (flags, nodes, naming) in [
         (&[][..], 5, ""),
-        (&["--node-count", "3"], 3, "first = 0"),
+        (&["--node-count", "3"], 3, "first-id = 0"),
         (&["--nodes", "n1,n2"], 2, ""),
-        (&["--nodes=n0, n1"], 2, "first = 0"),
+        (&["--nodes=n0, n1"], 2, "first-id = 0"),
         (&["-n", "x", "--node", "y"], 2, "names = [\"x\", \"y\"]"),
         (&["--nodes-file", &hosts, "-n", "n1"], 3, "names = [\"a\", \"b\", \"n1\"]"),
-        (&["--nodes", "n1,n2", "--node-count", "4"], 4, "first = 0"),
+        (&["--nodes", "n1,n2", "--node-count", "4"], 4, "first-id = 0"),
     ] {
         let file = of(flags).unwrap();
         let target = file["target"].as_table().unwrap();
         assert_eq!(target["nodes"].as_integer(), Some(nodes), "{flags:?}");
         let naming: toml::Table = toml::from_str(naming).unwrap();
-        for name in ["first", "names"] {
+        for name in ["first-id", "names"] {
             assert_eq!(target.get(name), naming.get(name), "{flags:?}");
         }
     }

@@ -1,4 +1,4 @@
-//! The behaviour of a lifetime: which events were observed, during which faults, and in which
+//! The coverage of a run: which events were observed, during which faults, and in which
 //! order. It needs no knowledge of the system: the events are what every run records and what its
 //! nodes print.
 
@@ -9,28 +9,28 @@ use std::time::Duration;
 use danso_vocab::event::note;
 use danso_vocab::{History, Note, Status, Time};
 
-use super::faults::{Combination, Window, recovery, windows};
+use super::faults::{Combination, FaultWindow, recovery, windows};
 use super::template::{fragment, template};
 
 /// An operation is slow if it took this many times as long as half of those with its name, and at
-/// least [`SLOW`].
-const TIMES_AS_LONG: u32 = 10;
-const SLOW: Duration = Duration::from_millis(100);
+/// least [`MIN_SLOW_LATENCY`].
+const SLOW_FACTOR: u32 = 10;
+const MIN_SLOW_LATENCY: Duration = Duration::from_millis(100);
 /// The phase of a run in which faults are injected.
-const LOAD: &str = "load";
-/// The number of different templates of one lifetime; more are ignored.
-const TEMPLATES: usize = 500;
+const LOAD_PHASE: &str = "load";
+/// The number of different templates of one run; more are ignored.
+const MAX_TEMPLATES: usize = 500;
 /// A template with more lines than this describes the load, not an event.
-const RARE: usize = 64;
+const MAX_EVENT_LINES: usize = 64;
 /// The number of texts kept to start faults on.
-const TEXTS: usize = 20;
+const MAX_TEXTS: usize = 20;
 
-/// What a lifetime showed.
+/// What a run showed.
 #[derive(Debug, Default)]
-pub(super) struct Observed {
-    /// Events; events during a fault; pairs of successive events. Each with its first time since the
-    /// load began, if that is known.
-    pub(super) behaviours: BTreeMap<String, Option<Duration>>,
+pub(super) struct Coverage {
+    /// Events; events during a fault; pairs of successive events. Each with its first time since
+    /// the load began, if that is known.
+    pub(super) points: BTreeMap<String, Option<Duration>>,
     /// The faults that took effect.
     pub(super) combinations: BTreeSet<Combination>,
     /// Texts in lines that nodes printed.
@@ -39,33 +39,33 @@ pub(super) struct Observed {
     pub(super) recovery: Option<Duration>,
 }
 
-impl Observed {
-    /// The behaviour recorded in a history of `nodes` nodes, and in their output.
-    pub(super) fn new(history: &History, nodes: usize, logs: &[String]) -> Observed {
+impl Coverage {
+    /// The coverage recorded in a history of `nodes` nodes, and in their output.
+    pub(super) fn new(history: &History, nodes: usize, logs: &[String]) -> Coverage {
         let windows = windows(history, nodes);
         let loaded = |(_, time, noted): (u32, Time, &Note)| {
-            (noted.f == note::PHASE && noted.value.str() == Some(LOAD)).then_some(time)
+            (noted.f == note::PHASE && noted.value.str() == Some(LOAD_PHASE)).then_some(time)
         };
         let load = history.notes().find_map(loaded).unwrap_or_default();
         let mut events = Events { windows: &windows, load, seen: BTreeMap::new() };
-        events.of_cluster(history);
-        events.of_clients(history);
-        let texts = events.of_logs(logs);
-        let behaviours = events.seen;
+        events.add_cluster_events(history);
+        events.add_client_events(history);
+        let texts = events.add_log_events(logs);
+        let points = events.seen;
         let recovery = recovery(history, &windows);
         let combinations = windows.into_iter().map(|window| (window.kind, window.role)).collect();
-        Observed { behaviours, combinations, texts, recovery }
+        Coverage { points, combinations, texts, recovery }
     }
 }
 
 struct Events<'a> {
-    windows: &'a [Window],
+    windows: &'a [FaultWindow],
     load: Time,
     seen: BTreeMap<String, Option<Duration>>,
 }
 
 impl Events<'_> {
-    fn saw(&mut self, event: &str, time: Time) {
+    fn add(&mut self, event: &str, time: Time) {
         let during = self.windows.iter().filter(|w| w.start <= time && time <= w.stop);
         for window in during {
             self.first(format!("{event} during {}", window.kind), time);
@@ -73,9 +73,9 @@ impl Events<'_> {
         self.first(event.to_owned(), time);
     }
 
-    fn first(&mut self, behaviour: String, time: Time) {
+    fn first(&mut self, point: String, time: Time) {
         let since = Duration::from_nanos(time.0.saturating_sub(self.load.0));
-        match self.seen.entry(behaviour) {
+        match self.seen.entry(point) {
             Entry::Vacant(entry) => drop(entry.insert(Some(since))),
             // Operations are not in the order of their completions.
             Entry::Occupied(mut entry) => {
@@ -88,7 +88,7 @@ impl Events<'_> {
     }
 
     /// Nodes and leaders, from the start of the load on.
-    fn of_cluster(&mut self, history: &History) {
+    fn add_cluster_events(&mut self, history: &History) {
         let (mut before, mut loaded, mut led) = ("start of the load", false, &[][..]);
         for (_, time, noted) in history.notes() {
             let event = match &*noted.f {
@@ -111,7 +111,7 @@ impl Events<'_> {
                 _ => continue,
             };
             if loaded {
-                self.saw(event, time);
+                self.add(event, time);
                 self.first(format!("{before}, then {event}"), time);
                 before = event;
             }
@@ -119,7 +119,7 @@ impl Events<'_> {
     }
 
     /// Errors and unusual latencies.
-    fn of_clients(&mut self, history: &History) {
+    fn add_client_events(&mut self, history: &History) {
         let mut latencies = BTreeMap::<&str, Vec<Duration>>::new();
         for op in history.ops().filter(|op| op.is_ok()) {
             latencies.entry(op.f()).or_default().extend(op.latency());
@@ -127,7 +127,7 @@ impl Events<'_> {
         let slow = |mut all: Vec<Duration>| {
             let middle = all.len() / 2;
             let median = all.select_nth_unstable(middle).1;
-            (*median * TIMES_AS_LONG).max(SLOW)
+            (*median * SLOW_FACTOR).max(MIN_SLOW_LATENCY)
         };
         let some = latencies.into_iter().filter(|(_, all)| !all.is_empty());
         let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect();
@@ -137,7 +137,7 @@ impl Events<'_> {
                 (Status::Ok, _) => {
                     if op.latency().zip(slow.get(op.f())).is_some_and(|(took, slow)| took >= *slow)
                     {
-                        self.saw(&format!("slow {}", op.f()), time);
+                        self.add(&format!("slow {}", op.f()), time);
                     }
                 }
                 (status, reason) => {
@@ -146,27 +146,27 @@ impl Events<'_> {
                     // The values of a mismatch differ in every run.
                     let reason =
                         template(if reason.starts_with("mismatch:") { "mismatch" } else { reason });
-                    self.saw(&format!("{} {certain}: {reason}", op.f()), time);
+                    self.add(&format!("{} {certain}: {reason}", op.f()), time);
                 }
             }
         }
     }
 
     /// The lines that nodes printed, and their order on each node. Returns texts in them.
-    fn of_logs(&mut self, logs: &[String]) -> Vec<String> {
+    fn add_log_events(&mut self, logs: &[String]) -> Vec<String> {
         let mut counts = BTreeMap::<String, usize>::new();
         let mut printed = Vec::new();
         for log in logs {
             let mut lines = Vec::new();
             for line in log.lines().map(template).filter(|line| !line.is_empty()) {
-                if counts.len() < TEMPLATES || counts.contains_key(&line) {
+                if counts.len() < MAX_TEMPLATES || counts.contains_key(&line) {
                     *counts.entry(line.clone()).or_default() += 1;
                     lines.push(line);
                 }
             }
             printed.push(lines);
         }
-        let rare = |line: &String| counts[line] <= RARE;
+        let rare = |line: &String| counts[line] <= MAX_EVENT_LINES;
         for lines in &printed {
             let mut lines: Vec<&String> = lines.iter().filter(|line| rare(line)).collect();
             lines.dedup();
@@ -183,7 +183,7 @@ impl Events<'_> {
         }
         let lines = counts.keys().filter(|line| rare(line));
         let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).collect();
-        texts.into_iter().take(TEXTS).map(str::to_owned).collect()
+        texts.into_iter().take(MAX_TEXTS).map(str::to_owned).collect()
     }
 }
 
@@ -191,7 +191,7 @@ impl Events<'_> {
 mod tests {
     use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Value};
 
-    use super::super::faults::Role;
+    use super::super::faults::FaultRole;
     use super::*;
 
     #[test]
@@ -215,7 +215,7 @@ mod tests {
         events.push(Event::Note(Note::new(note::NODE_UP, ()).nodes([NodeId(1)])));
         let history = History::from_events((1..).map(Time).zip(events)).unwrap();
         let logs = ["became leader term=1\nbecame follower term=2\n".to_owned(), String::new()];
-        let seen = Observed::new(&history, 3, &logs);
+        let seen = Coverage::new(&history, 3, &logs);
         for wanted in [
             "another leader",
             "another leader during kill",
@@ -224,23 +224,23 @@ mod tests {
             "read without outcome: timeout after # ms during kill",
             "`became leader term=#`, then `became follower term=#`",
         ] {
-            assert!(seen.behaviours.contains_key(wanted), "{wanted}: {:#?}", seen.behaviours);
+            assert!(seen.points.contains_key(wanted), "{wanted}: {:#?}", seen.points);
         }
         // Not before the load, and not after the fault.
-        assert!(!seen.behaviours.contains_key("start of a node during kill"));
+        assert!(!seen.points.contains_key("start of a node during kill"));
         // The load began at 2 ns, and the second leader led from 9 ns on.
-        assert_eq!(seen.behaviours["another leader"], Some(Duration::from_nanos(7)));
-        assert_eq!(seen.combinations, [("kill".to_owned(), Role::Leader)].into());
+        assert_eq!(seen.points["another leader"], Some(Duration::from_nanos(7)));
+        assert_eq!(seen.combinations, [("kill".to_owned(), FaultRole::Leader)].into());
         assert_eq!(seen.texts, ["became follower term=", "became leader term="]);
     }
 
     #[test]
-    fn a_busy_log_has_few_behaviours() {
+    fn a_busy_log_has_few_points() {
         let log: String = (0..5_000).map(|i| format!("request {i}\nanswer {i}\n")).collect();
-        let seen = Observed::new(&History::default(), 1, &[log]);
-        assert_eq!(seen.behaviours.len(), 2);
+        let seen = Coverage::new(&History::default(), 1, &[log]);
+        assert_eq!(seen.points.len(), 2);
         let word = |i: usize| char::from(b'a' + (i % 26) as u8).to_string().repeat(1 + i / 26);
         let log: String = (0..5_000).map(|i| word(i) + "\n").collect();
-        assert!(Observed::new(&History::default(), 1, &[log]).behaviours.len() <= 2 * TEMPLATES);
+        assert!(Coverage::new(&History::default(), 1, &[log]).points.len() <= 2 * MAX_TEMPLATES);
     }
 }

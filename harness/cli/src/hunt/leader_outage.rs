@@ -1,5 +1,6 @@
-//! [`absence`]: long faults of the leader. Many systems replace a node only after some seconds, and
-//! what they lose by it shows only then. danso knows how long that takes for its own targets only.
+//! [`leader_outage`]: long faults of the leader. Many systems replace a node only after some
+//! seconds, and what they lose by it shows only then. danso knows how long that takes for its own
+//! targets only.
 
 use std::time::Duration;
 
@@ -11,9 +12,9 @@ use danso_vocab::{NodeId, Rng};
 const KINDS: [&str; 3] = ["partition", "pause", "kill"];
 
 /// Faults of one of these kinds: of the leader, or of any node if none is known to lead. One takes
-/// more than half of the load. Only pauses are shorter: when the node resumes, its clients must still wait
-/// for the answers that it owes them. `None` if none of the kinds is suitable.
-pub(super) fn absence(
+/// more than half of the load. Only pauses are shorter: when the node resumes, its clients must
+/// still wait for the answers that it owes them. `None` if none of the kinds is suitable.
+pub(super) fn leader_outage(
     kinds: &[String],
     turn: usize,
     load: &LoadPlan,
@@ -24,10 +25,10 @@ pub(super) fn absence(
     let suitable: Vec<&&str> = suitable.collect();
     let kind = **suitable.get(turn % suitable.len().max(1))?;
     let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let (time, patience) = (ms(load.time), ms(load.timeout));
+    let (time, timeout) = (ms(load.time), ms(load.timeout));
     let lasts = rng.between(time / 2, time / 5 * 4);
     let lasts = match kind {
-        "pause" => lasts.min(rng.between(patience / 2, patience / 4 * 3)).max(1),
+        "pause" => lasts.min(rng.between(timeout / 2, timeout / 4 * 3)).max(1),
         _ => lasts.max(1),
     };
     let otherwise = NodeId(rng.between(1, u64::from(nodes.max(1))) as u16);

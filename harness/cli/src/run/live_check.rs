@@ -1,4 +1,4 @@
-//! [`Watch`]: checks the history while it is being recorded, on a thread of its own.
+//! [`LiveCheck`]: checks the history while it is being recorded, on a thread of its own.
 //!
 //! It reads the history that the recorder has written so far and checks it as after the run. Then
 //! it pauses nine times as long as that took, so it uses at most a tenth of the time, and the run
@@ -21,19 +21,19 @@ use crate::common::observer::Observer;
 use crate::plan::parts::Parts;
 
 /// The shortest pause between two checks.
-const REST: Duration = Duration::from_millis(250);
+const MIN_PAUSE: Duration = Duration::from_millis(250);
 
 /// The ratio of a pause to the check before it.
-const SHARE: u32 = 9;
+const PAUSE_FACTOR: u32 = 9;
 
 /// Memory for live checking, in addition to the running cluster.
-const MEMORY: u64 = 512 << 20;
+const MAX_MEMORY: u64 = 512 << 20;
 
 /// Configurations a search may visit at a time: a few seconds' worth.
-const STATES: u64 = 4_000_000;
+const MAX_STATES: u64 = 4_000_000;
 
 /// Live checking of one run.
-pub(crate) struct Watch {
+pub(crate) struct LiveCheck {
     checkers: Vec<Box<dyn Checker>>,
     limits: Limits,
     stop_load: Interrupt,
@@ -48,12 +48,15 @@ struct Following {
     thread: JoinHandle<String>,
 }
 
-impl Watch {
+impl LiveCheck {
     /// Live checking with those checkers whose violations are final.
     ///
     /// # Errors
     /// If there are none, with the reason of each.
-    pub(crate) fn new(checkers: Vec<Box<dyn Checker>>, budget: &Budget) -> anyhow::Result<Watch> {
+    pub(crate) fn new(
+        checkers: Vec<Box<dyn Checker>>,
+        budget: &Budget,
+    ) -> anyhow::Result<LiveCheck> {
         let (mut can, mut reasons) = (Vec::new(), Vec::new());
         for checker in checkers {
             match checker.violations_are_final() {
@@ -66,9 +69,9 @@ impl Watch {
             return Err(usage(format!("--check-live needs violations that are final; {reasons}")));
         }
         let limits = budget.limits(Stop::new());
-        let memory = limits.memory.min(MEMORY);
-        let limits = Limits { memory, states: STATES, threads: 1, ..limits };
-        Ok(Watch {
+        let memory = limits.memory.min(MAX_MEMORY);
+        let limits = Limits { memory, states: MAX_STATES, threads: 1, ..limits };
+        Ok(LiveCheck {
             checkers: can,
             limits,
             stop_load: Interrupt::default(),
@@ -80,9 +83,9 @@ impl Watch {
     /// Live checking with the checkers of a run's workload.
     ///
     /// # Errors
-    /// As [`Watch::new`].
-    pub(crate) fn from_parts(parts: &Parts, budget: &Budget) -> anyhow::Result<Watch> {
-        Watch::new((parts.workload.checkers)(&parts.params), budget)
+    /// As [`LiveCheck::new`].
+    pub(crate) fn from_parts(parts: &Parts, budget: &Budget) -> anyhow::Result<LiveCheck> {
+        LiveCheck::new((parts.workload.checkers)(&parts.params), budget)
     }
 
     /// Raised at the first violation.
@@ -127,13 +130,13 @@ fn follow(
     stop_load: &Interrupt,
     observer: &dyn Observer,
 ) -> String {
-    let (mut rest, mut said) = (REST, "no violation in 0 operations".to_owned());
-    while over.recv_timeout(rest) == Err(RecvTimeoutError::Timeout) {
+    let (mut pause, mut summary) = (MIN_PAUSE, "no violation in 0 operations".to_owned());
+    while over.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
         let since = Instant::now();
         let seen = match load::load_run(run) {
             Ok(loaded) => violation(&loaded.history, checkers, limits).ok_or(loaded.history.len()),
             Err(error) => {
-                said = format!("could not read the history: {error:#}");
+                summary = format!("could not read the history: {error:#}");
                 continue;
             }
         };
@@ -145,11 +148,11 @@ fn follow(
             }
             // An interrupted check has not covered all of it.
             Err(_) if limits.stop.is_tripped() => {}
-            Err(operations) => said = format!("no violation in {operations} operations"),
+            Err(operations) => summary = format!("no violation in {operations} operations"),
         }
-        rest = (since.elapsed() * SHARE).max(REST);
+        pause = (since.elapsed() * PAUSE_FACTOR).max(MIN_PAUSE);
     }
-    said
+    summary
 }
 
 /// The first violation that one of the checkers finds, in one sentence.
@@ -170,8 +173,8 @@ mod tests {
     use super::*;
     use crate::common::observer::Silent;
 
-    fn start(checker: Box<dyn Checker>) -> anyhow::Result<Watch> {
-        Watch::new(vec![checker], &Budget::with_defaults(&Silent))
+    fn start(checker: Box<dyn Checker>) -> anyhow::Result<LiveCheck> {
+        LiveCheck::new(vec![checker], &Budget::with_defaults(&Silent))
     }
 
     fn register() -> Box<dyn Checker> {
@@ -192,9 +195,9 @@ mod tests {
     #[test]
     fn a_violation_is_reported_with_its_time_and_reason() {
         let limits = Limits::default();
-        let said = violation(&reads(100, Some(40)), &[register()], &limits).unwrap();
+        let summary = violation(&reads(100, Some(40)), &[register()], &limits).unwrap();
         let start = "stopped after a violation at 0.0 s: p40's read of k (#80) returned 1";
-        assert!(said.starts_with(start), "{said}");
+        assert!(summary.starts_with(start), "{summary}");
         assert_eq!(violation(&reads(100, None), &[register()], &limits), None);
     }
 
@@ -202,8 +205,11 @@ mod tests {
     fn a_checker_whose_violations_are_not_final_says_why() {
         let set = Box::new(danso_checkers::accounting::Set);
         let Err(error) = start(set) else { panic!("it can watch") };
-        let said = error.to_string();
-        assert!(said.contains("--check-live needs violations that are final; `set`: "), "{said}");
+        let summary = error.to_string();
+        assert!(
+            summary.contains("--check-live needs violations that are final; `set`: "),
+            "{summary}"
+        );
         assert!(start(register()).is_ok());
     }
 

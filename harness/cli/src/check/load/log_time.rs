@@ -3,12 +3,12 @@
 use danso_vocab::Timestamp;
 
 /// The number of bytes at the start of a line that are searched for a time.
-const FAR: usize = 160;
+const MAX_OFFSET: usize = 160;
 
 /// The first date with a time of day in a line.
 pub(super) fn parse(line: &str) -> Option<Timestamp> {
     let bytes = line.as_bytes();
-    let starts = (0..bytes.len().min(FAR))
+    let starts = (0..bytes.len().min(MAX_OFFSET))
         .filter(|i| bytes[*i].is_ascii_digit() && (*i == 0 || !bytes[*i - 1].is_ascii_digit()));
     starts.filter_map(|i| line.get(i..)).find_map(|rest| Some(Timestamp::read(rest)?.0))
 }

@@ -1,5 +1,5 @@
-//! [`Tried`]: which faults have followed each other so far. Schedules that are drawn at random repeat
-//! some combinations again and again before others appear at all.
+//! [`Novelty`]: which faults have followed each other so far. Schedules that are drawn at random
+//! repeat some combinations again and again before others appear at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,22 +7,22 @@ use std::time::Duration;
 use danso_vocab::{Injection, Nodes, Plan, Value};
 
 /// The weight of a combination that was not tried.
-const WEIGHT: u64 = 1 << 20;
+const UNTRIED_WEIGHT: u64 = 1 << 20;
 /// A fault that begins this soon after another one has ended still meets its consequences.
-const SOON: Duration = Duration::from_millis(300);
+const AFTERMATH: Duration = Duration::from_millis(300);
 /// The arguments that decide what a fault does.
-const DECISIVE: [&str; 3] = ["shape", "mode", "change"];
+const DECISIVE_ARGS: [&str; 3] = ["shape", "mode", "change"];
 
-/// See the [module](self).
+/// How often each pair of successive faults was planned.
 #[derive(Debug, Default)]
-pub(super) struct Tried(BTreeMap<String, u32>);
+pub(super) struct Novelty(BTreeMap<String, u32>);
 
-impl Tried {
+impl Novelty {
     /// The faults of these plans.
-    pub(super) fn new<'a>(plans: impl IntoIterator<Item = &'a Plan>) -> Tried {
-        let mut tried = Tried::default();
-        plans.into_iter().for_each(|plan| tried.add(plan));
-        tried
+    pub(super) fn new<'a>(plans: impl IntoIterator<Item = &'a Plan>) -> Novelty {
+        let mut novelty = Novelty::default();
+        plans.into_iter().for_each(|plan| novelty.add(plan));
+        novelty
     }
 
     pub(super) fn add(&mut self, plan: &Plan) {
@@ -32,9 +32,9 @@ impl Tried {
     }
 
     /// How much a plan has that was seldom tried.
-    pub(super) fn novelty(&self, plan: &Plan) -> u64 {
+    pub(super) fn score(&self, plan: &Plan) -> u64 {
         let times = |combination| u64::from(self.0.get(combination).copied().unwrap_or_default());
-        combinations(plan).iter().map(|combination| WEIGHT / (1 + times(combination))).sum()
+        combinations(plan).iter().map(|combination| UNTRIED_WEIGHT / (1 + times(combination))).sum()
     }
 }
 
@@ -45,7 +45,7 @@ fn combinations(plan: &Plan) -> BTreeSet<String> {
     let begin = |injection: &Injection| injection.start.earliest().since_start();
     let mut pairs = BTreeSet::new();
     for (i, first) in faults.iter().enumerate() {
-        let end = begin(first) + first.lasts + SOON;
+        let end = begin(first) + first.lasts + AFTERMATH;
         let next = faults[i + 1..].iter().filter(|second| begin(second) <= end);
         pairs.extend(next.map(|second| format!("{}, {}", word(first, nodes), word(second, nodes))));
     }
@@ -61,7 +61,8 @@ fn word(injection: &Injection, nodes: usize) -> String {
         Nodes::These(_) => "minority",
         role => role.word().unwrap_or_default(),
     };
-    let decisive = DECISIVE.iter().filter_map(|name| fault.args.get(name).and_then(Value::str));
+    let decisive =
+        DECISIVE_ARGS.iter().filter_map(|name| fault.args.get(name).and_then(Value::str));
     [&*fault.kind, affected].into_iter().chain(decisive).collect::<Vec<_>>().join(" ")
 }
 
@@ -89,13 +90,13 @@ mod tests {
     #[test]
     fn what_was_not_tried_is_new() {
         let first = with(&[("kill", 1, 0), ("pause", 2, 400), ("kill", 3, 2_000)]);
-        let tried = Tried::new([&first]);
-        assert_eq!(tried.0.len(), 1, "{tried:?}");
+        let novelty = Novelty::new([&first]);
+        assert_eq!(novelty.0.len(), 1, "{novelty:?}");
         // The same faults of other nodes are no other combination.
         let same = with(&[("kill", 2, 100), ("pause", 3, 700)]);
-        assert_eq!(tried.novelty(&same), WEIGHT / 2);
+        assert_eq!(novelty.score(&same), UNTRIED_WEIGHT / 2);
         let other = with(&[("pause", 1, 0), ("kill", 2, 400)]);
-        assert_eq!(tried.novelty(&other), WEIGHT);
-        assert_eq!(tried.novelty(&with(&[("loss", 1, 0)])), 0);
+        assert_eq!(novelty.score(&other), UNTRIED_WEIGHT);
+        assert_eq!(novelty.score(&with(&[("loss", 1, 0)])), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! [`Lifetime`]: a short run of a cluster in its own process, and what it showed.
+//! [`Trial`]: a short run of a cluster in its own process, and what it showed.
 
 use std::path::Path;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use danso_engine::progress::Interrupt;
 use danso_engine::site::Site;
 use danso_vocab::{Finding, NodeId, Plan, Results, Verdict};
 
-use super::behaviour::Observed;
+use super::coverage::Coverage;
 use super::search::Proposal;
 use crate::check::judge;
 use crate::check::load;
@@ -15,51 +15,47 @@ use crate::check::load::Loaded;
 use crate::check::load::read_log;
 use crate::plan::parts::stored_workload;
 use crate::run::child;
-use crate::run::child::Order;
+use crate::run::child::ChildSpec;
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
-const BESIDE_LOAD: Duration = Duration::from_secs(180);
+const MAX_OVERHEAD: Duration = Duration::from_secs(180);
 
-/// See the [module](self).
-pub(super) struct Lifetime {
+/// One run of a hunt.
+pub(super) struct Trial {
     pub(super) plan: Plan,
-    pub(super) ended: child::Ended,
+    pub(super) ended: child::ChildResult,
     /// `None` if there is no history.
-    pub(super) seen: Option<Seen>,
+    pub(super) seen: Option<TrialResult>,
 }
 
-/// What a lifetime showed.
-pub(super) struct Seen {
+/// What a run showed.
+pub(super) struct TrialResult {
     pub(super) verdict: Verdict,
     /// One sentence: the reason.
     pub(super) reason: String,
-    pub(super) observed: Observed,
+    pub(super) observed: Coverage,
 }
 
-/// Runs a cluster for one lifetime; `out` is a folder for it alone.
+/// Runs a cluster for one run; `out` is a folder for it alone.
 ///
 /// # Errors
 /// If it cannot be started, or its results cannot be read.
-pub(super) fn run(
-    proposal: Proposal,
-    out: &Path,
-    interrupt: &Interrupt,
-) -> anyhow::Result<Lifetime> {
+pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyhow::Result<Trial> {
     let Proposal { plan, live } = proposal;
     let file = out.join("plan.json");
     child::write_plan(&plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout = Some(plan.load.time * 3 + BESIDE_LOAD);
-    let ended = child::run(&Order { args: &args, out, timeout }, interrupt)?;
+    let timeout = Some(plan.load.time * 3 + MAX_OVERHEAD);
+    let ended = child::run(&ChildSpec { args: &args, out, timeout }, interrupt)?;
     let seen = match (&ended.results, &ended.folder) {
         (Some(results), Some(folder)) => Some(seen(folder, results)?),
         _ => None,
     };
-    Ok(Lifetime { plan, ended, seen })
+    Ok(Trial { plan, ended, seen })
 }
 
-fn seen(folder: &Path, results: &Results) -> anyhow::Result<Seen> {
+fn seen(folder: &Path, results: &Results) -> anyhow::Result<TrialResult> {
     let loaded = load::load_run(folder)?;
     let nodes = loaded.plan.as_ref().map_or(0, |plan| plan.target.nodes());
     let site = Site::open(folder);
@@ -68,12 +64,12 @@ fn seen(folder: &Path, results: &Results) -> anyhow::Result<Seen> {
         .flat_map(|node| ["stderr.log", "stdout.log"].map(|name| site.node(node).join(name)));
     // A node without a log has printed nothing.
     let logs: Vec<String> = files.filter_map(|file| read_log(&file).ok()).collect();
-    let observed = Observed::new(&loaded.history, usize::from(nodes), &logs);
+    let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);
     let (verdict, reason) = match tested(&loaded, results)? {
         true => (Verdict::Valid, results.reason.clone()),
         false => (results.verdict, results.reason.clone()),
     };
-    Ok(Seen { verdict, reason, observed })
+    Ok(TrialResult { verdict, reason, observed })
 }
 
 /// Whether a run is valid if it is not expected to inject the faults that had no effect. A test asks

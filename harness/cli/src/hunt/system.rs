@@ -1,4 +1,4 @@
-//! [`Subject`]: the system to hunt in, and the ways to use it. Draws the plans of its lifetimes.
+//! [`HuntedSystem`]: the system to hunt in, and the ways to use it. Draws the plans of its runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
 use danso_engine::network::{self, Choice};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Verdict};
 
-use super::absence::absence;
+use super::leader_outage::leader_outage;
 use crate::check::budget::Budget;
 use crate::common::error::usage;
 use crate::common::observer::Silent;
@@ -16,27 +16,27 @@ use crate::plan::options::TestOptions;
 use crate::plan::parts::Parts;
 use crate::plan::planner;
 use crate::plan::spec::{Faults, Spec, is_test_file};
-use crate::run::watch::Watch;
+use crate::run::live_check::LiveCheck;
 
 /// How long the load of a bundled target lasts.
-const LOAD: Duration = Duration::from_secs(10);
+const DEFAULT_LOAD: Duration = Duration::from_secs(10);
 /// The longest load of a test file, unless the user requests a longer one.
-const LONGEST_LOAD: Duration = Duration::from_secs(20);
+const MAX_LOAD: Duration = Duration::from_secs(20);
 /// Operations per second, if neither the file nor the user limits them: a cluster at full speed
 /// leaves no processor time for others.
-const RATE: u32 = 400;
+const DEFAULT_RATE: u32 = 400;
 /// The faults that most bugs need.
-const PRINCIPAL: [&str; 5] = ["partition", "kill", "pause", "power-failure", "membership"];
-/// Faults last that much longer than this in half of the lifetimes, even if nodes are replaced sooner.
+const PRINCIPAL_KINDS: [&str; 5] = ["partition", "kill", "pause", "power-failure", "membership"];
+/// Faults last that much longer than this in half of the runs, even if nodes are replaced sooner.
 const SLOW_FAILOVER: Duration = Duration::from_millis(800);
 /// How many faults may be in force at once in schedules that are derived from others, unless the user
 /// limits them.
-const AT_ONCE: u64 = 3;
+const DERIVED_AT_ONCE: u64 = 3;
 /// How many may be in half of the others.
-const MORE_AT_ONCE: i64 = 3;
+const VARIED_AT_ONCE: i64 = 3;
 
-/// See the [module](self).
-pub(super) struct Subject {
+/// The system that a hunt tests, with its modes.
+pub(super) struct HuntedSystem {
     /// Its name, also that of its folders.
     pub(super) name: String,
     /// The kinds of faults that may be injected.
@@ -65,49 +65,49 @@ struct Mode {
     live: bool,
 }
 
-impl Subject {
+impl HuntedSystem {
     /// The system in these arguments.
     ///
     /// # Errors
     /// If they are invalid, or this machine lacks something.
-    pub(super) fn new(args: &TestOptions) -> anyhow::Result<Subject> {
-        if args.test.to_lowercase().ends_with(".json") {
+    pub(super) fn new(options: &TestOptions) -> anyhow::Result<HuntedSystem> {
+        if options.test.to_lowercase().ends_with(".json") {
             let why = "a plan is a single run: `danso replay` repeats it";
-            return Err(usage(format!("{}: {why}", args.test)));
+            return Err(usage(format!("{}: {why}", options.test)));
         }
-        let mut spec = Spec::from_options(args)?;
-        let from_file = spec.declared || is_test_file(&args.test);
+        let mut spec = Spec::from_options(options)?;
+        let from_file = spec.declared || is_test_file(&options.test);
         // Whatever the file expects of its own schedule.
         spec.verdict = Verdict::Valid;
         spec.anomalies.clear();
         if matches!(spec.faults, Faults::Requests(_)) {
             spec.faults = Faults::Auto;
         }
-        if args.time.is_none() {
-            spec.time = if from_file { spec.time.min(LONGEST_LOAD) } else { LOAD };
+        if options.time.is_none() {
+            spec.time = if from_file { spec.time.min(MAX_LOAD) } else { DEFAULT_LOAD };
         }
-        let mut subject = Subject {
+        let mut system = HuntedSystem {
             name: spec.name.clone(),
             kinds: BTreeSet::new(),
             left_out: Vec::new(),
             modes: Vec::new(),
-            free_rate: args.rate.is_none(),
-            free_clients: args.processes.is_none(),
-            free_time: args.time.is_none() && !from_file,
+            free_rate: options.rate.is_none(),
+            free_clients: options.processes.is_none(),
+            free_time: options.time.is_none() && !from_file,
             free_style: spec.schedule.is_empty(),
             recovery: Duration::ZERO,
         };
-        for spec in modes(&spec, args, from_file) {
+        for spec in modes(&spec, options, from_file) {
             let name = spec.name.clone();
-            match subject.add(spec) {
+            match system.add(spec) {
                 // Not every machine has the faults of every mode.
-                Err(why) if !subject.modes.is_empty() => {
-                    subject.left_out.push(format!("{name}: {why}"));
+                Err(why) if !system.modes.is_empty() => {
+                    system.left_out.push(format!("{name}: {why}"));
                 }
                 added => added?,
             }
         }
-        Ok(subject)
+        Ok(system)
     }
 
     fn add(&mut self, spec: Spec) -> anyhow::Result<()> {
@@ -130,7 +130,7 @@ impl Subject {
             }
         };
         self.kinds.extend(kinds.iter().cloned());
-        let live = Watch::from_parts(&parts, &Budget::with_defaults(&Silent)).is_ok();
+        let live = LiveCheck::from_parts(&parts, &Budget::with_defaults(&Silent)).is_ok();
         self.modes.push(Mode { spec, capabilities, kinds, live });
         Ok(())
     }
@@ -159,12 +159,12 @@ impl Subject {
         }
     }
 
-    /// How long the load of each lifetime lasts.
+    /// How long the load of each run lasts.
     pub(super) fn load(&self) -> Duration {
         self.modes[0].spec.time
     }
 
-    /// Draws the plan of a lifetime; one that is not `plain` has a load and a style of its own.
+    /// Draws the plan of a run; one that is not `plain` has a load and a style of its own.
     ///
     /// # Errors
     /// If it cannot be drawn.
@@ -196,7 +196,7 @@ impl Subject {
         let nodes = plan.target.nodes();
         let request = match capabilities.failure_timeout {
             Some(_) => None,
-            None => absence(kinds, turn, &plan.load, nodes, rng),
+            None => leader_outage(kinds, turn, &plan.load, nodes, rng),
         };
         let Some(request) = request else { return Ok(None) };
         let nodes = NodeId::all(nodes);
@@ -212,7 +212,7 @@ impl Subject {
             let halves = rng.pick(&halves).copied().filter(|_| free).unwrap_or(2);
             (usual.saturating_mul(halves) / 2).max(1)
         };
-        spec.rate = Some(scaled(spec.rate.unwrap_or(RATE), self.free_rate));
+        spec.rate = Some(scaled(spec.rate.unwrap_or(DEFAULT_RATE), self.free_rate));
         spec.processes = scaled(spec.processes, self.free_clients).min(10_000);
         if self.free_time && rng.chance(1, 2) {
             spec.time *= 2;
@@ -225,7 +225,7 @@ impl Subject {
                 _ => {}
             }
             if rng.chance(1, 2) {
-                spec.schedule.insert("at-once".to_owned(), MORE_AT_ONCE.into());
+                spec.schedule.insert("at-once".to_owned(), VARIED_AT_ONCE.into());
             }
             if rng.chance(1, 2) {
                 // Membership, leases and timeouts of operations take their time.
@@ -250,7 +250,7 @@ impl Subject {
         let Mode { spec, capabilities, .. } = &self.modes[mode];
         let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
         let mut style = Style::parse(&spec.schedule, &known).map_err(usage)?;
-        style.at_once = style.at_once.or(Some(AT_ONCE));
+        style.at_once = style.at_once.or(Some(DERIVED_AT_ONCE));
         // Each change needs the nodes that were there before.
         style.exclusive.push(["membership".to_owned()].into());
         let nodes = NodeId::all(plan.target.nodes());
@@ -263,7 +263,7 @@ impl Subject {
 /// One to three kinds of faults: some bugs need the same few again and again. Those that only this
 /// mode tolerates and those that most bugs need are chosen more often.
 fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
-    let usual = PRINCIPAL.iter().filter(|kind| mode.kinds.iter().any(|known| known == *kind));
+    let usual = PRINCIPAL_KINDS.iter().filter(|kind| mode.kinds.iter().any(|known| known == *kind));
     let usual: Vec<String> = usual.map(ToString::to_string).collect();
     let own = if rng.chance(3, 4) { rng.pick(&mode.spec.more_faults) } else { None };
     let mut few: Vec<&String> = own.into_iter().collect();
@@ -281,10 +281,10 @@ fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
 
 /// The ways to use the system: the modes of a bundled target, unless the user chooses settings; the
 /// file's for one that a file describes.
-fn modes(spec: &Spec, args: &TestOptions, from_file: bool) -> Vec<Spec> {
-    let bug = args.bug.as_deref().is_some_and(|bug| bug != "none");
-    let set = args.set.iter().any(|set| !set.starts_with("expect."));
-    let chosen = bug || set || args.workload.is_some() || !args.params.is_empty();
+fn modes(spec: &Spec, options: &TestOptions, from_file: bool) -> Vec<Spec> {
+    let bug = options.bug.as_deref().is_some_and(|bug| bug != "none");
+    let set = options.set.iter().any(|set| !set.starts_with("expect."));
+    let chosen = bug || set || options.workload.is_some() || !options.params.is_empty();
     let target = danso_targets::find(&spec.target).ok().filter(|_| !from_file && !chosen);
     let Some(target) = target else { return vec![spec.clone()] };
     let of = |(i, mode): (usize, &danso_targets::Mode)| {
@@ -302,10 +302,10 @@ fn modes(spec: &Spec, args: &TestOptions, from_file: bool) -> Vec<Spec> {
 mod tests {
     use super::*;
 
-    fn names(args: &TestOptions) -> Vec<String> {
-        let args = TestOptions { faults: Some("kill".to_owned()), ..args.clone() };
-        let subject = Subject::new(&args).unwrap();
-        subject.modes.iter().map(|mode| mode.spec.name.clone()).collect()
+    fn names(options: &TestOptions) -> Vec<String> {
+        let options = TestOptions { faults: Some("kill".to_owned()), ..options.clone() };
+        let system = HuntedSystem::new(&options).unwrap();
+        system.modes.iter().map(|mode| mode.spec.name.clone()).collect()
     }
 
     #[test]

@@ -1,16 +1,18 @@
-//! [`Policy`]: selects the next run when time is limited.
+//! [`Policy`]: selects the next run when time is limited. It is a multi-armed bandit after UCB1
+//! (Auer, Cesa-Bianchi and Fischer, 2002), with our own terms for rarity and cost. A choice takes
+//! time quadratic in the number of combinations.
 //!
 //! Every combination is run once first: those that no earlier suite has run, then those whose
 //! faults have been tried least. After that the one with the highest expected information per time
 //! is next:
 //!
 //! ```text
-//! (learned + curiosity + rarity) / cost
+//! (reward + exploration + rarity) / cost
 //! ```
 //!
-//! - *learned*: the mean information from its runs. An anomaly counts 1 the first time this
+//! - *reward*: the mean information from its runs. An anomaly counts 1 the first time this
 //!   combination shows it, 1/2 the second, 1/3 the third; a run without a verdict half as much.
-//! - *curiosity*: √(ln all runs / its runs), the upper confidence bound of what is not known yet.
+//! - *exploration*: √(ln all runs / its runs), the upper confidence bound of what is not known yet.
 //! - *rarity*: how rarely its kinds of faults and pairs of them were tried on its target: the mean
 //!   of 1 / (1 + times).
 //! - *cost*: the duration of its runs, relative to the mean of all runs.
@@ -36,7 +38,7 @@ pub(super) struct Arm {
     known: bool,
     runs: u32,
     took: Duration,
-    learned: f64,
+    reward: f64,
     /// How often each anomaly was seen here.
     seen: BTreeMap<String, u32>,
     over: u32,
@@ -122,7 +124,7 @@ impl Policy {
             *times += 1;
             news = news.max(1.0 / f64::from(*times));
         }
-        arm.learned += worth * news;
+        arm.reward += worth * news;
     }
 
     fn fits(&self, left: Duration) -> impl Iterator<Item = usize> + '_ {
@@ -151,9 +153,9 @@ impl Policy {
             .fits(left)
             .reduce(|best, i| if self.score(i) > self.score(best) { i } else { best })?;
         let why = format!(
-            "learned {:.2}, curiosity {:.2}, rarity {:.2}, {:.1} s a run",
-            self.learned(best),
-            self.curiosity(best),
+            "reward {:.2}, exploration {:.2}, rarity {:.2}, {:.1} s a run",
+            self.reward(best),
+            self.exploration(best),
             self.rarity(best),
             self.arms[best].cost()
         );
@@ -162,15 +164,15 @@ impl Policy {
 
     fn score(&self, arm: usize) -> f64 {
         let mean = self.arms.iter().map(Arm::cost).sum::<f64>() / self.arms.len() as f64;
-        let worth = self.learned(arm) + self.curiosity(arm) + self.rarity(arm);
+        let worth = self.reward(arm) + self.exploration(arm) + self.rarity(arm);
         worth * mean / self.arms[arm].cost()
     }
 
-    fn learned(&self, arm: usize) -> f64 {
-        self.arms[arm].learned / f64::from(self.arms[arm].runs.max(1))
+    fn reward(&self, arm: usize) -> f64 {
+        self.arms[arm].reward / f64::from(self.arms[arm].runs.max(1))
     }
 
-    fn curiosity(&self, arm: usize) -> f64 {
+    fn exploration(&self, arm: usize) -> f64 {
         let all: u32 = self.arms.iter().map(|a| a.runs).sum();
         (f64::from(all.max(1)).ln() / f64::from(self.arms[arm].runs.max(1))).sqrt()
     }
