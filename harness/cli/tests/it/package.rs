@@ -1,10 +1,10 @@
 //! `ci/package`: each package is installed into an empty root, where danso's main task then works.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use danso_testing::require;
 
-use crate::harness::{DANSO, project, shell, turn};
+use crate::harness::{DANSO, danso, project, shell, turn};
 
 /// Copies the shared libraries that `$ROOT$1` needs into the root and runs the command there, with
 /// the machine's devices and a PID namespace of its own.
@@ -32,20 +32,51 @@ fn installs(packages: &Path, install: &str, danso: &str) {
     ran.exits(0).says("verdict     valid");
 }
 
+/// Builds the packages in a folder below `dir`, and returns that.
+fn packaged(dir: &Path) -> PathBuf {
+    let package = project().join("ci/package");
+    let pack = format!("{} --binary {DANSO} --out packages", package.display());
+    shell(dir, &format!("{pack} && cd packages && sha256sum -c SHA256SUMS")).exits(0);
+    dir.join("packages")
+}
+
+#[test]
+fn every_package_has_a_stripped_binary_completions_and_man_pages() {
+    let has_tools = shell(&project(), "hash python3 strip readelf ar").code == Some(0);
+    require!(has_tools, "python3 and binutils: install them");
+    let dir = tempfile::tempdir().unwrap();
+    let packages = packaged(dir.path());
+    let unpack = "mkdir tar deb
+        tar xzf danso-*.tar.gz --strip-components=1 -C tar
+        ar p danso_*.deb data.tar.gz | tar xz -C deb
+        gunzip deb/usr/share/man/man1/*.1.gz
+        python3 -m zipfile -e danso-*.whl wheel
+        mv wheel/danso-*.data wheel/data";
+    shell(&packages, unpack).exits(0);
+    let printed = |args: &[&str]| danso(dir.path(), args).out;
+    for (binary, share, zsh) in [
+        ("tar/danso", "tar/share", "site-functions"),
+        ("deb/usr/bin/danso", "deb/usr/share", "vendor-completions"),
+        ("wheel/data/scripts/danso", "wheel/data/data/share", "site-functions"),
+    ] {
+        let sections = shell(&packages, &format!("readelf --sections {binary}"));
+        assert!(!sections.exits(0).says(".text").out.contains(".symtab"), "{binary}");
+        let read = |file: &str| std::fs::read_to_string(packages.join(share).join(file)).unwrap();
+        assert_eq!(read("bash-completion/completions/danso"), printed(&["completions", "bash"]));
+        assert_eq!(read(&format!("zsh/{zsh}/_danso")), printed(&["completions", "zsh"]));
+        assert_eq!(read("fish/vendor_completions.d/danso.fish"), printed(&["completions", "fish"]));
+        assert_eq!(read("man/man1/danso.1"), printed(&["man"]));
+        assert!(read("man/man1/danso-run.1").contains("SYNOPSIS"), "{share}");
+    }
+}
+
 #[test]
 #[ignore = "nightly"]
 fn every_package_installs_into_an_empty_root_and_runs() {
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    let package = project().join("ci/package");
-    // Debug symbols only slow down packaging.
-    let pack = format!(
-        "strip -o danso {DANSO} && {} --binary danso --out packages && cd packages && sha256sum -c SHA256SUMS",
-        package.display()
-    );
-    shell(dir.path(), &pack).exits(0);
-    let packages = dir.path().join("packages");
+    let packages = packaged(dir.path());
     let unpack = "tar xzf danso-*.tar.gz --strip-components=1 -C $ROOT";
     installs(&packages, unpack, "/danso");
     let dpkg = "mkdir -p $ROOT/var/lib/dpkg && touch $ROOT/var/lib/dpkg/status
