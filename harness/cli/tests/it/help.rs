@@ -1,6 +1,8 @@
-//! `danso help`: commands and pages of the manual, without a checkout.
+//! Help without a checkout: commands, pages of the manual, man pages, completions, colours.
 
-use crate::harness::{danso, project};
+use danso_testing::require;
+
+use crate::harness::{danso, project, shell};
 
 #[test]
 fn pages_of_the_manual_are_in_the_binary() {
@@ -26,4 +28,64 @@ fn the_help_of_a_command_comes_before_its_page() {
     let page = said.out.find("\n# ").unwrap();
     assert!(usage < page);
     danso(dir.path(), &["help", "maelstrom", "test"]).exits(0).says("--time-limit");
+}
+
+#[test]
+fn shells_complete_commands_and_options() {
+    let dir = tempfile::tempdir().unwrap();
+    let complete = r#"
+        source <($DANSO completions bash)
+        complete_last() {
+            COMP_WORDS=(danso "$@") COMP_CWORD=$#
+            _danso danso "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"
+            echo "${COMPREPLY[*]}"
+        }
+        complete_last hu; complete_last run --check-l; complete_last hunt --guide r"#;
+    assert_eq!(shell(dir.path(), complete).exits(0).out, "hunt\n--check-live\nrandom\n");
+    danso(dir.path(), &["completions", "zsh"]).exits(0).says("#compdef danso").says("--check-live");
+    danso(dir.path(), &["completions", "fish"])
+        .exits(0)
+        .says("complete -c danso")
+        .says("-l check-live");
+    danso(dir.path(), &["completions", "csh"]).exits(254).says("bash");
+}
+
+#[test]
+fn every_command_has_a_man_page() {
+    let dir = tempfile::tempdir().unwrap();
+    danso(dir.path(), &["man", "--out", "man1"]).exits(0);
+    let page =
+        |name: &str| std::fs::read_to_string(dir.path().join(format!("man1/{name}.1"))).unwrap();
+    assert_eq!(danso(dir.path(), &["man"]).exits(0).out, page("danso"));
+    let help = danso(dir.path(), &["--help"]).out;
+    let (_, commands) = help.split_once("Commands:\n").unwrap();
+    let lines = commands
+        .lines()
+        .take_while(|line| !line.is_empty())
+        .filter(|line| !line.starts_with("   "));
+    let commands: Vec<_> = lines.filter_map(|line| line.split_whitespace().next()).collect();
+    assert!(commands.contains(&"run"), "{commands:?}");
+    for command in commands {
+        assert!(page(&format!("danso-{command}")).contains(".SH SYNOPSIS"), "{command}");
+        assert!(page("danso").contains(&format!("danso\\-{command}(1)")), "{command}");
+    }
+    assert!(page("danso-maelstrom-test").contains(r"\-\-time\-limit"));
+    assert!(page("danso-run").contains(".nf\nExamples:\n"), "examples keep their lines");
+    danso(dir.path(), &["man", "--out", "/dev/null/x"]).exits(254).says("--out /dev/null/x");
+}
+
+#[test]
+fn a_terminal_has_colours_unless_they_are_turned_off() {
+    let has_script = shell(&project(), "script --version").code == Some(0);
+    require!(has_script, "script: install util-linux");
+    for args in ["plan nothing", "help json", "help run", "--help", "list targets"] {
+        let on_terminal = |variables: &str| {
+            let clean = "env -u NO_COLOR -u CLICOLOR -u CLICOLOR_FORCE TERM=xterm PAGER=";
+            let script = format!("{clean} {variables} script -qc \"$DANSO {args}\" /dev/null");
+            shell(&project(), &script).out
+        };
+        assert!(on_terminal("").contains('\u{1b}'), "{args}");
+        let plain = on_terminal("NO_COLOR=1") + &on_terminal("NO_COLOR=1 CLICOLOR_FORCE=1");
+        assert!(!plain.is_empty() && !plain.contains('\u{1b}'), "{args}: {plain}");
+    }
 }

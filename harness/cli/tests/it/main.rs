@@ -17,6 +17,7 @@ mod harness;
 mod help;
 mod hostile;
 mod hunt;
+mod json;
 mod killed;
 mod kubernetes;
 mod lab;

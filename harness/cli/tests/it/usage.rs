@@ -86,14 +86,19 @@ fn what_there_is_can_be_listed() {
     workloads.says("targets: raft-kv").says("targets: your own").says("anomalies: stale-read");
     let models = list("models");
     models.exits(0);
+    // Long lines are wrapped.
+    let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = unwrapped(&models.out);
     for spec in danso::checkers::CHECKERS {
-        let line = |line: &str| {
-            let (name, about) = line.split_once(' ').unwrap_or_default();
-            name == spec.name && about.trim() == spec.about
-        };
-        assert!(models.out.lines().any(line), "{}", spec.name);
+        assert!(models.out.lines().any(|line| line.starts_with(&format!("{} ", spec.name))));
+        assert!(
+            text.contains(&unwrapped(&format!("{} {}", spec.name, spec.about))),
+            "{}",
+            spec.name
+        );
         for param in spec.params {
-            models.says(&format!("--param {}=", param.name)).says(param.about);
+            models.says(&format!("--param {}=", param.name));
+            assert!(text.contains(&unwrapped(param.about)), "{} {}", spec.name, param.name);
         }
     }
     let targets = danso(dir.path(), &["list", "targets"]);
@@ -112,6 +117,56 @@ fn what_there_is_can_be_listed() {
     refused(&["list", "faults", "kil"], &["no fault `kil`", "kill"]);
     danso(dir.path(), &["doctor"]).exits(0).says("proxy");
     danso(dir.path(), &["doctor", "--clean"]).exits(0);
+}
+
+#[test]
+fn lists_fit_100_columns() {
+    let lists =
+        ["targets", "workloads", "faults", "checkers", "models"].map(|list| [list, "--details"]);
+    for args in lists.iter().chain(&[["raft-kv", "postgres-txn"], ["register", "kill"]]) {
+        let listed = danso(&project(), &[&["list"], &args[..]].concat());
+        for line in listed.exits(0).out.lines() {
+            assert!(line.chars().count() <= 100, "{args:?}: {line}");
+        }
+    }
+}
+
+#[test]
+fn tests_are_listed_by_system_with_their_verdict_and_what_they_check() {
+    let listed = danso(&project(), &["list", "targets"]).out;
+    let mut abouts = std::collections::BTreeSet::new();
+    for file in std::fs::read_dir(project().join("targets/external")).unwrap() {
+        let file = file.unwrap().file_name().into_string().unwrap();
+        let Some(name) = file.strip_suffix(".toml") else { continue };
+        let system = name.split('-').next().unwrap();
+        let group = listed.split("\n\n").find(|group| group.starts_with(&format!("{system}, ")));
+        let row = group.unwrap().lines().find_map(|line| line.strip_prefix(&format!("{name} ")));
+        let (verdict, about) = row.unwrap().trim().split_once(' ').unwrap();
+        let text = std::fs::read_to_string(project().join("targets/external").join(&file)).unwrap();
+        let test: toml::Table = toml::from_str(&text).unwrap();
+        let expected = test.get("expect").and_then(|expect| expect.get("verdict")?.as_str());
+        assert_eq!(verdict, expected.unwrap_or("valid"), "{name}");
+        assert!(
+            text.starts_with(&format!("# {}\n", about.trim())),
+            "{name}: shorten its first line"
+        );
+        assert!(abouts.insert((system.to_owned(), about.trim())), "{name} repeats `{about}`");
+    }
+    assert!(abouts.len() > 30, "{abouts:?}");
+}
+
+#[test]
+fn a_setting_overrides_an_argument_under_either_name() {
+    let dir = tempfile::tempdir().unwrap();
+    for (in_file, typed) in [("times", "count"), ("count", "times")] {
+        let fault = format!("[[fault]]\nkind = 'kill-on-start'\nargs = {{ {in_file} = 2 }}\n");
+        std::fs::write(dir.path().join("t.toml"), format!("[target]\nkind = 'raft-kv'\n{fault}"))
+            .unwrap();
+        let set = format!("fault.0.args.{typed}=3");
+        danso(dir.path(), &["plan", "t.toml", "--json", "--set", &set])
+            .exits(0)
+            .says("\"times\": 3");
+    }
 }
 
 #[test]
