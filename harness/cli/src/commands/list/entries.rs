@@ -80,13 +80,17 @@ fn bundled_target(target: &TargetSpec) -> Entry {
         let table = if name.contains('.') { "" } else { "params." };
         Preset { workload, path: format!("{table}{name}"), value: value() }
     });
+    let options = target
+        .options
+        .iter()
+        .map(|option| Setting { name: target.standard_name(option.name), ..option.into() });
     let bugs = target.bugs.iter().map(|bug| Named { name: bug.name, about: bug.about.to_owned() });
     Entry {
         expect: Some(Expected { verdict: Verdict::Valid.to_string(), anomalies: Vec::new() }),
         nodes: target.nodes,
         workloads: target.workloads.to_vec(),
         presets: presets.collect(),
-        options: target.options.iter().map(Setting::from).collect(),
+        options: options.collect(),
         bugs: bugs.collect(),
         ..Entry::new("bundled-target", target.name, target.about)
     }

@@ -80,10 +80,10 @@ pub(super) struct Preset {
 /// An option of a target, or a parameter of a workload or model.
 #[derive(Serialize)]
 pub(super) struct Setting {
-    name: &'static str,
+    pub(super) name: &'static str,
     #[serde(serialize_with = "as_json")]
-    default: Value,
-    about: &'static str,
+    pub(super) default: Value,
+    pub(super) about: &'static str,
 }
 
 impl From<&ParamSpec> for Setting {

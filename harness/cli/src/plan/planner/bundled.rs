@@ -32,7 +32,8 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
             workload.name
         )));
     }
-    let (mut options, mut params) = (spec.options.clone(), spec.params.clone());
+    let mut options = target.stored_options(&spec.options).map_err(about_target)?;
+    let mut params = spec.params.clone();
     for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == workload.name) {
         let (given, name) = match name.strip_prefix("options.") {
             Some(option) => (&mut options, option),
