@@ -163,9 +163,10 @@ fn a_setting_overrides_an_argument_under_either_name() {
         std::fs::write(dir.path().join("t.toml"), format!("[target]\nkind = 'raft-kv'\n{fault}"))
             .unwrap();
         let set = format!("fault.0.args.{typed}=3");
-        danso(dir.path(), &["plan", "t.toml", "--json", "--set", &set])
-            .exits(0)
-            .says("\"times\": 3");
+        let plan = danso(dir.path(), &["plan", "t.toml", "--json", "--set", &set]);
+        let plan = danso::vocab::codec::plan::read(plan.exits(0).out.as_bytes()).unwrap();
+        let kills = plan.schedule.injections[0].fault.args.get("after").unwrap();
+        assert_eq!(kills.list().unwrap().len(), 3, "{typed}");
     }
 }
 

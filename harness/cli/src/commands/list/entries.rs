@@ -57,7 +57,7 @@ fn group(title: impl Into<String>, entries: impl IntoIterator<Item = Entry>) -> 
 }
 
 fn targets() -> anyhow::Result<Vec<Group>> {
-    let title = "bundled systems: name, expected verdict without --bug, what is checked";
+    let title = "bundled systems: name, expected verdict without a planted bug, what is checked";
     let mut groups = vec![group(title, TARGETS.iter().map(bundled_target))];
     let tests = embedded::tests();
     for tests in tests.chunk_by(|a, b| a.system() == b.system()) {
