@@ -6,6 +6,8 @@ use std::fmt::Write as _;
 
 use console::{Style, measure_text_width};
 
+use crate::common::manual::pages;
+
 /// Columns that text is indented by below its heading.
 const INDENT: usize = 2;
 
@@ -198,6 +200,8 @@ fn inline(text: &str) -> String {
             out += &inline(label);
             let page = target.split('#').next().and_then(|path| path.strip_suffix(".md"));
             let topic = page.and_then(|path| path.rsplit('/').next());
+            // Pages outside of `docs/` are not in the binary.
+            let topic = topic.filter(|topic| pages().iter().any(|page| page.topic == *topic));
             match topic {
                 Some(topic) if !label.contains(topic) => {
                     let _ = write!(out, " (danso\u{a0}help\u{a0}{topic})");
@@ -248,14 +252,21 @@ mod tests {
         let links = "see [faults](faults.md#kinds), [the manual](docs/ci.md) and [it](https://x.y), not [this]";
         let shown = "  see faults, the manual (danso help ci) and it <https://x.y>, not [this]\n";
         assert_eq!(plain(links, 100), shown);
+        assert_eq!(
+            plain("[record](../ci/track-record.md)\n![report](report.png)", 100),
+            "  record\n"
+        );
     }
 
     #[test]
     fn no_page_loses_a_word() {
-        for page in crate::common::manual::pages() {
+        for page in pages() {
             let shown = plain(page.text, 80);
             let words = page.text.split(|c: char| !c.is_alphanumeric()).filter(|w| w.len() > 12);
-            for word in words.filter(|word| !page.text.contains(&format!("/{word}"))) {
+            let is_in_link = |word: &str| {
+                ["/", ".md#"].iter().any(|before| page.text.contains(&format!("{before}{word}")))
+            };
+            for word in words.filter(|word| !is_in_link(word)) {
                 // Long words occur outside of link targets and of headers of tables with two
                 // columns.
                 assert!(shown.contains(word), "{}: {word}", page.topic);
