@@ -66,17 +66,20 @@ fn documented(document: &Value, table: &[(String, String)]) -> Vec<String> {
     table.iter().map(|(field, _)| field.clone()).filter(|field| !seen.contains(field)).collect()
 }
 
-/// The table of a section, and that of a subsection below each of these paths.
-fn nested(heading: &str, subheading: &str, paths: &[&str]) -> Vec<(String, String)> {
+/// The table of a section, with the table of a subsection below each of these paths.
+fn nested(heading: &str, parts: &[(&str, &str)]) -> Vec<(String, String)> {
     let mut all = table(heading);
-    for path in paths {
+    for (path, subheading) in parts {
         all.extend(table(subheading).into_iter().map(|(field, t)| (format!("{path}.{field}"), t)));
     }
     all
 }
 
 fn results_table() -> Vec<(String, String)> {
-    nested("results.json", "Figures", &["checkers[].anomalies[].figure"])
+    nested(
+        "results.json",
+        &[("checkers[].anomalies[].figure", "Figures"), ("faults[]", "Injections")],
+    )
 }
 
 /// The whole of stdout as one document.
@@ -233,8 +236,9 @@ fn lists_have_all_details() {
 fn the_doctor_gives_the_same_answers_as_in_text() {
     let dir = tempfile::tempdir().unwrap();
     let diagnosis = document(&danso(dir.path(), &["doctor", "--json"]), 0);
-    let features = ["networks[]", "isolation[]", "disks[]", "faults[]"];
-    let unseen = documented(&diagnosis, &nested("doctor", "Features", &features));
+    let features =
+        ["networks[]", "isolation[]", "disks[]", "faults[]"].map(|path| (path, "Features"));
+    let unseen = documented(&diagnosis, &nested("doctor", &features));
     assert_eq!(unseen, ["networks[].about", "isolation[].about", "disks[].about"]);
     let text = danso(dir.path(), &["doctor"]);
     for fault in diagnosis["faults"].as_array().unwrap() {
