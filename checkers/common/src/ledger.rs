@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::{Anomaly, Finding, History, Limits, Name, Op, Value};
-
-use crate::limits::check_memory;
+use danso_vocab::{Anomaly, Finding, Name, Op, Value};
 
 /// Anomalies of each name that are shown; the finding has the total number.
 const MAX_SHOWN_PER_NAME: u64 = 10;
@@ -20,11 +18,6 @@ pub fn anomaly<'h>(
 ) -> Anomaly {
     let ops = ops.into_iter().map(Op::id).collect();
     Anomaly { name: "".into(), key, ops, because, explain: Vec::new(), figure: None }
-}
-
-/// Why a history is too large, if a check needs this many bytes for each operation.
-pub fn too_large(history: &History, bytes: u64, limits: &Limits) -> Option<String> {
-    check_memory(history, bytes, limits).err().map(String::from)
 }
 
 /// Collects anomalies, reasons for `unknown` and statistics for a [`Finding`]. Stores only a few
