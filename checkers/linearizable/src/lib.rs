@@ -1,5 +1,6 @@
 //! Models of objects, and whether a history of them is linearizable.
 
+mod alphabet;
 pub mod linearizable;
 pub mod models;
 pub mod shrink;

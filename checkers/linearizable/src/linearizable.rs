@@ -11,25 +11,25 @@
 //! history is one object. If only some have one, the answer is `unknown`, because it is unclear
 //! which objects the others touch. The same goes for an operation that the model does not know.
 //!
-//! **How.** Procedures that need no search run first ([`polynomial`]): they decide objects whose
+//! **Stages.** Procedures that need no search run first ([`polynomial`]): they decide objects whose
 //! values are unique or whose changes have a known order, in linear or nearly linear time, and
 //! reject histories they cannot decide. Then an object is split into its independent parts
 //! (`object/parts.rs`), and two passes look for an operation that no order can explain: one that read a
 //! value no operation had written (`unwritten.rs`), or a register's value that was already
 //! overwritten (`impossible.rs`). The search decides what is left.
 //!
-//! **The search.** Depth-first search over configurations in normal form with exact memory of dead
-//! ones, after and with reductions that provably keep the verdict (`search/reduce.rs`). With
-//! *n* operations, at most *c* of them open at once and *s* states reachable per set of linearized
-//! operations, it visits at most *n*·2^*c*·*s* configurations, each in O(*c*²): linear in *n* for
-//! bounded concurrency, exponential in *c* at worst (the problem is NP-complete). Operations of
-//! unknown outcome multiply this by the ways to use them. On registers most of that is avoided:
-//! those whose effect no operation can have observed are dropped, those whose effect some operation
-//! must have observed get a deadline, and the search begins without counting them. Where no value
-//! is written twice it is close to linear. Where it runs out of memory, or takes long and a thread
-//! is free, a breadth-first engine takes over or joins (`search/portfolio.rs`).
+//! **The search.** The algorithm of Wing and Gong (1993) as improved by Lowe (2017): depth first over
+//! configurations in normal form with exact memory of dead ones, after and with reductions that
+//! provably keep the verdict (`search/reduce.rs`). With *n* operations, at most *c* of them open at
+//! once and *s* states reachable per set of linearized operations, it visits at most *n*·2^*c*·*s*
+//! configurations, each in O(*c*²): linear in *n* for bounded concurrency, exponential in *c* at
+//! worst (the problem is NP-complete). Operations of unknown outcome multiply this by the ways to
+//! use them. On registers most of that is avoided: those whose effect no operation can have
+//! observed are dropped, those whose effect some operation must have observed get a deadline, and
+//! the search begins without counting them. Where no value is written twice it is close to linear.
+//! Where it runs out of memory, or takes long and a thread is free, a breadth-first engine takes
+//! over or joins (`search/portfolio.rs`).
 //!
-
 //! **Trust.** A linearization is replayed against the model and real time before the history is
 //! called valid. A refutation is repeated, within bounds, by a search without any reasoning about
 //! values; and the plain search refutes the few operations of the counterexample once more. If
@@ -37,10 +37,10 @@
 
 mod certify;
 mod impossible;
-mod judge;
 #[doc(hidden)]
 pub mod live;
 mod object;
+mod object_checker;
 pub mod polynomial;
 mod search;
 mod unwritten;
@@ -55,13 +55,14 @@ use std::marker::PhantomData;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use danso_checkers_common::objects::{Object, objects};
+use danso_checkers_common::index::Row;
+use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
 use danso_vocab::{Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
 
 pub use crate::verify::RemovalRules;
-use judge::{Judge, Judged, Ruling};
-use object::erased::{Boxed, Erased};
+use object::erased::{BoxedModel, ErasedModel};
+use object_checker::{ObjectChecker, ObjectResult, ObjectVerdict};
 use polynomial::Polynomial;
 use search::reduce::Reductions;
 use violation::Violation;
@@ -70,7 +71,7 @@ use violation::Violation;
 const NAME: &str = "linearizable";
 
 /// The number of anomalies shown; the finding gives the number of the others.
-const SHOWN: usize = 10;
+const MAX_SHOWN_ANOMALIES: usize = 10;
 
 /// The anomalies of registers; other kinds of objects also have [`OTHER_ANOMALIES`].
 pub const ANOMALIES: &[&str] = &[
@@ -137,7 +138,7 @@ impl Decider {
         let about: Vec<_> = about.iter().filter_map(|id| history.op(*id)).collect();
         let key = about.first().and_then(|op| op.key_id());
         let of_object = |op: &Op<'_>| op.key_id() == key && !self.model.ignores(op.f());
-        let rows: Vec<u32> = about.iter().map(|op| op.row() as u32).collect();
+        let rows: Vec<Row> = about.iter().copied().map(Row::from).collect();
         let rules = |upto| {
             let ops = history.ops().filter(of_object);
             RemovalRules::new(&*self.model, ops, &rows, upto).with_sources()
@@ -173,20 +174,24 @@ pub struct Linearizable<M> {
 
 /// The part of the checker that does not depend on the type of the model.
 struct Decider {
-    model: Box<Erased>,
+    model: Box<ErasedModel>,
     procedures: Vec<Box<dyn Polynomial>>,
     algorithm: Algorithm,
     reductions: Reductions,
+    /// Whether `impossible.rs` and `unwritten.rs` run before the search. Tests of the search turn them
+    /// off, since they would refute most small histories.
+    linear_passes: bool,
 }
 
 impl<M: Model + 'static> Linearizable<M> {
     /// Creates a checker for `model`.
     pub fn new(model: M) -> Self {
         let decider = Decider {
-            model: Box::new(Boxed(model)),
+            model: Box::new(BoxedModel(model)),
             procedures: Vec::new(),
             algorithm: Algorithm::Auto,
             reductions: Reductions::ALL,
+            linear_passes: true,
         };
         Linearizable { decider, model: PhantomData }
     }
@@ -205,54 +210,65 @@ impl<M: Model + 'static> Linearizable<M> {
         self
     }
 
+    /// A checker in which the search with these reductions decides alone.
     #[cfg(test)]
-    fn with(model: M, reductions: Reductions) -> Self {
+    fn search_only(model: M, reductions: Reductions) -> Self {
         let mut checker = Linearizable::new(model);
         checker.decider.reductions = reductions;
+        checker.decider.linear_passes = false;
         checker
     }
 }
 
 impl Decider {
-    /// A judge for this number of objects; with `witness` it also returns linearizations.
-    fn judge<'a>(&'a self, limits: &'a Limits, objects: usize, witness: bool) -> Judge<'a> {
-        Judge {
+    /// A checker for each of this number of objects; with `witness` it also returns linearizations.
+    fn object_checker<'a>(
+        &'a self,
+        limits: &'a Limits,
+        objects: usize,
+        witness: bool,
+    ) -> ObjectChecker<'a> {
+        ObjectChecker {
             model: &*self.model,
             procedures: &self.procedures,
             algorithm: self.algorithm,
             witness,
             reductions: self.reductions,
+            linear_passes: self.linear_passes,
             limits,
             threads: limits.threads.clamp(1, objects.max(1)) as u64,
             spare: limits.threads >= 2 * objects,
         }
     }
 
-    fn judge_all(&self, history: &History, objects: &[Object<'_>], limits: &Limits) -> Vec<Judged> {
-        let judge = self.judge(limits, objects.len(), false);
+    fn check_objects(
+        &self,
+        history: &History,
+        objects: &[Vec<Row>],
+        limits: &Limits,
+    ) -> Vec<ObjectResult> {
+        let checker = self.object_checker(limits, objects.len(), false);
         limits.progress.objects(objects.len() as u64);
-        let object = |object: &Object<'_>| {
-            let judged = judge.object(history, &object.rows);
+        let object = |rows: &Vec<Row>| {
+            let result = checker.object(history, rows);
             limits.progress.decided();
-            judged
+            result
         };
-        if objects.len() > 1 {
-            keep_freed_memory();
-        }
-        let threads = judge.threads;
+
+        let threads = checker.threads;
         if threads == 1 {
             return objects.iter().map(object).collect();
         }
         // The largest first, so that no thread is left with a large one at the end.
         let mut order: Vec<usize> = (0..objects.len()).collect();
-        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].rows.len()));
+        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].len()));
         let (next, done) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
         std::thread::scope(|scope| {
             for _ in 0..threads {
                 scope.spawn(|| {
                     while let Some(&i) = order.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        let judged = object(&objects[i]);
-                        done.lock().expect("no thread panics holding this").insert(i, judged);
+                        let result = object(&objects[i]);
+                        done.lock().expect("no thread panics holding this").insert(i, result);
                     }
                 });
             }
@@ -305,29 +321,29 @@ impl Decider {
             let reason = "there is no operation, so there is nothing to decide";
             return Finding::unknown(name, format!("{reason}{}", left_out(history, &*self.model)));
         }
-        let judged = self.judge_all(history, &objects, limits);
-        let mut finding = self.finding(history, judged);
+        let result = self.check_objects(history, &objects, limits);
+        let mut finding = self.finding(history, result);
         finding.stats.insert("keys".into(), objects.len() as u64);
         finding.reason += &left_out(history, &*self.model);
         finding
     }
 
-    fn finding(&self, history: &History, judged: Vec<Judged>) -> Finding {
-        let (name, keys) = (NAME, judged.len());
+    fn finding(&self, history: &History, result: Vec<ObjectResult>) -> Finding {
+        let (name, keys) = (NAME, result.len());
         let mut stats = [("ops", 0), ("states", 0), ("concurrency", 0), ("bytes", 0)];
         let mut violated: Vec<Violation> = Vec::new();
         let mut undecided = Vec::new();
         let mut by = BTreeMap::<&'static str, u64>::new();
-        for object in judged {
+        for object in result {
             *by.entry(object.by).or_default() += 1;
             stats[0].1 += object.ops;
             stats[1].1 += object.visited;
             stats[2].1 = object.concurrency.max(stats[2].1);
             stats[3].1 = object.bytes.max(stats[3].1);
-            match object.ruling {
-                Ruling::Linearizable(_) => {}
-                Ruling::Violated(violation) => violated.push(violation),
-                Ruling::Undecided(reason) => undecided.push(reason),
+            match object.verdict {
+                ObjectVerdict::Linearizable(_) => {}
+                ObjectVerdict::Violated(violation) => violated.push(violation),
+                ObjectVerdict::Undecided(reason) => undecided.push(reason),
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
@@ -335,8 +351,11 @@ impl Decider {
         let violated = violation::stalest_first(violated, history);
         let (invalid, unknown) = (violated.len(), undecided.len());
         let mut finding = if invalid > 0 {
-            let shown =
-                violated.into_iter().take(SHOWN).map(|violation| violation.anomaly).collect();
+            let shown = violated
+                .into_iter()
+                .take(MAX_SHOWN_ANOMALIES)
+                .map(|violation| violation.anomaly)
+                .collect();
             Finding::invalid(name, shown)
         } else if let Some(first) = undecided.first() {
             let more = if unknown > 1 {
@@ -359,7 +378,8 @@ impl Decider {
         };
         if invalid > 1 {
             finding.reason += &format!(" ({invalid} keys are violated");
-            finding.reason += if invalid > SHOWN { ", the first 10 are shown)" } else { ")" };
+            finding.reason +=
+                if invalid > MAX_SHOWN_ANOMALIES { ", the first 10 are shown)" } else { ")" };
         }
         for (name, value) in stats {
             finding.stats.insert(name.into(), value);
@@ -373,21 +393,15 @@ impl Decider {
     }
 }
 
-/// glibc returns freed memory to the kernel after every object, and the page faults of the next one
-/// take a sixth of its time. It keeps twice as much as the largest block that was freed so far (see
-/// `M_MMAP_THRESHOLD` in mallopt(3)). This block is never touched.
-fn keep_freed_memory() {
-    drop(std::hint::black_box(Vec::<u8>::with_capacity(4 << 20)));
-}
-
-/// The objects of a history. Failed operations are kept: a read of a value they would have written
-/// has its own anomaly name.
-fn split<'h>(history: &'h History, model: &Erased) -> Result<Vec<Object<'h>>, String> {
-    objects(history, &|f| !model.ignores(f))
+/// The rows of each object of a history. Failed operations are kept: a read of a value they would
+/// have written has its own anomaly name.
+fn split(history: &History, model: &ErasedModel) -> Result<Vec<Vec<Row>>, String> {
+    let objects = objects(history, &|f| !model.ignores(f))?.into_iter();
+    Ok(objects.map(|object| object.rows.into_iter().map(Row::from_raw).collect()).collect())
 }
 
 /// The numbers of operations that the model does not cover, as the end of a sentence.
-fn left_out(history: &History, model: &Erased) -> String {
+fn left_out(history: &History, model: &ErasedModel) -> String {
     if !history.fs().any(|f| model.ignores(f)) {
         return String::new();
     }

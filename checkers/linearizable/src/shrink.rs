@@ -1,23 +1,25 @@
 //! Shrinks a refuted history to the smallest part of it that is refuted for the same reason.
 //!
 //! **Witnesses.** A part is a *witness* if the checker finds in it an anomaly of the same name on
-//! the same key, and if any refutation of the part refutes the whole (see [`RemovalRules`]). The latter is
-//! what makes shrinking of histories difficult: a read whose write was removed is invalid, too, but
-//! that proves nothing about the system.
+//! the same key, and if any refutation of the part refutes the whole (see [`RemovalRules`]). The
+//! latter is what makes shrinking of histories difficult: a read whose write was removed is
+//! invalid, too, but that proves nothing about the system.
 //!
 //! Checkers other than linearizability have no such rules. There a part is a witness if the checker
 //! finds the same anomaly about the same operation ([`shrink_any`]).
 //!
-//! **How.** The operations that a checker lists in its anomaly are refuted on their own; together
+//! **Method.** The operations that a checker lists in its anomaly are refuted on their own; together
 //! with the operations they require they are the start. If that does not show the same anomaly, the
 //! start is the shortest prefix of the object's history that does. From there operations are
-//! removed until no single one can be (`minimize`).
+//! removed until no single one can be (`minimize`): the result is 1-minimal, as in delta debugging
+//! (Zeller and Hildebrandt 2002).
 //!
 //! **The result.** At the end every operation is removed once more, alone. Either the rest is valid
 //! then, or it is not a witness: [`Shrunk::each`] has the result for each operation.
 
 mod restrict;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::{count, minimize};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, OpId, Progress, Verdict};
 
@@ -68,7 +70,8 @@ pub enum Refusal {
 
 /// The smallest witness found for any of the reported anomalies.
 ///
-/// # Errors If the history is not refuted, or no part of it can be left out.
+/// # Errors
+/// If the history is not refuted, or no part of it can be left out.
 pub fn shrink(
     history: &History,
     checker: &dyn Linearizability,
@@ -78,9 +81,10 @@ pub fn shrink(
     smallest(history, checker, limits, Rules { of: &rules, sound: true })
 }
 
-/// The same for any checker.
+/// The smallest witness found for any of the reported anomalies, for a checker without removal rules.
 ///
-/// # Errors If the history is not refuted, or no part of it can be left out.
+/// # Errors
+/// If the history is not refuted, or no part of it can be left out.
 pub fn shrink_any(
     history: &History,
     checker: &dyn Checker,
@@ -139,7 +143,7 @@ fn smallest(
 }
 
 /// The number of operations beyond which required ones are not removed to check the result.
-const MANY: usize = 64;
+const MAX_RECHECKED_OPS: usize = 64;
 
 /// The search for one anomaly.
 struct Search<'a> {
@@ -164,7 +168,8 @@ impl Search<'_> {
         Some((part, finding))
     }
 
-    /// The same anomaly in a part; without sound rules, it also has to be about the same operation.
+    /// The anomaly of a part that matches the original one in name and key; without sound rules, also
+    /// in its first operation.
     fn same(&self, part: &Restricted, finding: &Finding) -> Option<Anomaly> {
         let of_part = finding.anomalies.iter().map(|anomaly| part.original(anomaly));
         let mut same = of_part.filter(|a| a.name == self.anomaly.name && a.key == self.anomaly.key);
@@ -183,8 +188,8 @@ impl Search<'_> {
     /// The operations listed in the anomaly, with the operations they require.
     fn core(&mut self) -> Option<Vec<bool>> {
         let named = self.anomaly.ops.iter().filter_map(|id| self.history.op(*id));
-        let rows: Vec<u32> = named.map(|op| op.row() as u32).collect();
-        let mut kept = self.removal_rules.marked(&rows);
+        let rows: Vec<Row> = named.map(Row::from).collect();
+        let mut kept = self.removal_rules.mark_rows(&rows);
         self.removal_rules.complete(&mut kept);
         self.witness(&kept).then_some(kept)
     }
@@ -230,12 +235,12 @@ impl Search<'_> {
 
     fn each(&mut self, kept: &[bool]) -> Vec<(OpId, Without)> {
         let mut each = Vec::new();
-        let many = count(kept) > MANY;
+        let many = count(kept) > MAX_RECHECKED_OPS;
         for i in (0..kept.len()).filter(|i| kept[*i]) {
             let mut fewer = kept.to_vec();
             fewer[i] = false;
-            let row = self.removal_rules.rows(&(0..kept.len()).map(|j| j == i).collect::<Vec<_>>());
-            let id = self.history.row(row[0] as usize).id();
+            let only: Vec<bool> = (0..kept.len()).map(|j| j == i).collect();
+            let id = self.removal_rules.kept_rows(&only)[0].op(self.history).id();
             // With many operations the individual results matter little, so required ones are not
             // checked.
             let needed = many && !self.removal_rules.hold(&fewer);

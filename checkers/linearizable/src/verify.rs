@@ -1,6 +1,7 @@
-//! Verifies a [`Proof`]: short, slow, and without any code of the searches that find proofs. It
-//! needs the history, and the model's definition of what may be split or removed ([`Model::parts`],
-//! [`Model::unit`], [`Model::access`], [`Model::data_flow`]).
+//! Verifies a [`Proof`], as the checker of a certifying algorithm does: short, slow, and without
+//! any code of the searches that find proofs. It needs the history, and the model's definition of
+//! what may be split or removed ([`Model::parts`], [`Model::unit`], [`Model::access`],
+//! [`Model::data_flow`]).
 //!
 //! **Valid.** Each order is replayed against the model and real time, and together they must
 //! contain all operations that took effect.
@@ -8,14 +9,16 @@
 //! **Invalid.** [`RemovalRules`] must allow that the core stays alone: then any linearization of
 //! the whole yields one of the core. All orders of the core are tried, breadth first. Older
 //! certificates list steps that remove the other operations one after the other; each step is
-//! checked (`Part`). With *n* operations of which *c* are open at once and *s* states that a set of
-//! them can leave, that takes up to *n*·2^*c*·*s*·*c* steps; the verifier gives up after [`MOST`].
+//! checked (`Remainder`). With *n* operations of which *c* are open at once and *s* states that a
+//! set of them can leave, that takes up to *n*·2^*c*·*s*·*c* steps; the verifier gives up after
+//! [`MAX_STEPS`].
 
 mod cover;
 mod removal;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::certificate::{Claim, Core, Proof, Rejected, Removal};
 use danso_vocab::{Access, History, Model, Op, OpId, Parts, Ret, Status, Unit, Value, Verdict};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -23,7 +26,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 pub use removal::RemovalRules;
 
 /// The number of steps after which the verifier gives up a refutation.
-pub const MOST: u64 = 4_000_000;
+pub const MAX_STEPS: u64 = 4_000_000;
+
+/// The name of [`MAX_STEPS`] in earlier releases.
+#[doc(hidden)]
+pub const MOST: u64 = MAX_STEPS;
 
 /// Checks that a proof holds for this history.
 ///
@@ -40,7 +47,7 @@ pub fn verify<M: Model + ?Sized>(
     match proof {
         Proof::Valid(orders) => valid(model, history, orders),
         Proof::Invalid(core) => {
-            let part = Part::left(model, history, core)?;
+            let part = Remainder::left(model, history, core)?;
             let same = part.ops.iter().map(|held| held.op.id()).eq(core.ops.iter().copied());
             holds(same, || "what is left in the end is not the core".to_owned())?;
             refute(&part)?;
@@ -81,7 +88,7 @@ fn valid<M: Model + ?Sized>(
     for (nth, order) in orders.iter().enumerate() {
         let (mut state, mut begun, mut key) = (model.init(), 0, None);
         for id in order {
-            let held = Held::new(model, find(model, history, *id)?);
+            let held = DecodedOp::new(model, find(model, history, *id)?);
             let (op, key) = (held.op, *key.get_or_insert(held.op.key_id()));
             holds(op.key_id() == key, || format!("{op} is of another object than others there"))?;
             let twice = std::mem::replace(&mut placed[op.row()], true);
@@ -116,7 +123,7 @@ fn valid<M: Model + ?Sized>(
 
 /// An operation that was not removed.
 #[derive(Clone)]
-pub(crate) struct Held<'h> {
+pub(crate) struct DecodedOp<'h> {
     pub(crate) op: Op<'h>,
     arg: Cow<'h, Value>,
     ret: Option<Cow<'h, Value>>,
@@ -125,17 +132,17 @@ pub(crate) struct Held<'h> {
     pub(crate) end: u32,
 }
 
-impl<'h> Held<'h> {
+impl<'h> DecodedOp<'h> {
     fn new<M: Model + ?Sized>(model: &M, op: Op<'h>) -> Self {
         let mut arg = op.arg();
         if model.by_process() {
             let process = Value::Int(i64::from(op.process().0));
             arg = Cow::Owned(Value::List(vec![process, arg.into_owned()]));
         }
-        Held { op, arg, ret: op.ret(), inv: op.inv_rank(), end: op.res_rank() }
+        DecodedOp { op, arg, ret: op.ret(), inv: op.inv_rank(), end: op.res_rank() }
     }
 
-    pub(crate) fn must(&self) -> bool {
+    pub(crate) fn is_required(&self) -> bool {
         self.end != History::NEVER
     }
 
@@ -175,7 +182,7 @@ impl<'h> Held<'h> {
     }
 
     /// Whether the model cannot tell the two apart.
-    fn twin(&self, other: &Held<'_>) -> bool {
+    fn twin(&self, other: &DecodedOp<'_>) -> bool {
         (self.op.f_id(), &self.arg, &self.ret) == (other.op.f_id(), &other.arg, &other.ret)
     }
 }
@@ -183,7 +190,7 @@ impl<'h> Held<'h> {
 /// Whether these operations access one register: their object, or one part of it.
 fn is_register<'o, 'h: 'o, M: Model + ?Sized>(
     model: &M,
-    ops: impl Iterator<Item = &'o Held<'h>>,
+    ops: impl Iterator<Item = &'o DecodedOp<'h>>,
 ) -> bool {
     let mut parts = ops.map(|held| held.access(model).map(|_| held.parts(model)));
     let Some(first) = parts.next() else { return true };
@@ -193,23 +200,23 @@ fn is_register<'o, 'h: 'o, M: Model + ?Sized>(
 /// The remaining operations of one object, by invocation. Every method removes operations such that
 /// a linearization of the previous ones yields one of the remaining ones.
 #[cfg_attr(test, derive(Clone))]
-pub(crate) struct Part<'h, 'm, M: ?Sized> {
+pub(crate) struct Remainder<'h, 'm, M: ?Sized> {
     model: &'m M,
-    pub(crate) ops: Vec<Held<'h>>,
+    pub(crate) ops: Vec<DecodedOp<'h>>,
 }
 
-impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
+impl<'h, 'm, M: Model + ?Sized> Remainder<'h, 'm, M> {
     /// The operations that remain according to a core.
     fn left(model: &'m M, history: &'h History, core: &Core) -> Result<Self, Rejected> {
         let last = find(model, history, core.upto)?;
-        let mut part = Part::upto(model, last, history)?;
-        let rows: FxHashSet<u32> =
-            core.ops.iter().filter_map(|id| Some(history.op(*id)?.row() as u32)).collect();
-        let stays = |held: &Held<'_>| rows.contains(&(held.op.row() as u32));
-        let rows: Vec<u32> = rows.iter().copied().collect();
+        let mut part = Remainder::upto(model, last, history)?;
+        let rows: FxHashSet<Row> =
+            core.ops.iter().filter_map(|id| history.op(*id).map(Row::from)).collect();
+        let stays = |held: &DecodedOp<'_>| rows.contains(&(Row::from(held.op)));
+        let rows: Vec<Row> = rows.iter().copied().collect();
         let ops = part.ops.iter().map(|held| held.op);
         let rules = RemovalRules::new(model, ops, &rows, last.res_rank());
-        if core.steps.is_empty() && rules.hold(&rules.marked(&rows)) {
+        if core.steps.is_empty() && rules.hold(&rules.mark_rows(&rows)) {
             part.ops.retain(stays);
             return Ok(part);
         }
@@ -235,17 +242,17 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
         let end = last.res_rank();
         let before = |op: &Op<'_>| op.key_id() == last.key_id() && op.inv_rank() < end;
         let ops = history.ops().filter(|op| before(op) && counts(model, *op));
-        Ok(Part::of(model, ops, end))
+        Ok(Remainder::new(model, ops, end))
     }
 
     /// These operations; those that completed after the event of rank `end` may not have taken
     /// effect.
-    pub(crate) fn of(model: &'m M, ops: impl IntoIterator<Item = Op<'h>>, end: u32) -> Self {
-        let cut = |held: Held<'h>| Held {
+    pub(crate) fn new(model: &'m M, ops: impl IntoIterator<Item = Op<'h>>, end: u32) -> Self {
+        let cut = |held: DecodedOp<'h>| DecodedOp {
             end: if held.end > end { History::NEVER } else { held.end },
             ..held
         };
-        Part { model, ops: ops.into_iter().map(|op| cut(Held::new(model, op))).collect() }
+        Remainder { model, ops: ops.into_iter().map(|op| cut(DecodedOp::new(model, op))).collect() }
     }
 
     /// Whether an operation read a value that no other one writes.
@@ -272,7 +279,7 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
     pub(crate) fn only(&mut self, chosen: &[Value]) -> Result<(), Rejected> {
         let (model, chosen) = (self.model, chosen.iter().collect::<FxHashSet<&Value>>());
         // The number of chosen parts and the number of other parts it touches.
-        let touches = |held: &Held<'_>| match held.parts(model) {
+        let touches = |held: &DecodedOp<'_>| match held.parts(model) {
             Parts::Of(parts) => {
                 let some = parts.iter().filter(|part| chosen.contains(*part)).count();
                 (some, parts.len() - some)
@@ -288,7 +295,7 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
     /// Removes the units without any kept operation, if every operation belongs to a unit: one
     /// without a unit may concern any of them, such as a peek, or a dequeue of unknown result.
     pub(crate) fn forget_units(&mut self, stays: impl Fn(Op<'h>) -> bool) -> Result<(), Rejected> {
-        let unit = |held: &Held<'_>| held.unit(self.model);
+        let unit = |held: &DecodedOp<'_>| held.unit(self.model);
         let kept: FxHashSet<Value> =
             self.ops.iter().filter(|held| stays(held.op)).filter_map(unit).collect();
         let gone: Vec<bool> =
@@ -314,15 +321,15 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
         let Some(it) = find(op).filter(|_| self.is_register()) else {
             return Err(Rejected::Wrong(why()));
         };
-        let writes = |held: &Held<'_>| matches!(held.access(model), Some(Access::Writes(_)));
+        let writes = |held: &DecodedOp<'_>| matches!(held.access(model), Some(Access::Writes(_)));
         if let Removal::Cut(_) = step {
             let (inv, end) = (it.inv, it.end);
-            let swaps = |held: &&Held<'_>| {
+            let swaps = |held: &&DecodedOp<'_>| {
                 matches!(held.access(model), Some(Access::Swaps { .. })) && !held.observes(model)
             };
-            let mut swaps = self.ops.iter().filter(swaps).filter(|swap| swap.must());
+            let mut swaps = self.ops.iter().filter(swaps).filter(|swap| swap.is_required());
             let alone = swaps.all(|swap| swap.end < inv || swap.inv > end);
-            holds(it.must() && writes(it) && alone, why)?;
+            holds(it.is_required() && writes(it) && alone, why)?;
             self.ops
                 .retain(|held| if held.observes(model) { held.inv > end } else { held.end > inv });
             return Ok(());
@@ -333,7 +340,7 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
         else {
             return Err(Rejected::Wrong(why()));
         };
-        let observes = |held: &&Held<'_>| match held.access(model) {
+        let observes = |held: &&DecodedOp<'_>| match held.access(model) {
             _ if held.op.id() == op || held.end < it.inv => false,
             Some(Access::Reads(v) | Access::Swaps { old: v, .. }) => v == value,
             Some(Access::Misses(v)) => v != value,
@@ -342,7 +349,8 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
         let first = self.ops.iter().filter(observes).map(|held| held.inv).min();
         // Operations in between do not observe it: by the first observation, a write has replaced
         // it.
-        let hides = |by: &Held<'_>| it.end < by.inv && first.is_some_and(|first| by.end < first);
+        let hides =
+            |by: &DecodedOp<'_>| it.end < by.inv && first.is_some_and(|first| by.end < first);
         let hidden = matches!(step, Removal::Hidden { by, .. } if find(by).is_some_and(hides));
         holds(first.is_none() || hidden, why)?;
         self.ops.retain(|held| held.op.id() != op);
@@ -353,15 +361,15 @@ impl<'h, 'm, M: Model + ?Sized> Part<'h, 'm, M> {
 /// Tries all orders. Before each completion every order so far is extended just until it contains
 /// the operation that completes; an order is then represented by the open operations it contains
 /// and the state it leaves.
-pub(crate) fn refute<M: Model + ?Sized>(part: &Part<'_, '_, M>) -> Result<(), Rejected> {
+pub(crate) fn refute<M: Model + ?Sized>(part: &Remainder<'_, '_, M>) -> Result<(), Rejected> {
     let (model, ops) = (part.model, &part.ops);
-    for Held { op, arg, .. } in ops {
+    for DecodedOp { op, arg, .. } in ops {
         let known = model.step(&model.init(), op.f(), arg, Ret::Unknown).is_some();
         holds(known, || format!("the model does not know {op}"))?;
     }
-    let mut ends: Vec<usize> = (0..ops.len()).filter(|i| ops[*i].must()).collect();
+    let mut ends: Vec<usize> = (0..ops.len()).filter(|i| ops[*i].is_required()).collect();
     ends.sort_by_key(|i| ops[*i].end);
-    let (mut open, mut next, mut left) = (Vec::new(), 0, MOST);
+    let (mut open, mut next, mut left) = (Vec::new(), 0, MAX_STEPS);
     let mut reached = FxHashSet::from_iter([(Vec::<usize>::new(), model.init())]);
     for ending in ends {
         let begun = ops.partition_point(|held| held.inv < ops[ending].end);
@@ -389,7 +397,7 @@ pub(crate) fn refute<M: Model + ?Sized>(part: &Part<'_, '_, M>) -> Result<(), Re
                     continue;
                 }
                 let Some(then) = ops[i].step(model, &state) else { continue };
-                if then == state && !ops[i].must() {
+                if then == state && !ops[i].is_required() {
                     continue; // An optional operation can be left out where it changes nothing.
                 }
                 let mut with = has.clone();

@@ -4,9 +4,12 @@
 //! Linearizability is a local property (Herlihy and Wing 1990): the whole history is then linearizable,
 //! and so satisfies all levels. Most systems behave that way most of the time. O(n log n).
 
+use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::numbering::Numbering;
 use danso_checkers_common::rows::Rows;
-use danso_linearizable::linearizable::polynomial::{How, Part, Polynomial, RegisterZones};
+use danso_linearizable::linearizable::polynomial::{
+    DecideOptions, Polynomial, RegisterZones, Subhistory,
+};
 use danso_vocab::{History, Stop};
 
 use super::execution::{AccessKind, ImplicitValues};
@@ -26,11 +29,11 @@ pub(super) fn is_linearizable(
     let mut keys = Numbering::new(history.len().min(1 << 16));
     let key = |op: danso_vocab::Op<'_>| op.key_id().map_or(0, |key| keys.id(history, key));
     let of: Vec<u32> = history.ops().map(key).collect();
-    let rows = Rows::new(keys.len().max(1), of.iter().copied().zip(0..));
+    let rows = Rows::new(keys.len().max(1), of.iter().copied().zip(indices::<Row>(history.len())));
     let zones = RegisterZones::cas_register(implicit.initial.clone());
-    let how = How { witness: false, stop: stop.clone() };
+    let options = DecideOptions { witness: false, stop: stop.clone() };
     (0..keys.len().max(1) as u32).all(|key| {
-        let part = Part { history, rows: rows.of(key) };
-        zones.decide(&part, &how).is_ok()
+        let part = Subhistory { history, rows: rows.of(key) };
+        zones.decide(&part, &options).is_ok()
     })
 }

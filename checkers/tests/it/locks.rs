@@ -1,6 +1,8 @@
 //! Recorded histories of locks: Knossos' etcd lock, and one of etcd whose clients were paused.
 
-use danso_checkers::linearizable::polynomial::{Decision, How, Lock, Part, Polynomial, Refuted};
+use danso_checkers::linearizable::polynomial::{
+    DecideOptions, Decision, Lock, Polynomial, Refuted, Subhistory,
+};
 use danso_checkers::models::Mutex;
 use danso_checkers::{find, linearizable};
 use danso_testing::histories;
@@ -37,8 +39,8 @@ fn parse(text: &str) -> History {
 }
 
 fn decide(history: &History) -> Decision {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
-    Lock::mutex().decide(&Part { history, rows: &rows }, &How::default())
+    let rows: Vec<_> = history.ops().map(Into::into).collect();
+    Lock::mutex().decide(&Subhistory { history, rows: &rows }, &DecideOptions::default())
 }
 
 fn double_grant(history: &History) {

@@ -4,18 +4,19 @@
 //! and those that they require, as few as possible. This code need not be trusted: the proof is
 //! verified before it is returned.
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::{count, minimize};
 use danso_vocab::certificate::{Certifier, Claim, Core, Proof, Rejected};
 use danso_vocab::{Anomaly, History, Limits, Model, Op};
 
-use super::judge::Ruling;
 use super::object::{Item, Object};
-use super::violation::{Whole, minimal, prober::Prober};
+use super::object_checker::ObjectVerdict;
+use super::violation::{RecordedObject, minimal, prober::Prober};
 use super::{Decider, Linearizable, split};
-use crate::verify::{Part, RemovalRules, refute, verify};
+use crate::verify::{Remainder, RemovalRules, refute, verify};
 
-/// The number of operations up to which all orders are tried.
-const FEW: usize = 64;
+/// The number of operations up to which a core is minimized, which tries all orders of each subset.
+const MAX_MINIMIZED_OPS: usize = 64;
 
 impl<M: Model> Certifier for Linearizable<M> {
     fn model(&self) -> &'static str {
@@ -41,25 +42,25 @@ impl Certifier for Decider {
         if objects.is_empty() {
             return Err("there is no operation, so there is nothing to prove".to_owned());
         }
-        let judge = self.judge(limits, 1, true);
+        let checker = self.object_checker(limits, 1, true);
         let (mut orders, mut undecided) = (Vec::new(), None);
-        for rows in objects.into_iter().map(|object| object.rows) {
-            let mut ruling = judge.object(history, &rows).ruling;
-            if let Ruling::Linearizable(None) = ruling {
+        for rows in objects {
+            let mut verdict = checker.object(history, &rows).verdict;
+            if let ObjectVerdict::Linearizable(None) = verdict {
                 // Some procedures prove that there is a linearization without constructing it.
-                ruling = judge.by_search(history, &rows).ruling;
+                verdict = checker.by_search(history, &rows).verdict;
             }
-            match ruling {
-                Ruling::Linearizable(Some(order)) if order.is_empty() => {}
-                Ruling::Linearizable(Some(order)) => {
-                    orders.push(order.iter().map(|row| history.row(*row as usize).id()).collect());
+            match verdict {
+                ObjectVerdict::Linearizable(Some(order)) if order.is_empty() => {}
+                ObjectVerdict::Linearizable(Some(order)) => {
+                    orders.push(order.iter().map(|row| row.op(history).id()).collect());
                 }
-                Ruling::Linearizable(None) => {
+                ObjectVerdict::Linearizable(None) => {
                     undecided.get_or_insert("no linearization could be constructed".to_owned());
                 }
                 // Another object may be refuted.
-                Ruling::Undecided(why) => _ = undecided.get_or_insert(why),
-                Ruling::Violated(violation) => {
+                ObjectVerdict::Undecided(why) => _ = undecided.get_or_insert(why),
+                ObjectVerdict::Violated(violation) => {
                     match self.refuted(history, &rows, &violation.anomaly, limits) {
                         Ok(proof) => return Ok(proof),
                         Err(why) => _ = undecided.get_or_insert(why),
@@ -93,7 +94,7 @@ impl Decider {
     fn refuted(
         &self,
         history: &History,
-        rows: &[u32],
+        rows: &[Row],
         anomaly: &Anomaly,
         limits: &Limits,
     ) -> Result<Proof, String> {
@@ -107,13 +108,14 @@ impl Decider {
         }
         let object = Object::new(history, rows, &*self.model)
             .map_err(|op| format!("the model `{}` does not know {op}", self.model.name()))?;
-        let whole = Whole { model: &*self.model, history, rows, chosen: false };
-        let budget = self.judge(limits, 1, true).budget();
-        let of_anomaly = |item: &&Item| item.must() && anomaly.ops.contains(&object.op(item).id());
+        let whole = RecordedObject { model: &*self.model, history, rows, chosen: false };
+        let budget = self.object_checker(limits, 1, true).budget();
+        let of_anomaly =
+            |item: &&Item| item.is_required() && anomaly.ops.contains(&object.op(item).id());
         let guess = object.items.iter().filter(of_anomaly).map(|item| item.res).max().unwrap_or(0);
         let mut prober = Prober::new(whole, &object, budget);
         let prefix = prober.shortest_bad_prefix(guess);
-        let last = prefix.iter().filter(|item| item.must()).max_by_key(|item| item.res);
+        let last = prefix.iter().filter(|item| item.is_required()).max_by_key(|item| item.res);
         let last = *last.ok_or("nothing was refuted")?;
         let core = minimal(&mut prober, prefix, last.row, &[]);
         let ops: Vec<Op<'_>> = core.iter().map(|item| object.op(item)).collect();
@@ -126,28 +128,28 @@ impl Decider {
     fn core(
         &self,
         history: &History,
-        rows: &[u32],
+        rows: &[Row],
         named: &[Op<'_>],
         upto: Op<'_>,
         limits: &Limits,
     ) -> Option<Proof> {
-        let op = |row: &u32| history.row(*row as usize);
+        let op = |row: &Row| row.op(history);
         let ops = rows.iter().map(op).filter(|op| op.status() != danso_vocab::Status::Fail);
-        let about: Vec<u32> = named.iter().map(|op| op.row() as u32).collect();
+        let about: Vec<Row> = named.iter().copied().map(Row::from).collect();
         let rules = RemovalRules::new(&*self.model, ops, &about, upto.res_rank());
-        let mut kept = rules.marked(&about);
+        let mut kept = rules.mark_rows(&about);
         rules.complete(&mut kept);
         let refuted = |kept: &[bool]| {
-            let rows = rules.rows(kept);
-            refute(&Part::of(&*self.model, rows.iter().map(op), upto.res_rank())).is_ok()
+            let rows = rules.kept_rows(kept);
+            refute(&Remainder::new(&*self.model, rows.iter().map(op), upto.res_rank())).is_ok()
         };
         if !refuted(&kept) {
             return None;
         }
-        if count(&kept) <= FEW {
+        if count(&kept) <= MAX_MINIMIZED_OPS {
             kept = minimize(&rules, kept, &limits.stop, refuted);
         }
-        let ops = rules.rows(&kept).iter().map(|row| op(row).id()).collect();
+        let ops = rules.kept_rows(&kept).iter().map(|row| op(row).id()).collect();
         Some(Proof::Invalid(Core { ops, upto: upto.id(), parts: Vec::new(), steps: Vec::new() }))
     }
 }

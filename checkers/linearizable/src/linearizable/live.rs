@@ -10,7 +10,7 @@ use danso_vocab::{
 use super::Linearizable;
 
 /// The number of events up to which a check follows each one.
-const FEW: usize = 16;
+const CHECK_EVERY_EVENT_UP_TO: usize = 16;
 
 /// Checks the history so far whenever it has grown by half, and at the end: all checks together
 /// take about three times as long as the last one. A violation of the history so far is a violation
@@ -61,7 +61,7 @@ impl<C: Deref<Target: Checker>> LiveChecker for PrefixChecker<C> {
         let settled = self.events.last().is_some_and(|(_, last, _)| *last != time);
         let seen = if settled && self.events.len() >= self.due {
             let len = self.events.len();
-            self.due = if len < FEW { len + 1 } else { len * 3 / 2 };
+            self.due = if len < CHECK_EVERY_EVENT_UP_TO { len + 1 } else { len * 3 / 2 };
             self.check()
         } else {
             None

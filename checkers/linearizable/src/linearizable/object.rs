@@ -5,15 +5,26 @@
 
 pub(super) mod erased;
 pub(super) mod parts;
+pub(super) mod stepper;
 
 use std::borrow::Cow;
 use std::collections::hash_map::Entry;
 
+use danso_checkers_common::index::Row;
+use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::Values;
 use danso_vocab::{History, Model, Op, Parts, RegisterAccess, Ret, Status, Unit, Value};
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
-use erased::Erased;
+use erased::ErasedModel;
+
+index_types! {
+    /// A position in [`Object::classes`].
+    pub(crate) struct ClassIdx;
+    /// A value of one register. Values are numbered in order of appearance.
+    pub(crate) struct ValueIdx;
+}
 
 /// Stamps are twice the event rank, so that a deadline fits between two events.
 pub(super) const NEVER: u64 = u64::MAX;
@@ -22,9 +33,9 @@ pub(super) const NEVER: u64 = u64::MAX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     /// Its row in the history.
-    pub(super) row: u32,
+    pub(super) row: Row,
     /// Its class in [`Object::classes`].
-    pub(super) class: u32,
+    pub(super) class: ClassIdx,
     /// The stamp of its invocation.
     pub(super) inv: u64,
     /// The stamp by which it must have been linearized; [`NEVER`] if it need not be at all.
@@ -33,17 +44,17 @@ pub(super) struct Item {
 
 impl Item {
     /// Whether every linearization contains it.
-    pub(super) fn must(&self) -> bool {
+    pub(super) fn is_required(&self) -> bool {
         self.res != NEVER
     }
 }
 
-/// An access to a register, with values as places in [`Object::values`].
-pub(super) type Access = RegisterAccess<u32>;
+/// An access to a register, with numbered values.
+pub(super) type Access = RegisterAccess<ValueIdx>;
 
 /// All operations with the same `f`, argument and result: the model cannot tell them apart.
 #[derive(Clone, Debug)]
-pub(super) struct Class<'h> {
+pub(super) struct OpClass<'h> {
     pub(super) f: &'h str,
     pub(super) arg: Value,
     /// The result; `None` if it is unknown.
@@ -54,7 +65,7 @@ pub(super) struct Class<'h> {
     pub(super) access: Option<Access>,
 }
 
-impl Class<'_> {
+impl OpClass<'_> {
     /// The result in the form a model takes.
     pub(super) fn ret(&self) -> Ret<'_> {
         self.ret.as_ref().map_or(Ret::Unknown, Ret::Saw)
@@ -65,7 +76,7 @@ impl Class<'_> {
 pub(super) struct Object<'h> {
     pub(super) history: &'h History,
     pub(super) key: Option<Value>,
-    pub(super) classes: Vec<Class<'h>>,
+    pub(super) classes: IndexVec<ClassIdx, OpClass<'h>>,
     /// The values the classes touch.
     pub(super) values: Values,
     /// By invocation.
@@ -73,7 +84,7 @@ pub(super) struct Object<'h> {
     /// Every class has an `access`, to the same part.
     pub(super) register: bool,
     /// The value before the first operation, if any class touches it.
-    pub(super) initial: Option<u32>,
+    pub(super) initial: Option<ValueIdx>,
     /// Other independent parts of the object are decided separately, so a state covers only this
     /// part.
     pub(super) partial: bool,
@@ -88,13 +99,13 @@ impl<'h> Object<'h> {
     /// would blame the database for a wrong choice of model.
     pub(super) fn new(
         history: &'h History,
-        rows: &[u32],
-        model: &Erased,
+        rows: &[Row],
+        model: &ErasedModel,
     ) -> Result<Object<'h>, Op<'h>> {
         let mut object = Object {
             history,
-            key: rows.first().and_then(|row| history.row(*row as usize).key()?.into_owned().into()),
-            classes: Vec::new(),
+            key: rows.first().and_then(|row| row.op(history).key()?.into_owned().into()),
+            classes: IndexVec::new(),
             values: Values::default(),
             items: Vec::with_capacity(rows.len()),
             register: true,
@@ -115,12 +126,12 @@ impl<'h> Object<'h> {
                     if model.changes_init(op.f(), &arg, Ret::Unknown).is_none() {
                         return Err(op);
                     }
-                    object.classes.push(classify(op, arg, model, &mut object.values));
-                    new.insert(object.classes.len() as u32 - 1)
+                    let class = classify(op, arg, model, &mut object.values);
+                    new.insert(object.classes.push(class))
                 }
             };
             // An observer without a known result constrains nothing.
-            if op.is_ok() || !object.classes[class as usize].observer {
+            if op.is_ok() || !object.classes[class].observer {
                 object.items.push(item(op, class));
             }
         }
@@ -133,12 +144,17 @@ impl<'h> Object<'h> {
 
     /// The operation of an item.
     pub(super) fn op(&self, item: &Item) -> Op<'h> {
-        self.history.row(item.row as usize)
+        item.row.op(self.history)
+    }
+
+    /// The value with this number.
+    pub(super) fn value(&self, value: ValueIdx) -> &Value {
+        self.values.get(value.raw())
     }
 
     /// The class of an item.
-    pub(super) fn class(&self, item: &Item) -> &Class<'h> {
-        &self.classes[item.class as usize]
+    pub(super) fn class(&self, item: &Item) -> &OpClass<'h> {
+        &self.classes[item.class]
     }
 
     /// An item's access to the register.
@@ -147,12 +163,12 @@ impl<'h> Object<'h> {
     }
 
     /// The value that an item needs to find in the register.
-    pub(super) fn needs(&self, item: &Item) -> Option<u32> {
+    pub(super) fn needs(&self, item: &Item) -> Option<ValueIdx> {
         self.access(item)?.needs()
     }
 
     /// The value that an item leaves there.
-    pub(super) fn leaves(&self, item: &Item) -> Option<u32> {
+    pub(super) fn leaves(&self, item: &Item) -> Option<ValueIdx> {
         self.access(item)?.leaves()
     }
 }
@@ -166,9 +182,9 @@ fn signature(op: Op<'_>, by_process: bool) -> u128 {
     parts.into_iter().fold(0, |all, part| all << 32 | u128::from(part))
 }
 
-fn item(op: Op<'_>, class: u32) -> Item {
+fn item(op: Op<'_>, class: ClassIdx) -> Item {
     let stamp = |rank: u32| if rank == History::NEVER { NEVER } else { u64::from(rank) * 2 };
-    Item { row: op.row() as u32, class, inv: stamp(op.inv_rank()), res: stamp(op.res_rank()) }
+    Item { row: Row::from(op), class, inv: stamp(op.inv_rank()), res: stamp(op.res_rank()) }
 }
 
 /// Whether all operations access the same part of the object, if it has parts.
@@ -178,7 +194,7 @@ fn is_one_part<'p>(mut parts: impl Iterator<Item = Parts<'p>>) -> bool {
 }
 
 /// The initial value, if `class` reveals it.
-fn initial(class: &Class<'_>, model: &Erased) -> Option<u32> {
+fn initial(class: &OpClass<'_>, model: &ErasedModel) -> Option<ValueIdx> {
     let changes = model.changes_init(class.f, &class.arg, class.ret())?;
     match class.access? {
         Access::Reads(value) if class.ret.is_some() => Some(value),
@@ -198,11 +214,12 @@ pub(super) fn argument<M: Model + ?Sized>(op: Op<'_>, model: &M) -> Value {
     }
 }
 
-fn classify<'h>(op: Op<'h>, arg: Value, model: &Erased, ids: &mut Values) -> Class<'h> {
+fn classify<'h>(op: Op<'h>, arg: Value, model: &ErasedModel, ids: &mut Values) -> OpClass<'h> {
     let ret = op.ret().map(Cow::into_owned);
     let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
-    let access = model.access(op.f(), &arg, saw).map(|it| it.numbered(|v| ids.id(v)));
+    let mut number = |value| ValueIdx::from_raw(ids.id(value));
+    let access = model.access(op.f(), &arg, saw).map(|it| it.numbered(&mut number));
     let seen = matches!(access, Some(Access::Reads(_) | Access::Misses(_)));
     let observer = seen || model.is_read(op.f()) || model.unit(op.f(), &arg, saw) == Unit::Observer;
-    Class { f: op.f(), arg, ret, observer, access }
+    OpClass { f: op.f(), arg, ret, observer, access }
 }

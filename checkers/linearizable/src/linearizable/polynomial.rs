@@ -11,15 +11,14 @@ mod bag;
 mod container;
 mod counting;
 mod distinct;
-
 mod fifo_queue;
 mod known_order;
 mod lin_set;
-pub(crate) mod lock;
+mod lock;
 mod offsets;
 mod priority_queue;
 mod ranks;
-mod register_acts;
+mod register_ops;
 mod register_zones;
 mod stack;
 #[cfg(test)]
@@ -39,10 +38,14 @@ pub use register_zones::RegisterZones;
 pub use stack::Stack;
 pub use tickets::Tickets;
 
-pub use NoOrder::{Refuted, Stopped, Unfit};
+pub use NoOrder::{Refuted, Unsupported};
 
-use danso_checkers_common::numbering::NONE;
+use danso_checkers_common::index::Row;
+use danso_checkers_common::limits::{LimitExceeded, check_time};
 use danso_vocab::{History, Op, Status, Stop};
+
+/// The number of steps between two reads of the stop flag.
+const POLL_INTERVAL: usize = 1 << 12;
 
 /// Decides whether one object is linearizable, without search.
 pub trait Polynomial: Send + Sync {
@@ -55,22 +58,22 @@ pub trait Polynomial: Send + Sync {
     }
 
     /// Decides the object made of the operations `part`.
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision;
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision;
 }
 
 /// The operations of one object.
 #[derive(Clone, Copy, Debug)]
-pub struct Part<'h> {
+pub struct Subhistory<'h> {
     /// The history that contains them.
     pub history: &'h History,
     /// Their rows, by invocation. Failed operations are included: they did not take effect, but an
     /// operation that observed one is an anomaly with its own name.
-    pub rows: &'h [u32],
+    pub rows: &'h [Row],
 }
 
-impl<'h> Part<'h> {
-    fn op(&self, row: u32) -> Op<'h> {
-        self.history.row(row as usize)
+impl<'h> Subhistory<'h> {
+    fn op(&self, row: Row) -> Op<'h> {
+        row.op(self.history)
     }
 
     /// The operations that did not fail.
@@ -81,36 +84,39 @@ impl<'h> Part<'h> {
 
 /// The requirements on a decision.
 #[derive(Clone, Debug, Default)]
-pub struct How {
+pub struct DecideOptions {
     /// Whether a linearization is requested, not only the answer that there is one.
     pub witness: bool,
     /// Give up when this is tripped; poll it at least every few milliseconds.
     pub stop: Stop,
 }
 
-impl How {
+impl DecideOptions {
     /// For every step of a loop; reads the flag only once in a while.
-    fn poll(&self, step: usize) -> Result<(), NoOrder> {
-        if step & 0xfff == 0 && self.stop.is_tripped() { Err(Stopped) } else { Ok(()) }
+    fn poll(&self, step: usize) -> Result<(), LimitExceeded> {
+        if step.is_multiple_of(POLL_INTERVAL) { check_time(&self.stop) } else { Ok(()) }
     }
 }
 
 /// The result of a procedure. If the object is linearizable and that was requested, the rows of a
 /// linearization in order: all operations that took effect and some of unknown outcome.
-pub type Decision = Result<Option<Vec<u32>>, NoOrder>;
+pub type Decision = Result<Option<Vec<Row>>, NoOrder>;
 
 /// Why a procedure found no linearization.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoOrder {
     /// The object is not linearizable because of these operations, the one to blame first if that
     /// is known. They need not be few, and are not linearizable on their own either.
-    Refuted(Vec<u32>),
+    #[error("the object is not linearizable")]
+    Refuted(Vec<Row>),
     /// This procedure cannot decide such a history, for this reason: `value 3 is written twice`.
-    Unfit(String),
-    /// The procedure was stopped.
-    Stopped,
+    #[error("{0}")]
+    Unsupported(String),
+    /// The procedure reached a limit.
+    #[error(transparent)]
+    Limit(#[from] LimitExceeded),
 }
 
-fn unfit(op: Op<'_>, what: &str) -> NoOrder {
-    Unfit(format!("{op} {what}"))
+fn unsupported(op: Op<'_>, what: &str) -> NoOrder {
+    Unsupported(format!("{op} {what}"))
 }

@@ -1,4 +1,5 @@
-//! The search for a linearization: depth first over configurations in normal form.
+//! The search for a linearization: the algorithm of Wing and Gong (1993), with the just-in-time
+//! linearization and the memoization of Lowe (2017). The reductions (`reduce.rs`) are our own.
 //!
 //! A linearization can be built lazily: before each response, append just enough operations to
 //! include the one that responds. Order and real time are preserved, so no linearization is missed,
@@ -9,12 +10,17 @@
 //! - the state of the object, as an interned number,
 //! - how many operations of each pool (of those that may not have taken effect) were used.
 //!
-//! Everything before the event is linearized, everything invoked after it is not. The future
-//! depends on nothing else, so dead configurations are stored exactly by these four.
+//! **Invariant.** Every operation that responded before the event is linearized, and none that is
+//! invoked after it. The future depends on nothing else, so *dead* configurations, which cannot be
+//! completed to a linearization, are stored exactly by these four.
+//!
+//! **Cost.** With *n* operations, at most *c* open at once and *s* states for each set of linearized
+//! operations: at most *n*·2^*c*·*s* configurations, each in O(*c*²), times the ways to use the pools.
 
+mod breadth_first;
 mod dead;
 mod demand;
-mod frontier;
+mod depth_first;
 mod layer;
 pub(super) mod machine;
 mod mask;
@@ -23,37 +29,42 @@ mod pending;
 pub(super) mod portfolio;
 mod prune;
 pub(super) mod reduce;
+mod restarts;
 pub(super) mod timeline;
 mod trails;
-mod turns;
 mod used;
 
 use std::cell::Cell;
 
+use danso_checkers_common::limits::{LimitExceeded, check_time};
 use danso_vocab::{Progress, Stop};
+use index_vec::{IndexVec, index_vec};
 
-use super::object::Object;
-use dead::Dead;
-use demand::Demand;
-use machine::Machine;
-use mask::{Mask, Wide};
-use moves::{Candidate, Rank};
-use pending::Pending;
+use super::object::stepper::StateIdx;
+use super::object::{Object, ValueIdx};
+use dead::DeadSet;
+use demand::ValueDemand;
+use depth_first::Frame;
+use machine::StateMachine;
+use mask::{Mask, WideMask};
+use moves::{Candidate, Priority, Source};
+use pending::PendingFailures;
 use reduce::Reductions;
-use timeline::{Cursor, End, Open, Timeline};
-use turns::Turns;
-use used::Used;
+use restarts::Restarts;
+use timeline::{Cursor, EventIdx, ItemIdx, OpenOp, Timeline, TimelineEvent};
+use used::{UsedIdx, UsedSets};
 
-/// The number of configurations that fail before the candidates are first tried in another order;
+/// The number of configurations that fail before the search first restarts with another move order;
 /// more for a longer timeline. Each order is very slow on some histories; trying all in turn, with
 /// growing limits, costs little more than the best one.
-const PATIENCE: u64 = 4_000;
-/// The same while operations of unknown outcome can be used any number of times: then there are more
-/// orders to choose from, and a bad one is noticed sooner.
-const RELAXED: u64 = 1_000;
+const RESTART_AFTER: u64 = 4_000;
 
-/// The number of steps between two checks of the memory.
-const LOOK: u64 = 1024;
+/// [`RESTART_AFTER`] while operations of unknown outcome can be used any number of times: then there
+/// are more orders to choose from, and a bad one is noticed sooner.
+const RESTART_AFTER_WITH_POOLS: u64 = 1_000;
+
+/// The number of steps between two checks of the memory limit.
+const MEMORY_CHECK_INTERVAL: u64 = 1024;
 
 /// The limits of one search.
 #[derive(Clone, Debug)]
@@ -64,33 +75,34 @@ pub(super) struct Budget {
     pub(super) progress: Progress,
 }
 
-/// The bound that ended a search.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Bound {
-    States,
-    Memory,
-    Stop,
+impl Budget {
+    /// The error of a search that needs more states than it may visit.
+    pub(super) const OUT_OF_STATES: LimitExceeded = LimitExceeded::States("operations");
+
+    /// The error of a search that needs more memory than it may use.
+    pub(super) const OUT_OF_MEMORY: LimitExceeded =
+        LimitExceeded::Memory("the search needs more memory than the limit; raise --memory");
 }
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum SearchOutcome {
     /// There is a linearization: these items in this order.
-    Linearizable(Vec<u32>),
+    Linearizable(Vec<ItemIdx>),
     /// There is none.
     Refuted,
-    /// The search ended at a bound without a decision.
-    OutOf(Bound),
+    /// The search reached a limit without a decision.
+    Undecided(LimitExceeded),
 }
 
 /// The result and statistics of a search.
 #[derive(Clone, Debug)]
-pub(super) struct Searched {
-    pub(super) outcome: Outcome,
+pub(super) struct SearchResult {
+    pub(super) outcome: SearchOutcome,
     /// The furthest event that any configuration reached; the number of events stands for the end.
     /// If there is no linearization, this is usually the first event that no configuration passes;
     /// but some configurations are given up earlier, because of later operations.
-    pub(super) furthest: u32,
+    pub(super) furthest: EventIdx,
     /// Configurations visited.
     pub(super) visited: u64,
     /// Bytes held at the end: no memory is released before.
@@ -114,90 +126,85 @@ pub(super) enum Engine {
 
 impl Problem<'_> {
     /// Looks for a linearization.
-    pub(super) fn search(self, by: Engine, machine: &mut Machine<'_>, budget: &Budget) -> Searched {
+    pub(super) fn search(
+        self,
+        by: Engine,
+        machine: &mut StateMachine<'_>,
+        budget: &Budget,
+    ) -> SearchResult {
         match self.line.slots {
             0..=64 => Search::<u64>::new(self, machine).run(by, budget),
             65..=128 => Search::<u128>::new(self, machine).run(by, budget),
-            _ => Search::<Wide>::new(self, machine).run(by, budget),
+            _ => Search::<WideMask>::new(self, machine).run(by, budget),
         }
     }
 }
 
 /// What is tried first, after the operation that must respond and before deadlines count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Preference {
+enum MoveOrder {
     /// Open operations that leave the value it needs, then those of unknown outcome that do;
     /// compare-and-sets first, since they are possible in fewer states than writes.
     Swaps,
-    /// The same where many operations have an unknown outcome, but before one of them, which may be
-    /// needed later, an open one from which an open compare-and-set leads to the value. Elsewhere
-    /// open ones by deadline.
+    /// As [`MoveOrder::Swaps`] where many operations have an unknown outcome, but before one of them,
+    /// which may be needed later, an open one from which an open compare-and-set leads to the value.
+    /// Elsewhere open ones by deadline.
     Open,
     /// Operations of unknown outcome that leave the value, then open ones.
     Pools,
-    /// Nothing.
+    /// No preference: open operations by deadline.
     Deadline,
 }
 
 /// A configuration without the used operations.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) struct Place<M> {
-    pub(super) event: u32,
-    pub(super) state: u32,
-    pub(super) mask: M,
+struct ConfigKey<M> {
+    event: EventIdx,
+    state: StateIdx,
+    mask: M,
 }
 
 /// A configuration; see the [module](self).
 #[derive(Clone)]
-pub(super) struct Config<M> {
-    pub(super) place: Place<M>,
-    /// The operations of unknown outcome used so far, as a multiset of [`Used`].
-    pub(super) used: u32,
+struct Configuration<M> {
+    key: ConfigKey<M>,
+    /// The operations of unknown outcome used so far, as a multiset of [`UsedSets`].
+    used: UsedIdx,
 }
 
-/// A configuration being explored.
-struct Frame<M> {
-    config: Config<M>,
-    /// The order of its candidates, and the one to try next.
-    preference: Preference,
-    next: Rank,
-    /// The pool that is tried last.
-    last: Option<u32>,
-    /// The length of the linearization here.
-    trail: u32,
-    /// The lowest depth that its failure depends on so far, and how many configurations had failed
-    /// when it began; see [`Pending`].
-    low: u32,
-    since: u32,
-    /// Whether a path may return to it.
-    pending: bool,
-    /// The pools, as in [`Used::bits`], whose exhaustion its failure may depend on: it fails
-    /// however often the others were used.
-    lacked: u64,
+impl<M: Mask> Configuration<M> {
+    /// The configuration before the first event.
+    fn initial(line: &Timeline) -> Configuration<M> {
+        let mask = M::empty(line.slots);
+        let key = ConfigKey { event: EventIdx::FIRST, state: StateIdx::INITIAL, mask };
+        Configuration { key, used: UsedSets::EMPTY }
+    }
 }
 
 struct Search<'s, 'a, M> {
     line: &'s Timeline,
-    machine: &'s mut Machine<'a>,
+    machine: &'s mut StateMachine<'a>,
     reductions: Reductions,
     /// The demand for a register's values; `None` if the object is not a register.
-    demand: Option<Demand>,
+    demand: Option<ValueDemand>,
     /// By state: the value of the register in that state, if known.
-    held: Vec<Option<u32>>,
+    held: IndexVec<StateIdx, Option<ValueIdx>>,
     cursor: Cursor<'s>,
-    used: Used,
+    used: UsedSets,
     stack: Vec<Frame<M>>,
-    dead: Dead<M>,
+    dead: DeadSet<M>,
     /// Used while uses are not counted.
-    pending: Pending<M>,
+    pending: PendingFailures<M>,
     /// The items linearized so far, in order.
-    trail: Vec<u32>,
-    furthest: u32,
-    /// The same since uses are counted: before that, the end may have been reached too easily.
-    reached: u32,
+    trail: Vec<ItemIdx>,
+    /// The furthest event reached.
+    furthest: EventIdx,
+    /// The furthest event reached since operations of unknown outcome became single-use: before
+    /// that, the end may have been reached too easily.
+    reached: EventIdx,
     visited: u64,
     /// The order of candidates in new configurations.
-    preference: Preference,
+    preference: MoveOrder,
     /// Whether so many operations have an unknown outcome that it is worth the time to look for
     /// others before one of them is used, and to reconsider its use.
     many_unknown: bool,
@@ -205,41 +212,42 @@ struct Search<'s, 'a, M> {
     counted: bool,
     /// The number of configurations that failed.
     failed: u64,
-    /// [`Frame::lacked`] of the configuration on top.
-    lacked: Cell<u64>,
-    /// Memory that [`Search::candidate`] uses again.
-    ranks: Vec<Rank>,
+    /// [`Frame::exhausted`] of the configuration on top.
+    exhausted: Cell<u64>,
+    /// A buffer that [`Search::candidate`] reuses.
+    priorities: Vec<Priority>,
     /// Bytes held by the breadth-first engine.
     layers: usize,
 }
 
 impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
-    fn new(problem: Problem<'s>, machine: &'s mut Machine<'a>) -> Self {
+    fn new(problem: Problem<'s>, machine: &'s mut StateMachine<'a>) -> Self {
         let Problem { object, line, reductions } = problem;
-        let prunes = reductions.suppliers || reductions.blind || reductions.purpose;
+        let prunes =
+            reductions.needed_values || reductions.blind_writes || reductions.lazy_unknowns;
         let unknown: usize = line.pools.iter().map(|pool| pool.items.len()).sum();
         Search {
             line,
             machine,
             reductions,
-            demand: if prunes { Demand::new(object, line) } else { None },
-            held: vec![object.initial],
+            demand: if prunes { ValueDemand::new(object, line) } else { None },
+            held: index_vec![object.initial],
             cursor: Cursor::new(line),
-            used: Used::new(),
+            used: UsedSets::new(),
             stack: Vec::new(),
-            dead: Dead::new(),
-            pending: Pending::new(),
+            dead: DeadSet::new(),
+            pending: PendingFailures::new(),
             trail: Vec::new(),
-            furthest: 0,
-            reached: 0,
+            furthest: EventIdx::FIRST,
+            reached: EventIdx::FIRST,
             visited: 0,
-            preference: Preference::Open,
+            preference: MoveOrder::Open,
             // More than one in a hundred; the others have two events each.
-            many_unknown: 200 * unknown > line.len() as usize,
+            many_unknown: 200 * unknown > line.len(),
             counted: true,
             failed: 0,
-            lacked: Cell::new(0),
-            ranks: Vec::new(),
+            exhausted: Cell::new(0),
+            priorities: Vec::new(),
             layers: 0,
         }
     }
@@ -247,40 +255,41 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
     /// Decides, first with unlimited use of the operations of unknown outcome if that may help: a
     /// history without a linearization even then has none at all. If a linearization is found that
     /// uses some of them too often, uses are counted from then on.
-    fn run(mut self, engine: Engine, budget: &Budget) -> Searched {
+    fn run(mut self, engine: Engine, budget: &Budget) -> SearchResult {
         let pools = !self.line.pools.is_empty();
-        self.counted = !(self.reductions.relax && self.demand.is_some() && pools);
-        let (least, share) = if pools { (RELAXED, 16) } else { (PATIENCE, 2) };
-        let mut patience = least.max(u64::from(self.line.len() / share));
-        let mut turns = Turns::new();
+        self.counted = !(self.reductions.unlimited_uses && self.demand.is_some() && pools);
+        let (least, share) =
+            if pools { (RESTART_AFTER_WITH_POOLS, 16) } else { (RESTART_AFTER, 2) };
+        let mut restart_after = least.max(self.line.len() as u64 / share);
+        let mut restarts = Restarts::new();
         loop {
-            // Only if dead configurations are remembered, none is explored again.
-            let steps_back = pools && self.counted && self.reductions.memo;
-            let failed = self.failed + if steps_back { turns.patience() } else { patience };
+            // Dead configurations are remembered, so none is explored again.
+            let steps_back = pools && self.counted;
+            let allowed = if steps_back { restarts.max_failures() } else { restart_after };
             let outcome = match engine {
-                Engine::DepthFirst => self.dive(budget, failed),
-                Engine::BreadthFirst => Some(self.sweep(budget)),
+                Engine::DepthFirst => self.depth_first(budget, self.failed + allowed),
+                Engine::BreadthFirst => Some(self.breadth_first(budget)),
             };
             match outcome {
                 None if steps_back => {
-                    self.preference = turns.next();
-                    self.step_back(&turns);
+                    self.preference = restarts.next();
+                    self.step_back(&restarts);
                     continue;
                 }
                 None => {
                     self.preference = match self.preference {
-                        Preference::Open if pools => Preference::Pools,
-                        Preference::Open | Preference::Pools => Preference::Deadline,
-                        Preference::Deadline | Preference::Swaps => Preference::Open,
+                        MoveOrder::Open if pools => MoveOrder::Pools,
+                        MoveOrder::Open | MoveOrder::Pools => MoveOrder::Deadline,
+                        MoveOrder::Deadline | MoveOrder::Swaps => MoveOrder::Open,
                     };
-                    patience *= 2;
+                    restart_after *= 2;
                 }
-                Some(Outcome::Linearizable(order)) if !self.counted => {
+                Some(SearchOutcome::Linearizable(order)) if !self.counted => {
                     if let Some(order) = self.line.each_once(&order) {
-                        return self.report(Outcome::Linearizable(order));
+                        return self.report(SearchOutcome::Linearizable(order));
                     }
-                    (self.counted, self.preference) = (true, Turns::FIRST);
-                    self.reached = 0;
+                    (self.counted, self.preference) = (true, Restarts::FIRST);
+                    self.reached = EventIdx::FIRST;
                 }
                 Some(outcome) => return self.report(outcome),
             }
@@ -293,110 +302,31 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         self.pending.clear();
         self.stack.clear();
         self.trail.clear();
-        self.cursor.seek(0);
-    }
-
-    /// Discards the decisions of the last events, or since an operation of unknown outcome was used
-    /// that is missing now, so that they are made again in another order.
-    fn step_back(&mut self, turns: &Turns) {
-        let Some(top) = self.stack.last() else { return };
-        let to = top.config.place.event.saturating_sub(turns.events());
-        let mut kept = self.stack.partition_point(|frame| frame.config.place.event <= to).max(1);
-        let mut last = None;
-        if let Some(uses) = turns.uses().filter(|_| self.many_unknown) {
-            let lacked = self.stack[kept - 1..].iter().fold(0, |bits, frame| bits | frame.lacked);
-            let used = (1..self.stack.len()).rev().filter_map(|at| {
-                let [before, after] = [at - 1, at].map(|at| self.stack[at].config.used);
-                let more = |pool: &u32| self.used.of(after, *pool) > self.used.of(before, *pool);
-                let mut pools = (0..self.line.pools.len() as u32).filter(|_| before != after);
-                Some((at, pools.find(|pool| lacked >> (pool % 64) & 1 == 1 && more(pool))?))
-            });
-            if let Some((at, pool)) = used.take(uses).last() {
-                (kept, last) = (at, Some(pool));
-            }
-        }
-        self.stack.truncate(kept);
-        if let Some(top) = self.stack.last_mut() {
-            (top.preference, top.next, top.last) = (self.preference, 0, last);
-        }
-    }
-
-    /// Depth first, until this number of configurations have failed; `None` if that decided nothing.
-    fn dive(&mut self, budget: &Budget, failed: u64) -> Option<Outcome> {
-        if self.stack.is_empty() {
-            let place = Place { event: 0, state: Machine::INIT, mask: M::empty(self.line.slots) };
-            let mut config = Config { place, used: Used::NONE };
-            if self.settle(&mut config) {
-                return Some(Outcome::Linearizable(std::mem::take(&mut self.trail)));
-            }
-            self.push(config);
-        }
-        let relaxed = !self.counted;
-        for steps in 1_u64.. {
-            if let Some(bound) = self.exceeded(steps, budget) {
-                return Some(Outcome::OutOf(bound));
-            }
-            if self.failed >= failed {
-                return None;
-            }
-            let Some(frame) = self.stack.last() else { break };
-            let (config, from) = (frame.config.clone(), frame.next);
-            let order = (frame.preference, frame.last);
-            self.cursor.seek(config.place.event);
-            self.trail.truncate(frame.trail as usize);
-            self.lacked.set(frame.lacked);
-            let Some((candidate, next)) = self.candidate(&config, order, from) else {
-                self.fail();
-                continue;
-            };
-            let returns = relaxed && candidate.from.is_ok();
-            let depth = self.stack.len() as u32 - 1;
-            let frame = self.stack.last_mut().expect("the frame is still there");
-            frame.next = next;
-            if returns && !std::mem::replace(&mut frame.pending, true) {
-                self.pending.enter(&config, depth);
-            }
-            let mut config = config;
-            self.apply(&mut config, &candidate);
-            if self.settle(&mut config) {
-                return Some(Outcome::Linearizable(std::mem::take(&mut self.trail)));
-            }
-            let dead = self.dead.has(&config, &self.used, self.reductions.dominance);
-            let bits = self.lacked.get() | dead.map_or(0, |used| self.used.bits(used));
-            self.stack.last_mut().expect("the frame is still there").lacked = bits;
-            if dead.is_some() {
-                continue;
-            }
-            match self.pending.rests_on(&config).filter(|_| returns) {
-                Some(low) => self.rest_on(low),
-                None => self.push(config),
-            }
-        }
-        Some(Outcome::Refuted)
+        self.cursor.seek(EventIdx::FIRST);
     }
 
     /// Linearizes a candidate, and with it every open observer that becomes possible by its effect.
-    fn apply(&mut self, config: &mut Config<M>, candidate: &Candidate) {
-        if self.reductions.blind {
+    fn apply(&mut self, config: &mut Configuration<M>, candidate: &Candidate) {
+        if self.reductions.blind_writes {
             for open in self.absorbed(config, candidate.item) {
                 self.trail.push(open.item);
-                config.place.mask.put(open.slot);
+                config.key.mask.put(open.slot);
             }
         }
         self.trail.push(candidate.item);
         match candidate.from {
-            Ok(_) if !self.counted => {}
-            Ok(pool) => config.used = self.used.one_more(config.used, pool),
-            Err(slot) => config.place.mask.put(slot),
+            Source::Pool(_) if !self.counted => {}
+            Source::Pool(pool) => config.used = self.used.one_more(config.used, pool),
+            Source::Open(slot) => config.key.mask.put(slot),
         }
-        let changed = config.place.state != candidate.state;
-        config.place.state = candidate.state;
+        let changed = config.key.state != candidate.state;
+        config.key.state = candidate.state;
         if self.reductions.eager_observers && changed {
             for open in self.cursor.open() {
-                if open.observer & !config.place.mask.has(open.slot)
-                    && self.machine.step(config.place.state, open.class).is_some()
+                if open.observer & !config.key.mask.has(open.slot)
+                    && self.machine.step(config.key.state, open.class).is_some()
                 {
-                    config.place.mask.put(open.slot);
+                    config.key.mask.put(open.slot);
                     self.trail.push(open.item);
                 }
             }
@@ -404,107 +334,63 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
     }
 
     /// Advances to the next response whose operation is not linearized. True at the end.
-    fn settle(&mut self, config: &mut Config<M>) -> bool {
-        while self.cursor.at < self.line.len() {
+    fn advance(&mut self, config: &mut Configuration<M>) -> bool {
+        while self.cursor.at < self.line.end() {
             match self.line.event(self.cursor.at) {
-                End::Invocation(item) => {
-                    let Open { class, observer, slot, .. } = self.line.entry(item);
+                TimelineEvent::Invocation(item) => {
+                    let OpenOp { class, observer, slot, .. } = self.line.entry(item);
                     if self.reductions.eager_observers
                         && observer
-                        && self.machine.step(config.place.state, class).is_some()
+                        && self.machine.step(config.key.state, class).is_some()
                     {
-                        config.place.mask.put(slot);
+                        config.key.mask.put(slot);
                         self.trail.push(item);
                     }
                 }
-                End::Response(item) => {
+                TimelineEvent::Response(item) => {
                     let slot = self.line.entry(item).slot;
-                    if !config.place.mask.has(slot) {
+                    if !config.key.mask.has(slot) {
                         break;
                     }
-                    config.place.mask.take(slot);
+                    config.key.mask.take(slot);
                 }
             }
             self.cursor.forward();
         }
-        config.place.event = self.cursor.at;
-        self.furthest = self.furthest.max(config.place.event);
-        self.reached = self.reached.max(config.place.event);
-        config.place.event == self.line.len()
+        config.key.event = self.cursor.at;
+        self.furthest = self.furthest.max(config.key.event);
+        self.reached = self.reached.max(config.key.event);
+        config.key.event == self.line.end()
     }
 
-    fn push(&mut self, config: Config<M>) {
-        self.visited += 1;
-        let (low, trail) = (self.stack.len() as u32, self.trail.len() as u32);
-        let (since, preference) = (self.pending.failed(), self.preference);
-        let (pending, lacked) = (false, 0);
-        let (next, last) = (0, None);
-        let frame = Frame { config, preference, next, last, trail, low, since, pending, lacked };
-        self.stack.push(frame);
-    }
-
-    /// Handles the failure of the configuration on top.
-    fn fail(&mut self) {
-        let Some(Frame { mut config, low, since, pending, .. }) = self.stack.pop() else { return };
-        self.failed += 1;
-        let (memo, dominance) = (self.reductions.memo, self.reductions.dominance);
-        if pending {
-            let depth = self.stack.len() as u32;
-            for config in self.pending.fail(config, depth, low, since).filter(|_| memo) {
-                self.dead.add(config, &self.used, dominance);
-            }
-            self.rest_on(low);
-            return;
-        }
-        let lacked = self.lacked.get();
-        if let Some(top) = self.stack.last_mut() {
-            top.lacked |= lacked;
-        }
-        if memo {
-            if dominance {
-                config.used = self.used.only(config.used, lacked);
-            }
-            self.dead.add(config, &self.used, dominance);
-        }
-    }
-
-    /// Records that the failure of the configuration on top, if it fails, also depends on this
-    /// depth.
-    fn rest_on(&mut self, low: u32) {
-        if let Some(top) = self.stack.last_mut() {
-            top.low = top.low.min(low);
-        }
-    }
-
-    fn exceeded(&self, steps: u64, budget: &Budget) -> Option<Bound> {
+    fn check_limits(&self, steps: u64, budget: &Budget) -> Result<(), LimitExceeded> {
         if self.visited > budget.states {
-            return Some(Bound::States);
+            return Err(Budget::OUT_OF_STATES);
         }
         // Checked at every step, since a step takes longer the more operations are open.
-        if budget.stop.is_tripped() {
-            return Some(Bound::Stop);
+        check_time(&budget.stop)?;
+        if steps % MEMORY_CHECK_INTERVAL != 1 {
+            return Ok(());
         }
-        if steps % LOOK != 1 {
-            return None;
-        }
-        budget.progress.visited(if steps == 1 { 0 } else { LOOK });
-        (self.bytes() > budget.memory).then_some(Bound::Memory)
+        budget.progress.visited(if steps == 1 { 0 } else { MEMORY_CHECK_INTERVAL });
+        if self.bytes() > budget.memory { Err(Budget::OUT_OF_MEMORY) } else { Ok(()) }
     }
 
     fn bytes(&self) -> u64 {
         let heap = M::empty(self.line.slots).heap();
         let stack = self.stack.capacity() * (size_of::<Frame<M>>() + heap);
-        let demand = self.demand.as_ref().map_or(0, Demand::bytes) + self.held.capacity() * 8;
+        let demand =
+            self.demand.as_ref().map_or(0, ValueDemand::bytes) + self.held.raw.capacity() * 8;
         let rest = self.trail.capacity() * 4 + self.used.bytes() + self.machine.bytes() + demand;
         (self.dead.bytes(heap) + self.pending.bytes(heap) + stack + rest + self.layers) as u64
     }
 
-    fn report(self, outcome: Outcome) -> Searched {
+    fn report(self, outcome: SearchOutcome) -> SearchResult {
         let bytes = self.bytes();
         let furthest = match outcome {
-            Outcome::OutOf(_) => self.reached,
+            SearchOutcome::Undecided(_) => self.reached,
             _ => self.furthest,
         };
-        Searched { outcome, furthest, visited: self.visited, bytes }
+        SearchResult { outcome, furthest, visited: self.visited, bytes }
     }
 }

@@ -1,13 +1,13 @@
 //! Compares the checker with an oracle, on millions of small histories.
 
 mod anomalies;
+mod breadth_first;
 mod certificates;
 pub(super) mod clients;
 mod every_model;
 mod exhaustive;
 mod field;
 mod figures;
-mod frontier;
 pub(super) mod fuzz;
 mod limits;
 mod metamorphic;
@@ -21,7 +21,7 @@ pub(super) mod simulate;
 pub(super) mod truth;
 mod unwritten;
 
-use danso_vocab::{Event, History, Limits, Model, Outcome, Process, Time, Value, Verdict};
+use danso_vocab::{Checker, Event, History, Limits, Model, Outcome, Process, Time, Value, Verdict};
 
 use super::{Linearizable, Reductions};
 use crate::models::CasRegister;
@@ -48,15 +48,19 @@ fn fail(process: u32) -> Event {
     Event::Complete { process: Process(process), outcome: Outcome::Fail("refused".into()) }
 }
 
-fn verdict<M: Model + Clone + 'static>(
+fn verdict<M: Model + 'static>(model: M, history: &History) -> Verdict {
+    Linearizable::new(model).check(history, &Limits::default()).verdict
+}
+
+/// The verdict of the search with these reductions, without the passes that run before it.
+fn search_verdict<M: Model + 'static>(
     model: M,
     history: &History,
     reductions: Reductions,
 ) -> Verdict {
-    use danso_vocab::Checker;
-    Linearizable::with(model, reductions).check(history, &Limits::default()).verdict
+    Linearizable::search_only(model, reductions).check(history, &Limits::default()).verdict
 }
 
 fn register(history: &History) -> Verdict {
-    verdict(CasRegister::default(), history, Reductions::ALL)
+    verdict(CasRegister::default(), history)
 }

@@ -7,10 +7,11 @@
 //! write.
 
 use danso_vocab::Value;
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
-use super::object::erased::Erased;
-use super::object::{Item, Object};
+use super::object::erased::ErasedModel;
+use super::object::{ClassIdx, Item, Object};
 
 /// An operation that read a value which no operation had written.
 pub(super) struct Unwritten {
@@ -44,7 +45,7 @@ impl Wording {
     };
 
     /// For the objects of a model.
-    pub(super) fn of_model(name: &str) -> Wording {
+    pub(super) fn for_model(name: &str) -> Wording {
         match name {
             "fifo-queue" | "drained-queue" | "stack" | "priority-queue" | "bag" | "lin-set" => {
                 Wording {
@@ -66,19 +67,20 @@ impl Wording {
 type Writers = [Option<Item>; 2];
 
 /// The first such operation to complete, if there is one.
-pub(super) fn find(object: &Object<'_>, model: &Erased) -> Option<Unwritten> {
+pub(super) fn find(object: &Object<'_>, model: &ErasedModel) -> Option<Unwritten> {
     all(object, model).into_iter().min_by_key(|found| found.item.res)
 }
 
 /// All such operations. On registers, [`super::impossible`] finds more.
-pub(super) fn all(object: &Object<'_>, model: &Erased) -> Vec<Unwritten> {
+pub(super) fn all(object: &Object<'_>, model: &ErasedModel) -> Vec<Unwritten> {
     let flows = object.classes.iter().map(|it| model.data_flow(it.f, &it.arg, it.ret()));
-    let Some(flows) = flows.collect::<Option<Vec<_>>>().filter(|_| !object.register) else {
+    let flows: Option<IndexVec<ClassIdx, _>> = flows.collect();
+    let Some(flows) = flows.filter(|_| !object.register) else {
         return Vec::new();
     };
     let mut writers: FxHashMap<&Value, Writers> = FxHashMap::default();
     for item in &object.items {
-        for value in &flows[item.class as usize].writes {
+        for value in &flows[item.class].writes {
             let [first, second] = writers.entry(&**value).or_default();
             if first.is_none() {
                 *first = Some(*item);
@@ -88,7 +90,7 @@ pub(super) fn all(object: &Object<'_>, model: &Erased) -> Vec<Unwritten> {
         }
     }
     let unwritten = |item: &Item| {
-        flows[item.class as usize].reads.iter().find_map(|value| {
+        flows[item.class].reads.iter().find_map(|value| {
             let writers = writers.get(&**value).copied().unwrap_or_default();
             let first = writers.into_iter().flatten().find(|writer| writer.row != item.row);
             let value = || value.clone().into_owned();
@@ -96,5 +98,5 @@ pub(super) fn all(object: &Object<'_>, model: &Erased) -> Vec<Unwritten> {
             late.then(|| Unwritten { item: *item, value: value(), later: first })
         })
     };
-    object.items.iter().filter(|item| item.must()).filter_map(unwritten).collect()
+    object.items.iter().filter(|item| item.is_required()).filter_map(unwritten).collect()
 }

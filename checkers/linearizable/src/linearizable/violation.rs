@@ -1,7 +1,7 @@
 //! Turns a refuted object into an anomaly that a person can check by hand.
 //!
 //! 1. Take the operation at which the search got stuck, or which a procedure blames. Look for a
-//!    known anomaly that it completes (`pattern.rs` for registers, `kinds.rs` for other objects):
+//!    known anomaly that it completes (`kinds.rs` says where those of each object are):
 //!    these need few operations and make the clearest sentences.
 //! 2. If there is none, cut the history at the first response that makes it impossible, and look at
 //!    the operation that responds there in the same way.
@@ -12,6 +12,9 @@
 //! The operations of an anomaly are not linearizable on their own: with their results and times,
 //! and without all others.
 
+mod case;
+mod containers;
+mod counters;
 mod cycle;
 mod elements;
 mod kinds;
@@ -20,6 +23,7 @@ mod numbers;
 mod orders;
 mod pattern;
 pub(super) mod prober;
+mod register;
 mod sets;
 mod unwritten;
 mod words;
@@ -27,10 +31,11 @@ mod words;
 use std::time::Duration;
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
-use super::object::erased::Erased;
+use super::object::erased::ErasedModel;
 use super::object::{Access, Item, Object};
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
@@ -40,27 +45,27 @@ use prober::{Prober, until};
 
 /// The size beyond which a core is not refuted again and its orders are not shown: the plain search
 /// might never end.
-const SMALL: usize = 16;
+const MAX_CONFIRMED_OPS: usize = 16;
 
 /// The maximum number of operations listed. More can only remain for models that give no
 /// information about values.
-const NAMED: usize = 100;
+const MAX_LISTED_OPS: usize = 100;
 
 /// The object with the anomaly, as it was recorded.
 #[derive(Clone, Copy)]
-pub(super) struct Whole<'w, 'h> {
-    pub(super) model: &'w Erased,
+pub(super) struct RecordedObject<'w, 'h> {
+    pub(super) model: &'w ErasedModel,
     pub(super) history: &'h History,
     /// The rows of all its operations, failed ones included.
-    pub(super) rows: &'w [u32],
+    pub(super) rows: &'w [Row],
     /// Whether a procedure chose the operations to explain. They conflict, but perhaps only given
     /// the others.
     pub(super) chosen: bool,
 }
 
-impl<'h> Whole<'_, 'h> {
+impl<'h> RecordedObject<'_, 'h> {
     fn ops(&self) -> impl Iterator<Item = Op<'h>> {
-        self.rows.iter().map(|row| self.history.row(*row as usize))
+        self.rows.iter().map(|row| row.op(self.history))
     }
 
     /// Whether each of its parts is an element that is in the object or not.
@@ -136,7 +141,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
         return Some(violation);
     }
     let prefix = prober.shortest_bad_prefix(guess.map_or(0, |stuck| stuck.res));
-    let stuck = *prefix.iter().filter(|item| item.must()).max_by_key(|item| item.res)?;
+    let stuck = *prefix.iter().filter(|item| item.is_required()).max_by_key(|item| item.res)?;
     if let Some(violation) = known(prober, &stuck) {
         return Some(violation);
     }
@@ -144,7 +149,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     if whole.is_set() && object.register {
         core = elements::completed(prober, &prefix, core, stuck.row);
     }
-    if core.len() <= SMALL && prober.plainly_refuted(&core) == Some(false) {
+    if core.len() <= MAX_CONFIRMED_OPS && prober.plainly_refuted(&core) == Some(false) {
         return None;
     }
     // Whether the state before it is known: all operations that may change it had completed, and
@@ -156,7 +161,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
             item.row == stuck.row || item.res < stuck.inv && here || object.class(item).observer
         });
     let orders = Orders::new(object, &mut prober.machine, &core, None);
-    let pattern = match pattern::find_in(&whole, object, &core, &stuck) {
+    let pattern = match kinds::find_in(&whole, object, &core, &stuck) {
         Some(pattern) => Pattern { explain: Vec::new(), ..pattern },
         None => match object.access(&stuck) {
             Some(Access::Misses(_)) => Pattern::new("wrong-refusal", vec![stuck.row], None),
@@ -186,28 +191,28 @@ pub(super) fn explain_unwritten(prober: &mut Prober<'_>, found: &Unwritten) -> O
     // The object may lack the operation that wrote it, if a procedure chose its operations.
     let first = found.later.map_or(History::NEVER, |later| object.op(&later).inv_rank());
     let earlier = |op: Op<'_>| {
-        let other = op.row() as u32 != found.item.row;
+        let other = Row::from(op) != found.item.row;
         other && op.status() != Status::Fail && op.inv_rank() < first
     };
 
     if whole.writer(&found.value, earlier).is_some() || prober.contradicted() {
         return None;
     }
-    let wording = Wording::of_model(whole.model.name());
+    let wording = Wording::for_model(whole.model.name());
     let pattern = unwritten::unwritten(&whole, object, found, &wording);
     shown(prober, &found.item, pattern)
 }
 
 /// A known anomaly that `stuck` completes, unless the operations that show it are linearizable.
 fn known(prober: &mut Prober<'_>, stuck: &Item) -> Option<Violation> {
-    let pattern = pattern::find(&prober.whole, prober.object, stuck)?;
+    let pattern = kinds::find(&prober.whole, prober.object, stuck)?;
     shown(prober, stuck, pattern)
 }
 
 fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<Violation> {
     let Prober { whole, object, .. } = *prober;
     let mut core = items_of(object, &pattern.rows);
-    if core.len() <= SMALL && prober.plainly_refuted(&core) == Some(false) {
+    if core.len() <= MAX_CONFIRMED_OPS && prober.plainly_refuted(&core) == Some(false) {
         return None;
     }
     // On other registers, the origin of the values is part of the explanation.
@@ -224,9 +229,9 @@ fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<
             // Another operation was impossible before this one.
             return None;
         }
-        let stays = |row: &u32| core.iter().any(|item| item.row == *row);
+        let stays = |row: &Row| core.iter().any(|item| item.row == *row);
         if !stays(&pattern.rows[1]) {
-            pattern = pattern::find_in(&whole, object, &core, stuck)?;
+            pattern = kinds::find_in(&whole, object, &core, stuck)?;
         }
         pattern.rows.retain(stays);
     }
@@ -251,16 +256,17 @@ fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<
 pub(super) fn minimal(
     prober: &mut Prober<'_>,
     items: Vec<Item>,
-    keep: u32,
-    first: &[u32],
+    keep: Row,
+    first: &[Row],
 ) -> Vec<Item> {
     let object = prober.object;
     let ops: Vec<Op<'_>> = items.iter().map(|item| object.op(item)).collect();
-    let ends = items.iter().filter(|item| item.must()).map(|item| object.op(item).res_rank());
+    let ends =
+        items.iter().filter(|item| item.is_required()).map(|item| object.op(item).res_rank());
     let rules =
         RemovalRules::new(prober.whole.model, ops, &[keep], ends.max().unwrap_or(History::NEVER));
     let left = |kept: &[bool]| -> Vec<Item> {
-        let mut rows = rules.rows(kept).into_iter().peekable();
+        let mut rows = rules.kept_rows(kept).into_iter().peekable();
         let stays = |item: &&Item| rows.next_if_eq(&item.row).is_some();
         items.iter().filter(stays).copied().collect()
     };
@@ -268,7 +274,7 @@ pub(super) fn minimal(
     if rules.len() < items.len() && !prober.refuted(&left(&all)) {
         return items;
     }
-    let mut some = rules.marked(first);
+    let mut some = rules.mark_rows(first);
     rules.complete(&mut some);
     let start = if !first.is_empty() && prober.refuted(&left(&some)) { some } else { all };
     let stop = prober.budget.stop.clone();
@@ -281,7 +287,7 @@ pub(super) fn minimal(
 
 /// The items of these rows, by invocation, with their real completions. Failed operations have no
 /// item.
-fn items_of(object: &Object<'_>, rows: &[u32]) -> Vec<Item> {
+fn items_of(object: &Object<'_>, rows: &[Row]) -> Vec<Item> {
     let item = |row| object.items.binary_search_by_key(row, |item| item.row).ok();
     let mut places: Vec<usize> = rows.iter().filter_map(item).collect();
     places.sort_unstable();
@@ -307,14 +313,14 @@ fn anomaly(
     let mut explain = pattern.explain;
     explain.extend(orders.lines());
     explain.extend(pattern.hint);
-    if rows.len() > NAMED {
-        explain.push(format!("only {NAMED} of {} operations are listed", rows.len()));
-        rows.truncate(NAMED);
+    if rows.len() > MAX_LISTED_OPS {
+        explain.push(format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len()));
+        rows.truncate(MAX_LISTED_OPS);
     }
     Anomaly {
         name: pattern.name.into(),
         key: object.key.clone(),
-        ops: rows.iter().map(|row| object.history.row(*row as usize).id()).collect(),
+        ops: rows.iter().map(|row| row.op(object.history).id()).collect(),
         because: pattern.because.unwrap_or_else(because),
         explain,
         figure: orders.figure().or(pattern.figure),

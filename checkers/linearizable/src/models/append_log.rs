@@ -7,6 +7,7 @@ use danso_vocab::{DataFlow, Model, Ret, Value};
 use rustc_hash::FxHasher;
 
 use super::trie::Trie;
+pub use crate::alphabet::numbers::offset;
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Offsets;
 
@@ -57,11 +58,6 @@ impl Log {
         self.len == list.len() as u64
             && (0..).zip(list).all(|(offset, value)| self.items.get(offset) == Some(value))
     }
-}
-
-/// The offset in an append's result, if there is one.
-pub fn offset(ret: &Value) -> Option<i64> {
-    ret.int().or_else(|| ret.get("offset")?.int())
 }
 
 impl Model for AppendLog {

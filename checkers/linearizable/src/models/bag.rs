@@ -3,7 +3,7 @@
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{AnyOf, DataFlow, Nondeterministic, Ret, Unit, Value};
 
-use super::words::{Word, data_flow, inserted, listed, nothing, unit};
+use super::words::{ContainerOp, data_flow, inserted, listed, nothing, unit};
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `bag`.
@@ -28,12 +28,8 @@ pub struct Bag;
 
 impl Bag {
     /// What an operation does.
-    pub(crate) fn word(f: &str) -> Option<Word> {
-        match f {
-            "add" | "insert" | "put" | "enqueue" => Some(Word::Insert),
-            "remove" | "take" | "poll" | "dequeue" => Some(Word::Remove),
-            _ => None,
-        }
+    pub(crate) fn word(f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_bag(f)
     }
 }
 
@@ -52,20 +48,20 @@ impl Nondeterministic for Bag {
     fn steps(&self, state: &Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> Vec<Vec<Value>> {
         let without = |at: usize| [&state[..at], &state[at + 1..]].concat();
         match (Bag::word(f), ret) {
-            (Some(Word::Insert), ret) if inserted(ret) && !nothing(arg) => {
+            (Some(ContainerOp::Insert), ret) if inserted(ret) && !nothing(arg) => {
                 let (less, more) = state.split_at(state.partition_point(|v| v < arg));
                 vec![[less, std::slice::from_ref(arg), more].concat()]
             }
-            (Some(Word::Remove), Ret::Unknown) if arg.is_nil() && state.is_empty() => {
+            (Some(ContainerOp::Remove), Ret::Unknown) if arg.is_nil() && state.is_empty() => {
                 vec![Vec::new()]
             }
-            (Some(Word::Remove), Ret::Unknown) if arg.is_nil() => {
+            (Some(ContainerOp::Remove), Ret::Unknown) if arg.is_nil() => {
                 (0..state.len()).map(without).collect()
             }
-            (Some(Word::Remove), Ret::Saw(ret)) if arg.is_nil() && nothing(ret) => {
+            (Some(ContainerOp::Remove), Ret::Saw(ret)) if arg.is_nil() && nothing(ret) => {
                 if state.is_empty() { vec![Vec::new()] } else { Vec::new() }
             }
-            (Some(Word::Remove), Ret::Saw(ret)) if arg.is_nil() => {
+            (Some(ContainerOp::Remove), Ret::Saw(ret)) if arg.is_nil() => {
                 state.binary_search(ret).map(without).into_iter().collect()
             }
             _ => Vec::new(),

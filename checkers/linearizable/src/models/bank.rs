@@ -52,7 +52,7 @@ impl Bank {
         Bank { initial: initial.map().and_then(balances).unwrap_or_default(), negative: false }
     }
 
-    /// The same bank, in which accounts may be overdrawn.
+    /// Allows accounts to be overdrawn.
     #[must_use]
     pub fn overdrawn(self) -> Self {
         Bank { negative: true, ..self }

@@ -4,6 +4,7 @@ use danso_checkers_common::spec::{INITIAL_NUMBER, Spec};
 use danso_vocab::{DataFlow, Model, Ret, Value};
 
 use super::with;
+pub use crate::alphabet::numbers::added;
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Counting;
 
@@ -33,17 +34,6 @@ impl Counter {
     /// A counter with the value `initial` before the first operation.
     pub fn new(initial: i64) -> Self {
         Counter { initial }
-    }
-}
-
-/// The number that `f(arg)` adds; `None` if it is not such an operation.
-pub fn added(f: &str, arg: &Value) -> Option<i64> {
-    let by = || if arg.is_nil() { Some(1) } else { arg.int() };
-    match f {
-        "add" => arg.int(),
-        "inc" | "increment" => by(),
-        "dec" | "decrement" => by()?.checked_neg(),
-        _ => None,
     }
 }
 

@@ -4,6 +4,7 @@ use danso_checkers_common::spec::{INITIAL_NUMBER, Spec};
 use danso_vocab::{DataFlow, Model, Ret, Value};
 
 use super::with;
+use crate::alphabet::numbers::fetches;
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Tickets;
 
@@ -31,11 +32,6 @@ impl FetchAndIncrement {
     pub fn new(initial: i64) -> Self {
         FetchAndIncrement { initial }
     }
-}
-
-/// Whether this is the name of its operation.
-pub(crate) fn fetches(f: &str) -> bool {
-    matches!(f, "fetch-and-increment" | "fai" | "inc" | "next" | "generate")
 }
 
 impl Model for FetchAndIncrement {

@@ -3,7 +3,7 @@
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{AnyOf, DataFlow, Model, Nondeterministic, Ret, Unit, Value};
 
-use super::words::{self, Word, container_model};
+use super::words::{self, ContainerOp, container_model};
 use crate::linearizable;
 use crate::linearizable::{Linearizability, polynomial};
 
@@ -37,13 +37,8 @@ pub struct FifoQueue;
 
 impl FifoQueue {
     /// What an operation does.
-    pub(crate) fn word(self, f: &str) -> Option<Word> {
-        match f {
-            "enqueue" | "enq" => Some(Word::Insert),
-            "dequeue" | "deq" => Some(Word::Remove),
-            "peek" | "front" => Some(Word::Peek),
-            _ => None,
-        }
+    pub(crate) fn word(self, f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_queue(f)
     }
 
     /// The element that leaves next.
@@ -52,11 +47,11 @@ impl FifoQueue {
     }
 
     /// What a possible operation does to the elements.
-    fn change(self, state: &mut Vec<Value>, word: Word, arg: &Value) {
+    fn change(self, state: &mut Vec<Value>, word: ContainerOp, arg: &Value) {
         match word {
-            Word::Insert => state.push(arg.clone()),
-            Word::Remove => drop(state.drain(..state.len().min(1))),
-            Word::Peek => {}
+            ContainerOp::Insert => state.push(arg.clone()),
+            ContainerOp::Remove => drop(state.drain(..state.len().min(1))),
+            ContainerOp::Peek => {}
         }
     }
 }

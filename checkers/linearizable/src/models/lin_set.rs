@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Access, DataFlow, Model, Parts, Ret, Unit, Value};
 
+pub use crate::alphabet::set::SetWord;
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `lin-set`.
@@ -28,29 +29,10 @@ pub const LIN_SET: Spec<dyn Linearizability> = Spec {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LinSet;
 
-/// The operations of a set.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SetWord {
-    /// Adds the element.
-    Add,
-    /// Removes it.
-    Remove,
-    /// Returns whether it is in the set.
-    Contains,
-    /// Returns all elements of the set.
-    Read,
-}
-
 impl LinSet {
     /// What an operation does.
     pub fn word(f: &str) -> Option<SetWord> {
-        match f {
-            "add" | "insert" => Some(SetWord::Add),
-            "remove" | "delete" => Some(SetWord::Remove),
-            "contains" | "member" => Some(SetWord::Contains),
-            "read" => Some(SetWord::Read),
-            _ => None,
-        }
+        SetWord::parse(f)
     }
 }
 

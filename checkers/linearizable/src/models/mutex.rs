@@ -4,9 +4,9 @@ use danso_checkers_common::spec::Spec;
 use danso_vocab::{Model, Ret, Unit, Value};
 
 use super::with;
+use crate::alphabet::lock::{LockOp, LockResult, parse_lock, token};
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Lock;
-use crate::linearizable::polynomial::lock::alphabet::{Answer, Word, of_lock, token};
 
 /// The checker `mutex`.
 pub const MUTEX: Spec<dyn Linearizability> = Spec {
@@ -60,8 +60,8 @@ impl Model for Mutex {
     }
 
     fn step(&self, held: &bool, f: &str, _: &Value, ret: Ret<'_>) -> Option<bool> {
-        let takes = of_lock(f)? == Word::Take;
-        Answer::from_ret(ret).applied(held, (*held != takes).then_some(takes))
+        let takes = parse_lock(f)? == LockOp::Acquire;
+        LockResult::from_ret(ret).applied(held, (*held != takes).then_some(takes))
     }
 
     fn unit<'a>(&self, _: &str, _: &'a Value, ret: Ret<'a>) -> Unit<'a> {
@@ -69,7 +69,7 @@ impl Model for Mutex {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_lock(f).is_none()
+        parse_lock(f).is_none()
     }
 
     fn describe(&self, held: &bool) -> String {
@@ -79,8 +79,8 @@ impl Model for Mutex {
 
 /// An operation that was refused changed nothing.
 pub(super) fn refusal(ret: Ret<'_>) -> Unit<'static> {
-    match Answer::from_ret(ret) {
-        Answer::Refused => Unit::Observer,
+    match LockResult::from_ret(ret) {
+        LockResult::Refused => Unit::Observer,
         _ => Unit::Fixed,
     }
 }
@@ -105,11 +105,11 @@ impl Model for FencedMutex {
 
     fn step(&self, state: &Self::State, f: &str, _: &Value, ret: Ret<'_>) -> Option<Self::State> {
         let (held, last) = *state;
-        let takes = of_lock(f)? == Word::Take;
-        let answer = Answer::from_ret(ret);
+        let takes = parse_lock(f)? == LockOp::Acquire;
+        let answer = LockResult::from_ret(ret);
         let next = (held != takes).then_some((takes, last));
         match ret {
-            Ret::Saw(ret) if takes && answer == Answer::Done => match token(ret) {
+            Ret::Saw(ret) if takes && answer == LockResult::Done => match token(ret) {
                 Some(token) if last.is_some_and(|last| last >= token) => None,
                 Some(token) => next.map(|(held, _)| (held, Some(token))),
                 None => next,
@@ -123,7 +123,7 @@ impl Model for FencedMutex {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_lock(f).is_none()
+        parse_lock(f).is_none()
     }
 
     fn describe(&self, (held, last): &Self::State) -> String {
@@ -150,11 +150,11 @@ impl Model for OwnedMutex {
 
     fn step(&self, state: &Option<i64>, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Option<i64>> {
         let (caller, _) = caller(arg)?;
-        let next = match of_lock(f)? {
-            Word::Take => state.is_none().then_some(Some(caller)),
+        let next = match parse_lock(f)? {
+            LockOp::Acquire => state.is_none().then_some(Some(caller)),
             _ => (*state == Some(caller)).then_some(None),
         };
-        Answer::from_ret(ret).applied(state, next)
+        LockResult::from_ret(ret).applied(state, next)
     }
 
     fn unit<'a>(&self, _: &str, _: &'a Value, ret: Ret<'a>) -> Unit<'a> {
@@ -162,7 +162,7 @@ impl Model for OwnedMutex {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_lock(f).is_none()
+        parse_lock(f).is_none()
     }
 
     fn by_process(&self) -> bool {
@@ -193,14 +193,14 @@ impl Model for ReentrantMutex {
 
     fn step(&self, state: &Self::State, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Self::State> {
         let (caller, _) = caller(arg)?;
-        let next = match (of_lock(f)?, state) {
-            (Word::Take, None) => Some(Some((caller, 1))),
+        let next = match (parse_lock(f)?, state) {
+            (LockOp::Acquire, None) => Some(Some((caller, 1))),
             (_, Some((owner, _))) if *owner != caller => None,
-            (Word::Take, Some((_, times))) => Some(Some((caller, times.saturating_add(1)))),
+            (LockOp::Acquire, Some((_, times))) => Some(Some((caller, times.saturating_add(1)))),
             (_, Some((_, times))) => Some((*times > 1).then(|| (caller, times - 1))),
             (_, None) => None,
         };
-        Answer::from_ret(ret).applied(state, next)
+        LockResult::from_ret(ret).applied(state, next)
     }
 
     fn unit<'a>(&self, _: &str, _: &'a Value, ret: Ret<'a>) -> Unit<'a> {
@@ -208,7 +208,7 @@ impl Model for ReentrantMutex {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_lock(f).is_none()
+        parse_lock(f).is_none()
     }
 
     fn by_process(&self) -> bool {

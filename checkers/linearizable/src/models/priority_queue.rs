@@ -4,7 +4,7 @@ use danso_checkers_common::spec::{Made, Spec};
 use danso_vocab::{DataFlow, Ret, Unit, Value};
 
 use super::with;
-use super::words::{self, Word, container_model};
+use super::words::{self, ContainerOp, container_model};
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `priority-queue`.
@@ -24,7 +24,7 @@ pub const MAX_PRIORITY_QUEUE: Spec<dyn Linearizability> = Spec {
 };
 
 fn checker(queue: PriorityQueue) -> Made<dyn Linearizability> {
-    Ok(with(queue, polynomial::PriorityQueue::new(queue)))
+    Ok(with(queue, polynomial::PriorityQueue::new(queue.max)))
 }
 
 /// A priority queue that is initially empty. Elements are their own priority: numbers as numbers,
@@ -60,23 +60,9 @@ impl PriorityQueue {
         PriorityQueue { max: true }
     }
 
-    /// Whether the greatest element leaves first.
-    pub(crate) fn is_max(self) -> bool {
-        self.max
-    }
-
     /// What an operation does.
-    pub(crate) fn word(self, f: &str) -> Option<Word> {
-        match f {
-            "insert" | "add" | "enqueue" | "push" => Some(Word::Insert),
-            "poll" | "dequeue" | "pop" => Some(Word::Remove),
-            "peek" => Some(Word::Peek),
-            "delete-min" if !self.max => Some(Word::Remove),
-            "delete-max" if self.max => Some(Word::Remove),
-            "peek-min" if !self.max => Some(Word::Peek),
-            "peek-max" if self.max => Some(Word::Peek),
-            _ => None,
-        }
+    pub(crate) fn word(self, f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_priority_queue(f, self.max)
     }
 
     /// The element that leaves next.
@@ -85,14 +71,14 @@ impl PriorityQueue {
     }
 
     /// What a possible operation does to the elements.
-    fn change(self, state: &mut Vec<Value>, word: Word, arg: &Value) {
+    fn change(self, state: &mut Vec<Value>, word: ContainerOp, arg: &Value) {
         match word {
-            Word::Insert => state.insert(state.partition_point(|v| v < arg), arg.clone()),
-            Word::Remove => {
+            ContainerOp::Insert => state.insert(state.partition_point(|v| v < arg), arg.clone()),
+            ContainerOp::Remove => {
                 let end = if self.max { state.len() } else { state.len().min(1) };
                 drop(state.drain(end.saturating_sub(1)..end));
             }
-            Word::Peek => {}
+            ContainerOp::Peek => {}
         }
     }
 }

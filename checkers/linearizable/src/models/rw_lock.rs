@@ -4,9 +4,9 @@ use danso_checkers_common::spec::Spec;
 use danso_vocab::{Model, Ret, Unit, Value};
 
 use super::mutex::{caller, refusal};
+use crate::alphabet::lock::{LockOp, LockResult, parse_rw_lock};
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Lock;
-use crate::linearizable::polynomial::lock::alphabet::{Answer, Word, of_rw_lock};
 
 /// The checker `rw-lock`.
 pub const RW_LOCK: Spec<dyn Linearizability> = Spec {
@@ -45,24 +45,24 @@ impl Model for RwLock {
 
     fn step(&self, state: &RwState, f: &str, arg: &Value, ret: Ret<'_>) -> Option<RwState> {
         let (caller, _) = caller(arg)?;
-        let word = of_rw_lock(f)?;
-        let answer = Answer::from_ret(ret);
-        if answer == Answer::Refused && word == Word::TakeShared {
+        let word = parse_rw_lock(f)?;
+        let answer = LockResult::from_ret(ret);
+        if answer == LockResult::Refused && word == LockOp::AcquireShared {
             // A reader may be refused in favour of a writer that waits for other readers.
             return (*state != RwState::default()).then(|| state.clone());
         }
         let RwState { writer, readers } = state;
         let place = readers.partition_point(|reader| *reader < caller);
         let next = match word {
-            Word::Take => (writer.is_none() && readers.is_empty())
+            LockOp::Acquire => (writer.is_none() && readers.is_empty())
                 .then(|| RwState { writer: Some(caller), readers: Vec::new() }),
-            Word::Give => (*writer == Some(caller)).then(RwState::default),
-            Word::TakeShared => writer.is_none().then(|| {
+            LockOp::Release => (*writer == Some(caller)).then(RwState::default),
+            LockOp::AcquireShared => writer.is_none().then(|| {
                 let mut readers = readers.clone();
                 readers.insert(place, caller);
                 RwState { writer: None, readers }
             }),
-            Word::GiveShared => (readers.get(place) == Some(&caller)).then(|| {
+            LockOp::ReleaseShared => (readers.get(place) == Some(&caller)).then(|| {
                 let mut readers = readers.clone();
                 readers.remove(place);
                 RwState { writer: None, readers }
@@ -76,7 +76,7 @@ impl Model for RwLock {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_rw_lock(f).is_none()
+        parse_rw_lock(f).is_none()
     }
 
     fn by_process(&self) -> bool {

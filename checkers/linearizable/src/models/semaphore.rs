@@ -4,9 +4,9 @@ use danso_checkers_common::spec::Spec;
 use danso_vocab::{Model, ParamSpec, Ret, Unit, Value};
 
 use super::mutex::refusal;
+use crate::alphabet::lock::{LockOp, LockResult, parse_semaphore, permits};
 use crate::linearizable::Linearizability;
 use crate::linearizable::polynomial::Lock;
-use crate::linearizable::polynomial::lock::alphabet::{Answer, Word, of_semaphore, permits};
 
 /// The checker `semaphore`.
 pub const SEMAPHORE: Spec<dyn Linearizability> = Spec {
@@ -48,7 +48,7 @@ impl Semaphore {
         Semaphore::new(permits(initial).unwrap_or(1))
     }
 
-    /// The same.
+    /// The name of [`Semaphore::with_initial`] in earlier releases.
     #[deprecated(note = "renamed to `with_initial`")]
     pub fn of(initial: &Value) -> Self {
         Semaphore::with_initial(initial)
@@ -68,12 +68,12 @@ impl Model for Semaphore {
     }
 
     fn step(&self, left: &u32, f: &str, arg: &Value, ret: Ret<'_>) -> Option<u32> {
-        let (word, n) = (of_semaphore(f)?, permits(arg)?);
+        let (word, n) = (parse_semaphore(f)?, permits(arg)?);
         let next = match word {
-            Word::Take => left.checked_sub(n),
+            LockOp::Acquire => left.checked_sub(n),
             _ => left.checked_add(n).filter(|left| *left <= self.permits),
         };
-        Answer::from_ret(ret).applied(left, next)
+        LockResult::from_ret(ret).applied(left, next)
     }
 
     fn unit<'a>(&self, _: &str, _: &'a Value, ret: Ret<'a>) -> Unit<'a> {
@@ -81,7 +81,7 @@ impl Model for Semaphore {
     }
 
     fn ignores(&self, f: &str) -> bool {
-        of_semaphore(f).is_none()
+        parse_semaphore(f).is_none()
     }
 
     fn describe(&self, left: &u32) -> String {

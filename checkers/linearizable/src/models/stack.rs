@@ -3,7 +3,7 @@
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{DataFlow, Ret, Unit, Value};
 
-use super::words::{self, Word, container_model};
+use super::words::{self, ContainerOp, container_model};
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `stack`.
@@ -28,13 +28,8 @@ pub struct Stack;
 
 impl Stack {
     /// What an operation does.
-    pub(crate) fn word(self, f: &str) -> Option<Word> {
-        match f {
-            "push" => Some(Word::Insert),
-            "pop" => Some(Word::Remove),
-            "peek" | "top" => Some(Word::Peek),
-            _ => None,
-        }
+    pub(crate) fn word(self, f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_stack(f)
     }
 
     /// The element that leaves next.
@@ -43,11 +38,11 @@ impl Stack {
     }
 
     /// What a possible operation does to the elements.
-    fn change(self, state: &mut Vec<Value>, word: Word, arg: &Value) {
+    fn change(self, state: &mut Vec<Value>, word: ContainerOp, arg: &Value) {
         match word {
-            Word::Insert => state.push(arg.clone()),
-            Word::Remove => drop(state.pop()),
-            Word::Peek => {}
+            ContainerOp::Insert => state.push(arg.clone()),
+            ContainerOp::Remove => drop(state.pop()),
+            ContainerOp::Peek => {}
         }
     }
 }

@@ -1,31 +1,13 @@
-//! The operations of containers and their results.
+//! What the models of containers have in common.
 
 use danso_vocab::{DataFlow, Ret, Unit, Value};
 
-/// An operation of a container of elements.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Word {
-    /// Inserts the element.
-    Insert,
-    /// Removes an element and returns it.
-    Remove,
-    /// Returns the element that would be removed next.
-    Peek,
-}
-
-/// Whether a result means that the container is empty.
-pub fn nothing(ret: &Value) -> bool {
-    ret.is_nil() || ret.str() == Some("empty")
-}
-
-/// Whether an insertion may have this result: any except `false`, which means that it was refused.
-pub(crate) fn inserted(ret: Ret<'_>) -> bool {
-    ret != Ret::Saw(&Value::Bool(false))
-}
+pub use crate::alphabet::container::nothing;
+pub(crate) use crate::alphabet::container::{ContainerOp, inserted};
 
 /// Whether an operation is possible in a container from which `next` would be removed next.
-pub(super) fn possible(word: Word, next: Option<&Value>, arg: &Value, ret: Ret<'_>) -> bool {
-    if word == Word::Insert {
+pub(super) fn possible(word: ContainerOp, next: Option<&Value>, arg: &Value, ret: Ret<'_>) -> bool {
+    if word == ContainerOp::Insert {
         return !nothing(arg) && inserted(ret);
     }
     arg.is_nil()
@@ -38,12 +20,14 @@ pub(super) fn possible(word: Word, next: Option<&Value>, arg: &Value, ret: Ret<'
 
 /// What may be removed from a history together with an operation of a container: an element with
 /// all operations on it, or an answer that the container is empty.
-pub(crate) fn unit<'a>(word: Option<Word>, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
+pub(crate) fn unit<'a>(word: Option<ContainerOp>, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
     match (word, ret) {
-        (Some(Word::Insert), _) => Unit::Of(arg),
-        (Some(Word::Peek), Ret::Unknown) => Unit::Observer,
-        (Some(Word::Remove | Word::Peek), Ret::Saw(ret)) if nothing(ret) => Unit::Observer,
-        (Some(Word::Remove | Word::Peek), Ret::Saw(ret)) => Unit::Of(ret),
+        (Some(ContainerOp::Insert), _) => Unit::Of(arg),
+        (Some(ContainerOp::Peek), Ret::Unknown) => Unit::Observer,
+        (Some(ContainerOp::Remove | ContainerOp::Peek), Ret::Saw(ret)) if nothing(ret) => {
+            Unit::Observer
+        }
+        (Some(ContainerOp::Remove | ContainerOp::Peek), Ret::Saw(ret)) => Unit::Of(ret),
         // Without this operation, the element it may have taken could contradict other operations.
         _ => Unit::Fixed,
     }
@@ -51,13 +35,15 @@ pub(crate) fn unit<'a>(word: Option<Word>, arg: &'a Value, ret: Ret<'a>) -> Unit
 
 /// The elements that an operation of a container reads and writes.
 pub(crate) fn data_flow<'a>(
-    word: Option<Word>,
+    word: Option<ContainerOp>,
     arg: &'a Value,
     ret: Ret<'a>,
 ) -> Option<DataFlow<'a>> {
     Some(match (word?, ret) {
-        (Word::Insert, _) if inserted(ret) => DataFlow::new([], [arg]),
-        (Word::Remove | Word::Peek, Ret::Saw(ret)) if !nothing(ret) => DataFlow::new([ret], []),
+        (ContainerOp::Insert, _) if inserted(ret) => DataFlow::new([], [arg]),
+        (ContainerOp::Remove | ContainerOp::Peek, Ret::Saw(ret)) if !nothing(ret) => {
+            DataFlow::new([ret], [])
+        }
         _ => DataFlow::default(),
     })
 }
@@ -94,12 +80,13 @@ macro_rules! container_model {
             }
 
             fn step_in_place(&self, now: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret) -> bool {
-                let possible = |word: &Word| words::possible(*word, self.foremost(now), arg, ret);
+                let possible =
+                    |word: &ContainerOp| words::possible(*word, self.foremost(now), arg, ret);
                 self.word(f).filter(possible).map(|word| self.change(now, word, arg)).is_some()
             }
 
             fn is_read(&self, f: &str) -> bool {
-                self.word(f) == Some(Word::Peek)
+                self.word(f) == Some(ContainerOp::Peek)
             }
 
             fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {

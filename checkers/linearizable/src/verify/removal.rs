@@ -26,25 +26,26 @@
 //! - **Everything else** (counters, locks): observers may go, every change stays; but see
 //!   [`RemovalRules::new`] for independent parts and for later events.
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::Removal;
 use danso_checkers_common::numbering::Values;
 use danso_vocab::{DataFlow, History, Model, Op, Parts, RegisterAccess, Status, Unit, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::cover::Cover;
-use super::{Held, is_register};
-use crate::models::words::nothing;
+use super::cover::{Cover, ValueIdx};
+use super::{DecodedOp, is_register};
+use crate::alphabet::container::nothing;
 
 /// What an operation does, with values and elements as numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Does {
+enum Effect {
     /// It constrains nothing.
     Nothing,
     /// It accesses a register.
-    Accesses(RegisterAccess<u32>),
-    Puts(u32),
-    Takes(u32),
-    Peeks(u32),
+    Accesses(RegisterAccess<ValueIdx>),
+    Puts(ValueIdx),
+    Takes(ValueIdx),
+    Peeks(ValueIdx),
     /// It found nothing.
     Lacks,
     /// It changes nothing, but its result is not analysed.
@@ -53,34 +54,34 @@ enum Does {
     Changes,
 }
 
-impl Does {
-    fn needs(self) -> Option<u32> {
-        if let Does::Accesses(access) = self { access.needs() } else { None }
+impl Effect {
+    fn needs(self) -> Option<ValueIdx> {
+        if let Effect::Accesses(access) = self { access.needs() } else { None }
     }
 
-    fn leaves(self) -> Option<u32> {
-        if let Does::Accesses(access) = self { access.leaves() } else { None }
+    fn leaves(self) -> Option<ValueIdx> {
+        if let Effect::Accesses(access) = self { access.leaves() } else { None }
     }
 }
 
 /// An operation.
 #[derive(Clone, Copy, Debug)]
-struct Act {
-    row: u32,
+struct RuleOp {
+    row: Row,
     inv: u32,
     /// [`History::NEVER`] if it may never have taken effect.
     res: u32,
-    does: Does,
+    effect: Effect,
 }
 
-impl Act {
-    fn must(&self) -> bool {
+impl RuleOp {
+    fn is_required(&self) -> bool {
         self.res != History::NEVER
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum ObjectKind {
     Register,
     Container,
     Other,
@@ -89,18 +90,18 @@ enum Kind {
 /// Which operations of an object must go or stay together, so that a refuted part refutes the
 /// whole.
 pub struct RemovalRules {
-    acts: Vec<Act>,
-    kind: Kind,
+    acts: Vec<RuleOp>,
+    kind: ObjectKind,
     /// The rank of the last event taken into account; [`History::NEVER`] for all events.
     upto: u32,
     /// The initial value of a register.
-    initial: Option<u32>,
+    initial: Option<ValueIdx>,
     /// Whether one writer of each needed value stays.
     sources: bool,
     /// Positions of operations that read a value that no operation had written.
     unwritten: Vec<usize>,
     /// Positions of operations that returned several elements, with these.
-    lists: Vec<(usize, Vec<u32>)>,
+    lists: Vec<(usize, Vec<ValueIdx>)>,
 }
 
 impl Removal for RemovalRules {
@@ -121,63 +122,66 @@ impl RemovalRules {
     pub(crate) fn new<'h, M: Model + ?Sized>(
         model: &M,
         ops: impl IntoIterator<Item = Op<'h>>,
-        about: &[u32],
+        about: &[Row],
         upto: u32,
     ) -> RemovalRules {
         let ops = ops.into_iter().filter(|op| op.inv_rank() <= upto);
-        let ops = of_parts(model, ops.map(|op| Held::new(model, op)).collect(), about);
+        let ops = of_parts(model, ops.map(|op| DecodedOp::new(model, op)).collect(), about);
         let mut ids = Values::default();
-        let idle = |held: &Held<'_>| {
+        let idle = |held: &DecodedOp<'_>| {
             let op = held.op;
             op.status() == Status::Fail || op.status() == Status::Info && model.is_read(op.f())
         };
         let counted = || ops.iter().filter(|held| !idle(held));
         let is_set =
-            |held: &Held<'_>| element(model, held).is_some() || listed(model, held).is_some();
+            |held: &DecodedOp<'_>| element(model, held).is_some() || listed(model, held).is_some();
         let is_set = !is_register(model, counted()) && counted().all(is_set);
         let kind = if is_set {
-            Kind::Container
+            ObjectKind::Container
         } else if is_register(model, counted()) {
-            Kind::Register
+            ObjectKind::Register
         } else {
             let mut any = false;
             let reported = counted().all(|held| match unit(model, held, &mut ids) {
-                Does::Changes => !held.op.is_ok(),
-                does => {
-                    any |= matches!(does, Does::Puts(_) | Does::Takes(_));
+                Effect::Changes => !held.op.is_ok(),
+                effect => {
+                    any |= matches!(effect, Effect::Puts(_) | Effect::Takes(_));
                     true
                 }
             });
-            if any && reported { Kind::Container } else { Kind::Other }
+            if any && reported { ObjectKind::Container } else { ObjectKind::Other }
         };
-        let mut act = |held: &Held<'_>| {
-            let does = match (kind, held.access(model)) {
-                _ if idle(held) => Does::Nothing,
-                (Kind::Register, Some(access)) => {
-                    Does::Accesses(access.numbered(|value: &Value| ids.id(value)))
+        let mut act = |held: &DecodedOp<'_>| {
+            let effect = match (kind, held.access(model)) {
+                _ if idle(held) => Effect::Nothing,
+                (ObjectKind::Register, Some(access)) => {
+                    Effect::Accesses(access.numbered(|value: &Value| number(&mut ids, value)))
                 }
-                (_, access) if is_set => match element(model, held).map(|part| ids.id(part)) {
-                    Some(element) if access.is_some_and(|it| it.leaves().is_some()) => {
-                        Does::Puts(element)
+                (_, access) if is_set => {
+                    match element(model, held).map(|part| number(&mut ids, part)) {
+                        Some(element) if access.is_some_and(|it| it.leaves().is_some()) => {
+                            Effect::Puts(element)
+                        }
+                        Some(element) => Effect::Peeks(element),
+                        None => Effect::Lacks,
                     }
-                    Some(element) => Does::Peeks(element),
-                    None => Does::Lacks,
-                },
+                }
                 _ => unit(model, held, &mut ids),
             };
             let res = if held.end > upto { History::NEVER } else { held.end };
-            Act { row: held.op.row() as u32, inv: held.inv, res, does }
+            RuleOp { row: Row::from(held.op), inv: held.inv, res, effect }
         };
-        let acts: Vec<Act> = ops.iter().map(&mut act).collect();
-        let initial = ops.iter().zip(&acts).find_map(|(held, act)| initial(model, held, act.does));
+        let acts: Vec<RuleOp> = ops.iter().map(&mut act).collect();
+        let initial =
+            ops.iter().zip(&acts).find_map(|(held, act)| initial(model, held, act.effect));
         let unwritten = match kind {
-            Kind::Register => Vec::new(),
-            Kind::Container | Kind::Other => unwritten(model, &ops, &acts),
+            ObjectKind::Register => Vec::new(),
+            ObjectKind::Container | ObjectKind::Other => unwritten(model, &ops, &acts),
         };
         let mut lists = Vec::new();
         for (i, held) in ops.iter().enumerate().filter(|(_, held)| is_set && !idle(held)) {
             let list = listed(model, held).unwrap_or_default();
-            lists.push((i, list.iter().map(|value| ids.id(value)).collect()));
+            lists.push((i, list.iter().map(|value| number(&mut ids, value)).collect()));
         }
         RemovalRules { acts, kind, upto, initial, sources: false, unwritten, lists }
     }
@@ -185,12 +189,12 @@ impl RemovalRules {
     /// Rules for checkers that have none of their own: any operation can be omitted.
     pub(crate) fn none(history: &History) -> RemovalRules {
         let act = |op: Op<'_>| {
-            let (row, inv, res) = (op.row() as u32, op.inv_rank(), op.res_rank());
-            Act { row, inv, res, does: Does::Nothing }
+            let (row, inv, res) = (Row::from(op), op.inv_rank(), op.res_rank());
+            RuleOp { row, inv, res, effect: Effect::Nothing }
         };
         RemovalRules {
             acts: history.ops().map(act).collect(),
-            kind: Kind::Other,
+            kind: ObjectKind::Other,
             upto: History::NEVER,
             initial: None,
             sources: false,
@@ -199,14 +203,14 @@ impl RemovalRules {
         }
     }
 
-    /// The same, where one writer of each needed value also stays.
+    /// These rules, and in addition that one writer of each needed value stays.
     pub(crate) fn with_sources(self) -> RemovalRules {
         RemovalRules { sources: true, ..self }
     }
 
     /// Whether every operation that may change the state has to stay.
     pub(crate) fn keep_all_changes(&self) -> bool {
-        self.kind == Kind::Other
+        self.kind == ObjectKind::Other
     }
 
     /// The number of operations to choose from.
@@ -221,12 +225,22 @@ impl RemovalRules {
 
     /// The rows of the operations that `kept` marks.
     pub fn rows(&self, kept: &[bool]) -> Vec<u32> {
+        self.kept_rows(kept).into_iter().map(Row::raw).collect()
+    }
+
+    /// [`RemovalRules::rows`] as typed indices.
+    pub(crate) fn kept_rows(&self, kept: &[bool]) -> Vec<Row> {
         let marked = self.acts.iter().zip(kept).filter(|(_, kept)| **kept);
         marked.map(|(act, _)| act.row).collect()
     }
 
     /// Marks the operations of these rows that are among those to choose from.
-    pub fn marked(&self, rows: &[u32]) -> Vec<bool> {
+    pub fn marked(&self, raw: &[u32]) -> Vec<bool> {
+        self.mark_rows(&raw.iter().copied().map(Row::from_raw).collect::<Vec<_>>())
+    }
+
+    /// [`RemovalRules::marked`] for typed indices.
+    pub(crate) fn mark_rows(&self, rows: &[Row]) -> Vec<bool> {
         self.acts.iter().map(|act| rows.contains(&act.row)).collect()
     }
 
@@ -267,16 +281,18 @@ impl RemovalRules {
         // Operations that constrain nothing, or began after the completion, only serve as
         // explanation.
         let beside = |x: &usize, i: usize| {
-            i == *x || self.acts[i].does == Does::Nothing || self.acts[i].inv > self.acts[*x].res
+            i == *x
+                || self.acts[i].effect == Effect::Nothing
+                || self.acts[i].inv > self.acts[*x].res
         };
         let alone = |x: &&usize| (0..self.len()).all(|i| !kept[i] || beside(x, i));
         if self.unwritten.iter().filter(|x| kept[**x]).any(|x| alone(&x)) {
             return Vec::new();
         }
         match self.kind {
-            Kind::Register => self.unread(kept),
-            Kind::Container => self.torn(kept),
-            Kind::Other => {
+            ObjectKind::Register => self.unread(kept),
+            ObjectKind::Container => self.torn(kept),
+            ObjectKind::Other => {
                 let gone = (0..self.len()).filter(|i| !kept[*i] && !self.may_go(*i));
                 let gone: Vec<usize> = gone.collect();
                 let mut stays = (0..self.len()).filter(|i| kept[*i]);
@@ -291,24 +307,24 @@ impl RemovalRules {
 
     /// Whether the rules can ever allow that this operation is omitted.
     pub(crate) fn may_go(&self, i: usize) -> bool {
-        let does = self.acts[i].does;
-        let sees = matches!(does, Does::Sees | Does::Lacks | Does::Peeks(_));
-        self.kind != Kind::Other || sees || does == Does::Nothing
+        let effect = self.acts[i].effect;
+        let sees = matches!(effect, Effect::Sees | Effect::Lacks | Effect::Peeks(_));
+        self.kind != ObjectKind::Other || sees || effect == Effect::Nothing
     }
 
     /// On a register: an omitted operation whose value a kept one may have needed.
     fn unread(&self, kept: &[bool]) -> Vec<(usize, usize)> {
-        let mut needing = FxHashMap::<u32, Vec<usize>>::default();
+        let mut needing = FxHashMap::<ValueIdx, Vec<usize>>::default();
         let (mut missing, mut left) = (Vec::new(), FxHashSet::default());
         let mut certain = Vec::new();
         for (i, act) in self.acts.iter().enumerate().filter(|(i, _)| kept[*i]) {
-            if let Some(value) = act.does.needs() {
+            if let Some(value) = act.effect.needs() {
                 needing.entry(value).or_default().push(i);
             }
-            left.extend(act.does.leaves());
-            match act.does {
-                Does::Accesses(RegisterAccess::Misses(value)) => missing.push((i, value)),
-                Does::Accesses(access) if act.must() => {
+            left.extend(act.effect.leaves());
+            match act.effect {
+                Effect::Accesses(RegisterAccess::Misses(value)) => missing.push((i, value)),
+                Effect::Accesses(access) if act.is_required() => {
                     let reads = access.needs().filter(|_| access.leaves().is_none());
                     certain.push((act.inv, act.res, reads));
                 }
@@ -317,9 +333,9 @@ impl RemovalRules {
         }
         let cover = Cover::new(certain);
         let mut broken = Vec::new();
-        let mut writers = FxHashMap::<u32, Vec<usize>>::default();
+        let mut writers = FxHashMap::<ValueIdx, Vec<usize>>::default();
         for (i, act) in self.acts.iter().enumerate() {
-            let Some(value) = act.does.leaves() else { continue };
+            let Some(value) = act.effect.leaves() else { continue };
             writers.entry(value).or_default().push(i);
             if kept[i] {
                 continue;
@@ -349,20 +365,22 @@ impl RemovalRules {
 
     /// In a container: an element of which some operations stay and others do not.
     fn torn(&self, kept: &[bool]) -> Vec<(usize, usize)> {
-        let mut staying = FxHashMap::<u32, Vec<usize>>::default();
+        let mut staying = FxHashMap::<ValueIdx, Vec<usize>>::default();
         let (mut unsure, mut open, mut musts) =
-            (Vec::new(), FxHashMap::<u32, i64>::default(), Vec::new());
+            (Vec::new(), FxHashMap::<ValueIdx, i64>::default(), Vec::new());
         for (i, act) in self.acts.iter().enumerate().filter(|(i, _)| kept[*i]) {
-            match act.does {
-                Does::Puts(element) => *open.entry(element).or_default() += 1,
-                Does::Takes(element) if act.must() => *open.entry(element).or_default() -= 1,
-                Does::Sees => unsure.push(i),
+            match act.effect {
+                Effect::Puts(element) => *open.entry(element).or_default() += 1,
+                Effect::Takes(element) if act.is_required() => {
+                    *open.entry(element).or_default() -= 1
+                }
+                Effect::Sees => unsure.push(i),
                 _ => {}
             }
-            if let Does::Puts(e) | Does::Takes(e) | Does::Peeks(e) = act.does {
+            if let Effect::Puts(e) | Effect::Takes(e) | Effect::Peeks(e) = act.effect {
                 staying.entry(e).or_default().push(i);
             }
-            if act.must() {
+            if act.is_required() {
                 musts.push(i);
             }
         }
@@ -372,12 +390,12 @@ impl RemovalRules {
         let all_taken = open.values().all(|left| *left <= 0);
         let mut broken = Vec::new();
         for (i, act) in self.acts.iter().enumerate().filter(|(i, _)| !kept[*i]) {
-            match act.does {
-                Does::Puts(element) | Does::Takes(element) => {
+            match act.effect {
+                Effect::Puts(element) | Effect::Takes(element) => {
                     let same = staying.get(&element).into_iter().flatten();
                     broken.extend(same.chain(&unsure).map(|by| (i, *by)));
                 }
-                Does::Changes if !all_taken => {
+                Effect::Changes if !all_taken => {
                     let later = musts.iter().filter(|by| self.acts[**by].res > act.inv);
                     broken.extend(later.map(|by| (i, *by)));
                 }
@@ -388,8 +406,12 @@ impl RemovalRules {
     }
 }
 
+fn number(ids: &mut Values, value: &Value) -> ValueIdx {
+    ValueIdx::from_raw(ids.id(value))
+}
+
 /// The part of the object that an operation accesses, if it accesses one part, as a register.
-fn element<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a Value> {
+fn element<'a, M: Model + ?Sized>(model: &M, held: &'a DecodedOp<'_>) -> Option<&'a Value> {
     held.access(model)?;
     match held.parts(model) {
         Parts::Of(parts) => <[&Value; 1]>::try_from(parts).ok().map(|[part]| part),
@@ -398,7 +420,7 @@ fn element<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a V
 }
 
 /// The elements that an operation saw, if it returned a list of them.
-fn listed<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a [Value]> {
+fn listed<'a, M: Model + ?Sized>(model: &M, held: &'a DecodedOp<'_>) -> Option<&'a [Value]> {
     let ret = held.ret.as_deref()?;
     let list = if ret.is_nil() { &[] } else { ret.list()? };
     let flow = model.data_flow(held.op.f(), &held.arg, held.saw())?;
@@ -406,33 +428,33 @@ fn listed<'a, M: Model + ?Sized>(model: &M, held: &'a Held<'_>) -> Option<&'a [V
 }
 
 /// The operation's effect on the elements of a container.
-fn unit<M: Model + ?Sized>(model: &M, held: &Held<'_>, ids: &mut Values) -> Does {
+fn unit<M: Model + ?Sized>(model: &M, held: &DecodedOp<'_>, ids: &mut Values) -> Effect {
     let op = held.op;
     match model.unit(op.f(), &held.arg, held.saw()) {
-        Unit::Of(element) if nothing(element) => Does::Lacks,
-        Unit::Of(element) if model.is_read(op.f()) => Does::Peeks(ids.id(element)),
-        Unit::Of(element) if *element == *held.arg => Does::Puts(ids.id(element)),
-        Unit::Of(element) => Does::Takes(ids.id(element)),
-        Unit::Observer if !op.is_ok() => Does::Nothing,
-        Unit::Observer if held.ret.as_deref().is_some_and(nothing) => Does::Lacks,
-        Unit::Observer => Does::Sees,
-        Unit::Fixed => Does::Changes,
+        Unit::Of(element) if nothing(element) => Effect::Lacks,
+        Unit::Of(element) if model.is_read(op.f()) => Effect::Peeks(number(ids, element)),
+        Unit::Of(element) if *element == *held.arg => Effect::Puts(number(ids, element)),
+        Unit::Of(element) => Effect::Takes(number(ids, element)),
+        Unit::Observer if !op.is_ok() => Effect::Nothing,
+        Unit::Observer if held.ret.as_deref().is_some_and(nothing) => Effect::Lacks,
+        Unit::Observer => Effect::Sees,
+        Unit::Fixed => Effect::Changes,
     }
 }
 
 /// The initial value of a register, if this operation reveals it.
-fn initial<M: Model + ?Sized>(model: &M, held: &Held<'_>, does: Does) -> Option<u32> {
-    let value = does.needs()?;
+fn initial<M: Model + ?Sized>(model: &M, held: &DecodedOp<'_>, effect: Effect) -> Option<ValueIdx> {
+    let value = effect.needs()?;
     held.ret.as_deref()?;
     held.step(model, &model.init()).map(|_| value)
 }
 
 /// The positions of operations that read a value which no other operation had written.
-fn unwritten<M: Model + ?Sized>(model: &M, ops: &[Held<'_>], acts: &[Act]) -> Vec<usize> {
+fn unwritten<M: Model + ?Sized>(model: &M, ops: &[DecodedOp<'_>], acts: &[RuleOp]) -> Vec<usize> {
     let mut flows: Vec<DataFlow<'_>> = Vec::with_capacity(ops.len());
     for (held, act) in ops.iter().zip(acts) {
         flows.push(match model.data_flow(held.op.f(), &held.arg, held.saw()) {
-            _ if act.does == Does::Nothing => DataFlow::default(),
+            _ if act.effect == Effect::Nothing => DataFlow::default(),
             Some(flow) => flow,
             None => return Vec::new(),
         });
@@ -452,22 +474,22 @@ fn unwritten<M: Model + ?Sized>(model: &M, ops: &[Held<'_>], acts: &[Act]) -> Ve
         writer.is_some_and(|writer| acts[*writer].inv <= acts[i].res)
     };
     let lacks = |i: &usize| flows[*i].reads.iter().any(|value| !written(*i, value));
-    (0..acts.len()).filter(|i| acts[*i].must()).filter(lacks).collect()
+    (0..acts.len()).filter(|i| acts[*i].is_required()).filter(lacks).collect()
 }
 
 /// Those of `ops` that touch the same independent parts as the operations `about`, or parts tied to
 /// them; all of them if any operation touches the object as a whole.
 fn of_parts<'h, M: Model + ?Sized>(
     model: &M,
-    mut ops: Vec<Held<'h>>,
-    about: &[u32],
-) -> Vec<Held<'h>> {
+    mut ops: Vec<DecodedOp<'h>>,
+    about: &[Row],
+) -> Vec<DecodedOp<'h>> {
     let mut parts_of = Vec::with_capacity(ops.len());
     for held in &ops {
         let Parts::Of(parts) = held.parts(model) else { return ops };
         parts_of.push(parts.into_iter().cloned().collect::<Vec<Value>>());
     }
-    let asked = |held: &Held<'_>| about.contains(&(held.op.row() as u32));
+    let asked = |held: &DecodedOp<'_>| about.contains(&(Row::from(held.op)));
     let named = ops.iter().zip(&parts_of).filter(|(held, _)| asked(held));
     let mut chosen: FxHashSet<&Value> = named.flat_map(|(_, parts)| parts).collect();
     loop {

@@ -9,22 +9,27 @@ use super::{History, Op};
 const PREFETCH_DISTANCE: usize = 16;
 
 impl History {
-    /// The operations in these rows. Faster than [`History::row`] if the rows are far apart.
+    /// The operations in these rows, which are `u32`s or typed indices. Faster than [`History::row`]
+    /// if the rows are far apart.
     ///
     /// # Panics
     /// If a row is not below [`History::len`].
     #[inline]
-    pub fn ops_in(&self, rows: &[u32]) -> impl ExactSizeIterator<Item = Op<'_>> + Clone {
-        rows.iter().enumerate().map(|(at, row)| {
+    pub fn ops_in<R: Copy + TryInto<usize>>(
+        &self,
+        rows: &[R],
+    ) -> impl ExactSizeIterator<Item = Op<'_>> + Clone {
+        let index = |row: &R| (*row).try_into().unwrap_or(usize::MAX);
+        rows.iter().enumerate().map(move |(at, row)| {
             if let Some(later) =
-                rows.get(at + PREFETCH_DISTANCE).and_then(|row| self.rows.get(*row as usize))
+                rows.get(at + PREFETCH_DISTANCE).and_then(|row| self.rows.get(index(row)))
             {
                 // A row may lie in two cache lines.
                 let first = std::ptr::from_ref(later).cast::<i8>();
                 prefetch(first);
                 prefetch(first.wrapping_add(size_of_val(later) - 1));
             }
-            self.row(*row as usize)
+            self.row(index(row))
         })
     }
 }

@@ -1,7 +1,7 @@
-//! [`Erased`]: any model behind a pointer, so that the checker is compiled once and not per model.
+//! [`ErasedModel`]: any model behind a pointer, so that the checker is not generic over it.
 //!
-//! Only code that visits many states is compiled for each model: transitions of the search and
-//! replays.
+//! Only code that visits many states knows their type, since there it saves an allocation for each:
+//! the transitions of the search, and replays.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -10,20 +10,24 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use danso_vocab::{Access, DataFlow, Model, Op, Parts, Ret, Unit, Value};
+use index_vec::IndexSlice;
 
-use super::super::search::machine::{Stepper, Typed};
-use super::{Class, argument};
+use super::stepper::{ModelStepper, Stepper};
+use super::{ClassIdx, OpClass, argument};
 
 /// A model of any type.
-pub(crate) type Erased = dyn AnyModel;
+pub(crate) type ErasedModel = dyn AnyModel;
 
 /// A model whose states are behind pointers.
-pub(crate) struct Boxed<M>(pub(crate) M);
+pub(crate) struct BoxedModel<M>(pub(crate) M);
 
 /// [`Model`] without its type of states.
 pub(crate) trait AnyModel: Model<State = State> {
     /// The model's transitions over numbered states and classes.
-    fn stepper<'a>(&'a self, classes: &'a [Class<'a>]) -> Box<dyn Stepper + 'a>;
+    fn stepper<'a>(
+        &'a self,
+        classes: &'a IndexSlice<ClassIdx, [OpClass<'a>]>,
+    ) -> Box<dyn Stepper + 'a>;
 
     /// Whether `f(arg)` with result `ret` changes the initial state; `None` if it is impossible.
     fn changes_init(&self, f: &str, arg: &Value, ret: Ret<'_>) -> Option<bool>;
@@ -32,7 +36,7 @@ pub(crate) trait AnyModel: Model<State = State> {
     fn accepts(&self, ops: &mut dyn Iterator<Item = Op<'_>>) -> bool;
 }
 
-impl<M: Model + 'static> Model for Boxed<M> {
+impl<M: Model + 'static> Model for BoxedModel<M> {
     type State = State;
 
     fn name(&self) -> &'static str {
@@ -44,7 +48,7 @@ impl<M: Model + 'static> Model for Boxed<M> {
     }
 
     fn step(&self, state: &State, f: &str, arg: &Value, ret: Ret<'_>) -> Option<State> {
-        let next = self.0.step(state.of::<M>()?, f, arg, ret)?;
+        let next = self.0.step(state.downcast::<M>()?, f, arg, ret)?;
         Some(State(Arc::new(next)))
     }
 
@@ -90,13 +94,16 @@ impl<M: Model + 'static> Model for Boxed<M> {
     }
 
     fn describe(&self, state: &State) -> String {
-        state.of::<M>().map_or_else(String::new, |state| self.0.describe(state))
+        state.downcast::<M>().map_or_else(String::new, |state| self.0.describe(state))
     }
 }
 
-impl<M: Model + 'static> AnyModel for Boxed<M> {
-    fn stepper<'a>(&'a self, classes: &'a [Class<'a>]) -> Box<dyn Stepper + 'a> {
-        Box::new(Typed::new(&self.0, classes))
+impl<M: Model + 'static> AnyModel for BoxedModel<M> {
+    fn stepper<'a>(
+        &'a self,
+        classes: &'a IndexSlice<ClassIdx, [OpClass<'a>]>,
+    ) -> Box<dyn Stepper + 'a> {
+        Box::new(ModelStepper::new(&self.0, classes))
     }
 
     fn changes_init(&self, f: &str, arg: &Value, ret: Ret<'_>) -> Option<bool> {
@@ -124,7 +131,7 @@ pub(crate) struct State(Arc<dyn AnyState>);
 
 impl State {
     /// The state, cast to the state type of this model. A state is never passed to another model.
-    fn of<M: Model + 'static>(&self) -> Option<&M::State> {
+    fn downcast<M: Model + 'static>(&self) -> Option<&M::State> {
         (&*self.0 as &dyn Any).downcast_ref()
     }
 }
@@ -142,25 +149,6 @@ impl<S: Any + Eq + Hash + Debug + Send + Sync> AnyState for S {
     fn hash_into(&self, mut hasher: &mut dyn Hasher) {
         self.hash(&mut hasher);
     }
-}
-
-/// Bytes of memory that a state owns: about three for each byte that distinguishes it from others.
-pub(crate) fn owned(state: &dyn AnyState) -> usize {
-    struct Length(usize);
-
-    impl Hasher for Length {
-        fn write(&mut self, bytes: &[u8]) {
-            self.0 += bytes.len();
-        }
-
-        fn finish(&self) -> u64 {
-            0
-        }
-    }
-
-    let mut length = Length(0);
-    state.hash_into(&mut length);
-    3 * length.0
 }
 
 impl PartialEq for State {

@@ -3,21 +3,31 @@
 //! If a specification is the conjunction of one specification per part, a history is
 //! linearizable exactly if its restriction to each part is (P-compositionality, Horn and Kroening
 //! 2015). Operations on several parts tie these together; one on all leaves nothing to split.
+//! The parts are the connected components of these ties, found by union-find in nearly linear time.
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::{OptionIdx, Row};
+use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::Values;
 use danso_vocab::{History, Parts, Ret, Status};
+use index_vec::IndexVec;
+use petgraph::unionfind::UnionFind;
 use rustc_hash::FxHashMap;
 
-use super::erased::Erased;
+use super::erased::ErasedModel;
 use super::{argument, signature};
+
+index_types! {
+    /// A part that the model names, numbered in order of appearance.
+    struct PartIdx;
+}
 
 /// The rows of each independent part, by first appearance; one part with all rows if it cannot be
 /// split.
-pub(crate) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<u32>> {
+pub(crate) fn split(history: &History, rows: &[Row], model: &ErasedModel) -> Vec<Vec<Row>> {
     let mut ids = Values::default();
-    let mut forest = Forest::default();
+    let mut tied = UnionFind::<u32>::new_empty();
     let mut of_row = Vec::with_capacity(rows.len());
     let mut known = FxHashMap::default();
     let by_process = model.by_process();
@@ -26,24 +36,28 @@ pub(crate) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<
             let (arg, ret) = (argument(op, model), op.ret().map(Cow::into_owned));
             let saw = ret.as_ref().map_or(Ret::Unknown, Ret::Saw);
             let Parts::Of(parts) = model.parts(op.f(), &arg, saw) else { return None };
-            let mut parts = parts.into_iter().map(|part| ids.id(part));
-            let first = parts.next()?;
+            let parts: Vec<u32> = parts.into_iter().map(|part| ids.id(part)).collect();
+            while tied.len() < ids.len() {
+                tied.new_set();
+            }
+            let (&first, others) = parts.split_first()?;
             // Failed operations did not take effect and tie nothing together.
-            parts
-                .filter(|_| op.status() != Status::Fail)
-                .for_each(|other| forest.join(first, other));
-            Some(first)
+            if op.status() != Status::Fail {
+                others.iter().for_each(|other| _ = tied.union(first, *other));
+            }
+            Some(PartIdx::from_raw(first))
         });
-        match group {
-            Some(group) => of_row.push(group),
-            None if op.status() == Status::Fail => of_row.push(u32::MAX),
-            None => return vec![rows.to_vec()],
+        if group.is_none() && op.status() != Status::Fail {
+            return vec![rows.to_vec()];
         }
+        of_row.push(OptionIdx::<PartIdx>::from(group));
     }
-    let mut place = FxHashMap::default();
-    let mut groups: Vec<Vec<u32>> = Vec::new();
-    for (&row, &group) in rows.iter().zip(&of_row).filter(|(_, group)| **group != u32::MAX) {
-        let at = *place.entry(forest.root(group)).or_insert_with(|| {
+    let component = IndexVec::<PartIdx, u32>::from_vec(tied.into_labeling());
+    let mut positions = FxHashMap::default();
+    let mut groups: Vec<Vec<Row>> = Vec::new();
+    for (&row, part) in rows.iter().zip(of_row) {
+        let Some(part) = part.get() else { continue };
+        let at = *positions.entry(component[part]).or_insert_with(|| {
             groups.push(Vec::new());
             groups.len() - 1
         });
@@ -54,40 +68,16 @@ pub(crate) fn split(history: &History, rows: &[u32], model: &Erased) -> Vec<Vec<
 
 /// Merges the linearizations of independent parts into one: every operation takes effect at the
 /// earliest instant that the order of its part allows. Takes and returns rows.
-pub(crate) fn merge(history: &History, orders: &[Vec<u32>]) -> Vec<u32> {
+pub(crate) fn merge(history: &History, orders: &[Vec<Row>]) -> Vec<Row> {
     let mut timed = Vec::with_capacity(orders.iter().map(Vec::len).sum());
     for (part, order) in orders.iter().enumerate() {
         let mut instant = 0;
         for &row in order {
-            instant = history.row(row as usize).inv_rank().max(instant);
+            instant = row.op(history).inv_rank().max(instant);
             timed.push((instant, part, row));
         }
     }
     // Stable, so that each part keeps its order.
     timed.sort_by_key(|(instant, part, _)| (*instant, *part));
     timed.into_iter().map(|(_, _, row)| row).collect()
-}
-
-/// Union-find. Each node is on its own at first.
-#[derive(Default)]
-pub(crate) struct Forest {
-    parent: Vec<u32>,
-}
-
-impl Forest {
-    /// The node that represents all that are joined with this one.
-    pub(crate) fn root(&mut self, mut node: u32) -> u32 {
-        self.parent.extend(self.parent.len() as u32..=node);
-        while self.parent[node as usize] != node {
-            let parent = self.parent[node as usize];
-            self.parent[node as usize] = self.parent[parent as usize];
-            node = parent;
-        }
-        node
-    }
-
-    pub(crate) fn join(&mut self, a: u32, b: u32) {
-        let (a, b) = (self.root(a), self.root(b));
-        self.parent[a.max(b) as usize] = a.min(b);
-    }
 }

@@ -1,11 +1,10 @@
 //! The common part of queues, stacks, priority queues and bags: elements that are inserted once and
 //! removed at most once, and answers that the container is empty.
 //!
-//! An element is *certainly inside* from `b`, the first event that proves its insertion, to `c`,
-//! the last event before which it was not removed; both strictly. It can be inside only between
-//! `a`, the invocation of its insertion, and `d`, the response of its removal. Everything here is
-//! decided by these four ranks. Removing an element from a history, with all operations on it,
-//! never makes the rest illegal.
+//! An element is *certainly inside* from the first event that proves its insertion to the last event
+//! before which it was not removed; both strictly. It can be inside only between the invocation of its
+//! insertion and the response of its removal. Everything here is decided by these four ranks.
+//! Removing an element from a history, with all operations on it, never makes the rest illegal.
 //!
 //! **Empty answers.** If the history without its answers that the container is empty is
 //! linearizable, the whole is linearizable exactly if each such answer has an instant at which no
@@ -20,51 +19,68 @@ pub(super) mod sweep;
 #[cfg(test)]
 pub(super) mod testing;
 
+use danso_checkers_common::index::{OptionIdx, Row, indices};
+use danso_checkers_common::index_types;
 use danso_vocab::History;
+use index_vec::{IndexVec, index_vec};
 
-pub(super) use super::NONE;
-use super::{Decision, How, NoOrder, Part, Polynomial, Refuted, unfit};
-use crate::models::words::Word;
+use super::{DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory, unsupported};
+use crate::alphabet::container::ContainerOp;
+use ranks::Rank;
 
 use parse::parse;
+
+index_types! {
+    /// An element of a container or a set, numbered in order of appearance.
+    pub(super) struct ElementIdx;
+    /// A position in [`Container::peeks`].
+    pub(super) struct PeekIdx;
+}
 
 /// The elements of one container, in columns, and the other answers.
 #[derive(Clone, Default)]
 pub(super) struct Container {
-    /// By element: its value id.
-    pub(super) id: Vec<u32>,
-    /// The row of its insertion.
-    pub(super) put: Vec<u32>,
-    /// The row of its removal; [`NONE`] if it was not removed.
-    pub(super) taken: Vec<u32>,
-    /// The row of the removal of unknown result that takes it, in a solution; may be empty.
-    pub(super) lost: Vec<u32>,
+    /// The value id of each element.
+    pub(super) id: IndexVec<ElementIdx, u32>,
+    /// Its insertion.
+    pub(super) put: IndexVec<ElementIdx, Row>,
+    /// Its removal, if it was removed.
+    pub(super) taken: IndexVec<ElementIdx, OptionIdx<Row>>,
+    /// The removal of unknown result that takes it, in a solution; the column may be empty.
+    pub(super) lost: IndexVec<ElementIdx, OptionIdx<Row>>,
     /// The invocation of its insertion.
-    pub(super) a: Vec<u32>,
+    pub(super) insert_inv: IndexVec<ElementIdx, Rank>,
     /// The rank after which it is certainly inside.
-    pub(super) b: Vec<u32>,
-    /// The rank up to which it is certainly inside; [`NONE`] if it was never removed.
-    pub(super) c: Vec<u32>,
+    pub(super) inside_from: IndexVec<ElementIdx, Rank>,
+    /// The rank up to which it is certainly inside; [`Rank::NEVER`] if it was never removed.
+    pub(super) inside_until: IndexVec<ElementIdx, Rank>,
     /// The response of its removal.
-    pub(super) d: Vec<u32>,
+    pub(super) remove_res: IndexVec<ElementIdx, Rank>,
     /// Answers that the container is empty.
-    pub(super) empties: Vec<Seen>,
+    pub(super) empties: Vec<OpInterval>,
     /// Answers that did not remove an element.
-    pub(super) peeks: Vec<Seen>,
+    pub(super) peeks: IndexVec<PeekIdx, Observation>,
     /// Removals of unknown result, by invocation.
-    pub(super) crashed: Vec<Seen>,
+    pub(super) crashed: Vec<OpInterval>,
     /// All ranks are below this.
-    pub(super) events: u32,
+    pub(super) events: usize,
 }
 
-/// An operation that observed something.
+/// An operation that returned an element.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seen {
-    pub(super) row: u32,
-    /// The element; [`NONE`] if the operation found the container empty.
-    pub(super) element: u32,
-    pub(super) inv: u32,
-    pub(super) res: u32,
+pub(super) struct Observation {
+    pub(super) row: Row,
+    pub(super) element: ElementIdx,
+    pub(super) inv: Rank,
+    pub(super) res: Rank,
+}
+
+/// An operation without a known element.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OpInterval {
+    pub(super) row: Row,
+    pub(super) inv: Rank,
+    pub(super) res: Rank,
 }
 
 impl Container {
@@ -73,25 +89,30 @@ impl Container {
         self.id.len()
     }
 
+    /// All elements.
+    pub(super) fn elements(&self) -> impl Iterator<Item = ElementIdx> + Clone + use<> {
+        indices(self.len())
+    }
+
     /// The rows of these elements and this answer, and all removals of unknown result: an element may
     /// be gone thanks to any of them.
-    pub(super) fn conflict(&self, elements: &[u32], empty: Option<&Seen>) -> NoOrder {
-        let mut suspected = vec![false; self.len()];
-        elements.iter().for_each(|v| suspected[*v as usize] = true);
+    pub(super) fn conflict(&self, elements: &[ElementIdx], empty: Option<&OpInterval>) -> NoOrder {
+        let mut suspected = index_vec![false; self.len()];
+        elements.iter().for_each(|v| suspected[*v] = true);
 
-        let peeks = self.peeks.iter().filter(|peek| suspected[peek.element as usize]);
-        let mut rows: Vec<u32> = empty.into_iter().chain(peeks).map(|seen| seen.row).collect();
+        let mut rows = Vec::from_iter(empty.map(|empty| empty.row));
+        rows.extend(self.peeks.iter().filter(|peek| suspected[peek.element]).map(|peek| peek.row));
         for &v in elements {
-            rows.extend([self.put[v as usize], self.taken[v as usize]]);
+            rows.push(self.put[v]);
+            rows.extend(self.taken[v].get());
         }
         rows.extend(self.crashed.iter().map(|crashed| crashed.row));
-        rows.retain(|row| *row != NONE);
         Refuted(rows)
     }
 
     /// Whether there is an instant at which it is certainly inside.
-    pub(super) fn is_inside(&self, element: usize) -> bool {
-        self.b[element] < self.c[element]
+    pub(super) fn is_inside(&self, element: ElementIdx) -> bool {
+        self.inside_from[element] < self.inside_until[element]
     }
 }
 
@@ -101,11 +122,16 @@ pub(super) trait Discipline: Send + Sync {
     fn kind(&self) -> &'static str;
 
     /// What an operation does.
-    fn word(&self, f: &str) -> Option<Word>;
+    fn word(&self, f: &str) -> Option<ContainerOp>;
 
     /// Decides a container whose elements are each inserted once and removed at most once, by
     /// operations that are possible in this order, with peeks in between.
-    fn solve(&self, history: &History, container: &mut Container, how: &How) -> Decision;
+    fn solve(
+        &self,
+        history: &History,
+        container: &mut Container,
+        options: &DecideOptions,
+    ) -> Decision;
 
     /// Whether removals of unknown result are taken into account by [`Discipline::solve`].
     /// Otherwise it must ignore them.
@@ -125,8 +151,8 @@ impl<D: Discipline> Polynomial for D {
         self.kind()
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        decide(self, part, how)
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+        decide(self, part, options)
     }
 }
 
@@ -136,19 +162,27 @@ impl<D: Discipline> Polynomial for D {
 /// cases: the history is linearizable as if they had not happened; it is linearizable as if they
 /// had taken the guessed elements; or it is not linearizable even without all elements that they
 /// may have taken.
-pub(super) fn decide(kind: &dyn Discipline, part: &Part<'_>, how: &How) -> Decision {
+pub(super) fn decide(
+    kind: &dyn Discipline,
+    part: &Subhistory<'_>,
+    options: &DecideOptions,
+) -> Decision {
     let mut whole = parse(kind, part)?;
     let exact = whole.crashed.is_empty() || kind.counts_crashed(&whole);
-    match kind.solve(part.history, &mut whole, how) {
+    match kind.solve(part.history, &mut whole, options) {
         Err(Refuted(_)) if !exact => {}
         decision => return decision,
     }
     if kind.guess(part.history, &mut whole)
-        && let Ok(order) = kind.solve(part.history, &mut whole, how)
+        && let Ok(order) = kind.solve(part.history, &mut whole, options)
     {
         return Ok(order);
     }
     let crashed = part.op(whole.crashed[0].row);
-    kind.solve(part.history, &mut whole.without_left(), &How { witness: false, ..how.clone() })?;
-    Err(unfit(crashed, "of unknown result may have taken any of several elements"))
+    kind.solve(
+        part.history,
+        &mut whole.without_left(),
+        &DecideOptions { witness: false, ..options.clone() },
+    )?;
+    Err(unsupported(crashed, "of unknown result may have taken any of several elements"))
 }

@@ -1,4 +1,5 @@
-//! [`Counting`]: counters on which all steps have the same size.
+//! [`Counting`]: counters on which all steps have the same size. The procedure is our own, and takes
+//! O(*n* log *c*) for *n* operations of which *c* are open at once.
 //!
 //! Steps of one size are counted as late as possible: when their own completion forces them, or a
 //! completing read that saw more. A read may force any open step, and the one that completes first
@@ -18,11 +19,14 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::index::Row;
 use danso_checkers_common::numbering::integer;
 use danso_vocab::{History, Op, Status, Value};
 
-use super::{Decision, How, NoOrder, Part, Polynomial, Refuted, Unfit, unfit};
-use crate::models::counter::added;
+use super::{
+    DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory, Unsupported, unsupported,
+};
+use crate::alphabet::numbers::added;
 
 /// Decides a counter (the alphabet of [`Counter`](crate::models::Counter)) if all steps have one
 /// size, up or down; otherwise refutes by bounds or rejects the history. A counter without reads is
@@ -41,7 +45,7 @@ impl Counting {
 
 /// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Act {
+enum CounterOp {
     Nothing,
     Read(i64),
     Add(i64),
@@ -49,7 +53,7 @@ enum Act {
 
 /// What operations with a certain name do to a counter.
 #[derive(Clone, Copy, Debug)]
-enum Kind {
+enum OpKind {
     Read,
     /// It adds the product of this and its argument; the argument defaults to 1.
     Step(i64),
@@ -59,46 +63,46 @@ enum Kind {
 }
 
 /// Interprets operations.
-struct Reader<'h> {
+struct CounterParser<'h> {
     history: &'h History,
     /// By name.
-    kinds: Vec<Kind>,
+    kinds: Vec<OpKind>,
 }
 
-impl<'h> Reader<'h> {
-    fn new(history: &'h History) -> Reader<'h> {
+impl<'h> CounterParser<'h> {
+    fn new(history: &'h History) -> CounterParser<'h> {
         let kind = |f| match (f, added(f, &Value::Nil), added(f, &1.into())) {
-            ("read", ..) => Kind::Read,
-            (_, Some(by), _) => Kind::Step(by),
-            (_, None, Some(_)) => Kind::Add,
-            _ => Kind::Foreign,
+            ("read", ..) => OpKind::Read,
+            (_, Some(by), _) => OpKind::Step(by),
+            (_, None, Some(_)) => OpKind::Add,
+            _ => OpKind::Foreign,
         };
-        Reader { history, kinds: history.fs().map(kind).collect() }
+        CounterParser { history, kinds: history.fs().map(kind).collect() }
     }
 
     /// What `op` does.
     ///
     /// # Errors
     /// If the effect is unclear.
-    fn act(&self, op: Op<'_>) -> Result<Act, NoOrder> {
+    fn parse(&self, op: Op<'_>) -> Result<CounterOp, NoOrder> {
         if op.status() == Status::Fail {
-            return Ok(Act::Nothing);
+            return Ok(CounterOp::Nothing);
         }
         let arg = || integer(self.history, op.arg_id());
         let by = match self.kinds[usize::from(op.f_id())] {
-            Kind::Read => {
-                let Some(ret) = op.ret_id() else { return Ok(Act::Nothing) };
-                let seen = integer(self.history, ret).map(Act::Read);
-                return seen.ok_or_else(|| unfit(op, "is not a number"));
+            OpKind::Read => {
+                let Some(ret) = op.ret_id() else { return Ok(CounterOp::Nothing) };
+                let seen = integer(self.history, ret).map(CounterOp::Read);
+                return seen.ok_or_else(|| unsupported(op, "is not a number"));
             }
-            Kind::Add => arg(),
-            Kind::Step(by) => match arg() {
+            OpKind::Add => arg(),
+            OpKind::Step(by) => match arg() {
                 None => op.arg().is_nil().then_some(by),
                 Some(times) => times.checked_mul(by),
             },
-            Kind::Foreign => None,
+            OpKind::Foreign => None,
         };
-        by.map(Act::Add).ok_or_else(|| unfit(op, "is not an operation of a counter"))
+        by.map(CounterOp::Add).ok_or_else(|| unsupported(op, "is not an operation of a counter"))
     }
 }
 
@@ -121,15 +125,15 @@ impl Polynomial for Counting {
         &["stale-read", "lost-update", "future-read", "thin-air", "non-linearizable"]
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
         let (mut steps, mut reads, mut reach) = (Steps::Any, false, 0_i128);
-        let reader = Reader::new(part.history);
+        let parser = CounterParser::new(part.history);
         for (i, op) in part.happened().enumerate() {
-            how.poll(i)?;
-            match reader.act(op)? {
-                Act::Nothing => {}
-                Act::Read(_) => reads = true,
-                Act::Add(by) => {
+            options.poll(i)?;
+            match parser.parse(op)? {
+                CounterOp::Nothing => {}
+                CounterOp::Read(_) => reads = true,
+                CounterOp::Add(by) => {
                     reach += i128::from(by).abs();
                     steps = match steps {
                         Steps::Any => Steps::Alike(by),
@@ -140,31 +144,31 @@ impl Polynomial for Counting {
             }
         }
         match steps {
-            _ if !reads => Ok(how.witness.then(|| as_begun(part))),
+            _ if !reads => Ok(options.witness.then(|| as_begun(part))),
             _ if i128::from(self.initial).abs() + reach > i64::MAX.into() => {
-                Err(Unfit("numbers that large wrap around".to_owned()))
+                Err(Unsupported("numbers that large wrap around".to_owned()))
             }
-            Steps::Mixed => bounds::decide(self.initial, part, how),
-            Steps::Alike(0) => Err(Unfit("it is never changed".to_owned())),
-            Steps::Any => schedule::decide(self.initial, 1, part, how),
-            Steps::Alike(size) => schedule::decide(self.initial, size, part, how),
+            Steps::Mixed => bounds::decide(self.initial, part, options),
+            Steps::Alike(0) => Err(Unsupported("it is never changed".to_owned())),
+            Steps::Any => schedule::decide(self.initial, 1, part, options),
+            Steps::Alike(size) => schedule::decide(self.initial, size, part, options),
         }
     }
 }
 
 /// All operations that took effect, by invocation.
-fn as_begun(part: &Part<'_>) -> Vec<u32> {
-    let ok = |row: &u32| part.op(*row).is_ok();
+fn as_begun(part: &Subhistory<'_>) -> Vec<Row> {
+    let ok = |row: &Row| part.op(*row).is_ok();
     part.rows.iter().copied().filter(ok).collect()
 }
 
 /// `read` contradicts the steps that began before it ended, perhaps because of the reads `forced`.
-fn conflict(part: &Part<'_>, read: u32, forced: &[u32]) -> NoOrder {
-    let reader = Reader::new(part.history);
+fn conflict(part: &Subhistory<'_>, read: Row, forced: &[Row]) -> NoOrder {
+    let parser = CounterParser::new(part.history);
     let end = part.op(read).res_rank();
-    let begun = |row: &&u32| {
-        let op = part.history.row(**row as usize);
-        op.inv_rank() < end && matches!(reader.act(op), Ok(Act::Add(_)))
+    let begun = |row: &&Row| {
+        let op = part.op(**row);
+        op.inv_rank() < end && matches!(parser.parse(op), Ok(CounterOp::Add(_)))
     };
     let reads = std::iter::once(&read).chain(forced.iter().rev());
     let steps = part.rows.iter().filter(begun);

@@ -26,9 +26,8 @@ use danso_vocab::History;
 
 use super::container::sweep::sweep;
 use super::container::{Container, Discipline};
-use super::{Decision, How};
-use crate::models::FifoQueue as Model;
-use crate::models::words::Word;
+use super::{DecideOptions, Decision};
+use crate::alphabet::container::ContainerOp;
 
 /// Decides [`FifoQueue`](crate::models::FifoQueue) where no element is enqueued twice. Exact except
 /// for `peek` together with dequeues of unknown result, where it rejects some histories. Gives a
@@ -41,21 +40,21 @@ impl Discipline for FifoQueue {
         "fifo-queue"
     }
 
-    fn word(&self, f: &str) -> Option<Word> {
-        Model.word(f)
+    fn word(&self, f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_queue(f)
     }
 
     fn counts_crashed(&self, container: &Container) -> bool {
         container.peeks.is_empty()
     }
 
-    fn solve(&self, _: &History, queue: &mut Container, how: &How) -> Decision {
+    fn solve(&self, _: &History, queue: &mut Container, options: &DecideOptions) -> Decision {
         queue.give_to_crashed();
-        let instants = sweep(queue, queue.peeks.is_empty(), how)?;
-        if queue.peeks.is_empty() && !how.witness {
+        let instants = sweep(queue, queue.peeks.is_empty(), options)?;
+        if queue.peeks.is_empty() && !options.witness {
             return Ok(None);
         }
-        let order = order::extension(queue, how)?;
-        Ok(how.witness.then(|| schedule::schedule(queue, order, &instants)))
+        let order = order::extension(queue, options)?;
+        Ok(options.witness.then(|| schedule::schedule(queue, order, &instants)))
     }
 }

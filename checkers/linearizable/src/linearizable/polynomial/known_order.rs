@@ -1,48 +1,50 @@
 //! [`KnownOrder`]: registers whose results contain versions.
 //!
-//! Where a system reports the order of the changes, that order only has to be replayed and compared
-//! with real time. Let *m₁, m₂, …* be the changes by version. The earliest instant of *mᵢ* is the
-//! latest of its own invocation, that of *mᵢ₋₁*, and the invocations of the operations that saw the
-//! state before it. If, for all *i*, that instant is neither after the completion of *mᵢ* nor after
-//! the completion of any operation that saw the state after it, the order is a linearization, with
-//! the observers in between.
+//! This is the polynomial case of Gibbons and Korach (1997) in which the *write order* is given;
+//! O(*n* log *n*). Where a system reports the order of the changes, that order only has to be
+//! replayed and compared with real time. Let *m₁, m₂, …* be the changes by version. The earliest
+//! instant of *mᵢ* is the latest of its own invocation, that of *mᵢ₋₁*, and the invocations of the
+//! operations that saw the state before it. If, for all *i*, that instant is neither after the
+//! completion of *mᵢ* nor after the completion of any operation that saw the state after it, the
+//! order is a linearization, with the observers in between.
 //!
 //! Values need not be unique. A wrong version refutes only the claimed order, not the register: the
 //! versions may be wrong and the values right. So this procedure either accepts, with proof, or
-//! rejects the history as unfit.
+//! rejects the history as unsupported.
 
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{Op, Value};
 use rustc_hash::FxHashMap;
 
-use super::register_acts::{Alphabet, INITIAL, Reader};
-use super::{Decision, How, NoOrder, Part, Polynomial, Unfit, unfit};
-use crate::linearizable::object::Access;
-use crate::models::register::version;
+use super::register_ops::{INITIAL, RegisterAlphabet, RegisterParser};
+use super::{DecideOptions, Decision, NoOrder, Polynomial, Subhistory, Unsupported, unsupported};
+use crate::alphabet::register::version;
+use crate::linearizable::object::{Access, ValueIdx};
 
 /// Accepts a register (`read`, `write`, and with [`KnownOrder::cas_register`] also `cas` and
 /// `delete`) whose results contain versions that explain everything: `{version: 7}` from a change,
-/// `{value: 3, version: 7}` from a read. Otherwise the history is unfit; it never refutes.
+/// `{value: 3, version: 7}` from a read. Otherwise the history is unsupported; it never refutes.
 ///
 /// A version that was seen but that no change reported belongs to a change of unknown outcome if it
 /// comes with another value, and otherwise to a counter shared with other objects. A read of the
 /// initial value needs no version. O(n log n).
 #[derive(Clone, Debug)]
 pub struct KnownOrder {
-    alphabet: Alphabet,
+    alphabet: RegisterAlphabet,
 }
 
 impl KnownOrder {
     /// For a register that holds `initial` before the first operation.
     pub fn register(initial: Value) -> Self {
-        KnownOrder { alphabet: Alphabet { initial, swaps: false } }
+        KnownOrder { alphabet: RegisterAlphabet { initial, swaps: false } }
     }
 
     /// For a register that also supports `cas` and `delete`.
     pub fn cas_register(initial: Value) -> Self {
-        KnownOrder { alphabet: Alphabet { initial, swaps: true } }
+        KnownOrder { alphabet: RegisterAlphabet { initial, swaps: true } }
     }
 }
 
@@ -51,9 +53,9 @@ impl Polynomial for KnownOrder {
         "known-order"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let line = Claims::new(&self.alphabet, part, how)?.replay(part)?;
-        Ok(how.witness.then(|| line.order()))
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+        let line = Claims::new(&self.alphabet, part, options)?.replay(part)?;
+        Ok(options.witness.then(|| line.order()))
     }
 }
 
@@ -63,7 +65,7 @@ struct Claim {
     version: i64,
     /// A change comes before the operations that saw it.
     observes: bool,
-    row: u32,
+    row: Row,
     access: Access,
 }
 
@@ -72,15 +74,19 @@ struct Claims {
     /// By version.
     known: Vec<Claim>,
     /// Changes of unknown outcome by the value they leave, the earliest last.
-    unknown: FxHashMap<u32, Vec<(u32, Access)>>,
+    unknown: FxHashMap<ValueIdx, Vec<(Row, Access)>>,
 }
 
 impl Claims {
-    fn new(alphabet: &Alphabet, part: &Part<'_>, how: &How) -> Result<Claims, NoOrder> {
-        let mut reader = Reader::new(alphabet, part)?;
+    fn new(
+        alphabet: &RegisterAlphabet,
+        part: &Subhistory<'_>,
+        options: &DecideOptions,
+    ) -> Result<Claims, NoOrder> {
+        let mut reader = RegisterParser::new(alphabet, part)?;
         let mut claims = Claims { known: Vec::new(), unknown: FxHashMap::default() };
         for (i, &row) in part.rows.iter().enumerate() {
-            how.poll(i)?;
+            options.poll(i)?;
             let op = part.op(row);
             let Some(access) = reader.access(op)? else { continue };
             match access.leaves() {
@@ -89,7 +95,7 @@ impl Claims {
                 }
                 left => {
                     let version =
-                        claimed(op, access).ok_or_else(|| unfit(op, "carries no version"))?;
+                        claimed(op, access).ok_or_else(|| unsupported(op, "carries no version"))?;
                     claims.known.push(Claim { version, observes: left.is_none(), row, access });
                 }
             }
@@ -102,31 +108,31 @@ impl Claims {
     }
 
     /// Replays the changes in their order.
-    fn replay(mut self, part: &Part<'_>) -> Result<Line, NoOrder> {
-        let mut line = Line::EMPTY;
+    fn replay(mut self, part: &Subhistory<'_>) -> Result<Replay, NoOrder> {
+        let mut line = Replay::EMPTY;
         let mut last = None;
         for i in 0..self.known.len() {
             let claim = self.known[i];
             let op = part.op(claim.row);
             if !claim.observes && last.replace(claim.version) == Some(claim.version) {
                 let version = claim.version;
-                return Err(Unfit(format!("two changes have version {version}")));
+                return Err(Unsupported(format!("two changes have version {version}")));
             }
             // An operation of unknown outcome may have changed the value.
             if let Some(needed) = claim.access.needs().filter(|v| *v != line.state) {
                 self.explain(needed, &mut line, part);
             }
             let contradicts =
-                || Unfit(format!("the versions contradict values or real time, at {op}"));
+                || Unsupported(format!("the versions contradict values or real time, at {op}"));
             line.take(op, claim.access).ok_or_else(contradicts)?;
         }
         Ok(line)
     }
 
     /// Inserts a change of unknown outcome that leaves `value` here, if there is one.
-    fn explain(&mut self, value: u32, line: &mut Line, part: &Part<'_>) {
+    fn explain(&mut self, value: ValueIdx, line: &mut Replay, part: &Subhistory<'_>) {
         let Some(candidates) = self.unknown.get_mut(&value) else { return };
-        let fits = |(_, access): &(u32, Access)| access.needs().is_none_or(|old| old == line.state);
+        let fits = |(_, access): &(Row, Access)| access.needs().is_none_or(|old| old == line.state);
         if let Some(place) = candidates.iter().rposition(fits) {
             let (row, access) = candidates.remove(place);
             // It fits here, and it has no completion that could be too early.
@@ -142,8 +148,8 @@ fn claimed(op: Op<'_>, access: Access) -> Option<i64> {
 }
 
 /// The order so far.
-struct Line {
-    state: u32,
+struct Replay {
+    state: ValueIdx,
     /// The earliest instant of the last change: an event rank plus one, 0 before all events.
     now: u32,
     /// The latest invocation of the operations that saw the state since then.
@@ -151,11 +157,12 @@ struct Line {
     /// The number of the last change.
     change: u32,
     /// By change, the change first: its number, whether the entry is an observer, its row.
-    entries: Vec<(u32, bool, u32)>,
+    entries: Vec<(u32, bool, Row)>,
 }
 
-impl Line {
-    const EMPTY: Line = Line { state: INITIAL, now: 0, seen: 0, change: 0, entries: Vec::new() };
+impl Replay {
+    const EMPTY: Replay =
+        Replay { state: INITIAL, now: 0, seen: 0, change: 0, entries: Vec::new() };
 
     /// Appends an operation; `None` if it is not possible here, or had completed before.
     fn take(&mut self, op: Op<'_>, access: Access) -> Option<()> {
@@ -173,13 +180,13 @@ impl Line {
             }
             None => self.seen = self.seen.max(begins),
         }
-        self.entries.push((self.change, access.leaves().is_none(), op.row() as u32));
+        self.entries.push((self.change, access.leaves().is_none(), Row::from(op)));
         (fits && op.res_rank().saturating_add(1) >= self.now).then_some(())
     }
 
     /// The rows in order. Observers between two changes are ordered by invocation, not by version,
     /// since their versions may include changes of other objects.
-    fn order(mut self) -> Vec<u32> {
+    fn order(mut self) -> Vec<Row> {
         self.entries.sort_unstable();
         self.entries.into_iter().map(|(.., row)| row).collect()
     }

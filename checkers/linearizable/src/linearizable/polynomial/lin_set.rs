@@ -2,7 +2,7 @@
 //!
 //! Where no operation reads all elements at once, each element is a separate object: a bit that
 //! some operations flip and others see (`flags.rs`). Where an operation does, elements must never
-//! be removed: then the results of reads only grow (`growing.rs`).
+//! be removed: then the results of reads only grow (`growing.rs`). Both procedures are our own.
 
 mod flags;
 mod growing;
@@ -10,7 +10,7 @@ mod parse;
 #[cfg(test)]
 mod tests;
 
-use super::{Decision, How, Part, Polynomial};
+use super::{DecideOptions, Decision, Polynomial, Subhistory};
 
 /// Decides [`LinSet`](crate::models::LinSet), unless elements are removed and all are read, or
 /// elements are added and removed by operations that do not report whether they changed anything.
@@ -36,9 +36,9 @@ impl Polynomial for LinSet {
         ]
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let parsed = parse::parse(part)?;
-        let decide = if parsed.reads.is_empty() { flags::decide } else { growing::decide };
-        decide(part, &parsed, how)
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+        let set = parse::parse(part)?;
+        let decide = if set.reads.is_empty() { flags::decide } else { growing::decide };
+        decide(part, &set, options)
     }
 }

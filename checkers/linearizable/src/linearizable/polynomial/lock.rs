@@ -1,4 +1,5 @@
-//! Locks and semaphores: which process certainly holds what, in one sweep.
+//! Locks and semaphores: which process certainly holds what, in one sweep. The procedure is our own,
+//! and takes O(*n*) without a linearization.
 //!
 //! Processes are sequential, so an acquire that succeeded and the release that follows it make a
 //! *hold*. From the completion of the acquire to the invocation of the release the process
@@ -22,33 +23,33 @@
 //! Refusals by a semaphore of several permits are left to the search.
 //!
 //! For locks without owners, a process might release what another one acquired. From then on more
-//! may have been released than is known here, so such a history is unfit unless the cores before
-//! that point do not fit together. It is also unfit if a release began at the same time as its
+//! may have been released than is known here, so such a history is unsupported unless the cores before
+//! that point do not fit together. It is also unsupported if a release began at the same time as its
 //! acquire completed, as far as the clock can show: then even their order is unknown.
 
-pub(crate) mod alphabet;
-mod ledger;
+mod holds;
 mod refused;
 
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::History;
 
-use super::ranks::by_rank;
-use super::{Decision, How, NONE, Part, Polynomial};
-use ledger::{Hold, Ledger};
-use refused::Places;
+use super::ranks::{Endpoint, by_rank};
+use super::{DecideOptions, Decision, Polynomial, Subhistory};
+use holds::{Hold, HoldIdx, LockHolds};
+use refused::Instants;
 
 /// Decides locks, in O(*n*) for *n* operations, and O(*n* log *n*) if a linearization is requested
 /// or the operations are a small part of their history.
 #[derive(Clone, Copy, Debug)]
 pub struct Lock {
-    kind: Kind,
+    kind: LockKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum LockKind {
     Mutex,
     Fenced,
     Owned,
@@ -57,123 +58,125 @@ enum Kind {
     Semaphore(u32),
 }
 
-impl Kind {
+impl LockKind {
     /// Whether only the process that acquired the lock can release it.
     fn has_owners(self) -> bool {
-        matches!(self, Kind::Owned | Kind::Reentrant | Kind::ReadWrite)
+        matches!(self, LockKind::Owned | LockKind::Reentrant | LockKind::ReadWrite)
     }
 }
 
 impl Lock {
     /// For [`Mutex`](crate::models::Mutex).
     pub fn mutex() -> Lock {
-        Lock { kind: Kind::Mutex }
+        Lock { kind: LockKind::Mutex }
     }
 
     /// For [`FencedMutex`](crate::models::FencedMutex).
     pub fn fenced() -> Lock {
-        Lock { kind: Kind::Fenced }
+        Lock { kind: LockKind::Fenced }
     }
 
     /// For [`OwnedMutex`](crate::models::OwnedMutex).
     pub fn owned() -> Lock {
-        Lock { kind: Kind::Owned }
+        Lock { kind: LockKind::Owned }
     }
 
     /// For [`ReentrantMutex`](crate::models::ReentrantMutex).
     pub fn reentrant() -> Lock {
-        Lock { kind: Kind::Reentrant }
+        Lock { kind: LockKind::Reentrant }
     }
 
     /// For [`RwLock`](crate::models::RwLock).
     pub fn read_write() -> Lock {
-        Lock { kind: Kind::ReadWrite }
+        Lock { kind: LockKind::ReadWrite }
     }
 
     /// For a [`Semaphore`](crate::models::Semaphore) with this number of permits.
     pub fn semaphore(permits: u32) -> Lock {
-        Lock { kind: Kind::Semaphore(permits) }
+        Lock { kind: LockKind::Semaphore(permits) }
     }
 }
 
 impl Polynomial for Lock {
     fn name(&self) -> &'static str {
         match self.kind {
-            Kind::Mutex => "mutex",
-            Kind::Fenced => "fenced-mutex",
-            Kind::Owned => "owner-aware-mutex",
-            Kind::Reentrant => "reentrant-mutex",
-            Kind::ReadWrite => "rw-lock",
-            Kind::Semaphore(_) => "semaphore",
+            LockKind::Mutex => "mutex",
+            LockKind::Fenced => "fenced-mutex",
+            LockKind::Owned => "owner-aware-mutex",
+            LockKind::Reentrant => "reentrant-mutex",
+            LockKind::ReadWrite => "rw-lock",
+            LockKind::Semaphore(_) => "semaphore",
         }
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let ledger = Ledger::read(self.kind, part, how)?;
-        let swept = sweep(&ledger);
-        let certain = ledger.doubt.as_ref().map_or(History::NEVER, |(rank, _)| *rank);
-        let begins = |hold: &u32| ledger.from(&ledger.holds[*hold as usize]);
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+        let lock = LockHolds::parse(self.kind, part, options)?;
+        let swept = sweep(&lock);
+        let certain = lock.undecided.as_ref().map_or(History::NEVER, |(rank, _)| *rank);
+        let begins = |hold: &HoldIdx| lock.from(&lock.holds[*hold]);
         if let Some(last) = swept.exceeded.filter(|hold| begins(hold) < certain) {
-            return Err(ledger.conflict(&together(&ledger, last)));
+            return Err(lock.conflict(&together(&lock, last)));
         }
-        if let Some((_, reason)) = ledger.doubt {
+        if let Some((_, reason)) = lock.undecided {
             return Err(reason);
         }
-        if self.kind == Kind::Fenced
-            && let Some((first, then)) = unfenced(&ledger, &swept.order)
+        if self.kind == LockKind::Fenced
+            && let Some((first, then)) = token_regression(&lock, &swept.order)
         {
-            return Err(ledger.conflict(&[then, first]));
+            return Err(lock.conflict(&[then, first]));
         }
-        let mut places = Places::default();
-        if !ledger.refused.is_empty() {
-            places = refused::places(&ledger, &swept.order)?;
+        let mut instants = Instants::default();
+        if !lock.refused.is_empty() {
+            instants = refused::instants(&lock, &swept.order)?;
         }
-        how.poll(0)?;
-        Ok(how.witness.then(|| witness(&ledger, &places)))
+        options.poll(0)?;
+        Ok(options.witness.then(|| witness(&lock, &instants)))
     }
 }
 
-struct Swept {
+/// The result of [`sweep`].
+struct SweepResult {
     /// The hold whose core began when more than the capacity was taken.
-    exceeded: Option<u32>,
+    exceeded: Option<HoldIdx>,
     /// The holds, by the beginning of their cores.
-    order: Vec<u32>,
+    order: Vec<HoldIdx>,
 }
 
 /// Adds up the weights that are certainly taken at each instant.
-fn sweep(ledger: &Ledger<'_>) -> Swept {
-    let events =
-        |(hold, i): (&Hold, u32)| [(ledger.from(hold), i << 1 | 1), (ledger.until(hold), i << 1)];
-    let (mut taken, mut order) = (0_u64, Vec::with_capacity(ledger.holds.len()));
-    for event in by_rank(ledger.holds.iter().zip(0..).flat_map(events)) {
-        let hold = event >> 1;
-        let weight = u64::from(ledger.holds[hold as usize].weight);
-        if event & 1 == 0 {
+fn sweep(lock: &LockHolds<'_>) -> SweepResult {
+    let events = |(i, hold): (usize, &Hold)| {
+        [(lock.from(hold), Endpoint::start(i)), (lock.until(hold), Endpoint::end(i))]
+    };
+    let (mut taken, mut order) = (0_u64, Vec::with_capacity(lock.holds.len()));
+    for event in by_rank(lock.holds.iter().enumerate().flat_map(events)) {
+        let hold = HoldIdx::new(event.interval());
+        let weight = u64::from(lock.holds[hold].weight);
+        if event.is_end() {
             taken -= weight;
             continue;
         }
         taken += weight;
         order.push(hold);
-        if taken > ledger.capacity {
-            return Swept { exceeded: Some(hold), order };
+        if taken > lock.capacity {
+            return SweepResult { exceeded: Some(hold), order };
         }
     }
-    Swept { exceeded: None, order }
+    SweepResult { exceeded: None, order }
 }
 
 /// As few holds as possible that exceed the capacity when the core of `last` begins; `last` comes
 /// first.
-fn together(ledger: &Ledger<'_>, last: u32) -> Vec<u32> {
-    let weight = |hold: u32| u64::from(ledger.holds[hold as usize].weight);
-    let at = ledger.from(&ledger.holds[last as usize]);
-    let others = (0..ledger.holds.len() as u32).filter(|i| {
-        let hold = &ledger.holds[*i as usize];
-        *i != last && ledger.from(hold) < at && at < ledger.until(hold)
+fn together(lock: &LockHolds<'_>, last: HoldIdx) -> Vec<HoldIdx> {
+    let weight = |hold: HoldIdx| u64::from(lock.holds[hold].weight);
+    let at = lock.from(&lock.holds[last]);
+    let others = lock.holds.indices().filter(|i| {
+        let hold = &lock.holds[*i];
+        *i != last && lock.from(hold) < at && at < lock.until(hold)
     });
-    let mut chosen: Vec<u32> = others.collect();
+    let mut chosen: Vec<HoldIdx> = others.collect();
     let mut taken: u64 = weight(last) + chosen.iter().map(|hold| weight(*hold)).sum::<u64>();
     chosen.retain(|hold| {
-        let spare = taken - weight(*hold) > ledger.capacity;
+        let spare = taken - weight(*hold) > lock.capacity;
         taken -= if spare { weight(*hold) } else { 0 };
         !spare
     });
@@ -182,10 +185,10 @@ fn together(ledger: &Ledger<'_>, last: u32) -> Vec<u32> {
 }
 
 /// Two successive holds, the second with a token that is not greater.
-fn unfenced(ledger: &Ledger<'_>, order: &[u32]) -> Option<(u32, u32)> {
-    let mut last: Option<(u32, i64)> = None;
+fn token_regression(lock: &LockHolds<'_>, order: &[HoldIdx]) -> Option<(HoldIdx, HoldIdx)> {
+    let mut last: Option<(HoldIdx, i64)> = None;
     for &hold in order {
-        let Some(token) = ledger.token(hold) else { continue };
+        let Some(token) = lock.token(hold) else { continue };
         match last {
             Some((earlier, before)) if before >= token => return Some((earlier, hold)),
             _ => last = Some((hold, token)),
@@ -195,17 +198,17 @@ fn unfenced(ledger: &Ledger<'_>, order: &[u32]) -> Option<(u32, u32)> {
 }
 
 /// All operations, each at its instant.
-fn witness(ledger: &Ledger<'_>, places: &Places) -> Vec<u32> {
-    let mut order: Vec<(u64, u32)> = Vec::with_capacity(2 * ledger.holds.len());
-    for (i, hold) in ledger.holds.iter().enumerate() {
-        order.push((places.taken(i).unwrap_or(refused::at(ledger.from(hold))), hold.take));
-        if hold.give != NONE {
-            let until = refused::at(ledger.until(hold));
-            order.push((places.given(i).unwrap_or(until), hold.give));
+fn witness(lock: &LockHolds<'_>, instants: &Instants) -> Vec<Row> {
+    let mut order: Vec<(u64, Row)> = Vec::with_capacity(2 * lock.holds.len());
+    for (i, hold) in lock.holds.iter_enumerated() {
+        order.push((instants.taken(i).unwrap_or(refused::at(lock.from(hold))), hold.acquire));
+        if let Some(release) = hold.release.get() {
+            let until = refused::at(lock.until(hold));
+            order.push((instants.given(i).unwrap_or(until), release));
         }
     }
-    order.extend(ledger.inside.iter().map(|row| (refused::at(ledger.end(*row)), *row)));
-    order.extend_from_slice(&places.others);
+    order.extend(lock.inside.iter().map(|row| (refused::at(lock.end(*row)), *row)));
+    order.extend_from_slice(&instants.others);
     order.sort_unstable();
     order.into_iter().map(|(_, row)| row).collect()
 }

@@ -13,10 +13,13 @@ mod order;
 mod tests;
 
 use danso_vocab::Value;
+use index_vec::IndexVec;
+use petgraph::unionfind::UnionFind;
 
-use super::register_acts::{Alphabet, Reader};
-use super::{Decision, How, NONE, NoOrder, Part, Polynomial, Refuted};
-use crate::linearizable::object::parts::Forest;
+use super::register_ops::{RegisterAlphabet, RegisterParser};
+use super::{DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory};
+use crate::linearizable::object::ValueIdx;
+
 use chains::{Chains, Conflict};
 
 /// Decides a register (`read`, `write`, and with [`RegisterZones::cas_register`] also `cas` and
@@ -25,22 +28,22 @@ use chains::{Chains, Conflict};
 ///
 /// O(n) if the operations are a large part of their history, O(n log n) otherwise; about 30 bytes
 /// per operation. Every answer is exact. With compare-and-sets that were *refused*, the answer can
-/// be [`NoOrder::Unfit`]: then it refutes only what is impossible in any order, and accepts only
+/// be [`NoOrder::Unsupported`]: then it refutes only what is impossible in any order, and accepts only
 /// what the one order it builds explains.
 #[derive(Clone, Debug)]
 pub struct RegisterZones {
-    alphabet: Alphabet,
+    alphabet: RegisterAlphabet,
 }
 
 impl RegisterZones {
     /// For a register that holds `initial` before the first operation.
     pub fn register(initial: Value) -> Self {
-        RegisterZones { alphabet: Alphabet { initial, swaps: false } }
+        RegisterZones { alphabet: RegisterAlphabet { initial, swaps: false } }
     }
 
     /// For a register that also supports `cas` and `delete`.
     pub fn cas_register(initial: Value) -> Self {
-        RegisterZones { alphabet: Alphabet { initial, swaps: true } }
+        RegisterZones { alphabet: RegisterAlphabet { initial, swaps: true } }
     }
 }
 
@@ -49,28 +52,36 @@ impl Polynomial for RegisterZones {
         "register-zones"
     }
 
-    fn decide(&self, part: &Part<'_>, how: &How) -> Decision {
-        let of = &self.alphabet;
-        let mut chains = Chains::gather(of, part, how)?;
-        chains.fit(part).map_err(|conflict| in_conflict(of, part, &chains, &conflict))?;
-        order::linearize(of, part, &chains, how)
+    fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+        let alphabet = &self.alphabet;
+        let mut chains = Chains::gather(alphabet, part, options)?;
+        chains.fit(part).map_err(|conflict| in_conflict(alphabet, part, &chains, &conflict))?;
+        order::linearize(alphabet, part, &chains, options)
     }
 }
 
 /// The operations on the values in conflict, and on all values that compare-and-sets join to them.
-fn in_conflict(of: &Alphabet, part: &Part<'_>, chains: &Chains, conflict: &Conflict) -> NoOrder {
-    let mut joined = Forest::default();
-
-    for (value, slot) in (0..).zip(&chains.slots).filter(|(_, slot)| slot.old != NONE) {
-        joined.join(value, slot.old);
+fn in_conflict(
+    alphabet: &RegisterAlphabet,
+    part: &Subhistory<'_>,
+    chains: &Chains,
+    conflict: &Conflict,
+) -> NoOrder {
+    let mut joined = UnionFind::new(chains.slots.len());
+    for (value, slot) in chains.slots.iter_enumerated() {
+        if let Some(old) = slot.old.get() {
+            joined.union(value.raw(), old.raw());
+        }
     }
-    let roots: Vec<u32> = conflict.values.iter().map(|value| joined.root(*value)).collect();
-    let mut reader = Reader::new(of, part).expect("it has read these operations before");
+    let component = IndexVec::<ValueIdx, u32>::from_vec(joined.into_labeling());
+    let roots: Vec<u32> = conflict.values.iter().map(|value| component[*value]).collect();
+    let mut reader =
+        RegisterParser::new(alphabet, part).expect("it has read these operations before");
     let mut rows = Vec::new();
     for &row in part.rows {
         let access = reader.access(part.op(row)).ok().flatten();
         let value = access.and_then(|access| access.leaves().or(access.needs()));
-        if value.is_some_and(|value| roots.contains(&joined.root(value)))
+        if value.is_some_and(|value| roots.contains(&component[value]))
             || conflict.refused == Some(row)
         {
             rows.push(row);

@@ -8,25 +8,28 @@
 //! history is linearizable; if the remaining ones have no such element, it is not.
 //!
 //! Between two events at which an element begins or ceases to be certainly inside, nothing changes:
-//! such an interval is one place. O(n log n).
+//! such an interval is one *segment*. O(n log n).
 //!
 //! With a new proof; removing elements one after another is also the idea of Emmi and Enea's
 //! *Violin* (2015) and of Lee and Mathur's *PolyLin*.
 
-mod looks;
+mod peeks;
 mod peel;
 mod schedule;
 #[cfg(test)]
 mod tests;
 mod trees;
 
+use danso_checkers_common::index::OptionIdx;
+use danso_checkers_common::index_types;
 use danso_vocab::History;
+use index_vec::{IndexVec, index_vec};
 
+use super::container::ranks::Rank;
 use super::container::sweep::{chain, sweep};
-use super::container::{Container, Discipline};
-use super::{Decision, How, NONE, NoOrder};
-use crate::models::Stack as Model;
-use crate::models::words::Word;
+use super::container::{Container, Discipline, ElementIdx, PeekIdx};
+use super::{DecideOptions, Decision, NoOrder};
+use crate::alphabet::container::ContainerOp;
 
 /// Decides [`Stack`](crate::models::Stack) where no element is pushed twice. Exact except for pops
 /// of unknown result, where it rejects some histories. Gives a linearization. O(n log n); 1 M
@@ -39,24 +42,24 @@ impl Discipline for Stack {
         "stack"
     }
 
-    fn word(&self, f: &str) -> Option<Word> {
-        Model.word(f)
+    fn word(&self, f: &str) -> Option<ContainerOp> {
+        ContainerOp::parse_stack(f)
     }
 
-    fn solve(&self, _: &History, stack: &mut Container, how: &How) -> Decision {
-        let instants = sweep(stack, false, how)?;
-        let line = Line::new(stack);
-        let peeled = peel::peel(stack, &line, how)?;
-        let left = |v: &usize| stack.is_inside(*v) && !peeled.is_gone(*v);
-        if let Some(first) = (0..stack.len()).find(left) {
+    fn solve(&self, _: &History, stack: &mut Container, options: &DecideOptions) -> Decision {
+        let instants = sweep(stack, false, options)?;
+        let segments = Segments::new(stack);
+        let peeled = peel::peel(stack, &segments, options)?;
+        let left = |v: &ElementIdx| stack.is_inside(*v) && !peeled.is_gone(*v);
+        if let Some(first) = stack.elements().find(left) {
             return Err(entangled(stack, first, |v| left(&v)));
         }
-        Ok(how.witness.then(|| schedule::schedule(stack, &line, &peeled, &instants)))
+        Ok(options.witness.then(|| schedule::schedule(stack, &segments, &peeled, &instants)))
     }
 
     fn guess(&self, _: &History, stack: &mut Container) -> bool {
         // An element above another one leaves before it.
-        let (comes, under) = (stack.a.clone(), stack.b.clone());
+        let (comes, under) = (stack.insert_inv.clone(), stack.inside_from.clone());
         stack.give_if_needed(&comes, &under)
     }
 }
@@ -64,21 +67,20 @@ impl Discipline for Stack {
 /// Elements none of which can be the lowest of them: `first`, those that are inside in turn while
 /// one of its operations can take effect, and so on. `left` are the elements that cannot be
 /// removed.
-fn entangled(stack: &Container, first: usize, left: impl Fn(usize) -> bool) -> NoOrder {
-    let mut elements = vec![first as u32];
+fn entangled(stack: &Container, first: ElementIdx, left: impl Fn(ElementIdx) -> bool) -> NoOrder {
+    let mut elements = vec![first];
     let mut next = 0;
     while let Some(&v) = elements.get(next) {
         next += 1;
-        let element = v as usize;
-        let Container { a, b, c, d, .. } = stack;
+        let (earliest, latest) = (stack.insert_inv[v], stack.remove_res[v]);
         let peeks = stack.peeks.iter().filter(|peek| peek.element == v);
-        let peeks = peeks.map(|peek| (peek.inv.max(a[element]), peek.res.min(d[element])));
-        let pop = Some((c[element], d[element])).filter(|_| c[element] != NONE);
-        let mut windows = std::iter::once((a[element], b[element])).chain(pop).chain(peeks);
-        let others = |w| w != element && left(w);
+        let peeks = peeks.map(|peek| (peek.inv.max(earliest), peek.res.min(latest)));
+        let pop = Some((stack.inside_until[v], latest)).filter(|(inv, _)| *inv != Rank::NEVER);
+        let mut windows = std::iter::once((earliest, stack.inside_from[v])).chain(pop).chain(peeks);
+        let others = |w| w != v && left(w);
         let blocked = |(inv, res)| {
             let chain = chain(stack, inv, res, others);
-            let until = chain.last().map_or(inv, |last| c[*last as usize]);
+            let until = chain.last().map_or(inv, |last| stack.inside_until[*last]);
             (until >= res).then_some(chain)
         };
         let new = windows.find_map(blocked).unwrap_or_default();
@@ -87,68 +89,90 @@ fn entangled(stack: &Container, first: usize, left: impl Fn(usize) -> bool) -> N
     stack.conflict(&elements, None)
 }
 
-/// The places of a stack's history.
-struct Line {
-    /// The events at which an element begins or ceases to be certainly inside, in order. The place
-    /// *p* is the interval before the *p*-th of them.
-    cuts: Vec<u32>,
-    /// By event: the number of cuts up to it, including itself.
-    place: Vec<u32>,
+index_types! {
+    /// An interval of a stack's history in which the same elements are certainly inside.
+    struct Segment;
 }
 
-impl Line {
-    fn new(stack: &Container) -> Line {
-        let mut place = vec![0; stack.events as usize];
-        for v in (0..stack.len()).filter(|v| stack.is_inside(*v)) {
-            place[stack.b[v] as usize] = 1;
-            if let Some(cut) = place.get_mut(stack.c[v] as usize) {
-                *cut = 1;
+/// The segments of a stack's history.
+struct Segments {
+    /// The event that ends each segment but the last: one at which an element begins or ceases to be
+    /// certainly inside.
+    cuts: IndexVec<Segment, Rank>,
+    /// The segment right after each event.
+    after: IndexVec<Rank, Segment>,
+}
+
+impl Segments {
+    fn new(stack: &Container) -> Segments {
+        let mut is_cut = index_vec![false; stack.events];
+        for v in stack.elements().filter(|v| stack.is_inside(*v)) {
+            is_cut[stack.inside_from[v]] = true;
+            if let Some(is_cut) = is_cut.get_mut(stack.inside_until[v]) {
+                *is_cut = true;
             }
         }
-        let mut cuts = Vec::new();
-        for (event, place) in place.iter_mut().enumerate() {
-            if *place == 1 {
-                cuts.push(event as u32);
+        let mut cuts = IndexVec::new();
+        let segment = |(event, is_cut): (Rank, &bool)| {
+            if *is_cut {
+                cuts.push(event);
             }
-            *place = cuts.len() as u32;
-        }
-        Line { cuts, place }
+            cuts.next_idx()
+        };
+        let after = is_cut.iter_enumerated().map(segment).collect();
+        Segments { cuts, after }
     }
 
-    /// The number of places.
+    /// The number of segments.
     fn len(&self) -> usize {
         self.cuts.len() + 1
     }
 
-    /// The first place of an operation that begins with this event.
-    fn from(&self, inv: u32) -> usize {
-        self.place[inv as usize] as usize
+    /// The first segment of an operation that begins with this event.
+    fn from(&self, inv: Rank) -> Segment {
+        self.after[inv]
     }
 
-    /// The last place of an operation that ends with this event.
-    fn upto(&self, res: u32) -> usize {
-        match res.checked_sub(1) {
-            Some(last) => self.place.get(last as usize).map_or(self.cuts.len(), |p| *p as usize),
-            None => 0,
+    /// The last segment of an operation that ends with this event.
+    fn upto(&self, res: Rank) -> Segment {
+        match res == Rank::FIRST {
+            true => Segment::new(0),
+            false => self.after.get(res - 1).copied().unwrap_or(self.cuts.next_idx()),
         }
     }
 
-    /// The places where an element is certainly inside.
-    fn inside(&self, stack: &Container, v: usize) -> std::ops::Range<usize> {
-        let end = stack.c[v].min(self.place.len() as u32);
-        self.from(stack.b[v])..self.upto(end) + 1
+    /// The positions of the segments where an element is certainly inside.
+    fn inside(&self, stack: &Container, v: ElementIdx) -> std::ops::Range<usize> {
+        let end = stack.inside_until[v].min(self.after.next_idx());
+        self.from(stack.inside_from[v]).index()..self.upto(end).index() + 1
     }
 
-    /// The event after which a place begins: an operation there may take effect after it.
-    fn start(&self, place: usize) -> u32 {
-        place.checked_sub(1).map_or(0, |cut| self.cuts[cut])
+    /// The event after which a segment begins: an operation there may take effect after it.
+    fn start(&self, segment: Segment) -> Rank {
+        if segment.raw() == 0 { Rank::FIRST } else { self.cuts[segment - 1] }
     }
 
-    /// The last event of a place.
-    fn end(&self, place: usize) -> u32 {
-        match self.cuts.get(place) {
-            Some(cut) => cut.saturating_sub(1),
-            None => self.place.len() as u32,
+    /// The last event of a segment.
+    fn end(&self, segment: Segment) -> Rank {
+        match self.cuts.get(segment) {
+            Some(cut) => Rank::from_raw(cut.raw().saturating_sub(1)),
+            None => self.after.next_idx(),
         }
     }
+}
+
+index_types! {
+    /// A position among the waiting operations, which are sorted by their first segment.
+    struct WaitingIdx;
+}
+
+/// An operation that waits for a segment where it can take effect.
+#[derive(Clone, Copy, Default)]
+struct WaitingOp {
+    element: ElementIdx,
+    /// None for a push or pop.
+    peek: OptionIdx<PeekIdx>,
+    /// Its first and last segment.
+    from: Segment,
+    upto: Segment,
 }

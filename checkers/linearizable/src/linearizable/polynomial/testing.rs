@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use danso_checkers_common::index::{Row, indices};
 use danso_vocab::{
     Call, Checker, Event, History, HistoryBuilder, Limits, Model, Op, Outcome, Process, Ret, Rng,
     Status, Time, Value, Verdict,
 };
 
-use super::{How, Part, Polynomial, Refuted, Unfit};
+use super::{DecideOptions, Polynomial, Refuted, Subhistory, Unsupported};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::{oracle, truth};
 use crate::linearizable::{ANOMALIES, Linearizable, OTHER_ANOMALIES};
@@ -19,7 +20,7 @@ pub(super) struct Trial<M, P> {
     pub(super) procedure: P,
     /// The units of a core: rows that can be removed together without making a linearizable history
     /// illegal.
-    pub(super) units: fn(&[Op<'_>]) -> Vec<Vec<u32>>,
+    pub(super) units: fn(&[Op<'_>]) -> Vec<Vec<Row>>,
 }
 
 /// The number of decisions of each kind.
@@ -27,7 +28,7 @@ pub(super) struct Trial<M, P> {
 pub(super) struct Tally {
     pub(super) valid: u64,
     pub(super) refuted: u64,
-    pub(super) unfit: u64,
+    pub(super) unsupported: u64,
     pub(super) names: BTreeMap<String, u64>,
 }
 
@@ -49,7 +50,7 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             let history = draw(&mut rng);
             self.one(&history, &mut tally);
             // An object that is a small part of its history.
-            let rows = (0..history.len() as u32).filter(|_| rng.chance(1, 3)).collect::<Vec<_>>();
+            let rows = indices(history.len()).filter(|_| rng.chance(1, 3)).collect::<Vec<_>>();
             self.part(&history, &rows, &mut Tally::default());
         }
         println!("{name}: {tally:?}");
@@ -67,33 +68,33 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
         for _ in 0..env("DANSO_FUZZ_CASES", cases * 100) / 100 {
             let history = draw(&mut rng);
             let ops: Vec<Op<'_>> = history.ops().collect();
-            let rows: Vec<u32> = (0..history.len() as u32).collect();
-            let how = How { witness: true, ..How::default() };
-            let decision = self.procedure.decide(&Part { history: &history, rows: &rows }, &how);
+            let rows: Vec<Row> = indices(history.len()).collect();
+            let options = DecideOptions { witness: true, ..DecideOptions::default() };
+            let decision =
+                self.procedure.decide(&Subhistory { history: &history, rows: &rows }, &options);
             let verdict = Linearizable::new(self.model.clone()).check(&history, &limits).verdict;
             match (decision, verdict) {
-                (Err(Unfit(_)), _) => open += 1,
+                (Err(Unsupported(_)), _) => open += 1,
                 (Ok(Some(order)), Verdict::Valid | Verdict::Unknown) => {
                     valid += 1;
                     self.replay(&history, &ops, &order);
                 }
                 (Err(Refuted(core)), Verdict::Invalid | Verdict::Unknown) => {
                     refuted += 1;
-                    let core: Vec<Op<'_>> =
-                        core.iter().map(|row| history.row(*row as usize)).collect();
+                    let core: Vec<Op<'_>> = core.iter().map(|row| row.op(&history)).collect();
                     let small = core.len() <= 20;
                     assert!(!small || !oracle::object(&self.model, &core), "{}", show(&core));
                 }
                 (decision, verdict) => panic!("{verdict} {decision:?}\n{}", show(&ops)),
             }
         }
-        println!("{name}: {valid} valid, {refuted} refuted, {open} unfit");
+        println!("{name}: {valid} valid, {refuted} refuted, {open} unsupported");
         assert!(valid > 0 && refuted > 0, "{name} shows one verdict only");
     }
 
     /// Tests one history.
     pub(super) fn one(&self, history: &History, tally: &mut Tally) {
-        let rows: Vec<u32> = (0..history.len() as u32).collect();
+        let rows: Vec<Row> = indices(history.len()).collect();
         let before = tally.refuted;
         self.part(history, &rows, tally);
         if tally.refuted > before {
@@ -114,7 +115,7 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             panic!("{why} {}", show());
         }
         for unit in (self.units)(&core) {
-            let stays = |op: &&Op<'_>| !unit.contains(&(op.row() as u32));
+            let stays = |op: &&Op<'_>| !unit.contains(&Row::from(**op));
             let left: Vec<Op<'_>> = core.iter().filter(stays).copied().collect();
             let rest = oracle::object(&self.model, &left);
             assert!(left.len() == core.len() || rest, "{unit:?} is idle: {}", show());
@@ -128,12 +129,12 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
     }
 
     /// Tests some operations of a history.
-    fn part(&self, history: &History, rows: &[u32], tally: &mut Tally) {
+    fn part(&self, history: &History, rows: &[Row], tally: &mut Tally) {
         let decide = |witness| {
-            let how = How { witness, ..How::default() };
-            self.procedure.decide(&Part { history, rows }, &how)
+            let options = DecideOptions { witness, ..DecideOptions::default() };
+            self.procedure.decide(&Subhistory { history, rows }, &options)
         };
-        let ops: Vec<Op<'_>> = rows.iter().map(|row| history.row(*row as usize)).collect();
+        let ops: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
         match (decide(false), decide(true)) {
             (Ok(None), Ok(Some(order))) => {
                 tally.valid += 1;
@@ -142,23 +143,23 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             (Err(Refuted(core)), again) => {
                 tally.refuted += 1;
                 assert!(!oracle::object(&self.model, &ops), "wrongly refuted: {}", show(&ops));
-                let core: Vec<Op<'_>> = core.iter().map(|row| history.row(*row as usize)).collect();
+                let core: Vec<Op<'_>> = core.iter().map(|row| row.op(history)).collect();
                 let alone = !oracle::object(&self.model, &core);
                 assert!(alone && matches!(again, Err(Refuted(_))), "{}", show(&core));
             }
-            (Err(Unfit(_)), Err(Unfit(_))) => tally.unfit += 1,
+            (Err(Unsupported(_)), Err(Unsupported(_))) => tally.unsupported += 1,
             (a, b) => panic!("{a:?} {b:?}\n{}", show(&ops)),
         }
     }
 
     /// Checks that an order contains all operations that took effect, is legal and respects real
     /// time.
-    fn replay(&self, history: &History, ops: &[Op<'_>], order: &[u32]) {
+    fn replay(&self, history: &History, ops: &[Op<'_>], order: &[Row]) {
         let show = || format!("{order:?}\n{}", show(ops));
         let mut used = vec![false; history.len()];
         let (mut state, mut latest) = (self.model.init(), 0);
         for row in order {
-            let op = history.row(*row as usize);
+            let op = row.op(history);
             assert!(!std::mem::replace(&mut used[op.row()], true), "twice: {}", show());
             assert!(op.status() != Status::Fail && op.res_rank() >= latest, "{}", show());
             latest = latest.max(op.inv_rank());
@@ -168,16 +169,16 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             state = next.unwrap_or_else(|| panic!("{op} in {state:?}: {}", show()));
         }
         let there = ops.iter().all(|op| used[op.row()] || !op.is_ok());
-        let foreign = order.iter().any(|row| ops.iter().all(|op| op.row() as u32 != *row));
+        let foreign = order.iter().any(|row| ops.iter().all(|op| Row::from(*op) != *row));
         assert!(there && !foreign, "{}", show());
     }
 }
 
 /// The only anomaly of a history: its name, the rows of its operations and its sentence.
-pub(super) fn found(checker: &dyn Checker, history: &History) -> (String, Vec<u32>, String) {
+pub(super) fn found(checker: &dyn Checker, history: &History) -> (String, Vec<usize>, String) {
     let finding = checker.check(history, &Limits::default());
     let [anomaly] = &finding.anomalies[..] else { panic!("{finding:#?}") };
-    let rows = anomaly.ops.iter().map(|id| history.op(*id).unwrap().row() as u32).collect();
+    let rows = anomaly.ops.iter().map(|id| history.op(*id).unwrap().row()).collect();
     (anomaly.name.to_string(), rows, anomaly.because.clone())
 }
 

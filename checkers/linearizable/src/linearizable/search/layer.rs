@@ -1,10 +1,15 @@
 //! [`Layer`]: the configurations at one event that have to be kept.
 
+use danso_checkers_common::index::OptionIdx;
+use danso_checkers_common::index_types;
+use index_vec::IndexVec;
 use rustc_hash::FxHashMap;
 
-use super::Config;
+use super::super::object::stepper::StateIdx;
+use super::Configuration;
 use super::mask::Mask;
-use super::used::Used;
+use super::trails::Trail;
+use super::used::UsedSets;
 
 /// The configurations at one event, each once. With dominance, only those that no other one
 /// dominates: of two with the same state and the same mutators linearized, the one that has more
@@ -13,37 +18,51 @@ use super::used::Used;
 pub(super) struct Layer<M> {
     /// The slots of observers.
     observers: M,
-    entries: Vec<Entry<M>>,
+    entries: IndexVec<EntryIdx, Entry<M>>,
     /// By state and mutators: the last entry.
-    last: FxHashMap<(u32, M), u32>,
-    next: usize,
+    last: FxHashMap<(StateIdx, M), EntryIdx>,
+    /// The first entry that was not taken yet.
+    next: EntryIdx,
+}
+
+index_types! {
+    /// A position in [`Layer::entries`].
+    struct EntryIdx;
 }
 
 struct Entry<M> {
-    config: Config<M>,
-    trail: u32,
+    config: Configuration<M>,
+    trail: Trail,
     /// The entry before it with the same state and mutators.
-    before: u32,
+    before: OptionIdx<EntryIdx>,
     dropped: bool,
 }
-
-const NONE: u32 = u32::MAX;
 
 impl<M: Mask> Layer<M> {
     /// An empty layer, where these slots belong to observers.
     pub(super) fn new(observers: M) -> Layer<M> {
-        Layer { observers, entries: Vec::new(), last: FxHashMap::default(), next: 0 }
+        Layer {
+            observers,
+            entries: IndexVec::new(),
+            last: FxHashMap::default(),
+            next: EntryIdx::new(0),
+        }
     }
 
     /// Whether it contains the configuration or one that dominates it.
-    pub(super) fn covers(&self, config: &Config<M>, used: &Used, dominance: bool) -> bool {
-        let mut at = self.last.get(&self.core(config)).copied().unwrap_or(NONE);
-        while at != NONE {
-            let entry = &self.entries[at as usize];
-            if !entry.dropped && stands_in(&entry.config, config, used, dominance) {
+    pub(super) fn covers(
+        &self,
+        config: &Configuration<M>,
+        used: &UsedSets,
+        dominance: bool,
+    ) -> bool {
+        let mut next = self.last.get(&self.core(config)).copied();
+        while let Some(at) = next {
+            let entry = &self.entries[at];
+            if !entry.dropped && dominates(&entry.config, config, used, dominance) {
                 return true;
             }
-            at = entry.before;
+            next = entry.before.get();
         }
         false
     }
@@ -52,31 +71,31 @@ impl<M: Mask> Layer<M> {
     /// configurations that were not taken yet.
     pub(super) fn add(
         &mut self,
-        config: Config<M>,
-        trail: u32,
-        used: &Used,
+        config: Configuration<M>,
+        trail: Trail,
+        used: &UsedSets,
         dominance: bool,
-    ) -> Vec<u32> {
+    ) -> Vec<Trail> {
         let (mut lost, core) = (Vec::new(), self.core(&config));
-        let before = self.last.get(&core).copied().unwrap_or(NONE);
-        let mut at = before;
-        while at != NONE {
-            let entry = &mut self.entries[at as usize];
-            if !entry.dropped && stands_in(&config, &entry.config, used, dominance) {
+        let before = self.last.get(&core).copied();
+        let mut next = before;
+        while let Some(at) = next {
+            let entry = &mut self.entries[at];
+            if !entry.dropped && dominates(&config, &entry.config, used, dominance) {
                 entry.dropped = true;
-                if at as usize >= self.next {
+                if at >= self.next {
                     lost.push(entry.trail);
                 }
             }
-            at = entry.before;
+            next = entry.before.get();
         }
-        self.last.insert(core, self.entries.len() as u32);
-        self.entries.push(Entry { config, trail, before, dropped: false });
+        let entry = Entry { config, trail, before: before.into(), dropped: false };
+        self.last.insert(core, self.entries.push(entry));
         lost
     }
 
     /// Takes the next configuration, with its trail.
-    pub(super) fn take(&mut self) -> Option<(Config<M>, u32)> {
+    pub(super) fn take(&mut self) -> Option<(Configuration<M>, Trail)> {
         while let Some(entry) = self.entries.get(self.next) {
             self.next += 1;
             if !entry.dropped {
@@ -89,20 +108,25 @@ impl<M: Mask> Layer<M> {
     /// Bytes held.
     pub(super) fn bytes(&self) -> usize {
         let heap = self.observers.heap();
-        self.entries.capacity() * size_of::<Entry<M>>()
-            + self.last.capacity() * (size_of::<((u32, M), u32)>() + 1)
+        self.entries.raw.capacity() * size_of::<Entry<M>>()
+            + self.last.capacity() * (size_of::<((StateIdx, M), EntryIdx)>() + 1)
             + (self.entries.len() + self.last.len()) * heap
     }
 
-    fn core(&self, config: &Config<M>) -> (u32, M) {
-        (config.place.state, config.place.mask.without(&self.observers))
+    fn core(&self, config: &Configuration<M>) -> (StateIdx, M) {
+        (config.key.state, config.key.mask.without(&self.observers))
     }
 }
 
 /// Whether `a` can do all that `b` can, given the same state and mutators.
-fn stands_in<M: Mask>(a: &Config<M>, b: &Config<M>, used: &Used, dominance: bool) -> bool {
+fn dominates<M: Mask>(
+    a: &Configuration<M>,
+    b: &Configuration<M>,
+    used: &UsedSets,
+    dominance: bool,
+) -> bool {
     match dominance {
-        true => a.place.mask.covers(&b.place.mask) && used.is_within(a.used, b.used),
-        false => a.place.mask == b.place.mask && a.used == b.used,
+        true => a.key.mask.covers(&b.key.mask) && used.is_within(a.used, b.used),
+        false => a.key.mask == b.key.mask && a.used == b.used,
     }
 }

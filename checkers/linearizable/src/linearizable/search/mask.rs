@@ -2,16 +2,18 @@
 
 use std::hash::Hash;
 
+use super::timeline::Slot;
+
 /// A set of slots. Machine words for the common widths, a boxed slice beyond.
 pub(super) trait Mask: Clone + Eq + Hash + Send {
     /// The empty set of `slots` possible slots.
     fn empty(slots: usize) -> Self;
     /// Whether `slot` is in it.
-    fn has(&self, slot: u32) -> bool;
+    fn has(&self, slot: Slot) -> bool;
     /// Puts `slot` in.
-    fn put(&mut self, slot: u32);
+    fn put(&mut self, slot: Slot);
     /// Takes `slot` out.
-    fn take(&mut self, slot: u32);
+    fn take(&mut self, slot: Slot);
     /// The slots of it that are not in `other`.
     fn without(&self, other: &Self) -> Self;
     /// Whether all slots of `other` are in it.
@@ -30,16 +32,16 @@ macro_rules! words {
                 0
             }
 
-            fn has(&self, slot: u32) -> bool {
-                self >> slot & 1 == 1
+            fn has(&self, slot: Slot) -> bool {
+                self >> slot.raw() & 1 == 1
             }
 
-            fn put(&mut self, slot: u32) {
-                *self |= 1 << slot;
+            fn put(&mut self, slot: Slot) {
+                *self |= 1 << slot.raw();
             }
 
-            fn take(&mut self, slot: u32) {
-                *self &= !(1 << slot);
+            fn take(&mut self, slot: Slot) {
+                *self &= !(1 << slot.raw());
             }
 
             fn without(&self, other: &Self) -> Self {
@@ -56,27 +58,27 @@ words!(u64, u128);
 
 /// Any number of slots.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) struct Wide(Box<[u64]>);
+pub(super) struct WideMask(Box<[u64]>);
 
-impl Mask for Wide {
+impl Mask for WideMask {
     fn empty(slots: usize) -> Self {
-        Wide(vec![0; slots.div_ceil(64)].into())
+        WideMask(vec![0; slots.div_ceil(64)].into())
     }
 
-    fn has(&self, slot: u32) -> bool {
-        self.0[slot as usize / 64] >> (slot % 64) & 1 == 1
+    fn has(&self, slot: Slot) -> bool {
+        self.0[slot.index() / 64] >> (slot.index() % 64) & 1 == 1
     }
 
-    fn put(&mut self, slot: u32) {
-        self.0[slot as usize / 64] |= 1 << (slot % 64);
+    fn put(&mut self, slot: Slot) {
+        self.0[slot.index() / 64] |= 1 << (slot.index() % 64);
     }
 
-    fn take(&mut self, slot: u32) {
-        self.0[slot as usize / 64] &= !(1 << (slot % 64));
+    fn take(&mut self, slot: Slot) {
+        self.0[slot.index() / 64] &= !(1 << (slot.index() % 64));
     }
 
     fn without(&self, other: &Self) -> Self {
-        Wide(self.0.iter().zip(&*other.0).map(|(mine, other)| mine & !other).collect())
+        WideMask(self.0.iter().zip(&*other.0).map(|(mine, other)| mine & !other).collect())
     }
 
     fn covers(&self, other: &Self) -> bool {
@@ -90,20 +92,22 @@ impl Mask for Wide {
 
 #[cfg(test)]
 mod tests {
+    use danso_checkers_common::index::indices;
+
     use super::*;
 
-    fn behaves<M: Mask>(slots: u32) {
-        let mut mask = M::empty(slots as usize);
-        for slot in 0..slots {
+    fn behaves<M: Mask>(slots: usize) {
+        let mut mask = M::empty(slots);
+        for slot in indices::<Slot>(slots) {
             assert!(!mask.has(slot));
             mask.put(slot);
             assert!(mask.has(slot));
         }
-        for slot in (0..slots).step_by(2) {
+        for slot in indices(slots).step_by(2) {
             mask.take(slot);
         }
-        for slot in 0..slots {
-            assert_eq!(mask.has(slot), slot % 2 == 1, "{slot}");
+        for slot in indices::<Slot>(slots) {
+            assert_eq!(mask.has(slot), slot.index() % 2 == 1, "{slot:?}");
         }
     }
 
@@ -111,6 +115,6 @@ mod tests {
     fn sets_of_slots() {
         behaves::<u64>(64);
         behaves::<u128>(128);
-        behaves::<Wide>(300);
+        behaves::<WideMask>(300);
     }
 }

@@ -1,168 +1,188 @@
 //! The moves from a configuration, the most promising first.
 
-use super::super::object::Access;
+use super::super::object::stepper::StateIdx;
+use super::super::object::{Access, ClassIdx, ValueIdx};
 use super::mask::Mask;
-use super::timeline::Open;
-use super::{Config, Preference, Search};
+use super::timeline::{ItemIdx, OpenOp, PoolIdx, Slot};
+use super::{Configuration, MoveOrder, Search};
 
 /// One move: linearize this item.
 pub(super) struct Candidate {
-    pub(super) item: u32,
-    pub(super) state: u32,
-    /// Its pool, or else its slot.
-    pub(super) from: Result<u32, u32>,
+    pub(super) item: ItemIdx,
+    pub(super) state: StateIdx,
+    pub(super) from: Source,
 }
 
-/// Moves are tried by ascending rank: a group in the upper half, and in the lower half the place of
-/// an open operation or, after those, of a pool.
-pub(super) type Rank = u64;
+/// Where the item of a move comes from.
+pub(super) enum Source {
+    /// It may never take effect, and is the next one of this pool.
+    Pool(PoolIdx),
+    /// It is open, in this slot.
+    Open(Slot),
+}
 
-/// The group of the moves that nothing speaks for.
-const OTHERS: u32 = 5;
+/// Moves are tried in ascending order of this number: a group in the upper half, and in the lower half
+/// the position of an open operation or, after those, of a pool.
+pub(super) type Priority = u64;
 
-fn rank(group: u32, place: u32) -> Rank {
-    Rank::from(group) << 32 | Rank::from(place)
+/// The group of the moves that no heuristic prefers.
+const DEFAULT_GROUP: u32 = 5;
+
+fn priority(group: u32, position: u32) -> Priority {
+    Priority::from(group) << 32 | Priority::from(position)
 }
 
 impl<M: Mask> Search<'_, '_, M> {
-    /// The first candidate from this rank on, and the rank after it. The operation that must respond
-    /// comes first, then those that leave the value it needs, then the others: open ones by deadline,
-    /// and the pools. The pool `last` comes after all of them.
+    /// The first candidate from this priority on, and the priority after it. The operation that
+    /// must respond comes first, then those that leave the value it needs, then the others: open
+    /// ones by deadline, and the pools. The pool `last` comes after all of them.
     pub(super) fn candidate(
         &mut self,
-        config: &Config<M>,
-        (preference, last): (Preference, Option<u32>),
-        mut from: Rank,
-    ) -> Option<(Candidate, Rank)> {
+        config: &Configuration<M>,
+        (preference, last): (MoveOrder, Option<PoolIdx>),
+        mut from: Priority,
+    ) -> Option<(Candidate, Priority)> {
         // Often it is the only one that is tried.
-        if from == 0 && preference != Preference::Pools {
+        if from == 0 && preference != MoveOrder::Pools {
             from = 1;
             if let Some(candidate) = self.open_candidate(config, 0) {
                 return Some((candidate, from));
             }
         }
         let (line, open) = (self.line, self.cursor.open().len() as u32);
-        let mut ranks = std::mem::take(&mut self.ranks);
-        ranks.clear();
-        if from < rank(OTHERS, open) {
-            self.rank_moves(config, preference, &mut ranks);
+        let mut priorities = std::mem::take(&mut self.priorities);
+        priorities.clear();
+        if from < priority(DEFAULT_GROUP, open) {
+            self.prioritize_moves(config, preference, &mut priorities);
         }
         // There may be thousands of pools, so the others are not listed.
-        let others = from.max(rank(OTHERS, open))..rank(OTHERS, open + line.pools.len() as u32);
+        let others = from.max(priority(DEFAULT_GROUP, open))
+            ..priority(DEFAULT_GROUP, open + line.pools.len() as u32);
         let wanted = self.wanted(preference);
-        let mut moves = ranks.iter().copied().filter(|rank| *rank >= from).chain(others);
-        let found = moves.find_map(|rank| {
-            let candidate = match (rank as u32).checked_sub(open) {
-                None => self.open_candidate(config, rank as u32 as usize),
+        let mut moves =
+            priorities.iter().copied().filter(|priority| *priority >= from).chain(others);
+        let found = moves.find_map(|priority| {
+            let candidate = match (priority as u32).checked_sub(open).map(PoolIdx::from_raw) {
+                None => self.open_candidate(config, priority as u32 as usize),
                 Some(pool) if Some(pool) == last => None,
-                Some(pool) if rank >> 32 == Rank::from(OTHERS) && self.supplies(pool, wanted) => {
+                Some(pool)
+                    if priority >> 32 == Priority::from(DEFAULT_GROUP)
+                        && self.supplies(pool, wanted) =>
+                {
                     None
                 }
                 Some(pool) => self.pool_candidate(config, pool),
             };
-            Some((candidate?, rank + 1))
+            Some((candidate?, priority + 1))
         });
-        self.ranks = ranks;
-        let end = rank(OTHERS + 1, 0);
+        self.priorities = priorities;
+        let end = priority(DEFAULT_GROUP + 1, 0);
         found.or_else(|| Some((self.pool_candidate(config, last.filter(|_| from < end)?)?, end)))
     }
 
     /// Lists the open operations that are worth trying, and the pools that leave the value needed.
-    fn rank_moves(&self, config: &Config<M>, preference: Preference, ranks: &mut Vec<Rank>) {
+    fn prioritize_moves(
+        &self,
+        config: &Configuration<M>,
+        preference: MoveOrder,
+        priorities: &mut Vec<Priority>,
+    ) {
         let open = self.cursor.open();
         // Without a branch, since it could not be predicted. If an observer were possible here, it
         // would already be linearized.
-        ranks.resize(open.len(), 0);
+        priorities.resize(open.len(), 0);
         let mut len = 0;
-        for (place, it) in (0..).zip(open) {
-            ranks[len] = rank(OTHERS, place);
+        for (position, it) in (0..).zip(open) {
+            priorities[len] = priority(DEFAULT_GROUP, position);
             let idle = it.observer & self.reductions.eager_observers;
-            len += usize::from(!(idle | config.place.mask.has(it.slot)));
+            len += usize::from(!(idle | config.key.mask.has(it.slot)));
         }
-        ranks.truncate(len);
-        let pools_first = preference == Preference::Pools;
-        if ranks.first() == Some(&rank(OTHERS, 0)) {
-            ranks[0] = rank(pools_first.into(), 0);
+        priorities.truncate(len);
+        let pools_first = preference == MoveOrder::Pools;
+        if priorities.first() == Some(&priority(DEFAULT_GROUP, 0)) {
+            priorities[0] = priority(pools_first.into(), 0);
         }
         let (Some(demand), Some(wanted)) = (&self.demand, self.wanted(preference)) else { return };
-        let spares = preference == Preference::Open && self.counted && self.many_unknown;
-        let in_steps = spares || preference == Preference::Swaps;
+        let spares = preference == MoveOrder::Open && self.counted && self.many_unknown;
+        let in_steps = spares || preference == MoveOrder::Swaps;
         let writes = |class| u32::from(in_steps && self.writes(class));
-        let access = |rank: Rank| demand.touch(open[rank as u32 as usize].class);
+        let access = |priority: Priority| demand.access(open[priority as u32 as usize].class);
         // Whether an open compare-and-set leads from this value to the one needed.
-        let leads = |old: u32, ranks: &[Rank]| {
-            ranks.iter().any(|rank| access(*rank) == Access::Swaps { old, new: wanted })
+        let leads = |old: ValueIdx, priorities: &[Priority]| {
+            priorities
+                .iter()
+                .any(|priority| access(*priority) == Access::Swaps { old, new: wanted })
         };
         for at in 0..len {
-            let place = ranks[at] as u32;
-            let group = match access(ranks[at]).leaves() {
-                _ if place == 0 => continue,
+            let position = priorities[at] as u32;
+            let group = match access(priorities[at]).leaves() {
+                _ if position == 0 => continue,
                 Some(value) if value == wanted => {
-                    writes(open[place as usize].class) + u32::from(pools_first)
+                    writes(open[position as usize].class) + u32::from(pools_first)
                 }
-                Some(value) if spares && leads(value, ranks) => 2,
+                Some(value) if spares && leads(value, priorities) => 2,
                 _ => continue,
             };
-            ranks[at] = rank(group, place);
+            priorities[at] = priority(group, position);
         }
         for &pool in demand.pools_supplying(wanted) {
-            let group = 3 * u32::from(in_steps) + writes(self.line.pools[pool as usize].class);
-            ranks.push(rank(group, open.len() as u32 + pool));
+            let group = 3 * u32::from(in_steps) + writes(self.line.pools[pool].class);
+            priorities.push(priority(group, open.len() as u32 + pool.raw()));
         }
-        ranks.sort_unstable();
+        priorities.sort_unstable();
     }
 
     /// The value that the operation that must respond needs.
-    fn wanted(&self, preference: Preference) -> Option<u32> {
-        let demand = self.demand.as_ref().filter(|_| preference != Preference::Deadline)?;
-        demand.touch(self.cursor.open().first()?.class).needs()
+    fn wanted(&self, preference: MoveOrder) -> Option<ValueIdx> {
+        let demand = self.demand.as_ref().filter(|_| preference != MoveOrder::Deadline)?;
+        demand.access(self.cursor.open().first()?.class).needs()
     }
 
-    fn supplies(&self, pool: u32, wanted: Option<u32>) -> bool {
+    fn supplies(&self, pool: PoolIdx, wanted: Option<ValueIdx>) -> bool {
         let Some(demand) = &self.demand else { return false };
-        wanted.is_some() && demand.touch(self.line.pools[pool as usize].class).leaves() == wanted
+        wanted.is_some() && demand.access(self.line.pools[pool].class).leaves() == wanted
     }
 
-    fn writes(&self, class: u32) -> bool {
-        let access = self.demand.as_ref().map(|demand| demand.touch(class));
+    fn writes(&self, class: ClassIdx) -> bool {
+        let access = self.demand.as_ref().map(|demand| demand.access(class));
         matches!(access, Some(Access::Writes(_)))
     }
 
-    /// The open operation at this place, which is not linearized.
-    fn open_candidate(&mut self, config: &Config<M>, place: usize) -> Option<Candidate> {
-        let open = self.cursor.open()[place];
+    /// The open operation at this position, which is not linearized.
+    fn open_candidate(&mut self, config: &Configuration<M>, position: usize) -> Option<Candidate> {
+        let open = self.cursor.open()[position];
         if self.reductions.eager_observers && open.observer {
             return None;
         }
         // Most compare-and-sets end here.
-        let state = self.machine.step(config.place.state, open.class)?;
-        let twin = |o: &Open| o.class == open.class && !config.place.mask.has(o.slot);
-        if self.reductions.twins && self.cursor.open()[..place].iter().any(twin) {
+        let state = self.machine.step(config.key.state, open.class)?;
+        let twin = |o: &OpenOp| o.class == open.class && !config.key.mask.has(o.slot);
+        if self.reductions.twins && self.cursor.open()[..position].iter().any(twin) {
             return None;
         }
-        if place > 0 && self.reductions.blind && self.is_blind_write(config, open.class) {
+        if position > 0 && self.reductions.blind_writes && self.is_blind_write(config, open.class) {
             return None;
         }
-        let candidate = Candidate { item: open.item, state, from: Err(open.slot) };
+        let candidate = Candidate { item: open.item, state, from: Source::Open(open.slot) };
         (!self.is_ruled_out(config, &candidate, open.class)).then_some(candidate)
     }
 
-    fn pool_candidate(&mut self, config: &Config<M>, pool: u32) -> Option<Candidate> {
-        let class = self.line.pools[pool as usize].class;
-        let state = self.machine.step(config.place.state, class)?;
-        let same = state == config.place.state;
+    fn pool_candidate(&mut self, config: &Configuration<M>, pool: PoolIdx) -> Option<Candidate> {
+        let class = self.line.pools[pool].class;
+        let state = self.machine.step(config.key.state, class)?;
+        let same = state == config.key.state;
         // An operation that changes nothing need not take effect, unless it hides other writes.
-        if same && !(self.reductions.blind && self.writes(class)) {
+        if same && !(self.reductions.blind_writes && self.writes(class)) {
             return None;
         }
-        let item = self.available(config, pool, config.place.event)?;
-        if self.reductions.purpose && self.is_pointless(config, class) {
+        let item = self.available(config, pool, config.key.event)?;
+        if self.reductions.lazy_unknowns && self.is_pointless(config, class) {
             return None;
         }
         if same && self.absorbed(config, item).is_empty() {
             return None;
         }
-        let candidate = Candidate { item, state, from: Ok(pool) };
+        let candidate = Candidate { item, state, from: Source::Pool(pool) };
         (!self.is_ruled_out(config, &candidate, class)).then_some(candidate)
     }
 }

@@ -1,4 +1,4 @@
-//! [`Pending`]: configurations that are dead unless one still being explored is not.
+//! [`PendingFailures`]: configurations that are dead unless one still being explored is not.
 //!
 //! Where uses of operations of unknown outcome are not counted, a path can return to an earlier
 //! configuration. Exploring that again is useless, but the failure of the path is then only as
@@ -14,19 +14,19 @@
 use rustc_hash::FxHashMap;
 
 use super::mask::Mask;
-use super::{Config, Place};
+use super::{ConfigKey, Configuration};
 
-pub(super) struct Pending<M> {
+pub(super) struct PendingFailures<M> {
     /// The lowest depth that the failure of a configuration depends on; its own depth while it is
     /// being explored.
-    low: FxHashMap<Place<M>, u32>,
+    low: FxHashMap<ConfigKey<M>, u32>,
     /// The configurations that failed, in that order.
-    failed: Vec<Config<M>>,
+    failed: Vec<Configuration<M>>,
 }
 
-impl<M: Mask> Pending<M> {
-    pub(super) fn new() -> Pending<M> {
-        Pending { low: FxHashMap::default(), failed: Vec::new() }
+impl<M: Mask> PendingFailures<M> {
+    pub(super) fn new() -> PendingFailures<M> {
+        PendingFailures { low: FxHashMap::default(), failed: Vec::new() }
     }
 
     /// The number of configurations that have failed so far but are not certainly dead.
@@ -36,30 +36,30 @@ impl<M: Mask> Pending<M> {
 
     /// The depth on which the failure of this configuration depends, if exploring it is useless
     /// because it is already here.
-    pub(super) fn rests_on(&self, config: &Config<M>) -> Option<u32> {
-        self.low.get(&config.place).copied()
+    pub(super) fn rests_on(&self, config: &Configuration<M>) -> Option<u32> {
+        self.low.get(&config.key).copied()
     }
 
     /// Records that a configuration is being explored, at this depth.
-    pub(super) fn enter(&mut self, config: &Config<M>, depth: u32) {
-        self.low.insert(config.place.clone(), depth);
+    pub(super) fn enter(&mut self, config: &Configuration<M>, depth: u32) {
+        self.low.insert(config.key.clone(), depth);
     }
 
     /// Records that a configuration failed, which depends on `low`; `since` is the value of
-    /// [`Pending::failed`] when it was reached. Returns the configurations that are now certainly
-    /// dead.
+    /// [`PendingFailures::failed`] when it was reached. Returns the configurations that are now
+    /// certainly dead.
     pub(super) fn fail(
         &mut self,
-        config: Config<M>,
+        config: Configuration<M>,
         depth: u32,
         low: u32,
         since: u32,
-    ) -> impl Iterator<Item = Config<M>> {
-        self.low.insert(config.place.clone(), low);
+    ) -> impl Iterator<Item = Configuration<M>> {
+        self.low.insert(config.key.clone(), low);
         self.failed.push(config);
         let certain = if low >= depth { since as usize } else { self.failed.len() };
         for config in &self.failed[certain..] {
-            self.low.remove(&config.place);
+            self.low.remove(&config.key);
         }
         self.failed.drain(certain..)
     }
@@ -72,7 +72,8 @@ impl<M: Mask> Pending<M> {
 
     /// Bytes held.
     pub(super) fn bytes(&self, heap: usize) -> usize {
-        let place = size_of::<(Place<M>, u32)>() + 1 + heap;
-        self.low.capacity() * place + self.failed.capacity() * (size_of::<Config<M>>() + heap)
+        let place = size_of::<(ConfigKey<M>, u32)>() + 1 + heap;
+        self.low.capacity() * place
+            + self.failed.capacity() * (size_of::<Configuration<M>>() + heap)
     }
 }

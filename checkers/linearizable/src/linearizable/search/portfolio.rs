@@ -1,4 +1,4 @@
-//! Chooses the engine that decides an object, and when to run both.
+//! An algorithm portfolio: chooses the engine that decides an object, and when to run both.
 //!
 //! Depth first is the default: most histories are valid, and the first guess is usually right. The
 //! breadth-first engine takes over where memory runs out, since it drops the configurations behind
@@ -6,40 +6,44 @@
 //! long, and the first answer counts. Both are exact, so the verdict does not depend on which one
 //! is first.
 
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::Stop;
 
-use super::super::object::erased::Erased;
+use super::super::object::erased::ErasedModel;
 use super::Engine::{BreadthFirst, DepthFirst};
-use super::machine::Machine;
+use super::machine::StateMachine;
 use super::timeline::Timeline;
-use super::{Bound, Budget, Outcome, Problem, Searched};
+use super::{Budget, Problem, SearchOutcome, SearchResult};
 
 /// The minimum number of configurations that the depth-first search visits alone: a fraction of a
 /// second.
-const ALONE: u64 = 200_000;
+const MIN_HEAD_START: u64 = 200_000;
 
-/// The same per event: histories that it decides with few detours need no second thread.
-const ALONE_EACH: u64 = 4;
+/// The number of configurations per event that it visits alone: histories that it decides with little
+/// backtracking need no second thread.
+const HEAD_START_PER_EVENT: u64 = 4;
 
 /// The number of configurations that the depth-first search may visit alone.
-pub(crate) fn patience(line: &Timeline) -> u64 {
-    ALONE.max(ALONE_EACH * u64::from(line.len()))
+pub(crate) fn head_start(line: &Timeline) -> u64 {
+    MIN_HEAD_START.max(HEAD_START_PER_EVENT * line.len() as u64)
 }
 
 /// Looks for a linearization, on two threads after `alone` configurations were visited,
 /// if that is given.
 pub(crate) fn decide(
     alone: Option<u64>,
-    model: &Erased,
+    model: &ErasedModel,
     problem: Problem<'_>,
-    machine: &mut Machine<'_>,
+    machine: &mut StateMachine<'_>,
     budget: &Budget,
-) -> Searched {
+) -> SearchResult {
     let states = alone.unwrap_or(u64::MAX).min(budget.states);
     let first = problem.search(DepthFirst, machine, &Budget { states, ..budget.clone() });
     let mut next = match first.outcome {
-        Outcome::OutOf(Bound::Memory) => problem.search(BreadthFirst, machine, budget),
-        Outcome::OutOf(Bound::States) if states < budget.states => {
+        SearchOutcome::Undecided(LimitExceeded::Memory(_)) => {
+            problem.search(BreadthFirst, machine, budget)
+        }
+        SearchOutcome::Undecided(LimitExceeded::States(_)) if states < budget.states => {
             race(model, problem, machine, budget)
         }
         _ => return first,
@@ -53,11 +57,11 @@ pub(crate) fn decide(
 /// limit of states. The configurations visited before are visited again: the harder the object, the
 /// less that matters.
 fn race(
-    model: &Erased,
+    model: &ErasedModel,
     problem: Problem<'_>,
-    machine: &mut Machine<'_>,
+    machine: &mut StateMachine<'_>,
     budget: &Budget,
-) -> Searched {
+) -> SearchResult {
     let share = |quarters: u64, stop: &Stop| Budget {
         memory: budget.memory / 4 * quarters,
         stop: stop.clone(),
@@ -66,7 +70,7 @@ fn race(
     let (depth, breadth) = (budget.stop.child(), budget.stop.child());
     let (by_depth, by_breadth) = std::thread::scope(|scope| {
         let wide = scope.spawn(|| {
-            let mut machine = Machine::new(model, &problem.object.classes);
+            let mut machine = StateMachine::new(model, &problem.object.classes);
             let searched = problem.search(BreadthFirst, &mut machine, &share(1, &breadth));
             if decided(&searched) {
                 depth.trip();
@@ -88,9 +92,9 @@ fn race(
         true => by_breadth,
         false => by_depth,
     };
-    Searched { visited, bytes, ..best }
+    SearchResult { visited, bytes, ..best }
 }
 
-fn decided(searched: &Searched) -> bool {
-    !matches!(searched.outcome, Outcome::OutOf(_))
+fn decided(searched: &SearchResult) -> bool {
+    !matches!(searched.outcome, SearchOutcome::Undecided(_))
 }

@@ -1,21 +1,18 @@
 //! Pruning for registers: knowledge about values rules out configurations before they are explored.
 //! The rules are about later operations, but only look at the open ones and at the next events.
 
-use super::super::object::Access;
-use super::demand::Demand;
+use super::super::object::{Access, ClassIdx, ValueIdx};
+use super::demand::ValueDemand;
 use super::mask::Mask;
-use super::timeline::{End, Open};
-use super::{Candidate, Config, Search};
+use super::timeline::{EventIdx, ItemIdx, OpenOp, PoolIdx, TimelineEvent};
+use super::{Candidate, Configuration, Search};
 
 /// The number of events that are read in advance, for each slot. An operation is open for about two.
 const LOOKAHEAD: usize = 8;
 
 /// Up to this number of slots, a dead end costs less than reading in advance to avoid it, unless there
 /// are pools. It is lower in tests, since their histories are small.
-const FEW: usize = if cfg!(test) { 1 } else { 12 };
-
-/// Later than every event.
-const END: u32 = u32::MAX;
+const MAX_SLOTS_WITHOUT_LOOKAHEAD: usize = if cfg!(test) { 1 } else { 12 };
 
 impl<M: Mask> Search<'_, '_, M> {
     /// Whether linearizing the candidate replaces a value that another operation still needs and
@@ -23,27 +20,29 @@ impl<M: Mask> Search<'_, '_, M> {
     /// afterwards.
     pub(super) fn is_ruled_out(
         &mut self,
-        config: &Config<M>,
+        config: &Configuration<M>,
         candidate: &Candidate,
-        class: u32,
+        class: ClassIdx,
     ) -> bool {
         let Some(demand) = &self.demand else { return false };
-        if candidate.state == config.place.state {
+        if candidate.state == config.key.state {
             return false;
         }
-        let state = candidate.state as usize;
+        let state = candidate.state;
         if self.held.len() <= state {
-            self.held.resize(state + 1, None);
+            self.held.resize(state.index() + 1, None);
         }
-        self.held[state] = self.held[state].or(demand.touch(class).leaves());
-        let Some(value) = self.held[config.place.state as usize] else { return false };
-        let leaves = |open: &Open| demand.touch(open.class).leaves() == Some(value);
-        if !self.reductions.suppliers || self.waiting(config).any(leaves) {
+        self.held[state] = self.held[state].or(demand.access(class).leaves());
+        let Some(value) = self.held[config.key.state] else { return false };
+        let leaves = |open: &OpenOp| demand.access(open.class).leaves() == Some(value);
+        if !self.reductions.needed_values || self.waiting(config).any(leaves) {
             return false;
         }
-        let deadline = match demand.supplied_from(value, config.place.event) {
+        let deadline = match demand.supplied_from(value, config.key.event) {
             true => self.needed_before_supplied(demand, config, value, candidate.item),
-            false => self.is_needed(demand, config, value, candidate.item).then_some(END),
+            false => {
+                self.is_needed(demand, config, value, candidate.item).then_some(EventIdx::NEVER)
+            }
         };
         deadline.is_some_and(|by| !self.any_available(config, demand.pools_supplying(value), by))
     }
@@ -52,25 +51,26 @@ impl<M: Mask> Search<'_, '_, M> {
     /// if it comes soon and before the next invocation of an operation that leaves the value.
     fn needed_before_supplied(
         &self,
-        demand: &Demand,
-        config: &Config<M>,
-        value: u32,
-        except: u32,
-    ) -> Option<u32> {
-        if self.line.slots <= FEW && self.line.pools.is_empty() {
+        demand: &ValueDemand,
+        config: &Configuration<M>,
+        value: ValueIdx,
+        except: ItemIdx,
+    ) -> Option<EventIdx> {
+        if self.line.slots <= MAX_SLOTS_WITHOUT_LOOKAHEAD && self.line.pools.is_empty() {
             return None;
         }
-        let mut linearized = config.place.mask.clone();
-        let events = config.place.event..self.line.len();
+        let mut linearized = config.key.mask.clone();
+        let events = (config.key.event.index()..self.line.len()).map(EventIdx::new);
         for at in events.take(LOOKAHEAD * self.line.slots) {
-            let (End::Invocation(item) | End::Response(item)) = self.line.event(at);
-            let Open { class, slot, .. } = self.line.entry(item);
-            if self.line.event(at) == End::Invocation(item) {
-                if demand.touch(class).leaves() == Some(value) {
+            let (TimelineEvent::Invocation(item) | TimelineEvent::Response(item)) =
+                self.line.event(at);
+            let OpenOp { class, slot, .. } = self.line.entry(item);
+            if self.line.event(at) == TimelineEvent::Invocation(item) {
+                if demand.access(class).leaves() == Some(value) {
                     return None;
                 }
                 linearized.take(slot);
-            } else if demand.touch(class).needs() == Some(value)
+            } else if demand.access(class).needs() == Some(value)
                 && item != except
                 && !linearized.has(slot)
             {
@@ -81,67 +81,78 @@ impl<M: Mask> Search<'_, '_, M> {
     }
 
     /// Whether an operation other than `except` that has to be linearized needs this value.
-    fn is_needed(&self, demand: &Demand, config: &Config<M>, value: u32, except: u32) -> bool {
-        let needs = |o: &Open| demand.touch(o.class).needs() == Some(value) && o.item != except;
-        demand.needed_from(value, config.place.event) || self.waiting(config).any(needs)
+    fn is_needed(
+        &self,
+        demand: &ValueDemand,
+        config: &Configuration<M>,
+        value: ValueIdx,
+        except: ItemIdx,
+    ) -> bool {
+        let needs = |o: &OpenOp| demand.access(o.class).needs() == Some(value) && o.item != except;
+        demand.needed_from(value, config.key.event) || self.waiting(config).any(needs)
     }
 
     /// Whether operations of this class are unconditional writes that no operation can observe.
-    pub(super) fn is_blind_write(&self, config: &Config<M>, class: u32) -> bool {
+    pub(super) fn is_blind_write(&self, config: &Configuration<M>, class: ClassIdx) -> bool {
         let Some(demand) = &self.demand else { return false };
-        let Access::Writes(value) = demand.touch(class) else { return false };
+        let Access::Writes(value) = demand.access(class) else { return false };
         !self.is_observed_later(demand, config, value) && !self.is_awaited(demand, config, value)
     }
 
     /// Whether using an operation of unknown outcome of this class now is useless, because no
     /// invoked operation could observe it. If it is ever useful, it is useful right before the
     /// operation that observes it.
-    pub(super) fn is_pointless(&self, config: &Config<M>, class: u32) -> bool {
+    pub(super) fn is_pointless(&self, config: &Configuration<M>, class: ClassIdx) -> bool {
         let Some(demand) = &self.demand else { return false };
-        let Some(value) = demand.touch(class).leaves() else { return false };
+        let Some(value) = demand.access(class).leaves() else { return false };
         !self.is_awaited(demand, config, value)
-            && !self.any_available(config, demand.pools_needing(value), config.place.event)
+            && !self.any_available(config, demand.pools_needing(value), config.key.event)
     }
 
     /// Whether an open operation that is not linearized may observe this value.
-    fn is_awaited(&self, demand: &Demand, config: &Config<M>, value: u32) -> bool {
-        self.waiting(config).any(|o| match demand.touch(o.class) {
+    fn is_awaited(&self, demand: &ValueDemand, config: &Configuration<M>, value: ValueIdx) -> bool {
+        self.waiting(config).any(|o| match demand.access(o.class) {
             Access::Reads(v) | Access::Swaps { old: v, .. } => v == value,
             Access::Misses(v) => v != value,
             Access::Writes(_) => false,
         })
     }
 
-    fn is_observed_later(&self, demand: &Demand, config: &Config<M>, value: u32) -> bool {
-        demand.needed_from(value, config.place.event)
-            || demand.missed_from(config.place.event)
-            || self.any_available(config, demand.pools_needing(value), END)
+    fn is_observed_later(
+        &self,
+        demand: &ValueDemand,
+        config: &Configuration<M>,
+        value: ValueIdx,
+    ) -> bool {
+        demand.needed_from(value, config.key.event)
+            || demand.missed_from(config.key.event)
+            || self.any_available(config, demand.pools_needing(value), EventIdx::NEVER)
     }
 
     /// The open writes, other than `item`, whose value no operation can observe any more, if `item`
     /// is an unconditional write: they can be linearized just before it without any cost.
-    pub(super) fn absorbed(&self, config: &Config<M>, item: u32) -> Vec<Open> {
+    pub(super) fn absorbed(&self, config: &Configuration<M>, item: ItemIdx) -> Vec<OpenOp> {
         let Some(demand) = &self.demand else { return Vec::new() };
-        if demand.all_needed_from(config.place.event)
-            || !matches!(demand.touch(self.line.entry(item).class), Access::Writes(_))
+        if demand.all_needed_from(config.key.event)
+            || !matches!(demand.access(self.line.entry(item).class), Access::Writes(_))
         {
             return Vec::new();
         }
-        let unobserved_later = |open: &&Open| match demand.touch(open.class) {
+        let unobserved_later = |open: &&OpenOp| match demand.access(open.class) {
             Access::Writes(value) => {
                 open.item != item && !self.is_observed_later(demand, config, value)
             }
             _ => false,
         };
-        let mut absorbed: Vec<Open> =
+        let mut absorbed: Vec<OpenOp> =
             self.waiting(config).filter(unobserved_later).copied().collect();
         if absorbed.is_empty() {
             return absorbed;
         }
-        // The same check as `is_awaited`, for many values at once.
+        // The check of `is_awaited`, for many values at once.
         let (mut wanted, mut missed) = (Vec::new(), Vec::new());
         for open in self.waiting(config) {
-            match demand.touch(open.class) {
+            match demand.access(open.class) {
                 Access::Reads(value) | Access::Swaps { old: value, .. } => wanted.push(value),
                 Access::Misses(value) => missed.push(value),
                 Access::Writes(_) => {}
@@ -149,34 +160,44 @@ impl<M: Mask> Search<'_, '_, M> {
         }
         wanted.sort_unstable();
         missed.dedup();
-        let is_awaited =
-            |value: u32| wanted.binary_search(&value).is_ok() || missed.iter().any(|m| *m != value);
-        absorbed.retain(|o| !demand.touch(o.class).leaves().is_some_and(is_awaited));
+        let is_awaited = |value: ValueIdx| {
+            wanted.binary_search(&value).is_ok() || missed.iter().any(|m| *m != value)
+        };
+        absorbed.retain(|o| !demand.access(o.class).leaves().is_some_and(is_awaited));
         absorbed
     }
 
     /// The open operations that are not linearized.
-    pub(super) fn waiting<'s>(&'s self, config: &'s Config<M>) -> impl Iterator<Item = &'s Open> {
-        self.cursor.open().iter().filter(|open| !config.place.mask.has(open.slot))
+    pub(super) fn waiting<'s>(
+        &'s self,
+        config: &'s Configuration<M>,
+    ) -> impl Iterator<Item = &'s OpenOp> {
+        self.cursor.open().iter().filter(|open| !config.key.mask.has(open.slot))
     }
 
     /// The next operation of a pool, if it is invoked by this event. If it is missing because others
-    /// were used, records that a decision depends on their lack.
-    pub(super) fn available(&self, config: &Config<M>, pool: u32, by: u32) -> Option<u32> {
-        let items = &self.line.pools[pool as usize];
-        let item = items.next(self.used.of(config.used, pool), by);
+    /// were used, records that a decision depends on the exhaustion of the pool.
+    pub(super) fn available(
+        &self,
+        config: &Configuration<M>,
+        pool: PoolIdx,
+        by: EventIdx,
+    ) -> Option<ItemIdx> {
+        let items = &self.line.pools[pool];
+        let item = items.next(self.used.count(config.used, pool), by);
         if item.is_none() && items.next(0, by).is_some() {
-            self.lacked.set(self.lacked.get() | 1 << (pool % 64));
+            self.exhausted.set(self.exhausted.get() | pool.bit());
         }
         item
     }
 
-    /// Whether one of these pools has such an operation. Only if not, it depends on their lack.
-    fn any_available(&self, config: &Config<M>, pools: &[u32], by: u32) -> bool {
-        let before = self.lacked.get();
+    /// Whether one of these pools has such an operation. Only if not, the decision depends on their
+    /// exhaustion.
+    fn any_available(&self, config: &Configuration<M>, pools: &[PoolIdx], by: EventIdx) -> bool {
+        let before = self.exhausted.get();
         let found = pools.iter().any(|pool| self.available(config, *pool, by).is_some());
         if found {
-            self.lacked.set(before);
+            self.exhausted.set(before);
         }
         found
     }

@@ -1,13 +1,20 @@
 //! [`Reductions`]: techniques that make the search small, each provably without effect on the
 //! verdict.
+//!
+//! They are partial-order and symmetry reductions of our own. Each keeps, for every configuration
+//! that can be completed, at least one move to another such configuration. [`reduce`] applies those
+//! that need no search, in O(*n* log *n*) for each pass; the others restrict the moves.
 
 use std::borrow::Cow;
+
+use index_vec::index_vec;
 
 use super::super::object::{Access, Item, Object};
 use super::timeline::events;
 
-/// Which reductions to use. Tests compare every combination with an oracle; the product searches
-/// with all of them, and confirms refutations with fewer.
+/// Which reductions to use. The product searches with all of them, and confirms refutations with
+/// fewer. Each has its own switch so that tests can compare it with an oracle on its own, where no
+/// other reduction can hide a mistake in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Reductions {
     /// Linearize an observer as soon as it is possible. Moving it there changes no state and
@@ -24,21 +31,17 @@ pub(crate) struct Reductions {
     /// effect.
     pub(crate) evidence: bool,
     /// Never replace a register's value that an operation still needs and none can write in time.
-    pub(crate) suppliers: bool,
+    pub(crate) needed_values: bool,
     /// Linearize a write that no operation can observe any more just before the next write, and try
     /// it separately only when it must respond.
-    pub(crate) blind: bool,
+    pub(crate) blind_writes: bool,
     /// Use an operation of unknown outcome only if an invoked operation may observe its effect.
-    pub(crate) purpose: bool,
+    pub(crate) lazy_unknowns: bool,
     /// Treat a configuration as dead if one that used fewer operations and is otherwise the same is
     /// dead.
     pub(crate) dominance: bool,
     /// Decide first with unlimited use of operations of unknown outcome.
-    pub(crate) relax: bool,
-    /// Before searching, look for an operation that no order can explain.
-    pub(crate) impossible: bool,
-    /// Remember dead configurations.
-    pub(crate) memo: bool,
+    pub(crate) unlimited_uses: bool,
 }
 
 impl Reductions {
@@ -49,39 +52,30 @@ impl Reductions {
         unobserved: true,
         pools: true,
         evidence: true,
-        suppliers: true,
-        blind: true,
-        purpose: true,
+        needed_values: true,
+        blind_writes: true,
+        lazy_unknowns: true,
         dominance: true,
-        relax: true,
-        impossible: true,
-        memo: true,
+        unlimited_uses: true,
     };
 
-    /// Only reductions that do not reason about values, and a memory: slower, and nearly
+    /// Only reductions that do not reason about values: slower, and nearly
     /// independent of the rest, so that each can check the other.
-    pub(crate) const CLASSIC: Reductions = Reductions {
-        eager_observers: true,
-        twins: true,
-        pools: true,
-        memo: true,
-        ..Reductions::NONE
-    };
+    pub(crate) const CLASSIC: Reductions =
+        Reductions { eager_observers: true, twins: true, pools: true, ..Reductions::NONE };
 
-    /// None of them: the plain search.
+    /// None of them: the plain search, which only remembers dead configurations.
     pub(crate) const NONE: Reductions = Reductions {
         eager_observers: false,
         twins: false,
         unobserved: false,
         pools: false,
         evidence: false,
-        suppliers: false,
-        blind: false,
-        purpose: false,
+        needed_values: false,
+        blind_writes: false,
+        lazy_unknowns: false,
         dominance: false,
-        relax: false,
-        impossible: false,
-        memo: false,
+        unlimited_uses: false,
     };
 }
 
@@ -93,12 +87,12 @@ pub(crate) fn reduce<'i>(
     reductions: Reductions,
 ) -> Cow<'i, [Item]> {
     let mut items = Cow::Borrowed(items);
-    if !object.register || items.iter().all(Item::must) {
+    if !object.register || items.iter().all(Item::is_required) {
         return items;
     }
     if reductions.evidence {
         // Operations that completed respond soon enough: an earlier deadline saves no search.
-        evidence(object, &mut items, |item| !item.must());
+        evidence(object, &mut items, |item| !item.is_required());
     }
     if reductions.unobserved {
         unobserved(object, items.to_mut());
@@ -119,15 +113,15 @@ pub(crate) fn with_evidence<'i>(object: &Object<'_>, items: &'i [Item]) -> Cow<'
 /// former took effect too, before the latter completed.
 fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item) -> bool) {
     // By class: the number of its items, and the last of them.
-    let mut members = vec![(0_u32, 0); object.classes.len()];
+    let mut members = index_vec![(0_u32, 0); object.classes.len()];
     for (i, item) in (0_u32..).zip(items.iter()) {
-        let members = &mut members[item.class as usize];
+        let members = &mut members[item.class];
         *members = (members.0 + 1, i);
     }
-    let mut establishers = vec![Establisher::None; object.values.len()];
+    let mut establishers = index_vec![Establisher::None; object.values.len()];
     for (class, (count, i)) in object.classes.iter().zip(members).filter(|(_, of)| of.0 > 0) {
         if let Some(value) = class.access.and_then(Access::leaves) {
-            let who = &mut establishers[value as usize];
+            let who = &mut establishers[value];
             *who = match *who {
                 Establisher::None if count == 1 => Establisher::One(i as usize),
                 _ => Establisher::Several,
@@ -135,7 +129,7 @@ fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item)
         }
     }
     if let Some(value) = object.initial {
-        establishers[value as usize] = Establisher::Several;
+        establishers[value] = Establisher::Several;
     }
     let counts = |who: &Establisher| matches!(who, Establisher::One(i) if applies(&items[*i]));
     if !establishers.iter().any(counts) {
@@ -147,7 +141,7 @@ fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item)
     todo.reverse();
     while let Some(i) = todo.pop() {
         let Some(value) = object.needs(&items[i]) else { continue };
-        let Establisher::One(w) = establishers[value as usize] else { continue };
+        let Establisher::One(w) = establishers[value] else { continue };
         // Just before the event that completes the other operation; that event may itself be such a
         // deadline.
         let deadline = (items[i].res - 1) | 1;
@@ -160,6 +154,7 @@ fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item)
     }
 }
 
+/// The positions of the items that can leave a value.
 #[derive(Clone, Copy)]
 enum Establisher {
     None,
@@ -174,22 +169,22 @@ fn unobserved(object: &Object<'_>, items: &mut Vec<Item>) {
     loop {
         // By value: the latest completion of an operation that needs it; and the latest completion
         // of one that needs another value, with that value, and of one that needs yet another.
-        let mut needed = vec![0; object.values.len()];
-        let mut missed = vec![0; object.values.len()];
+        let mut needed = index_vec![0; object.values.len()];
+        let mut missed = index_vec![0; object.values.len()];
         for item in items.iter() {
-            let touch = object.access(item);
-            if let Some(value) = touch.and_then(Access::needs) {
-                needed[value as usize] = item.res.max(needed[value as usize]);
+            let access = object.access(item);
+            if let Some(value) = access.and_then(Access::needs) {
+                needed[value] = item.res.max(needed[value]);
             }
-            if let Some(Access::Misses(value)) = touch {
-                missed[value as usize] = item.res.max(missed[value as usize]);
+            if let Some(Access::Misses(value)) = access {
+                missed[value] = item.res.max(missed[value]);
             }
         }
-        let (mut first, mut second) = ((0, usize::MAX), 0);
-        for (value, &end) in missed.iter().enumerate() {
+        let (mut first, mut second) = ((0, None), 0);
+        for (value, &end) in missed.iter_enumerated() {
             if end > first.0 {
                 second = first.0;
-                first = (end, value);
+                first = (end, Some(value));
             } else if end > second {
                 second = end;
             }
@@ -197,9 +192,9 @@ fn unobserved(object: &Object<'_>, items: &mut Vec<Item>) {
         let before = items.len();
         items.retain(|item| {
             let value = object.leaves(item);
-            let Some(value) = value.filter(|_| !item.must()) else { return true };
-            let missed = if first.1 == value as usize { second } else { first.0 };
-            needed[value as usize] > item.inv || missed > item.inv
+            let Some(value) = value.filter(|_| !item.is_required()) else { return true };
+            let missed = if first.1 == Some(value) { second } else { first.0 };
+            needed[value] > item.inv || missed > item.inv
         });
         if items.len() == before {
             return;

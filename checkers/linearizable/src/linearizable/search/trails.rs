@@ -1,64 +1,72 @@
 //! [`Trails`]: how each configuration of a frontier was reached.
 
-/// Orders of items that share their prefixes. Only prefixes of orders still in use are kept, so
-/// that the memory is about one whole order plus the width of the frontier.
+use danso_checkers_common::index::OptionIdx;
+use danso_checkers_common::index_types;
+use index_vec::IndexVec;
+
+use super::timeline::ItemIdx;
+
+/// Orders of items that share their prefixes: a tree with reference counts. Only prefixes of orders
+/// still in use are kept, so that the memory is about one whole order plus the width of the frontier.
 #[derive(Default)]
 pub(super) struct Trails {
-    steps: Vec<Step>,
-    free: Vec<u32>,
+    steps: IndexVec<StepIdx, Step>,
+    free: Vec<StepIdx>,
 }
 
+index_types! {
+    /// A node of [`Trails`].
+    pub(super) struct StepIdx;
+}
+
+/// An order of items, by its last step; none for the empty order.
+pub(super) type Trail = OptionIdx<StepIdx>;
+
 struct Step {
-    item: u32,
-    before: u32,
+    item: ItemIdx,
+    before: Trail,
     /// The number of steps right after it and of configurations that were reached with it.
-    held: u32,
+    references: u32,
 }
 
 impl Trails {
-    /// The empty order.
-    pub(super) const START: u32 = u32::MAX;
-
     /// The order `trail` followed by these items, with one reference. It is kept until released.
-    pub(super) fn extend(&mut self, trail: u32, items: &[u32]) -> u32 {
-        let mut end = trail;
-        self.hold(end);
-        for &item in items {
-            let step = Step { item, before: end, held: 1 };
-            end = match self.free.pop() {
-                Some(place) => {
-                    self.steps[place as usize] = step;
-                    place
-                }
-                None => {
-                    self.steps.push(step);
-                    self.steps.len() as u32 - 1
-                }
-            };
+    pub(super) fn extend(&mut self, mut trail: Trail, items: &[ItemIdx]) -> Trail {
+        if let Some(last) = trail.get() {
+            self.steps[last].references += 1;
         }
-        end
+        for &item in items {
+            let step = Step { item, before: trail, references: 1 };
+            trail = Trail::from(match self.free.pop() {
+                Some(free) => {
+                    self.steps[free] = step;
+                    free
+                }
+                None => self.steps.push(step),
+            });
+        }
+        trail
     }
 
     /// Releases an order, except for prefixes shared with others.
-    pub(super) fn release(&mut self, mut trail: u32) {
-        while trail != Trails::START {
-            let step = &mut self.steps[trail as usize];
-            step.held -= 1;
-            if step.held > 0 {
+    pub(super) fn release(&mut self, mut trail: Trail) {
+        while let Some(last) = trail.get() {
+            let step = &mut self.steps[last];
+            step.references -= 1;
+            if step.references > 0 {
                 return;
             }
-            self.free.push(trail);
+            self.free.push(last);
             trail = step.before;
         }
     }
 
     /// The items, in order.
-    pub(super) fn items(&self, mut trail: u32) -> Vec<u32> {
+    pub(super) fn items(&self, mut trail: Trail) -> Vec<ItemIdx> {
         let mut items = Vec::new();
-        while trail != Trails::START {
-            let step = &self.steps[trail as usize];
-            items.push(step.item);
-            trail = step.before;
+        while let Some(last) = trail.get() {
+            items.push(self.steps[last].item);
+            trail = self.steps[last].before;
         }
         items.reverse();
         items
@@ -66,13 +74,7 @@ impl Trails {
 
     /// Bytes held.
     pub(super) fn bytes(&self) -> usize {
-        self.steps.capacity() * size_of::<Step>() + self.free.capacity() * 4
-    }
-
-    fn hold(&mut self, trail: u32) {
-        if trail != Trails::START {
-            self.steps[trail as usize].held += 1;
-        }
+        self.steps.raw.capacity() * size_of::<Step>() + self.free.capacity() * size_of::<StepIdx>()
     }
 }
 
@@ -83,15 +85,16 @@ mod tests {
     #[test]
     fn what_has_no_owner_is_reused() {
         let mut trails = Trails::default();
-        let stem = trails.extend(Trails::START, &[1, 2]);
-        let (left, right) = (trails.extend(stem, &[3]), trails.extend(stem, &[4, 5]));
+        let [a, b, c, d, e, f] = [1, 2, 3, 4, 5, 6].map(ItemIdx::new);
+        let stem = trails.extend(Trail::NONE, &[a, b]);
+        let (left, right) = (trails.extend(stem, &[c]), trails.extend(stem, &[d, e]));
         trails.release(stem);
-        assert_eq!(trails.items(left), [1, 2, 3]);
+        assert_eq!(trails.items(left), [a, b, c]);
         trails.release(left);
-        assert_eq!(trails.items(right), [1, 2, 4, 5]);
+        assert_eq!(trails.items(right), [a, b, d, e]);
         let size = trails.steps.len();
-        let again = trails.extend(right, &[6]);
-        assert_eq!((trails.steps.len(), trails.items(again)), (size, vec![1, 2, 4, 5, 6]));
+        let again = trails.extend(right, &[f]);
+        assert_eq!((trails.steps.len(), trails.items(again)), (size, vec![a, b, d, e, f]));
         trails.release(right);
         trails.release(again);
         assert_eq!(trails.free.len(), size);

@@ -18,7 +18,7 @@ use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
 use super::{Linearizable, call, fail, ok, oracle};
 use crate::models::CasRegister;
-use crate::verify::{Part, refute, verify};
+use crate::verify::{Remainder, refute, verify};
 
 /// Without any one of its operations a core is not a proof.
 fn is_minimal<M: Model + Clone + 'static>(model: &M, history: &History, core: &Core) {
@@ -91,7 +91,7 @@ fn proofs<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut 
     assert!(seen[0] > 0 && seen[2] > 0 && seen[1] == 0);
 }
 
-/// The same on histories too large for the oracle.
+/// Tests certificates of histories that are too large for the oracle.
 #[test]
 fn of_larger_histories() {
     let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("larger");
@@ -370,7 +370,7 @@ fn takes_away<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&
         let ops: Vec<Op<'_>> = history.ops().filter(|op| op.is_ok()).collect();
         let Some(last) = ops.iter().max_by_key(|op| op.res_rank()) else { continue };
         let linearizable = oracle::linearizable(&model, &history);
-        let mut part = Part::upto(&model, *last, &history).unwrap();
+        let mut part = Remainder::upto(&model, *last, &history).unwrap();
         // Compares the exhaustive search of the verifier with the oracle.
         assert_eq!(refute(&part).is_err(), linearizable, "{name} {case}\n{}", show(&history));
         refuted += u64::from(!linearizable);
@@ -378,7 +378,7 @@ fn takes_away<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&
             continue;
         }
         if rng.chance(1, 2) {
-            part = Part::upto(&model, *rng.pick(&ops).unwrap(), &history).unwrap();
+            part = Remainder::upto(&model, *rng.pick(&ops).unwrap(), &history).unwrap();
         }
         for _ in 0..rng.between(1, 8) {
             let ids: Vec<OpId> = part.ops.iter().map(|held| held.op.id()).collect();
@@ -437,7 +437,7 @@ fn every_first_step_from_every_small_history() {
                 continue;
             }
             for last in history.ops().filter(|op| op.is_ok()) {
-                let part = Part::upto(&model, last, &history).unwrap();
+                let part = Remainder::upto(&model, last, &history).unwrap();
                 parts += 1;
                 assert!(refute(&part).is_err(), "{last}\n{}", show(&history));
                 let ids: Vec<OpId> = part.ops.iter().map(|held| held.op.id()).collect();

@@ -3,6 +3,7 @@
 
 use std::fmt::Debug;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{
     Access, Call, Event, History, Model, Op, Outcome, Parts, Process, Ret, Rng, Status, Time, Unit,
     Value,
@@ -95,9 +96,9 @@ impl<M: Model + Clone + 'static> World<'_, M> {
         let new = |id| Client { id, memory: Vec::new(), phase: Phase::Idle, doing: None };
         let mut clients: Vec<Client> = (0..self.processes as u32).map(new).collect();
         let (mut state, mut events, mut begun) = (self.model.init(), Vec::new(), 0);
-        let (mut next, mut patience) = (self.processes as u32, 200);
-        while patience > 0 {
-            patience -= 1;
+        let (mut next, mut steps_left) = (self.processes as u32, 200);
+        while steps_left > 0 {
+            steps_left -= 1;
             let i = rng.below(self.processes) as usize;
             let client = &mut clients[i];
             let process = Process(client.id);
@@ -252,7 +253,7 @@ impl<M: Model + Clone + 'static> Model for Described<M> {
     }
 }
 
-/// The same history, row by row, in which every operation contains its process if `model` needs it.
+/// A copy of a history, row by row, in which every operation contains its process if `model` needs it.
 pub(in crate::linearizable) fn telling<M: Model + Clone + 'static>(
     model: &M,
     history: &History,
@@ -280,13 +281,10 @@ pub(in crate::linearizable) fn telling<M: Model + Clone + 'static>(
 pub(in crate::linearizable) fn linearizable<M: Model + Clone + 'static>(
     model: &M,
     history: &History,
-    rows: &[u32],
+    rows: &[Row],
 ) -> bool {
-    let ops: Vec<Op<'_>> = rows
-        .iter()
-        .map(|row| history.row(*row as usize))
-        .filter(|op| !model.ignores(op.f()))
-        .collect();
+    let ops: Vec<Op<'_>> =
+        rows.iter().map(|row| row.op(history)).filter(|op| !model.ignores(op.f())).collect();
     oracle::object(&Described(model.clone()), &ops)
 }
 
@@ -294,16 +292,16 @@ pub(in crate::linearizable) fn linearizable<M: Model + Clone + 'static>(
 pub(in crate::linearizable) fn replays<M: Model + Clone + 'static>(
     model: &M,
     history: &History,
-    rows: &[u32],
+    rows: &[Row],
 ) -> bool
 where
     M::State: Debug,
 {
-    let ops: Vec<Op<'_>> = rows.iter().map(|row| history.row(*row as usize)).collect();
+    let ops: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
     let mut state = Some(model.init());
     for (i, op) in ops.iter().enumerate() {
         let early = ops[..i].iter().all(|before| op.res_rank() > before.inv_rank());
-        let once = rows[..i].iter().all(|row| *row as usize != op.row());
+        let once = rows[..i].iter().all(|row| row.index() != op.row());
         if !early || !once || op.status() == Status::Fail || model.ignores(op.f()) {
             return false;
         }
@@ -311,7 +309,7 @@ where
         let ret = ret.as_deref().map_or(Ret::Unknown, Ret::Saw);
         state = state.and_then(|state| model.step(&state, op.f(), &op.arg(), ret));
     }
-    let there = |op: Op<'_>| rows.contains(&(op.row() as u32));
+    let there = |op: Op<'_>| rows.contains(&Row::from(op));
     let all = history.ops().filter(|op| op.is_ok() && !model.ignores(op.f())).all(there);
     state.is_some() && all
 }

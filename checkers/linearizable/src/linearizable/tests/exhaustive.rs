@@ -4,7 +4,7 @@
 use danso_vocab::{Call, Event, History, HistoryBuilder, Outcome, Process, Time, Value, Verdict};
 
 use super::fuzz::{env, show};
-use super::{Reductions, frontier, oracle, verdict};
+use super::{Reductions, breadth_first, oracle, verdict};
 use crate::models::CasRegister;
 
 /// The possible operations: call, and outcome unless that is unknown.
@@ -86,9 +86,9 @@ fn every_small_history() {
                 false => Verdict::Invalid,
             };
             *if want == Verdict::Valid { &mut valid } else { &mut invalid } += 1;
-            let got = verdict(model.clone(), &history, Reductions::ALL);
+            let got = verdict(model.clone(), &history);
             assert_eq!(got, want, "{}", show(&history));
-            let got = frontier::verdict(&model, &history, Reductions::ALL);
+            let got = breadth_first::verdict(&model, &history, Reductions::ALL);
             assert_eq!(got, want, "breadth first\n{}", show(&history));
         }
     }

@@ -8,7 +8,7 @@ use danso_vocab::{Anomaly, Checker, History, Limits, Model, Op, Rng, Value, Verd
 
 use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
-use super::{Linearizable, Reductions, figures, oracle, truth, verdict};
+use super::{Linearizable, Reductions, figures, oracle, search_verdict, truth};
 use crate::models::CasRegister;
 
 pub(in crate::linearizable) fn env(name: &str, default: u64) -> u64 {
@@ -34,7 +34,7 @@ fn fuzz<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut Rn
         };
         let some = reductions(rng.bits());
         for reductions in [Reductions::NONE, some] {
-            let got = verdict(model.clone(), &history, reductions);
+            let got = search_verdict(model.clone(), &history, reductions);
             assert_eq!(got, want, "{name} case {case} with {reductions:?}\n{}", show(&history));
         }
         let finding = Linearizable::new(model.clone()).check(&history, &Limits::default());
@@ -82,6 +82,9 @@ fn convinces<M: Model + Clone + 'static>(model: &M, history: &History, anomaly: 
     assert!(!alone, "{anomaly:#?} is linearizable on its own\n{}", show(history));
 }
 
+/// The number of switches in [`Reductions`].
+pub(super) const REDUCTIONS: u64 = 10;
+
 pub(super) fn reductions(bits: u64) -> Reductions {
     let bit = |i: u64| bits >> i & 1 == 1;
     Reductions {
@@ -90,13 +93,11 @@ pub(super) fn reductions(bits: u64) -> Reductions {
         unobserved: bit(2),
         pools: bit(3),
         evidence: bit(4),
-        memo: bit(5),
-        suppliers: bit(6),
-        blind: bit(7),
-        purpose: bit(8),
-        dominance: bit(9),
-        relax: bit(10),
-        impossible: bit(11),
+        needed_values: bit(5),
+        blind_writes: bit(6),
+        lazy_unknowns: bit(7),
+        dominance: bit(8),
+        unlimited_uses: bit(9),
     }
 }
 
@@ -185,9 +186,9 @@ fn keeping_needed_values_changes_only_the_effort() {
         let small = Shape { unique: false, keys: 0, ..shape(&mut rng) };
         let history =
             simulate::history(&mut rng, &Shape { domain, processes, ops: 200, crash, ..small });
-        let [with, without] = [true, false].map(|suppliers| {
-            let reductions = Reductions { suppliers, impossible: false, ..Reductions::ALL };
-            Linearizable::with(CasRegister::default(), reductions).check(&history, &limits)
+        let [with, without] = [true, false].map(|needed_values| {
+            let reductions = Reductions { needed_values, ..Reductions::ALL };
+            Linearizable::search_only(CasRegister::default(), reductions).check(&history, &limits)
         });
         if with.verdict != Verdict::Unknown && without.verdict != Verdict::Unknown {
             assert_eq!(with.verdict, without.verdict, "case {case}\n{}", show(&history));

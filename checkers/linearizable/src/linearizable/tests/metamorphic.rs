@@ -5,7 +5,7 @@ use danso_vocab::{Call, Checker, Event, Limits, Outcome, Process, Rng, Value, Ve
 
 use super::fuzz::{env, shape, show};
 use super::simulate::{self, Shape};
-use super::{Linearizable, Reductions, call, ok, register, verdict};
+use super::{Linearizable, Reductions, call, ok, register, search_verdict};
 use crate::models::CasRegister;
 
 /// Registers with 15 to 60 operations and at most one falsified event, so that both verdicts are
@@ -72,7 +72,7 @@ fn names_of_processes_do_not_matter() {
     change("rename", rename, |before, after| before == after);
 }
 
-/// The same event with other values.
+/// A copy of an event with other values.
 fn revalued(event: Event, value: &impl Fn(Value) -> Value) -> Event {
     match event {
         Event::Invoke { process, node, mut call } => {
@@ -184,16 +184,16 @@ fn a_read_less_keeps_it_valid() {
     change("forget", forget, |before, after| before == Verdict::Invalid || after == Verdict::Valid);
 }
 
-/// Compares the plain search with a memory with all reductions.
+/// Compares a nearly plain search with the whole checker.
 #[test]
 fn reductions_do_not_matter() {
     let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("medium");
-    let plain = Reductions { memo: true, eager_observers: true, ..Reductions::NONE };
+    let plain = Reductions { eager_observers: true, ..Reductions::NONE };
     for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
         let shape = Shape { ops: rng.between(12, 30) as usize, ..medium(&mut rng) };
         let history = simulate::history(&mut rng, &shape);
-        let verdicts = [plain, Reductions::ALL]
-            .map(|reductions| verdict(CasRegister::default(), &history, reductions));
+        let verdicts =
+            [search_verdict(CasRegister::default(), &history, plain), register(&history)];
         assert_eq!(verdicts[0], verdicts[1], "case {case}\n{}", show(&history));
     }
 }

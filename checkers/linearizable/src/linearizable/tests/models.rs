@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_checkers_common::index::{Row, indices};
 use danso_vocab::{Call, Checker, History, Limits, Model, Parts, Ret, Rng, Value, Verdict};
 
 use super::Linearizable;
@@ -23,7 +24,7 @@ fn fuzz<M: Model + Clone + 'static>(
     for _ in 0..cases {
         let world = World::random(&mut rng, &model, draw, act);
         let history = clients::telling(&model, &world.history(&mut rng));
-        let rows: Vec<u32> = (0..history.len() as u32).collect();
+        let rows: Vec<Row> = indices(history.len()).collect();
         if history.ops().all(|op| !op.is_ok()) {
             continue;
         }
@@ -37,13 +38,13 @@ fn fuzz<M: Model + Clone + 'static>(
         let why = || format!("{finding:#?}\n{}", clients::show(&history));
         assert_eq!(finding.verdict, want, "{}", why());
         for anomaly in &finding.anomalies {
-            let row = |id: &danso_vocab::OpId| history.op(*id).unwrap().row() as u32;
-            let core: Vec<u32> = anomaly.ops.iter().map(row).collect();
+            let row = |id: &danso_vocab::OpId| Row::from(history.op(*id).unwrap());
+            let core: Vec<Row> = anomaly.ops.iter().map(row).collect();
             assert!(!clients::linearizable(&model, &history, &core), "{}", why());
         }
         if let Some(parts) = parts(&model, &history) {
             let all = |part: &BTreeSet<u32>| {
-                let rows: Vec<u32> = part.iter().copied().collect();
+                let rows: Vec<Row> = part.iter().copied().map(Row::from_raw).collect();
                 clients::linearizable(&model, &history, &rows)
             };
             assert_eq!(parts.iter().all(all), want == Verdict::Valid, "by part {}", why());

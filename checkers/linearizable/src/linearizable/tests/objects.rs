@@ -30,7 +30,7 @@ pub(super) fn register_call(rng: &mut Rng, shape: &Shape, fresh: &mut i64) -> Ca
     }
 }
 
-/// The same with more compare-and-sets and fewer writes.
+/// A random call of a register, with many compare-and-sets and few writes.
 pub(super) fn swap_call(rng: &mut Rng, shape: &Shape, fresh: &mut i64) -> Call {
     match rng.below(8) {
         0..=2 => Call::new("read", ()),
@@ -60,7 +60,7 @@ pub(super) fn register(state: &mut Vec<i64>, call: &Call) -> Option<Value> {
     Some(Value::Nil)
 }
 
-/// The same, but a refused compare-and-set counts as an observation.
+/// A register on which a refused compare-and-set counts as an observation.
 pub(super) fn strict_register(state: &mut Vec<i64>, call: &Call) -> Option<Value> {
     register(state, call).or_else(|| Some("mismatch".into()))
 }

@@ -25,7 +25,8 @@ pub(in crate::linearizable) fn object<M: Model + Clone + 'static>(
     upto(model, ops, History::NEVER)
 }
 
-/// The same if operations that complete after the event of rank `end` may never take effect.
+/// Whether these operations are linearizable if those that complete after the event of rank `end` may
+/// never take effect.
 pub(in crate::linearizable) fn upto<M: Model + Clone + 'static>(
     model: &M,
     ops: &[Op<'_>],

@@ -2,14 +2,14 @@
 
 use danso_vocab::Verdict;
 
-use super::fuzz::reductions;
+use super::fuzz::{REDUCTIONS, reductions};
 use super::*;
 
 /// The verdict under every combination of reductions.
 fn always(history: &History, want: Verdict) {
-    for bits in 0..1 << 11 {
+    for bits in 0..1 << REDUCTIONS {
         let reductions = reductions(bits);
-        let got = verdict(CasRegister::default(), history, reductions);
+        let got = search_verdict(CasRegister::default(), history, reductions);
         assert_eq!(got, want, "{reductions:?}");
     }
 }

@@ -136,8 +136,8 @@ pub(in crate::linearizable) fn holds(scene: &Scene<'_, '_>, sentence: &str) -> R
     }
 }
 
-/// The same for an anomaly of an object in this history: its sentence and the lines that explain
-/// it. Lines that replay orders are checked with the figure.
+/// Fails unless the sentence of an anomaly of an object in this history, and the lines that explain
+/// it, are true. Lines that replay orders are checked with the figure.
 pub(in crate::linearizable) fn of_anomaly<M: Model>(
     model: &M,
     history: &History,
@@ -234,7 +234,7 @@ fn read(op: Op<'_>) -> Vec<String> {
         ) => Vec::new(),
         (_, _, Some(Value::List(all))) => all.iter().map(Value::to_string).collect(),
         (_, _, Some(Value::Map(map)))
-            if crate::models::register::version(&Value::Map(map.clone())).is_none() =>
+            if crate::alphabet::register::version(&Value::Map(map.clone())).is_none() =>
         {
             map.iter().map(|(k, v)| format!("{{{k}: {v}}}")).collect()
         }
@@ -252,7 +252,7 @@ impl<'h> Scene<'_, 'h> {
         *self.ops.iter().find(|op| op.id() == id).unwrap_or_else(|| panic!("{id} is a stranger"))
     }
 
-    /// The same for an operation that did not fail.
+    /// The last operation that a text refers to by number, which must not have failed.
     fn op(&self, text: &str) -> Op<'h> {
         let op = self.any(text);
         assert_ne!(op.status(), Status::Fail, "{text}");

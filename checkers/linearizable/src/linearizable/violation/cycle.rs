@@ -15,7 +15,7 @@ pub(super) fn gone(
     value: &Value,
     x: &Item,
     later: &Item,
-    writer: Option<Writer<'_>>,
+    writer: Option<ValueWriter<'_>>,
 ) -> Figure {
     let value = brief(value);
     let (read, than) = (object.op(x), object.op(later));
@@ -52,7 +52,7 @@ pub(super) fn gone(
 }
 
 /// An operation that left the value.
-pub(super) struct Writer<'i> {
+pub(super) struct ValueWriter<'i> {
     pub(super) item: &'i Item,
     /// Whether it is the only writer.
     pub(super) only: bool,

@@ -4,18 +4,20 @@
 //! it: one found the element there, which had been added, and the other did not, so it had been
 //! removed again. With these changes each of the two is possible, but not both.
 
-use super::super::object::Item;
+use danso_checkers_common::index::Row;
+
+use super::super::object::{Item, ValueIdx};
 use super::items_of;
 use super::prober::Prober;
 
 /// The number of operations tried for each change, the latest first.
-const TRIED: usize = 8;
+const MAX_TRIED_OPS: usize = 8;
 
 /// *x*, the operation in the row `other` that contradicts it, and the fewest changes with which each
 /// of the two is possible without the other one. `None` if it takes more than two.
-pub(super) fn shown(prober: &mut Prober<'_>, x: &Item, other: u32) -> Option<Vec<Item>> {
+pub(super) fn shown(prober: &mut Prober<'_>, x: &Item, other: Row) -> Option<Vec<Item>> {
     let object = prober.object;
-    let changes = |row: u32| -> Vec<Option<u32>> {
+    let changes = |row: Row| -> Vec<Option<Row>> {
         let item = items_of(object, &[row]);
         let needed = item.first().and_then(|item| object.needs(item));
         let leaves = |item: &&Item| {
@@ -25,7 +27,7 @@ pub(super) fn shown(prober: &mut Prober<'_>, x: &Item, other: u32) -> Option<Vec
                 && needed.is_some()
                 && object.leaves(item) == needed
         };
-        let latest = object.items.iter().rev().filter(leaves).take(TRIED);
+        let latest = object.items.iter().rev().filter(leaves).take(MAX_TRIED_OPS);
         std::iter::once(None).chain(latest.map(|item| Some(item.row))).collect()
     };
     let (for_x, for_other) = (changes(x.row), changes(other));
@@ -56,10 +58,11 @@ pub(super) fn completed(
     prober: &mut Prober<'_>,
     all: &[Item],
     mut core: Vec<Item>,
-    x: u32,
+    x: Row,
 ) -> Vec<Item> {
     let leaves = |item: &Item| prober.object.leaves(item);
-    let changes: Vec<(Item, Option<u32>)> = all.iter().map(|item| (*item, leaves(item))).collect();
+    let changes: Vec<(Item, Option<ValueIdx>)> =
+        all.iter().map(|item| (*item, leaves(item))).collect();
     let changes = || changes.iter().rev().filter(|(_, value)| value.is_some());
     let mut idle = idle_in(prober, &core, x);
     while idle > 0 {
@@ -74,7 +77,7 @@ pub(super) fn completed(
         (core, idle) = more;
     }
     // Of several operations of unknown outcome that may have made the same change, one is enough.
-    for (change, value) in changes().filter(|(change, _)| !change.must()) {
+    for (change, value) in changes().filter(|(change, _)| !change.is_required()) {
         let fewer = without(&core, change.row);
         let mut others = changes().filter(|(_, other)| other == value);
         if fewer.len() < core.len()
@@ -89,14 +92,14 @@ pub(super) fn completed(
 }
 
 /// The number of observations without which these operations are refuted as well.
-fn idle_in(prober: &mut Prober<'_>, items: &[Item], x: u32) -> usize {
+fn idle_in(prober: &mut Prober<'_>, items: &[Item], x: Row) -> usize {
     let classes = &prober.object.classes;
-    let observes = |item: &&Item| item.row == x || classes[item.class as usize].observer;
+    let observes = |item: &&Item| item.row == x || classes[item.class].observer;
     let observations = items.iter().filter(observes);
     observations.filter(|item| prober.refuted(&without(items, item.row))).count()
 }
 
 /// The items in other rows than this one.
-pub(super) fn without(items: &[Item], row: u32) -> Vec<Item> {
+pub(super) fn without(items: &[Item], row: Row) -> Vec<Item> {
     items.iter().filter(|item| item.row != row).copied().collect()
 }

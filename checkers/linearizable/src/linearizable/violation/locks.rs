@@ -12,27 +12,25 @@
 use danso_vocab::{Op, Value};
 
 use super::super::object::Item;
-use super::kinds::Case;
+use super::case::PatternCase;
 use super::pattern::Pattern;
-use crate::linearizable::polynomial::lock::alphabet::{
-    Word, of_lock, of_rw_lock, of_semaphore, token,
-};
+use crate::alphabet::lock::{LockOp, parse_lock, parse_rw_lock, parse_semaphore, token};
 
 fn takes(f: &str) -> bool {
-    let word = of_lock(f).or_else(|| of_rw_lock(f)).or_else(|| of_semaphore(f));
-    matches!(word, Some(Word::Take | Word::TakeShared))
+    let word = parse_lock(f).or_else(|| parse_rw_lock(f)).or_else(|| parse_semaphore(f));
+    matches!(word, Some(LockOp::Acquire | LockOp::AcquireShared))
 }
 
 /// Only operations that a procedure chose: others may have released what a client acquired.
-pub(super) fn lock(case: &Case<'_, '_>) -> Option<Pattern> {
-    let Case { x, object, .. } = *case;
+pub(super) fn lock(case: &PatternCase<'_, '_>) -> Option<Pattern> {
+    let PatternCase { x, object, .. } = *case;
     if !case.whole.chosen {
         return None;
     }
     let process = |item: &Item| object.op(item).process();
     let refused = |item: &Item| case.ret(item) == Some(&Value::Bool(false));
     let (who, mine) = (case.who(x), process(x));
-    let took = |item: &&Item| takes(case.class(item).f) && item.must() && !refused(item);
+    let took = |item: &&Item| takes(case.class(item).f) && item.is_required() && !refused(item);
     if !takes(case.class(x).f) {
         let because = format!("{who} succeeded although {mine} held nothing to release");
         return case.pattern("release-without-hold", [], because);

@@ -16,24 +16,24 @@ use danso_vocab::{Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::Item;
-use super::kinds::Case;
+use super::case::PatternCase;
 use super::pattern::Pattern;
 use super::words::{answered, before};
-use crate::models::append_log::offset;
+use crate::alphabet::numbers::offset;
 
-pub(super) fn id(case: &Case<'_, '_>) -> Option<Pattern> {
+pub(super) fn id(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     twice(case, "duplicate-id")
 }
 
 /// *x* returned the same as another operation.
-fn twice(case: &Case<'_, '_>, name: &'static str) -> Option<Pattern> {
+fn twice(case: &PatternCase<'_, '_>, name: &'static str) -> Option<Pattern> {
     let ret = case.ret(case.x)?;
     let first = case.others().find(|item| case.ret(item) == Some(ret))?;
     let (x, first_by, ret) = (case.who(case.x), case.whose(first), brief(ret));
     case.pattern(name, [first], format!("{x} and {first_by} both returned {ret}"))
 }
 
-pub(super) fn ticket(case: &Case<'_, '_>) -> Option<Pattern> {
+pub(super) fn ticket(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let number = |item: &Item| case.ret(item).and_then(Value::int);
     let mine = number(case.x)?;
     let greater = |item: &&Item| item.res < case.x.inv && number(item) > Some(mine);
@@ -47,7 +47,7 @@ pub(super) fn ticket(case: &Case<'_, '_>) -> Option<Pattern> {
 
 /// Too few operations can have come before *x*, which has this number. `None` if there are enough, so
 /// that something else keeps them from it.
-fn too_few(case: &Case<'_, '_>, mine: i64, initial: i64) -> Option<Pattern> {
+fn too_few(case: &PatternCase<'_, '_>, mine: i64, initial: i64) -> Option<Pattern> {
     let needed = i128::from(mine) - i128::from(initial);
     let (x, reads) = (case.object.op(case.x), case.whole.model.is_read(case.class(case.x).f));
     let before = |op: &Op<'_>| {
@@ -73,7 +73,7 @@ fn too_few(case: &Case<'_, '_>, mine: i64, initial: i64) -> Option<Pattern> {
 }
 
 /// Logs: only operations that a procedure chose, since the others may append a value twice.
-pub(super) fn log(case: &Case<'_, '_>) -> Option<Pattern> {
+pub(super) fn log(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     if !case.whole.chosen {
         return None;
     }
@@ -142,7 +142,7 @@ pub(super) fn log(case: &Case<'_, '_>) -> Option<Pattern> {
 }
 
 /// The acknowledged append of an entry, if another one has replaced it and no read shows it again.
-fn lost<'h>(case: &Case<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Option<Op<'h>> {
+fn lost<'h>(case: &PatternCase<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Option<Op<'h>> {
     let (old, new) = (case.object.op(entry.item), case.object.op(by.item));
     let shows = |op: Op<'_>, value: &Value| {
         let has = |ret: &Value| ret == value || ret.list().is_some_and(|all| all.contains(value));
@@ -160,7 +160,7 @@ fn lost<'h>(case: &Case<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Option<Op
 }
 
 /// Whether a value is at more offsets than it was appended.
-fn is_too_often(case: &Case<'_, '_>, entries: &[Entry<'_>], value: &Value) -> bool {
+fn is_too_often(case: &PatternCase<'_, '_>, entries: &[Entry<'_>], value: &Value) -> bool {
     let seen = entries.iter().filter(|entry| entry.value == value).map(|entry| entry.at);
     let appends = |op: &Op<'_>| op.f() == "append" && op.status() != Status::Fail;
     let appends = || case.whole.ops().filter(appends).filter(|op| *op.arg() == *value);
@@ -176,7 +176,7 @@ struct Entry<'c> {
     appends: bool,
 }
 
-fn entries<'c>(case: &Case<'c, '_>, item: &'c Item) -> Vec<Entry<'c>> {
+fn entries<'c>(case: &PatternCase<'c, '_>, item: &'c Item) -> Vec<Entry<'c>> {
     let class = case.class(item);
     let entry = |at, value, appends| Entry { at, value, item, appends };
     match (class.ret.as_ref(), class.arg.int()) {

@@ -1,45 +1,49 @@
 //! [`Prober`]: checks whether parts of an object are also refuted.
 
 use super::super::object::{Item, NEVER, Object};
-use super::super::search::machine::Machine;
+use super::super::search::machine::StateMachine;
 use super::super::search::reduce::{Reductions, reduce};
 use super::super::search::timeline::Timeline;
-use super::super::search::{Budget, Engine, Outcome, Problem};
-use super::Whole;
+use super::super::search::{Budget, Engine, Problem, SearchOutcome};
+use super::RecordedObject;
 
 /// The number of configurations that all searches for one explanation may visit, at least.
-const STATES: u64 = 1_000_000;
+const MIN_STATES: u64 = 1_000_000;
 
 /// The number of configurations that a search of a few operations without reductions may visit.
-const PLAIN: u64 = 200_000;
+const MAX_PLAIN_STATES: u64 = 200_000;
 
 /// The number of configurations of the whole object that are visited again without reasoning about
 /// values: at least, for each operation, and at most.
-const AGAIN: (u64, u64, u64) = (100, 4, 20_000);
+const RECHECK_STATES: (u64, u64, u64) = (100, 4, 20_000);
 
-/// The memory for that. Each state of a large set is a copy of the set.
-const AGAIN_BYTES: u64 = 16 << 20;
+/// The memory of that search. Each state of a large set is a copy of the set.
+const RECHECK_BYTES: u64 = 16 << 20;
 
 /// Searches parts of an object, within a budget. A part that is not refuted within it counts as not
 /// refuted: that can only make an anomaly larger.
 pub(in crate::linearizable) struct Prober<'p> {
-    pub(super) whole: Whole<'p, 'p>,
+    pub(super) whole: RecordedObject<'p, 'p>,
     pub(super) object: &'p Object<'p>,
-    pub(super) machine: Machine<'p>,
+    pub(super) machine: StateMachine<'p>,
     pub(super) budget: Budget,
     /// The number of configurations that may still be visited.
     left: u64,
 }
 
 impl<'p> Prober<'p> {
-    pub(crate) fn new(whole: Whole<'p, 'p>, object: &'p Object<'p>, budget: Budget) -> Self {
-        let machine = Machine::new(whole.model, &object.classes);
-        Prober { whole, object, machine, budget, left: STATES }
+    pub(crate) fn new(
+        whole: RecordedObject<'p, 'p>,
+        object: &'p Object<'p>,
+        budget: Budget,
+    ) -> Self {
+        let machine = StateMachine::new(whole.model, &object.classes);
+        Prober { whole, object, machine, budget, left: MIN_STATES }
     }
 
     /// Continues with the states of the search that refuted the object, and a few times its cost.
-    pub(crate) fn after(self, machine: Machine<'p>, visited: u64) -> Self {
-        Prober { machine, left: visited.saturating_mul(10).saturating_add(STATES), ..self }
+    pub(crate) fn after(self, machine: StateMachine<'p>, visited: u64) -> Self {
+        Prober { machine, left: visited.saturating_mul(10).saturating_add(MIN_STATES), ..self }
     }
 
     /// Whether these items are certainly not linearizable.
@@ -47,20 +51,18 @@ impl<'p> Prober<'p> {
         if self.left == 0 || self.budget.stop.is_tripped() {
             return false;
         }
-        let (outcome, visited) = self.ask(items, Reductions::ALL, self.left, u64::MAX);
+        let (outcome, visited) = self.search(items, Reductions::ALL, self.left, u64::MAX);
         // Preparing a search costs as well.
         self.left = self.left.saturating_sub(visited.max(items.len() as u64));
-        outcome == Outcome::Refuted
+        outcome == SearchOutcome::Refuted
     }
 
-    /// The same by the search without any reduction; `None` if it takes too long.
+    /// Whether the search without any reduction refutes these items; `None` if it takes too long.
     pub(super) fn plainly_refuted(&mut self, items: &[Item]) -> Option<bool> {
-        // Without a memory of dead ends even the search of a small part may never end.
-        let plain = Reductions { memo: true, ..Reductions::NONE };
-        match self.ask(items, plain, PLAIN, u64::MAX).0 {
-            Outcome::Refuted => Some(true),
-            Outcome::Linearizable(_) => Some(false),
-            Outcome::OutOf(_) => None,
+        match self.search(items, Reductions::NONE, MAX_PLAIN_STATES, u64::MAX).0 {
+            SearchOutcome::Refuted => Some(true),
+            SearchOutcome::Linearizable(_) => Some(false),
+            SearchOutcome::Undecided(_) => None,
         }
     }
 
@@ -68,25 +70,25 @@ impl<'p> Prober<'p> {
     /// within moderate bounds.
     pub(super) fn contradicted(&mut self) -> bool {
         let object = self.object;
-        let (least, each, most) = AGAIN;
+        let (least, each, most) = RECHECK_STATES;
         let ops = object.items.len() as u64;
         if ops > most {
             // No order of so many operations is found within the limit.
             return false;
         }
         let states = most.min(least + each * ops);
-        let memory = self.machine.bytes() as u64 + AGAIN_BYTES;
-        let (outcome, _) = self.ask(&object.items, Reductions::CLASSIC, states, memory);
-        matches!(outcome, Outcome::Linearizable(_))
+        let memory = self.machine.bytes() as u64 + RECHECK_BYTES;
+        let (outcome, _) = self.search(&object.items, Reductions::CLASSIC, states, memory);
+        matches!(outcome, SearchOutcome::Linearizable(_))
     }
 
-    fn ask(
+    fn search(
         &mut self,
         items: &[Item],
         reductions: Reductions,
         states: u64,
         memory: u64,
-    ) -> (Outcome, u64) {
+    ) -> (SearchOutcome, u64) {
         let items = reduce(self.object, items, reductions);
         let line = Timeline::new(self.object, &items, reductions.pools);
         // A configuration costs more the more operations are open.
@@ -103,7 +105,7 @@ impl<'p> Prober<'p> {
     /// taken effect, but if they did, then with the result they had. `stuck_at` is a good guess.
     pub(crate) fn shortest_bad_prefix(&mut self, stuck_at: u64) -> Vec<Item> {
         let all = self.object.items.clone();
-        let mut ends: Vec<u64> = all.iter().filter(|i| i.must()).map(|i| i.res).collect();
+        let mut ends: Vec<u64> = all.iter().filter(|i| i.is_required()).map(|i| i.res).collect();
         ends.sort_unstable();
         // The prefix that ends at `bad` is refuted (all of it is), the one before `good` is not.
         let (mut good, mut bad) = (0, ends.len() - 1);

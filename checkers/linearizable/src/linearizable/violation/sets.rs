@@ -2,22 +2,29 @@
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::Item;
-use super::SMALL;
-use super::kinds::Case;
+use super::MAX_CONFIRMED_OPS;
+use super::case::PatternCase;
 use super::pattern::Pattern;
 use super::words::before;
-use crate::models::lin_set::{LinSet, SetWord};
+use crate::alphabet::set::SetWord;
 
 /// The number of earlier reads that are compared.
-const READS: usize = 100;
+const MAX_COMPARED_READS: usize = 100;
+
+/// The pattern that *x* completes on a set.
+pub(super) fn set(case: &PatternCase<'_, '_>) -> Option<Pattern> {
+    let unknown = || case.named("stale-read").filter(|_| case.minimal && case.whole.chosen);
+    stale_read(case).or_else(unknown)
+}
 
 /// An element that a read lacks although it must have been in the set, or shows although it cannot
 /// have been.
-pub(super) fn set(case: &Case<'_, '_>) -> Option<Pattern> {
+fn stale_read(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let shown = elements(case, case.x)?;
     let pattern = missing(case, &shown).or_else(|| remaining(case, &shown))?;
     with_origins(case, pattern)
@@ -25,7 +32,7 @@ pub(super) fn set(case: &Case<'_, '_>) -> Option<Pattern> {
 
 /// The pattern with the operations that added what its reads show. Without them, these reads would be
 /// impossible anyway. `None` if an element comes from elsewhere, which is another anomaly.
-fn with_origins(case: &Case<'_, '_>, mut pattern: Pattern) -> Option<Pattern> {
+fn with_origins(case: &PatternCase<'_, '_>, mut pattern: Pattern) -> Option<Pattern> {
     let is_listed = |item: &&Item| pattern.rows.contains(&item.row);
     let listed = || case.items.iter().filter(is_listed);
     // When the first read that shows an element ended: it had been added before.
@@ -39,7 +46,7 @@ fn with_origins(case: &Case<'_, '_>, mut pattern: Pattern) -> Option<Pattern> {
     let mut origins: FxHashMap<&Value, &Item> = FxHashMap::default();
     for item in case.others() {
         let class = case.class(item);
-        let adds = LinSet::word(class.f) == Some(SetWord::Add) && !denied(class.ret.as_ref());
+        let adds = SetWord::parse(class.f) == Some(SetWord::Add) && !denied(class.ret.as_ref());
         if adds && shown.get(&class.arg).is_some_and(|end| item.inv < *end) {
             let origin = origins.entry(&class.arg).or_insert(item);
             if item.res < origin.res {
@@ -61,13 +68,13 @@ fn with_origins(case: &Case<'_, '_>, mut pattern: Pattern) -> Option<Pattern> {
     if listed().any(contradicts) {
         return None;
     }
-    if pattern.rows.len() + origins.len() > SMALL {
+    if pattern.rows.len() + origins.len() > MAX_CONFIRMED_OPS {
         let others =
             format!("the operations that added the {} elements shown are not listed", shown.len());
         pattern.explain.push(others);
         return Some(pattern);
     }
-    let mut origins: Vec<u32> = origins.into_values().map(|item| item.row).collect();
+    let mut origins: Vec<Row> = origins.into_values().map(|item| item.row).collect();
     origins.retain(|row| !pattern.rows.contains(row));
     origins.sort_unstable();
     pattern.rows.extend(origins);
@@ -80,8 +87,8 @@ fn denied(ret: Option<&Value>) -> bool {
 }
 
 /// The elements that a read returned.
-fn elements<'c>(case: &Case<'c, '_>, read: &Item) -> Option<FxHashSet<&'c Value>> {
-    if LinSet::word(case.class(read).f) != Some(SetWord::Read) {
+fn elements<'c>(case: &PatternCase<'c, '_>, read: &Item) -> Option<FxHashSet<&'c Value>> {
+    if SetWord::parse(case.class(read).f) != Some(SetWord::Read) {
         return None;
     }
     match case.ret(read)? {
@@ -92,17 +99,17 @@ fn elements<'c>(case: &Case<'c, '_>, read: &Item) -> Option<FxHashSet<&'c Value>
 }
 
 /// The operations that may have done this before *x* ended.
-fn happened<'c>(case: &Case<'c, '_>, word: SetWord) -> impl Iterator<Item = Op<'c>> {
+fn happened<'c>(case: &PatternCase<'c, '_>, word: SetWord) -> impl Iterator<Item = Op<'c>> {
     let end = case.object.op(case.x).res_rank();
     case.whole.ops().filter(move |op| {
-        LinSet::word(op.f()) == Some(word)
+        SetWord::parse(op.f()) == Some(word)
             && op.status() != Status::Fail
             && op.inv_rank() < end
             && !denied(op.ret().as_deref())
     })
 }
 
-fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
+fn missing(case: &PatternCase<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     let x = case.x;
     let removed: FxHashSet<Cow<'_, Value>> =
         happened(case, SetWord::Remove).map(|op| op.arg()).collect();
@@ -112,7 +119,7 @@ fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
         let op = case.object.op(item);
         op.is_ok() && op.res_rank() < begin
     };
-    let word = |item: &Item| LinSet::word(case.class(item).f);
+    let word = |item: &Item| SetWord::parse(case.class(item).f);
     // One that found the element there needs another one that added it.
     let adds = |item: &&Item| {
         let class = case.class(item);
@@ -122,7 +129,7 @@ fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     if let Some(add) = case.others().filter(ended).find(adds) {
         let (element, whose) = (&case.class(add).arg, case.whose(add));
         let ended = |op: &Op<'_>| op.is_ok() && op.res_rank() < begin && lacks(&op.arg());
-        let added = case.whole.ops().filter(|op| LinSet::word(op.f()) == Some(SetWord::Add));
+        let added = case.whole.ops().filter(|op| SetWord::parse(op.f()) == Some(SetWord::Add));
         let missing: FxHashSet<Cow<'_, Value>> = added.filter(ended).map(|op| op.arg()).collect();
         let more = match missing.len() - 1 {
             0 => String::new(),
@@ -138,7 +145,7 @@ fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     let reads = case.others().filter(ended).filter(|item| word(item) == Some(SetWord::Read));
     let mut reads: Vec<&Item> = reads.collect();
     reads.sort_by_key(|read| std::cmp::Reverse(read.res));
-    reads.into_iter().take(READS).find_map(|read| {
+    reads.into_iter().take(MAX_COMPARED_READS).find_map(|read| {
         let element = elements(case, read)?.into_iter().filter(|element| lacks(element)).min()?;
         let because = format!(
             "{who} lacks {element} although {}, which shows it, had finished {} it began, and no operation removed {element}",
@@ -149,7 +156,7 @@ fn missing(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     })
 }
 
-fn remaining(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
+fn remaining(case: &PatternCase<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> {
     let x = case.x;
     let begin = case.object.op(x).inv_rank();
     let removes = |op: &Op<'_>| op.is_ok() && op.res_rank() < begin && shown.contains(&*op.arg());
@@ -159,7 +166,7 @@ fn remaining(case: &Case<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pattern> 
     if !adds.all(|add| add.is_ok() && add.res_rank() < remove.inv_rank()) {
         return None;
     }
-    let remove = case.others().find(|item| item.row == remove.row() as u32)?;
+    let remove = case.others().find(|item| item.row == Row::from(remove))?;
     let because = format!(
         "{} shows {element} although {} had finished {} it began, and no operation added {element} in between",
         case.who(x),

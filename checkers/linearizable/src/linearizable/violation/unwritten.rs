@@ -1,17 +1,18 @@
 //! Descriptions of operations that read a value no operation had written, on all kinds of objects.
 
+use danso_checkers_common::index::Row;
 use danso_vocab::codec::json;
 use danso_vocab::{Op, Value};
 
 use super::super::object::{Item, Object};
 use super::super::unwritten::{Unwritten, Wording};
-use super::Whole;
+use super::RecordedObject;
 use super::pattern::Pattern;
 use super::words::{answered, before, who, whose};
 
 /// The pattern of an operation that read a value no operation had written.
 pub(super) fn unwritten(
-    whole: &Whole<'_, '_>,
+    whole: &RecordedObject<'_, '_>,
     object: &Object<'_>,
     found: &Unwritten,
     wording: &Wording,
@@ -32,7 +33,7 @@ pub(super) fn unwritten(
             let (process, f, id) = (failed.process(), failed.f(), failed.id());
             let because =
                 format!("{did}, but no operation {wrote} {v}: {process}'s {f} ({id}) failed");
-            ("aborted-read", because, Some(failed.row() as u32))
+            ("aborted-read", because, Some(Row::from(failed)))
         }
         (None, None) => {
             let alike = object.values.iter().any(|other| alike(other, v));

@@ -7,15 +7,15 @@ use super::super::object::{Access, Item, Object};
 
 /// An operation as text: `p4's read of k3 (#812)`.
 pub(super) fn who(object: &Object<'_>, item: &Item) -> String {
-    say(object, item, true)
+    describe(object, item, true)
 }
 
-/// The same without the key, where the text already names it.
+/// An operation as text without its key, where the text already names it.
 pub(super) fn whose(object: &Object<'_>, item: &Item) -> String {
-    say(object, item, false)
+    describe(object, item, false)
 }
 
-fn say(object: &Object<'_>, item: &Item, keyed: bool) -> String {
+fn describe(object: &Object<'_>, item: &Item, keyed: bool) -> String {
     let op = object.op(item);
     let (process, f, id) = (op.process(), op.f(), op.id());
     let of = |word: &str| match object.key.as_ref().filter(|_| keyed) {
@@ -26,11 +26,11 @@ fn say(object: &Object<'_>, item: &Item, keyed: bool) -> String {
         Some(Access::Writes(_)) if op.arg().is_nil() && f != "write" => {
             format!("{process}'s {f}{} ({id})", of("of"))
         }
-        Some(Access::Writes(value)) if *object.values.get(value) == *op.arg() => {
+        Some(Access::Writes(value)) if *object.value(value) == *op.arg() => {
             format!("{process}'s {f} of {}{} ({id})", op.arg(), of("to"))
         }
         Some(Access::Swaps { old, new }) if op.arg().pair().is_some() => {
-            let (old, new) = (object.values.get(old), object.values.get(new));
+            let (old, new) = (object.value(old), object.value(new));
             format!("{process}'s {f}{} from {old} to {new} ({id})", of("of"))
         }
         _ if op.arg().is_nil() => format!("{process}'s {f}{} ({id})", of("of")),
@@ -43,7 +43,7 @@ pub(super) fn answered(object: &Object<'_>, item: &Item) -> String {
     match (object.access(item), object.op(item).ret()) {
         (Some(Access::Misses(_)), _) => "was refused".to_owned(),
         (Some(Access::Reads(_)), Some(ret)) if ret.bool().is_some() => format!("returned {ret}"),
-        (Some(Access::Reads(value)), _) => format!("returned {}", *object.values.get(value)),
+        (Some(Access::Reads(value)), _) => format!("returned {}", *object.value(value)),
         (Some(_), _) | (None, None) => "succeeded".to_owned(),
         (None, Some(ret)) => format!("returned {}", brief(ret)),
     }

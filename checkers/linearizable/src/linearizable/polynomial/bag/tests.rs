@@ -31,5 +31,5 @@ fn draw(rng: &mut Rng, _: &Shape, fresh: &mut i64) -> Call {
 fn agrees_with_the_oracle() {
     let bag = Subject { model: AnyOf(Model), procedure: Bag, units };
     let counts = bag.fuzz("bag", |rng| shape(rng, act, draw));
-    assert!(counts.unfit == 0 && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported == 0 && counts.silent == 0, "{counts:?}");
 }

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{
     Call, Checker, Event, History, Limits, Model, Op, Outcome, Ret, Rng, Status, Unit, Value,
 };
 
 use crate::linearizable::Linearizable;
 use crate::linearizable::polynomial::testing::found;
-use crate::linearizable::polynomial::{How, Part, Polynomial, Refuted, Unfit};
+use crate::linearizable::polynomial::{
+    DecideOptions, Polynomial, Refuted, Subhistory, Unsupported,
+};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::linearizable::tests::{oracle, truth};
@@ -18,7 +21,7 @@ use crate::linearizable::tests::{oracle, truth};
 pub(in super::super) struct Counts {
     pub(in super::super) valid: u64,
     pub(in super::super) invalid: u64,
-    pub(in super::super) unfit: u64,
+    pub(in super::super) unsupported: u64,
     /// Valid without a witness.
     pub(in super::super) silent: u64,
     pub(in super::super) names: BTreeMap<String, u64>,
@@ -46,7 +49,7 @@ pub(in super::super) fn shape(
 }
 
 /// Which rows can be removed from a core together, computed independently by the test.
-pub(in super::super) type Units = fn(&[Op<'_>]) -> Vec<Vec<u32>>;
+pub(in super::super) type Units = fn(&[Op<'_>]) -> Vec<Vec<Row>>;
 
 /// A model, its procedure, and the units of its counterexamples.
 pub(in super::super) struct Subject<M, P> {
@@ -80,13 +83,15 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
     /// Decides one history and compares with the oracle.
     pub(in super::super) fn check(&self, name: &str, history: &History, counts: &mut Counts) {
         let ops: Vec<Op<'_>> = history.ops().filter(|op| op.f() != PADDING).collect();
-        let rows: Vec<u32> = ops.iter().map(|op| op.row() as u32).collect();
-        let part = Part { history, rows: &rows };
+        let rows: Vec<Row> = ops.iter().copied().map(Row::from).collect();
+        let part = Subhistory { history, rows: &rows };
         let show = || format!("{name}\n{}", show_history(history));
-        let quick = self.procedure.decide(&part, &How::default());
-        let thorough = self.procedure.decide(&part, &How { witness: true, ..How::default() });
+        let quick = self.procedure.decide(&part, &DecideOptions::default());
+        let thorough = self
+            .procedure
+            .decide(&part, &DecideOptions { witness: true, ..DecideOptions::default() });
         match (&quick, thorough) {
-            (Err(Unfit(_)), Err(Unfit(_))) => counts.unfit += 1,
+            (Err(Unsupported(_)), Err(Unsupported(_))) => counts.unsupported += 1,
             (Ok(None), Ok(order)) => {
                 counts.valid += 1;
                 assert!(oracle::object(&self.model, &ops), "wrongly valid: {}", show());
@@ -103,7 +108,7 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
                 assert_eq!(*hint, again);
                 assert!(!oracle::object(&self.model, &ops), "wrongly invalid: {}", show());
                 let chosen: Vec<Op<'_>> =
-                    ops.iter().filter(|op| hint.contains(&(op.row() as u32))).copied().collect();
+                    ops.iter().filter(|op| hint.contains(&Row::from(**op))).copied().collect();
                 assert!(!oracle::object(&self.model, &chosen), "{hint:?} is valid: {}", show());
                 if ops.len() == history.len() {
                     self.explained(history, counts);
@@ -122,35 +127,35 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
         *counts.names.entry(anomaly.name.to_string()).or_default() += 1;
         let ops: Vec<Op<'_>> = history.ops().collect();
         let happened = |id| history.op(id).filter(|op| op.status() != Status::Fail);
-        let core = anomaly.ops.iter().filter_map(|id| Some(happened(*id)?.row() as u32));
-        self.convinces(&ops, &core.collect::<Vec<u32>>(), &show);
+        let core = anomaly.ops.iter().filter_map(|id| happened(*id).map(Row::from));
+        self.convinces(&ops, &core.collect::<Vec<Row>>(), &show);
         if let Err(what) = truth::of_anomaly(&self.model, history, anomaly) {
             panic!("{what} {}", show());
         }
     }
 
     /// A core is not linearizable, even with all operations of unknown outcome; and it is minimal.
-    fn convinces(&self, ops: &[Op<'_>], rows: &[u32], show: &dyn Fn() -> String) {
-        let of = |rows: &[u32]| -> Vec<Op<'_>> {
-            ops.iter().filter(|op| rows.contains(&(op.row() as u32))).copied().collect()
+    fn convinces(&self, ops: &[Op<'_>], rows: &[Row], show: &dyn Fn() -> String) {
+        let of = |rows: &[Row]| -> Vec<Op<'_>> {
+            ops.iter().filter(|op| rows.contains(&Row::from(**op))).copied().collect()
         };
         let core = of(rows);
         assert!(core.len() == rows.len() && !core.is_empty(), "rows twice: {}", show());
         assert!(core.iter().all(|op| op.status() != Status::Fail), "failed: {}", show());
         assert!(!oracle::object(&self.model, &core), "it is linearizable: {}", show());
         let crashed = ops.iter().filter(|op| op.status() == Status::Info && op.arg().is_nil());
-        let all: Vec<u32> = rows.iter().copied().chain(crashed.map(|op| op.row() as u32)).collect();
+        let all: Vec<Row> = rows.iter().copied().chain(crashed.copied().map(Row::from)).collect();
         assert!(!oracle::object(&self.model, &of(&all)), "more could explain it: {}", show());
         for unit in (self.units)(&core) {
-            let rest: Vec<u32> = rows.iter().filter(|r| !unit.contains(r)).copied().collect();
+            let rest: Vec<Row> = rows.iter().filter(|r| !unit.contains(r)).copied().collect();
             let rest = of(&rest);
             // Operations that completed after the operation to blame may themselves need later
             // ones.
-            let end = core.iter().find(|op| op.row() as u32 == rows[0]).map(|op| op.res_rank());
+            let end = core.iter().find(|op| Row::from(**op) == rows[0]).map(|op| op.res_rank());
             // An observer may show that an operation of unknown outcome happened, which undid
             // another one: without it, that one would explain everything.
             let others = ops.iter().filter(|op| op.status() != Status::Fail);
-            let others = others.filter(|op| !unit.contains(&(op.row() as u32)));
+            let others = others.filter(|op| !unit.contains(&Row::from(**op)));
             let others: Vec<Op<'_>> = others.copied().collect();
             let needed = oracle::object(&self.model, &rest)
                 || end.is_some_and(|end| {
@@ -162,8 +167,8 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
 }
 
 /// The units: an element with all operations on it; an answer that the container is empty; a peek.
-pub(in super::super) fn units(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
-    let mut elements = BTreeMap::<Value, Vec<u32>>::new();
+pub(in super::super) fn units(ops: &[Op<'_>]) -> Vec<Vec<Row>> {
+    let mut elements = BTreeMap::<Value, Vec<Row>>::new();
     let mut units = Vec::new();
     for op in ops {
         let (arg, ret) = (op.arg().into_owned(), op.ret());
@@ -175,13 +180,13 @@ pub(in super::super) fn units(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
                 None => Ret::Unknown,
             },
         );
-        let row = op.row() as u32;
+        let row = Row::from(*op);
         match unit {
             Unit::Of(element) => elements.entry(element.clone()).or_default().push(row),
             Unit::Observer => units.push(vec![row]),
             Unit::Fixed => {}
         }
-        if word(op.f()) == Some(crate::models::words::Word::Peek) && unit != Unit::Observer {
+        if word(op.f()) == Some(crate::models::words::ContainerOp::Peek) && unit != Unit::Observer {
             units.push(vec![row]);
         }
     }
@@ -189,7 +194,7 @@ pub(in super::super) fn units(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
     units
 }
 
-fn word(f: &str) -> Option<crate::models::words::Word> {
+fn word(f: &str) -> Option<crate::models::words::ContainerOp> {
     crate::models::FifoQueue
         .word(f)
         .or(crate::models::Stack.word(f))
@@ -202,14 +207,14 @@ fn replays<M: Model + Clone + 'static>(
     model: &M,
     history: &History,
     ops: &[Op<'_>],
-    order: &[u32],
+    order: &[Row],
 ) -> Result<(), String> {
     let mut state = model.init();
     let mut latest = 0;
     let mut done = vec![false; history.len()];
     for row in order {
-        let op = history.row(*row as usize);
-        if op.status() == Status::Fail || std::mem::replace(&mut done[*row as usize], true) {
+        let op = row.op(history);
+        if op.status() == Status::Fail || std::mem::replace(&mut done[row.index()], true) {
             return Err(format!("{op} happens twice or failed"));
         }
         if op.res_rank() < latest {
@@ -231,7 +236,7 @@ fn replays<M: Model + Clone + 'static>(
 /// The name of operations that do not belong to the object.
 const PADDING: &str = "padding";
 
-/// The same history among so many other operations that its ranks are far apart.
+/// These events among so many other operations that their ranks are far apart.
 fn pad(events: Vec<Event>) -> Vec<Event> {
     let process = danso_vocab::Process(1_000);
     let begin = || Event::Invoke { process, node: None, call: Call::new(PADDING, ()) };
@@ -371,6 +376,6 @@ pub(in super::super) fn timed(ops: &[(u32, u32, &'static str, Value, Value)]) ->
 
 /// The only anomaly of a history, by the bundled checker with this name: its name, the rows of its
 /// operations and its sentence.
-pub(in super::super) fn refuted(model: &str, history: &History) -> (String, Vec<u32>, String) {
+pub(in super::super) fn refuted(model: &str, history: &History) -> (String, Vec<usize>, String) {
     found(&*crate::models::testing::checker(model), history)
 }

@@ -1,22 +1,22 @@
 //! Counters with steps of several sizes.
 
 use super::super::ranks::events;
-use super::super::{Decision, How, Part, Unfit};
-use super::{Act, Reader, conflict};
+use super::super::{DecideOptions, Decision, Subhistory, Unsupported};
+use super::{CounterOp, CounterParser, conflict};
 
 /// Refutes such a counter if a read is out of its bounds.
-pub(super) fn decide(initial: i64, part: &Part<'_>, how: &How) -> Decision {
-    let reader = Reader::new(part.history);
+pub(super) fn decide(initial: i64, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
+    let parser = CounterParser::new(part.history);
     let (mut begun, mut ended) = (Sums::default(), Sums::default());
     let mut since = vec![(0, 0); part.rows.len()];
     for (i, (place, end)) in events(part).enumerate() {
-        how.poll(i)?;
+        options.poll(i)?;
         let op = part.op(part.rows[place]);
-        match (reader.act(op), end) {
-            (Ok(Act::Add(by)), false) => begun.add(by),
-            (Ok(Act::Add(by)), true) => ended.add(by),
-            (Ok(Act::Read(_)), false) => since[place] = (ended.up, ended.down),
-            (Ok(Act::Read(value)), true) => {
+        match (parser.parse(op), end) {
+            (Ok(CounterOp::Add(by)), false) => begun.add(by),
+            (Ok(CounterOp::Add(by)), true) => ended.add(by),
+            (Ok(CounterOp::Read(_)), false) => since[place] = (ended.up, ended.down),
+            (Ok(CounterOp::Read(value)), true) => {
                 let distance = i128::from(value) - i128::from(initial);
                 let (up, down) = since[place];
                 if distance < up + begun.down || distance > begun.up + down {
@@ -26,7 +26,7 @@ pub(super) fn decide(initial: i64, part: &Part<'_>, how: &How) -> Decision {
             _ => {}
         }
     }
-    Err(Unfit("the steps are of several sizes".to_owned()))
+    Err(Unsupported("the steps are of several sizes".to_owned()))
 }
 
 /// The sums of the steps up and of the steps down.

@@ -1,9 +1,10 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
+use danso_checkers_common::index::{Row, indices};
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
-use super::super::{Decision, How, Part, Polynomial, Unfit};
+use super::super::{DecideOptions, Decision, Polynomial, Subhistory, Unsupported};
 use super::Counting;
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
@@ -13,7 +14,7 @@ fn trial(initial: i64) -> Trial<Counter, Counting> {
     // Reads can be removed; steps cannot, since reads depend on their number.
     let units = |core: &[Op<'_>]| {
         let reads = core.iter().filter(|op| op.f() == "read");
-        reads.map(|op| vec![op.row() as u32]).collect()
+        reads.map(|op| vec![Row::from(*op)]).collect()
     };
     Trial { model: Counter::new(initial), procedure: Counting::new(initial), units }
 }
@@ -77,7 +78,7 @@ fn agrees_with_the_oracle() {
             simulate::history(rng, &shape)
         });
         tally.shows_both();
-        assert_eq!(tally.unfit, 0, "{tally:?}");
+        assert_eq!(tally.unsupported, 0, "{tally:?}");
     }
 }
 
@@ -114,7 +115,7 @@ fn every_small_history() {
         trial(0).one(history, &mut tally);
     });
     tally.shows_both();
-    assert_eq!(tally.unfit, 0, "{tally:?}");
+    assert_eq!(tally.unsupported, 0, "{tally:?}");
 }
 
 fn history(lines: &[(u32, &'static str, Option<i64>)]) -> History {
@@ -130,11 +131,11 @@ fn history(lines: &[(u32, &'static str, Option<i64>)]) -> History {
 }
 
 fn decide(history: &History, initial: i64) -> Decision {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
-    Counting::new(initial).decide(&Part { history, rows: &rows }, &How::default())
+    let rows: Vec<Row> = indices(history.len()).collect();
+    Counting::new(initial).decide(&Subhistory { history, rows: &rows }, &DecideOptions::default())
 }
 
-fn refuted(history: &History, initial: i64) -> (String, Vec<u32>, String) {
+fn refuted(history: &History, initial: i64) -> (String, Vec<usize>, String) {
     found(&*crate::models::counter(initial), history)
 }
 
@@ -177,14 +178,14 @@ fn what_only_goes_up_is_never_below_where_it_began() {
 #[test]
 fn the_unusual_is_unfit_or_trivial() {
     let add = |by| history(&[(0, "add", by), (0, "ok", None)]);
-    assert!(matches!(decide(&add(None), 0), Err(Unfit(_))));
+    assert!(matches!(decide(&add(None), 0), Err(Unsupported(_))));
     assert_eq!(decide(&add(Some(i64::MIN)), -5), Ok(None));
     assert_eq!(decide(&History::default(), 0), Ok(None));
     let lines = [(0, "add", Some(i64::MIN)), (1, "add", Some(i64::MAX)), (0, "ok", None)];
     let reads = [(0, "read", None), (0, "ok", Some(i64::MAX))];
     // Out of range: only the search knows how the model wraps.
     let decision = decide(&history(&[&lines[..], &reads].concat()), i64::MAX);
-    assert_eq!(decision, Err(Unfit("numbers that large wrap around".to_owned())));
+    assert_eq!(decision, Err(Unsupported("numbers that large wrap around".to_owned())));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Comparison with the oracle.
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{Call, Rng, Value};
 
 use super::super::testing::{Trial, every};
@@ -11,7 +12,7 @@ fn trial() -> Trial<UniqueIds, Distinct> {
     Trial {
         model: UniqueIds,
         procedure: Distinct,
-        units: |core| core.iter().map(|op| vec![op.row() as u32]).collect(),
+        units: |core| core.iter().map(|op| vec![Row::from(*op)]).collect(),
     }
 }
 
@@ -37,7 +38,7 @@ fn agrees_with_the_oracle() {
         simulate::history(rng, &shape)
     });
     tally.shows_both();
-    assert_eq!(tally.unfit, 0);
+    assert_eq!(tally.unsupported, 0);
 }
 
 #[test]
@@ -48,5 +49,5 @@ fn every_small_history() {
     let kinds: Vec<_> = kinds.into_iter().map(|id| (Call::new("generate", ()), id)).collect();
     every(3, &kinds, |history| trial().one(history, &mut tally));
     tally.shows_both();
-    assert_eq!(tally.unfit, 0);
+    assert_eq!(tally.unsupported, 0);
 }

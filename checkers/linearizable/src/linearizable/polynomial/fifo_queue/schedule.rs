@@ -1,6 +1,9 @@
 //! A linearization of a queue.
 
-use super::super::container::{Container, Seen};
+use danso_checkers_common::index::Row;
+
+use super::super::container::ranks::Rank;
+use super::super::container::{Container, ElementIdx, Observation};
 
 /// The rows in an order in which they can have taken effect, given an order of the elements and,
 /// for each answer that the queue is empty, the event after which it takes effect.
@@ -8,17 +11,21 @@ use super::super::container::{Container, Seen};
 /// These instants cut the history into segments. An element comes after an instant if it was not
 /// certainly inside yet, else it is gone. Within a segment every operation takes effect as early as
 /// its own invocation and those of the elements before it allow.
-pub(super) fn schedule(queue: &Container, mut order: Vec<u32>, instants: &[u32]) -> Vec<u32> {
+pub(super) fn schedule(
+    queue: &Container,
+    mut order: Vec<ElementIdx>,
+    instants: &[Rank],
+) -> Vec<Row> {
     let mut empties: Vec<usize> = (0..instants.len()).collect();
     empties.sort_by_key(|e| instants[*e]);
     let mut cuts = instants.to_vec();
     cuts.sort_unstable();
     cuts.dedup();
-    let segment = |v: &u32| cuts.partition_point(|cut| *cut < queue.b[*v as usize]);
+    let segment = |v: &ElementIdx| cuts.partition_point(|cut| *cut < queue.inside_from[*v]);
     if !cuts.is_empty() {
         order.sort_by_key(segment);
     }
-    let mut peeks = queue.peeks.clone();
+    let mut peeks = queue.peeks.raw.clone();
     peeks.sort_by_key(|peek| peek.element);
     let mut rows = Vec::with_capacity(2 * order.len() + peeks.len() + empties.len());
     let (mut elements, mut empties) = (order.as_slice(), empties.into_iter().peekable());
@@ -28,7 +35,7 @@ pub(super) fn schedule(queue: &Container, mut order: Vec<u32>, instants: &[u32])
             false => elements.partition_point(|v| segment(v) <= at),
         };
         let (now, later) = elements.split_at(many);
-        let start = at.checked_sub(1).map_or(0, |at| cuts[at]);
+        let start = at.checked_sub(1).map_or(Rank::FIRST, |at| cuts[at]);
         merge(puts(queue, now, start), heads(queue, &peeks, now, start), &mut rows);
         if let Some(cut) = cuts.get(at) {
             while let Some(e) = empties.next_if(|e| instants[*e] == *cut) {
@@ -43,30 +50,35 @@ pub(super) fn schedule(queue: &Container, mut order: Vec<u32>, instants: &[u32])
 /// The enqueues of these elements, and the event after which each takes effect.
 fn puts<'q>(
     queue: &'q Container,
-    elements: &'q [u32],
-    start: u32,
-) -> impl Iterator<Item = (u32, u32)> + 'q {
+    elements: &'q [ElementIdx],
+    start: Rank,
+) -> impl Iterator<Item = (Rank, Row)> + 'q {
     let mut now = start;
     elements.iter().map(move |v| {
-        now = queue.a[*v as usize].max(now);
-        (now, queue.put[*v as usize])
+        now = queue.insert_inv[*v].max(now);
+        (now, queue.put[*v])
     })
 }
 
 /// The operations that see these elements at the head or take them out, and the event after which
 /// each takes effect.
-fn heads(queue: &Container, peeks: &[Seen], elements: &[u32], start: u32) -> Vec<(u32, u32)> {
+fn heads(
+    queue: &Container,
+    peeks: &[Observation],
+    elements: &[ElementIdx],
+    start: Rank,
+) -> Vec<(Rank, Row)> {
     let (mut put, mut now, mut rows) = (start, start, Vec::with_capacity(elements.len()));
     for &v in elements {
-        put = queue.a[v as usize].max(put);
+        put = queue.insert_inv[v].max(put);
         now = now.max(put);
         let mine = peeks.partition_point(|peek| peek.element < v);
         for peek in peeks[mine..].iter().take_while(|peek| peek.element == v) {
             now = peek.inv.max(now);
             rows.push((now, peek.row));
         }
-        if let Some(taker) = queue.taker(v as usize) {
-            now = queue.c[v as usize].max(now);
+        if let Some(taker) = queue.taker(v) {
+            now = queue.inside_until[v].max(now);
             rows.push((now, taker));
         }
     }
@@ -74,7 +86,7 @@ fn heads(queue: &Container, peeks: &[Seen], elements: &[u32], start: u32) -> Vec
 }
 
 /// Merges both by time; at the same instant, the first list comes before the second.
-fn merge(first: impl Iterator<Item = (u32, u32)>, second: Vec<(u32, u32)>, rows: &mut Vec<u32>) {
+fn merge(first: impl Iterator<Item = (Rank, Row)>, second: Vec<(Rank, Row)>, rows: &mut Vec<Row>) {
     let mut second = second.into_iter().peekable();
     for (now, row) in first {
         while let Some((_, before)) = second.next_if(|(then, _)| *then < now) {

@@ -1,8 +1,12 @@
+use danso_checkers_common::index::Row;
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::{Call, Rng, Value};
 
 use super::super::container::testing::{Kind, Subject, refuted, shape, timed, units};
 use super::FifoQueue;
-use crate::linearizable::polynomial::{How, Part, Polynomial, Stopped, Unfit};
+use crate::linearizable::polynomial::{
+    DecideOptions, NoOrder, Polynomial, Subhistory, Unsupported,
+};
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::Shape;
 use crate::models::FifoQueue as Model;
@@ -44,13 +48,13 @@ fn draw_peeks(rng: &mut Rng, shape: &Shape, fresh: &mut i64) -> Call {
 #[test]
 fn agrees_with_the_oracle() {
     let counts = QUEUE.fuzz("fifo-queue", |rng| shape(rng, act, draw));
-    assert!(counts.unfit == 0 && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported == 0 && counts.silent == 0, "{counts:?}");
 }
 
 #[test]
 fn agrees_with_the_oracle_on_peeks() {
     let counts = QUEUE.fuzz("fifo-queue-peeks", |rng| shape(rng, act, draw_peeks));
-    assert!(counts.unfit * 20 < counts.valid && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported * 20 < counts.valid && counts.silent == 0, "{counts:?}");
 }
 
 /// `DANSO_EXHAUSTIVE_OPS` sets the number of operations; four take minutes.
@@ -164,7 +168,7 @@ fn a_queue_that_cannot_be_empty() {
 
 #[test]
 fn what_it_cannot_decide() {
-    let rows: Vec<u32> = (0..2).collect();
+    let rows: Vec<Row> = [0, 1].map(Row::new).into();
     for (f, arg, ret) in [
         ("enqueue", 1.into(), NIL),
         ("enqueue", NIL, NIL),
@@ -173,16 +177,19 @@ fn what_it_cannot_decide() {
         ("drain", NIL, Value::from(vec![1])),
     ] {
         let history = timed(&[(0, 1, "enqueue", 1.into(), NIL), (2, 3, f, arg, ret)]);
-        let part = Part { history: &history, rows: &rows };
-        let decision = FifoQueue.decide(&part, &How::default());
-        assert!(matches!(decision, Err(Unfit(_))), "{decision:?}");
+        let part = Subhistory { history: &history, rows: &rows };
+        let decision = FifoQueue.decide(&part, &DecideOptions::default());
+        assert!(matches!(decision, Err(Unsupported(_))), "{decision:?}");
     }
 }
 
 #[test]
 fn gives_up_when_asked() {
     let history = timed(&[(0, 1, "enqueue", 1.into(), NIL)]);
-    let how = How::default();
-    how.stop.trip();
-    assert_eq!(FifoQueue.decide(&Part { history: &history, rows: &[0] }, &how), Err(Stopped));
+    let options = DecideOptions::default();
+    options.stop.trip();
+    assert_eq!(
+        FifoQueue.decide(&Subhistory { history: &history, rows: &[Row::new(0)] }, &options),
+        Err(NoOrder::Limit(LimitExceeded::Time))
+    );
 }

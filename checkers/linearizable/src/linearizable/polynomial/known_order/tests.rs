@@ -1,9 +1,10 @@
 //! Accepted histories are linearizable, and histories of a correct register are accepted.
 
-use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
+use danso_checkers_common::index::Row;
+use danso_vocab::{Call, Event, History, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::Trial;
-use super::super::{Decision, How, Part, Polynomial, Unfit};
+use super::super::{DecideOptions, Decision, Polynomial, Subhistory, Unsupported};
 use super::KnownOrder;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::CasRegister;
@@ -68,7 +69,7 @@ fn accepts_only_what_is_linearizable() {
         let shape = shape(rng);
         simulate::history(rng, &shape)
     });
-    assert!(tally.refuted == 0 && tally.valid > 100 && tally.unfit > 100, "{tally:?}");
+    assert!(tally.refuted == 0 && tally.valid > 100 && tally.unsupported > 100, "{tally:?}");
 }
 
 #[test]
@@ -78,13 +79,13 @@ fn accepts_what_works_as_it_says() {
         let shape = Shape { crash: 0, lies: 0, ..shape(rng) };
         simulate::history(rng, &shape)
     });
-    assert!(tally.unfit == 0, "{tally:?}");
+    assert!(tally.unsupported == 0, "{tally:?}");
     let tally = trial(&procedure).fuzz("known-order unknowns", 4_000, |rng| {
         let shape = Shape { crash: 20, lies: 0, ..shape(rng) };
         simulate::history(rng, &shape)
     });
     // A guess at which operation left a value can be wrong.
-    assert!(tally.unfit * 50 < tally.valid, "{tally:?}");
+    assert!(tally.unsupported * 50 < tally.valid, "{tally:?}");
 }
 
 fn decide(ops: &[(&'static str, Value, Value)]) -> Decision {
@@ -95,9 +96,10 @@ fn decide(ops: &[(&'static str, Value, Value)]) -> Decision {
         [Event::Invoke { process, node: None, call }, end]
     });
     let history = History::from_events((1..).map(Time).zip(events)).unwrap();
-    let rows: Vec<u32> = history.ops().map(|op: Op<'_>| op.row() as u32).collect();
-    let part = Part { history: &history, rows: &rows };
-    KnownOrder::register(Value::Nil).decide(&part, &How { witness: true, ..How::default() })
+    let rows: Vec<Row> = history.ops().map(Row::from).collect();
+    let part = Subhistory { history: &history, rows: &rows };
+    KnownOrder::register(Value::Nil)
+        .decide(&part, &DecideOptions { witness: true, ..DecideOptions::default() })
 }
 
 fn at(version: i64) -> Value {
@@ -119,13 +121,13 @@ fn values_may_recur() {
         // The version of another object's change.
         ("read", Value::Nil, saw(1, 11)),
     ]);
-    assert_eq!(decision, Ok(Some(vec![0, 1, 2, 3, 4])));
+    assert_eq!(decision, Ok(Some([0, 1, 2, 3, 4].map(Row::new).into())));
 }
 
 #[test]
 fn what_contradicts_or_is_silent_is_left_to_others() {
     let reason = |ops: &[_]| match decide(ops) {
-        Err(Unfit(reason)) => reason,
+        Err(Unsupported(reason)) => reason,
         other => panic!("{other:?}"),
     };
     let silent = reason(&[("write", 1.into(), Value::Nil)]);

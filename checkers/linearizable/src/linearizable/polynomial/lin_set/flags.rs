@@ -1,207 +1,204 @@
 //! Elements that are added and removed, each decided separately as one bit.
 //!
-//! The bit is not flipped until a completing operation requires it; then the open operation with
-//! the earliest completion flips it. Waiting loses nothing, since an open operation remains
-//! available until its completion; and of two operations that could flip the bit now, the one that
-//! completes first is never more useful later than the other. Operations of unknown outcome
-//! complete last.
+//! The schedule is *earliest deadline first*, in O(*n* *c*) with *c* operations open at once on an
+//! element. The bit is not flipped until a completing operation requires it; then the open
+//! operation with the earliest completion flips it. Waiting loses nothing, since an open operation
+//! remains available until its completion; and of two operations that could flip the bit now, the
+//! one that completes first is never more useful later than the other. Operations of unknown
+//! outcome complete last.
 //!
 //! This does not hold for operations that do not report whether they changed anything, unless the
 //! element is only ever added: then the bit is flipped once, by an operation that reports the
 //! change if there is one.
 
-use super::super::{Decision, How, NONE, NoOrder, Part, Refuted, unfit};
-use super::parse::{Does, Parsed, Touch};
+use danso_checkers_common::index::OptionIdx;
+use index_vec::{IndexSlice, IndexVec, index_vec};
+
+use super::super::container::ElementIdx;
+use super::super::container::ranks::Rank;
+use super::super::ranks::Endpoint;
+use super::super::{DecideOptions, Decision, NoOrder, Refuted, Subhistory, unsupported};
+use super::parse::{Effect, ElementOp, OpIdx, SetOps};
 
 /// The state of one element.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Flag {
     is: bool,
-    /// By state: the event at which the element last left this state; [`NONE`] if it was never in
-    /// it.
-    was: [u32; 2],
+    /// By state: the event at which the element last left this state, if it was ever in it.
+    was: [OptionIdx<Rank>; 2],
     /// By state: the number of steps taken until then.
     step: [u32; 2],
     /// By state: the first of a list of open operations that can bring the element into it.
-    open: [u32; 2],
-    /// The same for operations of unknown outcome.
-    unknown: [u32; 2],
+    open: [OptionIdx<OpIdx>; 2],
+    /// By state: the first of a list of such operations of unknown outcome.
+    unknown: [OptionIdx<OpIdx>; 2],
 }
 
-pub(super) fn decide(part: &Part<'_>, parsed: &Parsed, how: &How) -> Decision {
-    let steps = Flags::new(parsed, how.witness).run(how)?;
-    let is_mixed =
-        |touch: &&Touch| touch.does == Does::Sets && parsed.mixed[touch.element as usize];
-    if parsed.mixed.contains(&true) {
-        let row = parsed.touches.iter().find(is_mixed).map_or(part.rows[0], |touch| touch.row);
+/// The step of an operation that does not take effect. Steps are counted from 1.
+const NO_STEP: u32 = 0;
+
+pub(super) fn decide(part: &Subhistory<'_>, set: &SetOps, options: &DecideOptions) -> Decision {
+    let steps = Flags::new(set, options.witness).run(options)?;
+    let is_mixed = |op: &&ElementOp| op.effect == Effect::Sets && set.mixed[op.element];
+    if set.mixed.contains(&true) {
+        let row = set.ops.iter().find(is_mixed).map_or(part.rows[0], |op| op.row);
         let why =
             "does not report whether it changed anything, and the element is added and removed";
-        return Err(unfit(part.op(row), why));
+        return Err(unsupported(part.op(row), why));
     }
-    let mut order: Vec<(u32, u32)> =
-        steps.into_iter().zip(0..).filter(|(step, _)| *step != NONE).collect();
+    let steps = steps.into_iter_enumerated().filter(|(_, step)| *step != NO_STEP);
+    let mut order: Vec<(u32, OpIdx)> = steps.map(|(i, step)| (step, i)).collect();
     order.sort_unstable();
-    Ok(how.witness.then(|| order.iter().map(|(_, i)| parsed.touches[*i as usize].row).collect()))
+    Ok(options.witness.then(|| order.iter().map(|(_, i)| set.ops[*i].row).collect()))
 }
 
 struct Flags<'p> {
-    parsed: &'p Parsed,
-    touches: &'p [Touch],
-    flags: Vec<Flag>,
-    /// By operation: the next one in its list.
-    next: Vec<u32>,
-    /// By operation: whether it has flipped the bit.
-    flipped: Vec<bool>,
+    set: &'p SetOps,
+    ops: &'p IndexSlice<OpIdx, [ElementOp]>,
+    flags: IndexVec<ElementIdx, Flag>,
+    /// The next operation in the same list.
+    next: IndexVec<OpIdx, OptionIdx<OpIdx>>,
+    /// Whether the operation has flipped the bit.
+    flipped: IndexVec<OpIdx, bool>,
     /// The number of steps taken.
     step: u32,
-    /// By operation: its step, if requested. Flips take odd steps, so that others fit in between.
-    steps: Vec<u32>,
+    /// The step of each operation, if requested. Flips take even steps, so that others fit in between.
+    steps: IndexVec<OpIdx, u32>,
 }
 
 impl<'p> Flags<'p> {
-    fn new(parsed: &'p Parsed, witness: bool) -> Flags<'p> {
-        let (none, never) = ([NONE; 2], [NONE; 2]);
-        let flag = Flag { is: false, was: never, step: [0; 2], open: none, unknown: none };
+    fn new(set: &'p SetOps, witness: bool) -> Flags<'p> {
+        let ops = set.ops.len();
         Flags {
-            parsed,
-            touches: &parsed.touches,
-            flags: vec![flag; parsed.elements],
-            next: vec![NONE; parsed.touches.len()],
-            flipped: vec![false; parsed.touches.len()],
+            set,
+            ops: &set.ops,
+            flags: index_vec![Flag::default(); set.elements],
+            next: index_vec![OptionIdx::NONE; ops],
+            flipped: index_vec![false; ops],
             step: 1,
-            steps: if witness { vec![NONE; parsed.touches.len()] } else { Vec::new() },
+            steps: index_vec![NO_STEP; if witness { ops } else { 0 }],
         }
     }
 
-    /// By operation: the step at which it takes effect, if requested.
-    fn run(mut self, how: &How) -> Result<Vec<u32>, NoOrder> {
-        let mut at = vec![NONE; self.parsed.events as usize];
-        for (i, touch) in self.touches.iter().enumerate() {
-            if self.parsed.mixed[touch.element as usize] {
+    /// The step at which each operation takes effect, if requested.
+    fn run(mut self, options: &DecideOptions) -> Result<IndexVec<OpIdx, u32>, NoOrder> {
+        let mut at: IndexVec<Rank, OptionIdx<Endpoint>> =
+            index_vec![OptionIdx::NONE; self.set.events];
+        for (i, op) in self.ops.iter().enumerate() {
+            if self.set.mixed[op.element] {
                 continue;
             }
-            at[touch.inv as usize] = (i as u32) << 1;
-            if let Some(at) = at.get_mut(touch.res as usize) {
-                *at = (i as u32) << 1 | 1;
+            at[op.inv] = Endpoint::start(i).into();
+            if let Some(at) = at.get_mut(op.res) {
+                *at = Endpoint::end(i).into();
             }
         }
-        for (now, event) in at.iter().enumerate() {
-            how.poll(now)?;
-            let i = event >> 1;
-            match event & 1 {
-                _ if *event == NONE => {}
-                0 => self.begins(i),
-                _ if self.ends(i, now as u32) => {}
-                _ => {
-                    let element = self.touches[i as usize].element;
-                    let its = self.touches.iter().filter(|touch| touch.element == element);
-                    return Err(Refuted(its.map(|touch| touch.row).collect()));
-                }
+        for (now, event) in at.iter_enumerated() {
+            options.poll(now.index())?;
+            let Some(event) = event.get() else { continue };
+            let i = OpIdx::new(event.interval());
+            if !event.is_end() {
+                self.begins(i);
+            } else if !self.ends(i, now) {
+                let element = self.ops[i].element;
+                let its = self.ops.iter().filter(|op| op.element == element);
+                return Err(Refuted(its.map(|op| op.row).collect()));
             }
         }
         Ok(self.steps)
     }
 
-    fn begins(&mut self, i: u32) {
-        let Touch { element, does, to, .. } = self.touches[i as usize];
-        let flag = &mut self.flags[element as usize];
-        let list = match does {
-            Does::Flips | Does::Sets => &mut flag.open[usize::from(to)],
-            Does::MaySet => &mut flag.unknown[usize::from(to)],
-            Does::Sees => return,
+    fn begins(&mut self, i: OpIdx) {
+        let ElementOp { element, effect, to, .. } = self.ops[i];
+        let flag = &mut self.flags[element];
+        let list = match effect {
+            Effect::Flips | Effect::Sets => &mut flag.open[usize::from(to)],
+            Effect::MaySet => &mut flag.unknown[usize::from(to)],
+            Effect::Sees => return,
         };
-        self.next[i as usize] = std::mem::replace(list, i);
+        self.next[i] = std::mem::replace(list, i.into());
     }
 
     /// An operation completes and must have taken effect; returns whether that is possible.
-    fn ends(&mut self, i: u32, now: u32) -> bool {
-        let Touch { element, does, to, inv, .. } = self.touches[i as usize];
-        if self.flipped[i as usize] {
+    fn ends(&mut self, i: OpIdx, now: Rank) -> bool {
+        let ElementOp { element, effect, to, inv, .. } = self.ops[i];
+        if self.flipped[i] {
             return true;
         }
-        if does == Does::Flips {
-            if self.flags[element as usize].is == to && !self.force(element, !to, now) {
+        if effect == Effect::Flips {
+            if self.flags[element].is == to && !self.force(element, !to, now) {
                 return false;
             }
             self.unlink(element, to, i);
             self.flip(i, now);
             return true;
         }
-        let flag = self.flags[element as usize];
-        let was = flag.was[usize::from(to)];
-        if flag.is != to && was != NONE && was > inv {
+        let flag = self.flags[element];
+        if flag.is != to && flag.was[usize::from(to)].get().is_some_and(|was| was > inv) {
             self.takes_step(i, flag.step[usize::from(to)]);
         } else if flag.is == to || self.force(element, to, now) {
-            if !self.flipped[i as usize] {
+            if !self.flipped[i] {
                 self.takes_step(i, self.step);
             }
         } else {
             return false;
         }
-        if does == Does::Sets && !self.flipped[i as usize] {
+        if effect == Effect::Sets && !self.flipped[i] {
             self.unlink(element, to, i);
         }
         true
     }
 
     /// Flips the bit of an element to `to` by the best operation, if there is one.
-    fn force(&mut self, element: u32, to: bool, now: u32) -> bool {
-        let flag = &mut self.flags[element as usize];
-        let mut best = NONE;
+    fn force(&mut self, element: ElementIdx, to: bool, now: Rank) -> bool {
+        let flag = &mut self.flags[element];
+        let first = flag.open[usize::from(to)].get();
+        let open = std::iter::successors(first, |i| self.next[*i].get());
         // An operation that must flip the bit comes before one that may.
-        let end = |i: u32| match self.touches.get(i as usize) {
-            Some(touch) => (touch.does != Does::Flips, touch.res),
-            None => (true, NONE),
-        };
-        let mut i = flag.open[usize::from(to)];
-        while i != NONE {
-            if end(i) < end(best) {
-                best = i;
+        let deadline = |i: &OpIdx| (self.ops[*i].effect != Effect::Flips, self.ops[*i].res);
+        let best = match open.min_by_key(deadline) {
+            Some(best) => {
+                self.unlink(element, to, best);
+                best
             }
-            i = self.next[i as usize];
-        }
-        if best == NONE {
-            let unknown = &mut flag.unknown[usize::from(to)];
-            let Some(next) = self.next.get(*unknown as usize) else { return false };
-            best = std::mem::replace(unknown, *next);
-        } else {
-            self.unlink(element, to, best);
-        }
+            None => {
+                let unknown = &mut flag.unknown[usize::from(to)];
+                let Some(best) = unknown.get() else { return false };
+                *unknown = self.next[best];
+                best
+            }
+        };
         self.flip(best, now);
         true
     }
 
-    fn flip(&mut self, i: u32, now: u32) {
-        let Touch { element, to, .. } = self.touches[i as usize];
-        let flag = &mut self.flags[element as usize];
+    fn flip(&mut self, i: OpIdx, now: Rank) {
+        let ElementOp { element, to, .. } = self.ops[i];
+        let flag = &mut self.flags[element];
         flag.is = to;
-        flag.was[usize::from(!to)] = now;
+        flag.was[usize::from(!to)] = now.into();
         // Just before this flip.
         flag.step[usize::from(!to)] = self.step;
-        self.flipped[i as usize] = true;
+        self.flipped[i] = true;
         self.takes_step(i, self.step + 1);
         self.step += 2;
     }
 
-    fn takes_step(&mut self, i: u32, step: u32) {
-        if let Some(mine) = self.steps.get_mut(i as usize) {
+    fn takes_step(&mut self, i: OpIdx, step: u32) {
+        if let Some(mine) = self.steps.get_mut(i) {
             *mine = step;
         }
     }
 
-    fn unlink(&mut self, element: u32, to: bool, i: u32) {
-        let next = self.next[i as usize];
-        let head = &mut self.flags[element as usize].open[usize::from(to)];
+    fn unlink(&mut self, element: ElementIdx, to: bool, i: OpIdx) {
+        let head = &mut self.flags[element].open[usize::from(to)];
         if *head == i {
-            *head = next;
+            *head = self.next[i];
             return;
         }
-        let mut at = *head;
-        while at != NONE && self.next[at as usize] != i {
-            at = self.next[at as usize];
-        }
-        if let Some(before) = self.next.get_mut(at as usize) {
-            *before = next;
+        let mut open = std::iter::successors(head.get(), |at| self.next[*at].get());
+        if let Some(before) = open.find(|at| self.next[*at] == i) {
+            self.next[before] = self.next[i];
         }
     }
 }

@@ -1,3 +1,4 @@
+use danso_checkers_common::index::Row;
 use danso_vocab::{Call, Op, Rng, Value};
 
 use super::super::container::testing::{Kind, Subject, refuted, shape, timed};
@@ -9,11 +10,11 @@ use crate::models::LinSet as Model;
 const SET: Subject<Model, LinSet> = Subject { model: Model, procedure: LinSet, units };
 
 /// Operations that only observe.
-fn units(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
+fn units(ops: &[Op<'_>]) -> Vec<Vec<Row>> {
     let sees = |op: &&Op<'_>| {
         op.is_ok() && (op.f() == "contains" || op.ret().as_deref() == Some(&Value::Bool(false)))
     };
-    ops.iter().filter(sees).map(|op| vec![op.row() as u32]).collect()
+    ops.iter().filter(sees).map(|op| vec![Row::from(*op)]).collect()
 }
 
 fn act(state: &mut Vec<i64>, call: &Call) -> Option<Value> {
@@ -60,14 +61,14 @@ fn small(rng: &mut Rng, draw: fn(&mut Rng, &Shape, &mut i64) -> Call) -> Shape {
 #[test]
 fn agrees_with_the_oracle() {
     let counts = SET.fuzz("lin-set", |rng| small(rng, draw));
-    assert!(counts.unfit == 0 && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported == 0 && counts.silent == 0, "{counts:?}");
 }
 
 #[test]
 fn agrees_with_the_oracle_where_changes_tell_nothing() {
     let comes = |rng: &mut Rng| small(rng, draw_comes);
     let counts = SET.fuzz("lin-set-comes", comes);
-    assert!(counts.unfit == 0 && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported == 0 && counts.silent == 0, "{counts:?}");
     SET.fuzz("lin-set-mixed", |rng| small(rng, draw_mixed));
 }
 
@@ -82,14 +83,14 @@ fn draw_grows(rng: &mut Rng, shape: &Shape, _: &mut i64) -> Call {
 
 /// The units where all elements are read: each observer, each such read, and each element that no
 /// read returned, with its operations.
-fn units_grown(ops: &[Op<'_>]) -> Vec<Vec<u32>> {
+fn units_grown(ops: &[Op<'_>]) -> Vec<Vec<Row>> {
     let mut all = units(ops);
     let reads = || ops.iter().filter(|op| op.f() == "read");
-    all.extend(reads().map(|op| vec![op.row() as u32]));
+    all.extend(reads().map(|op| vec![Row::from(*op)]));
     for v in (0..4).map(Value::Int) {
         let read = reads()
             .any(|op| op.ret().is_some_and(|r| r.list().is_some_and(|list| list.contains(&v))));
-        let mine = ops.iter().filter(|op| *op.arg() == v).map(|op| op.row() as u32);
+        let mine = ops.iter().filter(|op| *op.arg() == v).copied().map(Row::from);
         all.extend((!read && ops.iter().any(|op| *op.arg() == v)).then(|| mine.collect()));
     }
     all
@@ -100,7 +101,7 @@ fn agrees_with_the_oracle_where_all_is_read() {
     let set = Subject { units: units_grown, ..SET };
     let grows = |rng: &mut Rng| Shape { domain: rng.between(2, 4), ..small(rng, draw_grows) };
     let counts = set.fuzz("lin-set-grows", grows);
-    assert!(counts.unfit * 20 < counts.valid && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported * 20 < counts.valid && counts.silent == 0, "{counts:?}");
 }
 
 /// `DANSO_EXHAUSTIVE_OPS` sets the number of operations; four take minutes.

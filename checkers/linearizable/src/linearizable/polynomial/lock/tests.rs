@@ -5,11 +5,15 @@ mod fuzz;
 
 use std::collections::BTreeMap;
 
+use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::{Call, Checker, Event, History, Model, Outcome, Process, Stop, Time, Value};
 
 use super::super::testing::found;
-use super::super::{Decision, How, Part, Polynomial, Refuted, Stopped, Unfit};
-use super::{Kind, Lock};
+use super::super::{
+    DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory, Unsupported,
+};
+use super::{Lock, LockKind};
 use crate::linearizable;
 use crate::linearizable::tests::clients::{self, show};
 use crate::linearizable::tests::truth;
@@ -19,13 +23,13 @@ use crate::models::{FencedMutex, Mutex, OwnedMutex, ReentrantMutex, RwLock, Sema
 #[derive(Debug, Default)]
 struct Tally {
     valid: u64,
-    unfit: u64,
+    unsupported: u64,
     refuted: BTreeMap<String, u64>,
 }
 
 fn decide(lock: Lock, history: &History, witness: bool) -> Decision {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
-    lock.decide(&Part { history, rows: &rows }, &How { witness, stop: Stop::new() })
+    let rows: Vec<Row> = indices(history.len()).collect();
+    lock.decide(&Subhistory { history, rows: &rows }, &DecideOptions { witness, stop: Stop::new() })
 }
 
 /// The checker of such locks.
@@ -34,12 +38,12 @@ fn checker(lock: Lock) -> Box<dyn Checker> {
         Box::new(linearizable::Linearizable::new(model).procedure(lock))
     }
     match lock.kind {
-        Kind::Mutex => with(Mutex, lock),
-        Kind::Fenced => with(FencedMutex, lock),
-        Kind::Owned => with(OwnedMutex, lock),
-        Kind::Reentrant => with(ReentrantMutex, lock),
-        Kind::ReadWrite => with(RwLock, lock),
-        Kind::Semaphore(permits) => with(Semaphore::new(permits), lock),
+        LockKind::Mutex => with(Mutex, lock),
+        LockKind::Fenced => with(FencedMutex, lock),
+        LockKind::Owned => with(OwnedMutex, lock),
+        LockKind::Reentrant => with(ReentrantMutex, lock),
+        LockKind::ReadWrite => with(RwLock, lock),
+        LockKind::Semaphore(permits) => with(Semaphore::new(permits), lock),
     }
 }
 
@@ -50,12 +54,12 @@ fn compare<M: Model + Clone + 'static>(
     history: &History,
     tally: &mut Tally,
 ) {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
+    let rows: Vec<Row> = indices(history.len()).collect();
     let decision = decide(lock, history, true);
     let reported = clients::telling(model, history);
     let why = || format!("{decision:#?}\n{}", show(history));
     match &decision {
-        Err(Unfit(_)) => tally.unfit += 1,
+        Err(Unsupported(_)) => tally.unsupported += 1,
         Ok(witness) => {
             assert!(clients::linearizable(model, &reported, &rows), "{}", why());
             assert!(clients::replays(model, &reported, witness.as_ref().unwrap()), "{}", why());
@@ -65,20 +69,17 @@ fn compare<M: Model + Clone + 'static>(
         Err(Refuted(_)) => {
             assert!(!clients::linearizable(model, &reported, &rows), "{}", why());
             let (name, core, because) = found(&*checker(lock), history);
+            let core: Vec<Row> = core.into_iter().map(Row::new).collect();
             let why = || format!("{name} {core:?} {because} {}", why());
             convinces(model, &reported, &core, &why);
-            assert!(
-                because.contains(&reported.row(core[0] as usize).id().to_string()),
-                "{}",
-                why()
-            );
+            assert!(because.contains(&core[0].op(&reported).id().to_string()), "{}", why());
             let ops: Vec<_> = history.ops().filter(|op| !model.ignores(op.f())).collect();
             let initial = model.describe(&model.init());
             truth::holds(&truth::Scene { ops: &ops, initial: &initial }, &because)
                 .unwrap_or_else(|wrong| panic!("{wrong} {}", why()));
             *tally.refuted.entry(name.clone()).or_default() += 1;
         }
-        Err(Stopped) => panic!("{}", why()),
+        Err(NoOrder::Limit(_)) => panic!("{}", why()),
     }
 }
 
@@ -86,24 +87,24 @@ fn compare<M: Model + Clone + 'static>(
 fn convinces<M: Model + Clone + 'static>(
     model: &M,
     reported: &History,
-    core: &[u32],
+    core: &[Row],
     why: &dyn Fn() -> String,
 ) {
     assert!(!clients::linearizable(model, reported, core), "{}", why());
-    let op = |row: u32| reported.row(row as usize);
-    let refused = |row: u32| op(row).ret().as_deref() == Some(&Value::Bool(false));
+    let op = |row: Row| row.op(reported);
+    let refused = |row: Row| op(row).ret().as_deref() == Some(&Value::Bool(false));
     for &row in core {
         // A hold is removed as a whole: the operations that follow in the same process, up to its
         // release.
         let takes = !op(row).f().contains("release") && !refused(row);
-        let belongs = |other: &u32| {
+        let belongs = |other: &Row| {
             *other == row || takes && *other > row && op(*other).process() == op(row).process()
         };
         let crashed = takes && !op(row).is_ok();
-        let rest: Vec<u32> = core.iter().copied().filter(|other| !belongs(other)).collect();
+        let rest: Vec<Row> = core.iter().copied().filter(|other| !belongs(other)).collect();
         let alone = op(row).f().contains("release") && rest.len() + 1 < core.len().max(2);
         if takes && !crashed || refused(row) || alone {
-            assert!(clients::linearizable(model, reported, &rest), "without {row} {}", why());
+            assert!(clients::linearizable(model, reported, &rest), "without {row:?} {}", why());
         }
     }
 }
@@ -126,8 +127,8 @@ fn name(lock: Lock, history: &History) -> String {
     match decide(lock, history, true) {
         Err(Refuted(_)) => found(&*checker(lock), history).0,
         Ok(_) => "valid".to_owned(),
-        Err(Unfit(reason)) => format!("unfit: {reason}"),
-        Err(Stopped) => "undecided".to_owned(),
+        Err(Unsupported(reason)) => format!("unsupported: {reason}"),
+        Err(NoOrder::Limit(_)) => "undecided".to_owned(),
     }
 }
 
@@ -173,7 +174,7 @@ fn a_release_that_is_open_may_have_been_done() {
 #[test]
 fn who_releases_anothers_lock_is_unfit_or_wrong() {
     let h = history(vec![(0, "acquire", NIL), (0, "ok", NIL), (1, "release", NIL), (1, "ok", NIL)]);
-    assert!(name(Lock::mutex(), &h).starts_with("unfit: #2 p1 release -> nil releases what"));
+    assert!(name(Lock::mutex(), &h).starts_with("unsupported: #2 p1 release -> nil releases what"));
     assert_eq!(name(Lock::reentrant(), &h), "release-without-hold");
     assert_eq!(name(Lock::owned(), &h), "release-without-hold");
 }
@@ -193,7 +194,7 @@ fn what_anothers_release_might_excuse_is_only_what_follows() {
         events.extend([(0, "release", NIL), (0, "ok", NIL)]);
         history(events)
     };
-    assert!(name(Lock::mutex(), &with(true)).starts_with("unfit: #2 p2 release"));
+    assert!(name(Lock::mutex(), &with(true)).starts_with("unsupported: #2 p2 release"));
     assert_eq!(name(Lock::mutex(), &with(false)), "double-grant");
     // This does not affect locks with owners.
     assert_eq!(name(Lock::owned(), &with(true)), "double-grant");
@@ -279,7 +280,9 @@ fn it_stops_when_asked() {
     let stop = Stop::new();
     stop.trip();
     let h = history(vec![(0, "acquire", NIL), (0, "ok", NIL)]);
-    let decision =
-        Lock::mutex().decide(&Part { history: &h, rows: &[0] }, &How { witness: false, stop });
-    assert_eq!(decision, Err(Stopped));
+    let decision = Lock::mutex().decide(
+        &Subhistory { history: &h, rows: &[Row::new(0)] },
+        &DecideOptions { witness: false, stop },
+    );
+    assert_eq!(decision, Err(NoOrder::Limit(LimitExceeded::Time)));
 }

@@ -3,64 +3,74 @@
 
 use std::borrow::Cow;
 
+use danso_checkers_common::index::{OptionIdx, Row};
+use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::{Numbering, entry};
 use danso_vocab::{History, Op, Value};
+use index_vec::IndexVec;
 
 use super::super::ranks::{begins, ends};
-use super::super::{How, NONE, NoOrder, Part, Refuted, Unfit, unfit};
-use crate::models::append_log::offset;
+use super::super::{DecideOptions, NoOrder, Refuted, Subhistory, Unsupported, unsupported};
+use crate::alphabet::numbers::offset;
 
-/// One offset; rows and the number of its value, or [`NONE`].
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Spot {
+index_types! {
+    /// A position in the log.
+    pub(super) struct Offset;
+    /// A value that was appended or read, numbered in order of appearance.
+    struct ValueIdx;
+}
+
+/// What is known about one offset.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct LogEntry {
     /// The append that wrote it.
-    pub(super) row: u32,
-    value: u32,
+    pub(super) row: OptionIdx<Row>,
+    value: OptionIdx<ValueIdx>,
     /// The first operation that saw it.
-    pub(super) claimed: u32,
+    pub(super) claimed: OptionIdx<Row>,
     /// Of the operations that saw it, the one that completed first.
-    pub(super) due: u32,
+    pub(super) due: OptionIdx<Row>,
     /// Of the operations that saw that the offset was empty, the one that began last.
-    pub(super) late: u32,
+    pub(super) late: OptionIdx<Row>,
 }
 
 /// What a read saw.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Saw {
+pub(super) enum LogRead {
     /// Nothing at its offset.
     Nothing,
     /// A value at this offset.
-    Value(u32),
+    Value(Offset),
     /// This many items.
     All(u32),
 }
 
-/// One value.
-#[derive(Clone, Copy, Debug)]
-struct Item {
+/// The appends of one value.
+#[derive(Clone, Copy, Debug, Default)]
+struct Appends {
     /// Its append, the first one with an unknown offset if there is one.
-    row: u32,
+    row: OptionIdx<Row>,
     appends: u32,
     /// The number of appends of it that did not report their offset.
     open: u32,
     /// The offset assigned to such an append.
-    given: u32,
+    given: OptionIdx<Offset>,
 }
 
 /// The facts reported by the operations.
 pub(super) struct Claims {
-    pub(super) spots: Vec<Spot>,
+    pub(super) spots: IndexVec<Offset, LogEntry>,
     /// Appends of unknown outcome that no operation saw, by invocation.
-    pub(super) unknown: Vec<u32>,
+    pub(super) unknown: Vec<Row>,
     /// Reads and what they saw.
-    pub(super) saw: Vec<(u32, Saw)>,
+    pub(super) saw: Vec<(Row, LogRead)>,
 }
 
 /// The state while the claims are parsed.
-struct Reading<'p, 'h> {
-    part: &'p Part<'h>,
+struct Parser<'p, 'h> {
+    part: &'p Subhistory<'h>,
     values: Numbering<'h>,
-    items: Vec<Item>,
+    items: Vec<Appends>,
     claims: Claims,
 }
 
@@ -69,57 +79,62 @@ impl Claims {
     ///
     /// # Errors
     /// Returns the decision if they contradict each other or the history is not supported.
-    pub(super) fn new(part: &Part<'_>, how: &How) -> Result<Claims, NoOrder> {
-        let mut reading = Reading {
+    pub(super) fn new(part: &Subhistory<'_>, options: &DecideOptions) -> Result<Claims, NoOrder> {
+        let mut parser = Parser {
             part,
             values: Numbering::new(part.rows.len()),
             items: Vec::new(),
-            claims: Claims { spots: Vec::new(), unknown: Vec::new(), saw: Vec::new() },
+            claims: Claims { spots: IndexVec::new(), unknown: Vec::new(), saw: Vec::new() },
         };
         let fs: Vec<&str> = part.history.fs().collect();
         for (i, op) in part.happened().enumerate() {
-            how.poll(i)?;
+            options.poll(i)?;
             match fs[usize::from(op.f_id())] {
-                "append" => reading.append(op)?,
+                "append" => parser.append(op)?,
                 "read" if op.arg().is_nil() || op.arg().int().is_some() => {}
-                _ => return Err(unfit(op, "is not an operation of a log")),
+                _ => return Err(unsupported(op, "is not an operation of a log")),
             }
         }
         for (i, op) in part.happened().enumerate() {
-            how.poll(i)?;
+            options.poll(i)?;
             if op.is_ok() && fs[usize::from(op.f_id())] == "read" {
-                reading.read(op)?;
+                parser.read(op)?;
             }
         }
-        reading.assign()?;
-        reading.observers();
-        Ok(reading.claims)
+        parser.assign()?;
+        parser.observers();
+        Ok(parser.claims)
     }
 }
 
-impl<'h> Reading<'_, 'h> {
-    /// The spot at `offset`; `None` if there are fewer appends than that.
-    fn spot(&mut self, offset: usize) -> Option<&mut Spot> {
-        let none = Spot { row: NONE, value: NONE, claimed: NONE, due: NONE, late: NONE };
-        (offset < self.part.rows.len()).then(|| entry(&mut self.claims.spots, offset as u32, none))
+impl<'h> Parser<'_, 'h> {
+    /// The entry at `offset`; `None` if there are fewer appends than that.
+    fn spot(&mut self, offset: usize) -> Option<&mut LogEntry> {
+        let spots = &mut self.claims.spots.raw;
+        (offset < self.part.rows.len()).then(|| entry(spots, offset as u32, LogEntry::default()))
     }
 
-    /// The item with this number.
-    fn item(&mut self, value: u32) -> &mut Item {
-        entry(&mut self.items, value, Item { row: NONE, appends: 0, open: 0, given: NONE })
+    /// The appends of a value.
+    fn item(&mut self, value: ValueIdx) -> &mut Appends {
+        entry(&mut self.items, value.raw(), Appends::default())
+    }
+
+    /// The number of the value with this id.
+    fn number(&mut self, id: u32) -> ValueIdx {
+        ValueIdx::from_raw(self.values.id(self.part.history, id))
     }
 
     fn append(&mut self, op: Op<'h>) -> Result<(), NoOrder> {
         if op.arg().is_nil() {
-            return Err(unfit(op, "appends nil"));
+            return Err(unsupported(op, "appends nil"));
         }
-        let row = op.row() as u32;
-        let value = self.values.id(self.part.history, op.arg_id());
+        let row = Row::from(op);
+        let value = self.number(op.arg_id());
         let at = op.ret().as_deref().and_then(offset);
         let item = self.item(value);
         item.appends += 1;
-        if at.is_none() || item.row == NONE {
-            item.row = row;
+        if at.is_none() || item.row.is_none() {
+            item.row = row.into();
         }
         let Some(at) = at else {
             item.open += 1;
@@ -127,95 +142,87 @@ impl<'h> Reading<'_, 'h> {
         };
         let spot = usize::try_from(at).ok().and_then(|at| self.spot(at));
         let spot = spot.ok_or_else(|| Refuted(vec![row]))?;
-        if spot.row != NONE {
-            return Err(Refuted(vec![row, spot.row]));
+        if let Some(other) = spot.row.replace(row) {
+            return Err(Refuted(vec![row, other]));
         }
-        (spot.row, spot.value) = (row, value);
+        spot.value = value.into();
         Ok(())
     }
 
     fn read(&mut self, op: Op<'h>) -> Result<(), NoOrder> {
-        let (row, history) = (op.row() as u32, self.part.history);
+        let (row, history) = (Row::from(op), self.part.history);
         let Some(ret) = op.ret_id() else { return Ok(()) };
         let seen = history.value(ret);
         let saw = match (op.arg().int(), &seen) {
-            (Some(_), value) if value.is_nil() => Saw::Nothing,
+            (Some(_), value) if value.is_nil() => LogRead::Nothing,
             (Some(at), _) => {
-                let value = self.values.id(history, ret);
+                let value = self.number(ret);
                 let at = usize::try_from(at).map_err(|_| beyond(op))?;
                 self.claim(at, value, op)?;
-                Saw::Value(at as u32)
+                LogRead::Value(Offset::new(at))
             }
-            (None, value) if value.is_nil() => Saw::All(0),
+            (None, value) if value.is_nil() => LogRead::All(0),
             (None, Cow::Borrowed(Value::List(items))) => {
                 for (at, item) in items.iter().enumerate() {
                     if item.is_nil() {
-                        return Err(unfit(op, "returns a list with nil"));
+                        return Err(unsupported(op, "returns a list with nil"));
                     }
-                    let value = self.values.value(item);
+                    let value = ValueIdx::from_raw(self.values.value(item));
                     self.claim(at, value, op)?;
                 }
-                Saw::All(items.len() as u32)
+                LogRead::All(items.len() as u32)
             }
-            _ => return Err(unfit(op, "is not a list")),
+            _ => return Err(unsupported(op, "is not a list")),
         };
         self.claims.saw.push((row, saw));
         Ok(())
     }
 
     /// `op` saw `value` at `at`.
-    fn claim(&mut self, at: usize, value: u32, op: Op<'h>) -> Result<(), NoOrder> {
-        let row = op.row() as u32;
+    fn claim(&mut self, at: usize, value: ValueIdx, op: Op<'h>) -> Result<(), NoOrder> {
+        let row = Row::from(op);
         let spot = self.spot(at).ok_or_else(|| beyond(op))?;
-        if spot.claimed == NONE {
-            spot.claimed = row;
-        }
-        match spot.value {
-            NONE => spot.value = value,
-            other if other == value => {}
-            _ => {
-                let other = if spot.row == NONE { spot.claimed } else { spot.row };
-                return Err(Refuted(vec![row, other]));
-            }
+        let first = spot.claimed.get_or_insert_with(|| row);
+        if spot.value.get_or_insert_with(|| value) != value {
+            return Err(Refuted(vec![row, spot.row.get().unwrap_or(first)]));
         }
         Ok(())
     }
 
     /// Assigns offsets without a known append to appends without a known offset.
     fn assign(&mut self) -> Result<(), NoOrder> {
-        for at in 0..self.claims.spots.len() {
+        for at in self.claims.spots.indices() {
             let spot = self.claims.spots[at];
-            if spot.row != NONE || spot.value == NONE {
-                continue;
-            }
-            let item = *self.item(spot.value);
-            if item.open > 0 && item.appends > 1 {
-                let op = self.part.op(item.row);
-                return Err(Unfit(format!("the value of {op} is appended again")));
+            let (None, Some(value)) = (spot.row.get(), spot.value.get()) else { continue };
+            let item = *self.item(value);
+            if let Some(row) = item.row.get().filter(|_| item.open > 0 && item.appends > 1) {
+                return Err(Unsupported(format!(
+                    "the value of {} is appended again",
+                    self.part.op(row)
+                )));
             }
             // It was never appended, or only elsewhere.
-            if item.open == 0 || item.given != NONE {
-                let first = self.claims.spots.get(item.given as usize).map(|spot| spot.claimed);
-                let mut rows = vec![spot.claimed];
-                rows.extend(first.filter(|first| *first != spot.claimed));
-                rows.extend(Some(item.row).filter(|row| *row != NONE));
-                return Err(Refuted(rows));
+            if item.open == 0 || item.given.is_some() {
+                let first = item.given.get().map(|given| self.claims.spots[given].claimed);
+                let first = first.filter(|first| *first != spot.claimed).unwrap_or_default();
+                let rows = [spot.claimed, first, item.row];
+                return Err(Refuted(rows.into_iter().filter_map(OptionIdx::get).collect()));
             }
-            self.item(spot.value).given = at as u32;
+            self.item(value).given = at.into();
             self.claims.spots[at].row = item.row;
         }
         for op in self.part.happened() {
             if op.f() != "append" || op.ret().as_deref().and_then(offset).is_some() {
                 continue;
             }
-            let value = self.values.id(self.part.history, op.arg_id());
+            let value = self.number(op.arg_id());
             match self.item(value).given {
                 // Assigned to this append, since there is no other.
-                given if given != NONE => {}
+                given if given.is_some() => {}
                 _ if op.is_ok() => {
-                    return Err(unfit(op, "has an offset that no operation reports"));
+                    return Err(unsupported(op, "has an offset that no operation reports"));
                 }
-                _ => self.claims.unknown.push(op.row() as u32),
+                _ => self.claims.unknown.push(Row::from(op)),
             }
         }
         Ok(())
@@ -225,33 +232,34 @@ impl<'h> Reading<'_, 'h> {
     fn observers(&mut self) {
         let history: &History = self.part.history;
         let spots = &mut self.claims.spots;
-        let due = |spots: &mut Vec<Spot>, at: usize, row: u32| {
-            let end = |row: u32| ends(history.row(row as usize));
-            if spots[at].due == NONE || end(row) < end(spots[at].due) {
-                spots[at].due = row;
+        let due = |spot: &mut LogEntry, row: Row| {
+            let end = |row: Row| ends(row.op(history));
+            if spot.due.get().is_none_or(|due| end(row) < end(due)) {
+                spot.due = row.into();
             }
         };
-        let late = |spots: &mut Vec<Spot>, at: usize, row: u32| {
-            let begin = |row: u32| begins(history.row(row as usize));
+        let late = |spot: Option<&mut LogEntry>, row: Row| {
+            let begin = |row: Row| begins(row.op(history));
             // An offset past the end of the log is empty for every read and needs no record.
-            if at < spots.len() && (spots[at].late == NONE || begin(row) > begin(spots[at].late)) {
-                spots[at].late = row;
+            let Some(spot) = spot else { return };
+            if spot.late.get().is_none_or(|late| begin(row) > begin(late)) {
+                spot.late = row.into();
             }
         };
         for &(row, saw) in &self.claims.saw {
             match saw {
-                Saw::Nothing => {
-                    let at = history.row(row as usize).arg().int();
+                LogRead::Nothing => {
+                    let at = row.op(history).arg().int();
                     if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
-                        late(spots, at, row);
+                        late(spots.get_mut(at), row);
                     }
                 }
-                Saw::Value(at) => due(spots, at as usize, row),
-                Saw::All(len) => {
+                LogRead::Value(at) => due(&mut spots[at], row),
+                LogRead::All(len) => {
                     if let Some(last) = (len as usize).checked_sub(1) {
-                        due(spots, last, row);
+                        due(&mut spots[last], row);
                     }
-                    late(spots, len as usize, row);
+                    late(spots.get_mut(len as usize), row);
                 }
             }
         }
@@ -260,5 +268,5 @@ impl<'h> Reading<'_, 'h> {
 
 /// An operation saw more than all appends can have added.
 fn beyond(op: Op<'_>) -> NoOrder {
-    Refuted(vec![op.row() as u32])
+    Refuted(vec![Row::from(op)])
 }

@@ -1,5 +1,6 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
+use danso_checkers_common::index::Row;
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
@@ -16,7 +17,7 @@ fn trial() -> Trial<AppendLog, Offsets> {
             // Without an append at 0 no read can have seen anything.
             core.iter().all(|other| other.row() == op.row() || other.f() == "read")
         };
-        reads.filter(|op| alone(op) && core.len() == 1).map(|op| vec![op.row() as u32]).collect()
+        reads.filter(|op| alone(op) && core.len() == 1).map(|op| vec![Row::from(*op)]).collect()
     };
     Trial { model: AppendLog, procedure: Offsets, units }
 }
@@ -68,7 +69,7 @@ fn agrees_with_the_oracle() {
         simulate::history(rng, &shape)
     });
     tally.shows_both();
-    assert!(tally.unfit * 4 < tally.valid + tally.refuted, "{tally:?}");
+    assert!(tally.unsupported * 4 < tally.valid + tally.refuted, "{tally:?}");
 }
 
 #[test]
@@ -129,7 +130,7 @@ fn every_small_history() {
 }
 
 /// Sequential operations: argument and result, an append unless the name is `read`.
-fn refuted(ops: &[(&'static str, Value, Option<Value>)]) -> (String, Vec<u32>, String) {
+fn refuted(ops: &[(&'static str, Value, Option<Value>)]) -> (String, Vec<usize>, String) {
     let events = (0..).zip(ops).flat_map(|(i, (f, arg, ret))| {
         let process = Process(i);
         let call = Call::new(*f, arg.clone());

@@ -42,10 +42,10 @@ fn draw_peeks(rng: &mut Rng, shape: &Shape, fresh: &mut i64) -> Call {
 #[test]
 fn agrees_with_the_oracle() {
     let (min, max) = (Model::min(), Model::max());
-    let queue = Subject { model: min, procedure: PriorityQueue::new(min), units };
+    let queue = Subject { model: min, procedure: PriorityQueue::new(false), units };
     let counts = queue.fuzz("priority-queue", |rng| shape(rng, act::<false>, draw));
-    assert!(counts.unfit * 20 < counts.valid && counts.silent == 0, "{counts:?}");
-    let queue = Subject { model: max, procedure: PriorityQueue::new(max), units };
+    assert!(counts.unsupported * 20 < counts.valid && counts.silent == 0, "{counts:?}");
+    let queue = Subject { model: max, procedure: PriorityQueue::new(true), units };
     queue.fuzz("max-priority-queue", |rng| shape(rng, act::<true>, draw));
 }
 

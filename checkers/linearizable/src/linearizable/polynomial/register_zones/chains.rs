@@ -18,26 +18,34 @@
 //! instant outside of them (Gibbons and Korach 1997, extended by compare-and-sets). The chain of
 //! the initial value begins before everything: *f* = 0.
 
+use danso_checkers_common::index::{OptionIdx, Row, indices};
+use danso_checkers_common::index_types;
 use danso_vocab::History;
+use index_vec::{IndexVec, index_vec};
 
 use super::super::ranks::{begins, by_rank, ends};
-use super::super::register_acts::{Alphabet, INITIAL, Reader};
-use super::super::{How, NONE, NoOrder, Part, Unfit};
-use crate::linearizable::object::Access;
+use super::super::register_ops::{INITIAL, RegisterAlphabet, RegisterParser};
+use super::super::{DecideOptions, NoOrder, Subhistory, Unsupported};
+use crate::linearizable::object::{Access, ValueIdx};
 
 pub(super) const NEVER: u32 = History::NEVER;
 
+index_types! {
+    /// A position in [`Chains::zones`].
+    struct ZoneIdx;
+}
+
 /// One value: the operation that leaves it, and the operations that saw it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Slot {
-    /// The row that leaves it; [`NONE`] for the initial value and for one that no operation leaves.
-    pub(super) row: u32,
+pub(super) struct ValueUse {
+    /// The row that leaves it; none for the initial value and for one that no operation leaves.
+    pub(super) row: OptionIdx<Row>,
     pub(super) begins: u32,
     pub(super) ends: u32,
     /// The value it is made from, if by compare-and-set.
-    pub(super) old: u32,
+    pub(super) old: OptionIdx<ValueIdx>,
     /// The value made from it.
-    pub(super) next: u32,
+    pub(super) next: OptionIdx<ValueIdx>,
     /// The first completion of a read of it.
     pub(super) first: u32,
     /// The last invocation of a read of it.
@@ -48,13 +56,13 @@ pub(super) struct Slot {
     pub(super) exists: bool,
 }
 
-impl Slot {
-    const EMPTY: Slot = Slot {
-        row: NONE,
+impl ValueUse {
+    const EMPTY: ValueUse = ValueUse {
+        row: OptionIdx::NONE,
         begins: 0,
         ends: 0,
-        old: NONE,
-        next: NONE,
+        old: OptionIdx::NONE,
+        next: OptionIdx::NONE,
         first: NEVER,
         last: 0,
         taken: false,
@@ -78,7 +86,7 @@ pub(super) struct Zone {
     pub(super) first_end: u32,
     pub(super) last_begin: u32,
     /// The value the chain begins with.
-    pub(super) root: u32,
+    pub(super) root: ValueIdx,
 }
 
 impl Zone {
@@ -96,13 +104,13 @@ impl Zone {
 #[derive(Clone, Debug)]
 pub(super) struct Conflict {
     /// Values that cannot have been there as they were seen.
-    pub(super) values: Vec<u32>,
+    pub(super) values: Vec<ValueIdx>,
     /// The row of a compare-and-set that was refused while its value was certainly there.
-    pub(super) refused: Option<u32>,
+    pub(super) refused: Option<Row>,
 }
 
 impl Conflict {
-    fn between(values: &[u32]) -> Conflict {
+    fn between(values: &[ValueIdx]) -> Conflict {
         Conflict { values: values.to_vec(), refused: None }
     }
 }
@@ -110,43 +118,47 @@ impl Conflict {
 /// The values of one register.
 #[derive(Debug, Default)]
 pub(super) struct Chains {
-    /// By number.
-    pub(super) slots: Vec<Slot>,
+    pub(super) slots: IndexVec<ValueIdx, ValueUse>,
     /// By start.
     pub(super) zones: Vec<Zone>,
     /// Refused compare-and-sets: row and the value that was not there, by invocation.
-    pub(super) misses: Vec<(u32, u32)>,
-    /// For each operation the value that it reads, or [`NONE`]; only if a linearization is requested.
-    pub(super) reads: Vec<u32>,
+    pub(super) misses: Vec<(Row, ValueIdx)>,
+    /// For each operation the value that it reads, if any; only if a linearization is requested.
+    pub(super) reads: Vec<OptionIdx<ValueIdx>>,
 }
 
 impl Chains {
     /// Links the values to chains, and finds their intervals. The error says why these do not fit.
-    pub(super) fn fit(&mut self, part: &Part<'_>) -> Result<(), Conflict> {
+    pub(super) fn fit(&mut self, part: &Subhistory<'_>) -> Result<(), Conflict> {
         self.link()?;
         self.schedule()?;
         // Starts are events of the chain, so they are distinct.
-        let order = by_rank(self.zones.iter().map(Zone::start).zip(0..));
-        self.zones = order.iter().map(|i| self.zones[*i as usize]).collect();
+        let order =
+            by_rank(self.zones.iter().map(Zone::start).zip(indices::<ZoneIdx>(self.zones.len())));
+        self.zones = order.iter().map(|i| self.zones[i.index()]).collect();
         self.place()?;
         self.refusals(part)
     }
 
     /// The values of these operations, not yet linked.
-    pub(super) fn gather(of: &Alphabet, part: &Part<'_>, how: &How) -> Result<Chains, NoOrder> {
-        let (mut reader, mut chains) = (Reader::new(of, part)?, Chains::default());
+    pub(super) fn gather(
+        alphabet: &RegisterAlphabet,
+        part: &Subhistory<'_>,
+        options: &DecideOptions,
+    ) -> Result<Chains, NoOrder> {
+        let (mut reader, mut chains) = (RegisterParser::new(alphabet, part)?, Chains::default());
         chains.slots.reserve(part.rows.len() / 2);
-        chains.slots.push(Slot { exists: true, ..Slot::EMPTY });
-        chains.reads.reserve(if how.witness { part.rows.len() } else { 0 });
+        chains.slots.push(ValueUse { exists: true, ..ValueUse::EMPTY });
+        chains.reads.reserve(if options.witness { part.rows.len() } else { 0 });
         for (i, op) in part.history.ops_in(part.rows).enumerate() {
-            how.poll(i)?;
-            if how.witness {
-                chains.reads.push(NONE);
+            options.poll(i)?;
+            if options.witness {
+                chains.reads.push(OptionIdx::NONE);
             }
-            let row = op.row() as u32;
+            let row = Row::from(op);
             let access = reader.access(op)?;
             if reader.numbers.len() > chains.slots.len() {
-                chains.slots.resize(reader.numbers.len(), Slot::EMPTY);
+                chains.slots.resize(reader.numbers.len(), ValueUse::EMPTY);
             }
             let (value, old) = match access {
                 None => continue,
@@ -155,68 +167,62 @@ impl Chains {
                     continue;
                 }
                 Some(Access::Reads(value)) => {
-                    let slot = &mut chains.slots[value as usize];
+                    let slot = &mut chains.slots[value];
                     slot.first = slot.first.min(ends(op));
                     slot.last = slot.last.max(begins(op));
-                    chains.reads.last_mut().into_iter().for_each(|read| *read = value);
+                    chains.reads.last_mut().into_iter().for_each(|read| *read = value.into());
                     continue;
                 }
-                Some(Access::Writes(value)) => (value, NONE),
+                Some(Access::Writes(value)) => (value, OptionIdx::NONE),
                 Some(Access::Swaps { old, new: value }) => {
-                    chains.slots[old as usize].taken |= op.is_ok();
-                    (value, old)
+                    chains.slots[old].taken |= op.is_ok();
+                    (value, old.into())
                 }
             };
-            let slot = &mut chains.slots[value as usize];
+            let slot = &mut chains.slots[value];
             if slot.exists {
                 let again = if value == INITIAL { "the initial value is" } else { "a value is" };
-                return Err(Unfit(format!("{again} written again by {op}")));
+                return Err(Unsupported(format!("{again} written again by {op}")));
             }
             let (begins, ends) = (begins(op), ends(op));
-            *slot = Slot { row, begins, ends, old, exists: true, ..*slot };
+            *slot = ValueUse { row: row.into(), begins, ends, old, exists: true, ..*slot };
         }
         Ok(chains)
     }
 
     /// Determines which operations certainly took effect, and which value is made from which.
     fn link(&mut self) -> Result<(), Conflict> {
-        for value in 0..self.slots.len() {
+        for value in self.slots.indices() {
             let mut at = value;
             // A compare-and-set of unknown outcome whose value was seen took effect, and so needed
             // its old value.
             while self.slots[at].ends == NEVER && self.slots[at].seen() {
-                let old = self.slots[at].old;
-                if old == NONE || self.slots[old as usize].taken {
-                    break;
-                }
-                self.slots[old as usize].taken = true;
-                at = old as usize;
+                let old = self.slots[at].old.get();
+                let Some(old) = old.filter(|old| !self.slots[*old].taken) else { break };
+                self.slots[old].taken = true;
+                at = old;
             }
         }
-        let mut conflict = None;
-        for value in 0..self.slots.len() as u32 {
-            let slot = self.slots[value as usize];
+        for value in self.slots.indices() {
+            let slot = self.slots[value];
             if slot.seen() && !slot.exists {
-                conflict = conflict.or(Some(Conflict::between(&[value])));
+                return Err(Conflict::between(&[value]));
             }
-            if slot.old == NONE || !slot.retained() {
-                continue;
-            }
-            match &mut self.slots[slot.old as usize].next {
-                next @ &mut NONE => *next = value,
-                next => conflict = conflict.or(Some(Conflict::between(&[*next, value]))),
+            let Some(old) = slot.old.get().filter(|_| slot.retained()) else { continue };
+            if let Some(other) = self.slots[old].next.replace(value) {
+                return Err(Conflict::between(&[other, value]));
             }
         }
-        conflict.map_or(Ok(()), Err)
+        Ok(())
     }
 
     /// Schedules each chain on its own.
     fn schedule(&mut self) -> Result<(), Conflict> {
         let (mut retained, mut chained) = (0_usize, 0_usize);
-        for root in 0..self.slots.len() as u32 {
-            let slot = &self.slots[root as usize];
+        for root in self.slots.indices() {
+            let slot = &self.slots[root];
             retained += usize::from(slot.retained());
-            if slot.retained() && slot.old == NONE {
+            if slot.retained() && slot.old.is_none() {
                 let zone = self.chain(root, &mut chained)?;
                 // The initial value without a chain takes no time.
                 if zone.last_begin > 0 {
@@ -229,21 +235,21 @@ impl Chains {
         }
         // Values on no chain cannot be reached from the initial value or one of an unconditional
         // write.
-        let mut reached = vec![false; self.slots.len()];
-        for (root, slot) in self.slots.iter().enumerate() {
-            if slot.retained() && slot.old == NONE {
-                self.walk(root as u32).for_each(|value| reached[value as usize] = true);
+        let mut reached = index_vec![false; self.slots.len()];
+        for (root, slot) in self.slots.iter_enumerated() {
+            if slot.retained() && slot.old.is_none() {
+                self.walk(root).for_each(|value| reached[value] = true);
             }
         }
-        let lost = (0..reached.len()).find(|v| self.slots[*v].retained() && !reached[*v]);
-        Err(Conflict::between(&[lost.unwrap_or_default() as u32]))
+        let lost = self.slots.indices().find(|v| self.slots[*v].retained() && !reached[*v]);
+        Err(Conflict::between(&[lost.unwrap_or_default()]))
     }
 
     /// The zone of one chain.
-    fn chain(&self, root: u32, chained: &mut usize) -> Result<Zone, Conflict> {
+    fn chain(&self, root: ValueIdx, chained: &mut usize) -> Result<Zone, Conflict> {
         let (mut now, mut zone) = (0, Zone { first_end: NEVER, last_begin: 0, root });
         for value in self.walk(root) {
-            let slot = &self.slots[value as usize];
+            let slot = &self.slots[value];
             *chained += 1;
             now = now.max(slot.begins);
             if slot.ends.min(slot.first) < now {
@@ -258,10 +264,8 @@ impl Chains {
     }
 
     /// The values made from `root`, in order, with itself.
-    pub(super) fn walk(&self, root: u32) -> impl Iterator<Item = u32> {
-        std::iter::successors(Some(root), |value| {
-            Some(self.slots[*value as usize].next).filter(|next| *next != NONE)
-        })
+    pub(super) fn walk(&self, root: ValueIdx) -> impl Iterator<Item = ValueIdx> {
+        std::iter::successors(Some(root), |value| self.slots[*value].next.get())
     }
 
     /// Whether the zones fit beside each other.
@@ -281,13 +285,13 @@ impl Chains {
 
     /// Whether a compare-and-set was refused while its value was certainly there, between
     /// operations that saw it.
-    fn refusals(&self, part: &Part<'_>) -> Result<(), Conflict> {
+    fn refusals(&self, part: &Subhistory<'_>) -> Result<(), Conflict> {
         if self.misses.is_empty() {
             return Ok(());
         }
         let held = self.held();
         for &(row, value) in &self.misses {
-            let (from, to) = held[value as usize];
+            let (from, to) = held[value];
             let op = part.op(row);
             if from < begins(op) && ends(op) < to {
                 return Err(Conflict { values: vec![value], refused: Some(row) });
@@ -300,27 +304,27 @@ impl Chains {
     /// completion of an operation that needs it or comes after it in its chain, and was not
     /// replaced before the last invocation of an operation that comes before it, or before its
     /// successor.
-    pub(super) fn held(&self) -> Vec<(u32, u32)> {
-        let mut held = vec![(NEVER, 0); self.slots.len()];
+    pub(super) fn held(&self) -> IndexVec<ValueIdx, (u32, u32)> {
+        let mut held = index_vec![(NEVER, 0); self.slots.len()];
         let mut chain = Vec::new();
-        for (root, slot) in self.slots.iter().enumerate() {
-            if !slot.retained() || slot.old != NONE {
+        for (root, slot) in self.slots.iter_enumerated() {
+            if !slot.retained() || slot.old.is_some() {
                 continue;
             }
             chain.clear();
-            chain.extend(self.walk(root as u32));
+            chain.extend(self.walk(root));
             let mut from = NEVER;
             for &value in chain.iter().rev() {
-                let slot = &self.slots[value as usize];
+                let slot = &self.slots[value];
                 from = from.min(slot.ends).min(slot.first);
-                held[value as usize].0 = from;
+                held[value].0 = from;
             }
             let mut to = 0;
             for &value in &chain {
-                let slot = &self.slots[value as usize];
+                let slot = &self.slots[value];
                 to = to.max(slot.begins).max(slot.last);
-                let next = self.slots.get(slot.next as usize);
-                held[value as usize].1 = next.map_or(to, |next| to.max(next.begins));
+                let next = slot.next.get().map(|next| &self.slots[next]);
+                held[value].1 = next.map_or(to, |next| to.max(next.begins));
             }
         }
         held

@@ -1,9 +1,11 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
+use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::{Call, Event, History, Model, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Kind, Tally, Trial, every_of};
-use super::super::{Decision, How, Part, Polynomial, Stopped, Unfit};
+use super::super::{DecideOptions, Decision, NoOrder, Polynomial, Subhistory, Unsupported};
 use super::RegisterZones;
 use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
@@ -77,7 +79,7 @@ fn agrees_with_the_oracle() {
     };
     let tally = trial(&procedure, 0.into()).fuzz("register-zones", 8_000, draw);
     tally.shows_both();
-    assert!(tally.unfit * 10 < tally.valid + tally.refuted, "{tally:?}");
+    assert!(tally.unsupported * 10 < tally.valid + tally.refuted, "{tally:?}");
 }
 
 #[test]
@@ -89,7 +91,7 @@ fn agrees_with_the_oracle_on_refusals() {
     };
     let tally = trial(&procedure, 0.into()).fuzz("register-zones refusals", 6_000, draw);
     tally.shows_both();
-    assert!(tally.unfit * 5 < tally.valid + tally.refuted, "{tally:?}");
+    assert!(tally.unsupported * 5 < tally.valid + tally.refuted, "{tally:?}");
 }
 
 #[test]
@@ -138,7 +140,7 @@ fn every_small_history() {
         };
         let mut seen = 1;
         picked.iter().enumerate().all(|(i, kind)| {
-            // Histories with repeated values are unfit, and they are the majority.
+            // Histories with repeated values are unsupported, and they are the majority.
             let value = left(kind);
             let again = value.is_some() && picked[..i].iter().any(|other| left(other) == value);
             // Values are interchangeable, so the third is not used before the second.
@@ -169,8 +171,8 @@ fn history(lines: &[(u32, &str, Value)]) -> History {
 }
 
 fn decide(procedure: &RegisterZones, history: &History) -> Decision {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
-    procedure.decide(&Part { history, rows: &rows }, &How::default())
+    let rows: Vec<Row> = indices(history.len()).collect();
+    procedure.decide(&Subhistory { history, rows: &rows }, &DecideOptions::default())
 }
 
 /// The anomaly that users see.
@@ -209,20 +211,24 @@ fn unfit_is_said_with_the_reason() {
     let odd = history(&[(0, "cas", 1.into()), (0, "ok", NIL)]);
     for history in [&twice, &initial, &foreign, &odd] {
         let decision = decide(&RegisterZones::cas_register(0.into()), history);
-        assert!(matches!(decision, Err(Unfit(_))), "{decision:?}");
+        assert!(matches!(decision, Err(Unsupported(_))), "{decision:?}");
     }
-    assert!(matches!(decide(&RegisterZones::register(0.into()), &swap), Err(Unfit(_))));
+    assert!(matches!(decide(&RegisterZones::register(0.into()), &swap), Err(Unsupported(_))));
 }
 
 #[test]
 fn empty_and_stopped() {
-    let (procedure, how) = (RegisterZones::register(NIL), How { witness: true, ..How::default() });
+    let (procedure, options) =
+        (RegisterZones::register(NIL), DecideOptions { witness: true, ..DecideOptions::default() });
     let history = History::default();
-    let part = Part { history: &history, rows: &[] };
-    assert_eq!(procedure.decide(&part, &how), Ok(Some(vec![])));
+    let part = Subhistory { history: &history, rows: &[] };
+    assert_eq!(procedure.decide(&part, &options), Ok(Some(vec![])));
     let one = self::history(&[(0, "write", 1.into()), (0, "ok", NIL)]);
-    how.stop.trip();
-    assert_eq!(procedure.decide(&Part { history: &one, rows: &[0] }, &how), Err(Stopped));
+    options.stop.trip();
+    assert_eq!(
+        procedure.decide(&Subhistory { history: &one, rows: &[Row::new(0)] }, &options),
+        Err(NoOrder::Limit(LimitExceeded::Time))
+    );
 }
 
 #[test]

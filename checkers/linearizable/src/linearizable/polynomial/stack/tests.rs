@@ -42,13 +42,13 @@ fn draw_peeks(rng: &mut Rng, shape: &Shape, fresh: &mut i64) -> Call {
 #[test]
 fn agrees_with_the_oracle() {
     let counts = STACK.fuzz("stack", |rng| shape(rng, act, draw));
-    assert!(counts.unfit * 20 < counts.valid && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported * 20 < counts.valid && counts.silent == 0, "{counts:?}");
 }
 
 #[test]
 fn agrees_with_the_oracle_on_peeks() {
     let counts = STACK.fuzz("stack-peeks", |rng| shape(rng, act, draw_peeks));
-    assert!(counts.unfit * 20 < counts.valid && counts.silent == 0, "{counts:?}");
+    assert!(counts.unsupported * 20 < counts.valid && counts.silent == 0, "{counts:?}");
 }
 
 const NIL: Value = Value::Nil;

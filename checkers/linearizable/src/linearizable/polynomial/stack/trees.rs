@@ -1,24 +1,24 @@
-//! Trees in flat arrays.
+//! Two segment trees and a bit set with levels, in flat arrays.
 
 /// An array of numbers with range addition and a query for the leftmost zero. All numbers are at
 /// least zero. Each node stores how much its minimum exceeds that of its sibling, so that no second
 /// array is needed for pending additions.
-pub(super) struct Heights {
+pub(super) struct MinTree {
     leaves: usize,
     over: Vec<i32>,
 }
 
 /// Greater than any number that is added.
-const HIGH: i32 = 1 << 29;
+const INFINITE_HEIGHT: i32 = 1 << 29;
 
-impl Heights {
+impl MinTree {
     /// Creates the tree of these numbers. O(n).
-    pub(super) fn new(heights: &[i32]) -> Heights {
+    pub(super) fn new(heights: &[i32]) -> MinTree {
         // One more leaf on either side, so that ranges have neighbours.
         let leaves = (heights.len() + 2).next_power_of_two();
-        let mut over = vec![HIGH; 2 * leaves];
+        let mut over = vec![INFINITE_HEIGHT; 2 * leaves];
         over[leaves + 1..=leaves + heights.len()].copy_from_slice(heights);
-        let mut tree = Heights { leaves, over };
+        let mut tree = MinTree { leaves, over };
         (1..leaves).rev().for_each(|node| {
             tree.over[node] = 0;
             tree.pull(node);
@@ -55,7 +55,7 @@ impl Heights {
 
     /// Raises one number so far that it is never found again.
     pub(super) fn lift(&mut self, at: usize) {
-        self.add(at, at + 1, HIGH);
+        self.add(at, at + 1, INFINITE_HEIGHT);
     }
 
     /// The position of the leftmost zero. O(log n).
@@ -70,31 +70,31 @@ impl Heights {
 }
 
 /// An array of numbers with a query for the last one in a prefix that is at least a given number.
-pub(super) struct Ends {
+pub(super) struct MaxTree {
     leaves: usize,
-    most: Vec<u32>,
+    max: Vec<u32>,
 }
 
-impl Ends {
+impl MaxTree {
     /// Creates the tree of these numbers. O(n).
-    pub(super) fn new(ends: &[u32]) -> Ends {
+    pub(super) fn new(ends: &[u32]) -> MaxTree {
         let leaves = ends.len().next_power_of_two();
-        let mut most = vec![0; 2 * leaves];
-        most[leaves..leaves + ends.len()].copy_from_slice(ends);
+        let mut max = vec![0; 2 * leaves];
+        max[leaves..leaves + ends.len()].copy_from_slice(ends);
         for node in (1..leaves).rev() {
-            most[node] = most[2 * node].max(most[2 * node + 1]);
+            max[node] = max[2 * node].max(max[2 * node + 1]);
         }
-        Ends { leaves, most }
+        MaxTree { leaves, max }
     }
 
     /// Sets one number to 0. O(log n), usually less.
     pub(super) fn clear(&mut self, at: usize) {
         let mut node = self.leaves + at;
-        self.most[node] = 0;
+        self.max[node] = 0;
         while node > 1 {
             node /= 2;
-            let most = self.most[2 * node].max(self.most[2 * node + 1]);
-            if std::mem::replace(&mut self.most[node], most) == most {
+            let max = self.max[2 * node].max(self.max[2 * node + 1]);
+            if std::mem::replace(&mut self.max[node], max) == max {
                 return;
             }
         }
@@ -105,8 +105,8 @@ impl Ends {
     pub(super) fn last(&self, before: usize, end: u32) -> Option<usize> {
         let mut node = self.leaves + before.checked_sub(1)?;
         // Go up until a subtree to the left has such a number; then down to the last one.
-        if self.most[node] < end {
-            while node & 1 == 0 || self.most[node - 1] < end {
+        if self.max[node] < end {
+            while node & 1 == 0 || self.max[node - 1] < end {
                 if node.is_power_of_two() {
                     return None;
                 }
@@ -115,26 +115,26 @@ impl Ends {
             node -= 1;
         }
         while node < self.leaves {
-            node = 2 * node + usize::from(self.most[2 * node + 1] >= end);
+            node = 2 * node + usize::from(self.max[2 * node + 1] >= end);
         }
         Some(node - self.leaves)
     }
 }
 
-/// A set of places with queries for the nearest neighbours.
-pub(super) struct Places {
-    /// 64 places per word; then one bit per word of that level; and so on.
+/// A set of positions with queries for the nearest neighbours.
+pub(super) struct PositionSet {
+    /// 64 positions per word; then one bit per word of that level; and so on.
     levels: Vec<Vec<u64>>,
 }
 
-impl Places {
-    /// An empty set of places in `0..n`.
-    pub(super) fn new(n: usize) -> Places {
+impl PositionSet {
+    /// An empty set of positions in `0..n`.
+    pub(super) fn new(n: usize) -> PositionSet {
         let mut levels = vec![vec![0; n / 64 + 1]];
         while let Some(words) = levels.last().map(Vec::len).filter(|words| *words > 1) {
             levels.push(vec![0; words / 64 + 1]);
         }
-        Places { levels }
+        PositionSet { levels }
     }
 
     pub(super) fn insert(&mut self, mut at: usize) {
@@ -144,7 +144,7 @@ impl Places {
         }
     }
 
-    /// The last place up to `at`.
+    /// The last position up to `at`.
     pub(super) fn before(&self, mut at: usize) -> Option<usize> {
         for (height, level) in self.levels.iter().enumerate() {
             let word = level.get(at / 64)? & (u64::MAX >> (63 - at % 64));
@@ -157,7 +157,7 @@ impl Places {
         None
     }
 
-    /// The first place from `at` on.
+    /// The first position from `at` on.
     pub(super) fn after(&self, mut at: usize) -> Option<usize> {
         for (height, level) in self.levels.iter().enumerate() {
             let word = level.get(at / 64)? & (u64::MAX << (at % 64));
@@ -190,8 +190,8 @@ mod tests {
             let mut plain: Vec<i32> = (0..n).map(|_| rng.below(4) as i32).collect();
             let mut ends: Vec<u32> = (0..n).map(|_| rng.below(50) as u32).collect();
             let mut set = vec![false; n as usize];
-            let (mut heights, mut tree) = (Heights::new(&plain), Ends::new(&ends));
-            let mut places = Places::new(n as usize);
+            let (mut heights, mut tree) = (MinTree::new(&plain), MaxTree::new(&ends));
+            let mut positions = PositionSet::new(n as usize);
             for _ in 0..60 {
                 let from = rng.below(n) as usize;
                 let to = rng.between(from as u64 + 1, n) as usize;
@@ -205,11 +205,14 @@ mod tests {
                 assert_eq!(tree.last(to, end), last);
                 ends[from] = 0;
                 tree.clear(from);
-                places.insert(from);
+                positions.insert(from);
                 set[from] = true;
                 let at = rng.below(n) as usize;
-                assert_eq!(places.before(at), set[..=at].iter().rposition(|is| *is));
-                assert_eq!(places.after(at), set[at..].iter().position(|is| *is).map(|i| i + at));
+                assert_eq!(positions.before(at), set[..=at].iter().rposition(|is| *is));
+                assert_eq!(
+                    positions.after(at),
+                    set[at..].iter().position(|is| *is).map(|i| i + at)
+                );
             }
         }
     }

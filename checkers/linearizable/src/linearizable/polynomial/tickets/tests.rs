@@ -40,7 +40,7 @@ fn agrees_with_the_oracle() {
         simulate::history(rng, &shape)
     });
     tally.shows_both();
-    assert_eq!(tally.unfit, 0);
+    assert_eq!(tally.unsupported, 0);
 }
 
 /// All small histories; `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
@@ -53,10 +53,10 @@ fn every_small_history() {
         trial(1).one(history, &mut tally);
     });
     tally.shows_both();
-    assert_eq!(tally.unfit, 0);
+    assert_eq!(tally.unsupported, 0);
 }
 
-fn refuted(answers: &[Option<i64>]) -> (String, Vec<u32>, String) {
+fn refuted(answers: &[Option<i64>]) -> (String, Vec<usize>, String) {
     let events = (0..).zip(answers).flat_map(|(i, answer)| {
         let process = Process(i);
         let begin = Event::Invoke { process, node: None, call: Call::new("inc", ()) };

@@ -21,7 +21,7 @@ fn fuzz<M: Model + Clone + 'static>(
     }
     println!("{}: {tally:?}", model.name());
     let refuted: u64 = tally.refuted.values().sum();
-    assert!(tally.valid > cases / 10 && refuted > cases / 50 && tally.unfit < cases / 2);
+    assert!(tally.valid > cases / 10 && refuted > cases / 50 && tally.unsupported < cases / 2);
     tally
 }
 

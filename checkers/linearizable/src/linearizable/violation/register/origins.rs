@@ -1,9 +1,11 @@
 //! Where the values of a register came from, and which later operations saw them.
 
-use super::super::super::object::{Item, NEVER};
-use super::Case;
+use danso_checkers_common::index::Row;
 
-impl Case<'_, '_> {
+use super::super::super::object::{Item, NEVER, ValueIdx};
+use super::RegisterCase;
+
+impl RegisterCase<'_, '_> {
     /// Operations that prove that `writer` took effect before `than` began, unless its own
     /// completion does: the first needs the value that it left, each other one the value that the
     /// one before left, and the last had completed by then. `None` if there are none.
@@ -13,7 +15,7 @@ impl Case<'_, '_> {
         while !self.ended(&last, than) {
             let value = self.object.leaves(&last)?;
             let needs = |item: &&Item| {
-                item.must() && item.res < than.inv && self.object.needs(item) == Some(value)
+                item.is_required() && item.res < than.inv && self.object.needs(item) == Some(value)
             };
             last = *self.items.iter().filter(needs).min_by_key(|item| item.res)?;
             if last.row == writer.row || proof.iter().any(|item| item.row == last.row) {
@@ -26,7 +28,7 @@ impl Case<'_, '_> {
 
     /// The rows that show the origin of a value: its last writer before `than`, and the operations
     /// that prove that this one took effect.
-    pub(super) fn origin(&self, value: u32, than: &Item) -> Vec<u32> {
+    pub(super) fn origin(&self, value: ValueIdx, than: &Item) -> Vec<Row> {
         let leaves = |item: &&Item| {
             item.row != self.x.row && item.inv < than.res && self.object.leaves(item) == Some(value)
         };
@@ -36,15 +38,15 @@ impl Case<'_, '_> {
         };
         let mut rows = vec![writer.row];
         if !self.object.op(writer).is_ok() {
-            let needs = |item: &&Item| item.must() && self.object.needs(item) == Some(value);
+            let needs = |item: &&Item| item.is_required() && self.object.needs(item) == Some(value);
             rows.extend(self.items.iter().filter(needs).min_by_key(|i| i.res).map(|i| i.row));
         }
         rows
     }
 
-    /// The same for the value of *x*, with the operations that prove that it was written before
-    /// `later` began.
-    pub(super) fn origin_before(&self, later: &Item) -> Vec<u32> {
+    /// The rows that show the origin of the value of *x*, with the operations that prove that it
+    /// was written before `later` began.
+    pub(super) fn origin_before(&self, later: &Item) -> Vec<Row> {
         let mut rows = self.origin(self.value, &self.x);
         let writer = self.items.iter().find(|item| Some(&item.row) == rows.first());
         let proof = writer.and_then(|writer| self.proof(writer, later)).unwrap_or_default();
@@ -54,11 +56,11 @@ impl Case<'_, '_> {
 
     /// Operations that began after *x* had completed and needed `value`, until an operation wrote
     /// the value of *x* again.
-    pub(super) fn later(&self, value: u32) -> Vec<&Item> {
+    pub(super) fn later(&self, value: ValueIdx) -> Vec<&Item> {
         let after = self.all.iter().filter(|item| item.inv > self.x.res);
         let until = after.map(|item| item.inv).min().unwrap_or(NEVER);
         let needs = |item: &&Item| {
-            item.must()
+            item.is_required()
                 && item.inv > self.x.res
                 && item.res < until
                 && self.object.needs(item) == Some(value)

@@ -4,49 +4,49 @@ use danso_vocab::{Ret, Value};
 
 /// What an operation requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Word {
+pub(crate) enum LockOp {
     /// Acquire, exclusively.
-    Take,
+    Acquire,
     /// Release what was acquired exclusively.
-    Give,
+    Release,
     /// Acquire, shared with other readers.
-    TakeShared,
+    AcquireShared,
     /// Release what was acquired as a reader.
-    GiveShared,
+    ReleaseShared,
 }
 
 /// The operations of a lock.
-pub(crate) fn of_lock(f: &str) -> Option<Word> {
+pub(crate) fn parse_lock(f: &str) -> Option<LockOp> {
     match f {
         "acquire" | "lock" | "try-acquire" | "try-lock" | "try_acquire" | "try_lock"
-        | "tryAcquire" | "tryLock" => Some(Word::Take),
-        "release" | "unlock" => Some(Word::Give),
+        | "tryAcquire" | "tryLock" => Some(LockOp::Acquire),
+        "release" | "unlock" => Some(LockOp::Release),
         _ => None,
     }
 }
 
 /// The operations of a read-write lock.
-pub(crate) fn of_rw_lock(f: &str) -> Option<Word> {
+pub(crate) fn parse_rw_lock(f: &str) -> Option<LockOp> {
     match f {
         "acquire-write" | "write-lock" | "try-acquire-write" | "try-write-lock"
-        | "acquire_write" | "write_lock" | "acquireWrite" | "writeLock" => Some(Word::Take),
+        | "acquire_write" | "write_lock" | "acquireWrite" | "writeLock" => Some(LockOp::Acquire),
         "release-write" | "write-unlock" | "release_write" | "write_unlock" | "releaseWrite"
-        | "writeUnlock" => Some(Word::Give),
+        | "writeUnlock" => Some(LockOp::Release),
         "acquire-read" | "read-lock" | "try-acquire-read" | "try-read-lock" | "acquire_read"
-        | "read_lock" | "acquireRead" | "readLock" => Some(Word::TakeShared),
+        | "read_lock" | "acquireRead" | "readLock" => Some(LockOp::AcquireShared),
         "release-read" | "read-unlock" | "release_read" | "read_unlock" | "releaseRead"
-        | "readUnlock" => Some(Word::GiveShared),
+        | "readUnlock" => Some(LockOp::ReleaseShared),
         _ => None,
     }
 }
 
 /// The operations of a semaphore.
-pub(crate) fn of_semaphore(f: &str) -> Option<Word> {
+pub(crate) fn parse_semaphore(f: &str) -> Option<LockOp> {
     match f {
         "acquire" | "try-acquire" | "try_acquire" | "tryAcquire" | "down" | "wait" => {
-            Some(Word::Take)
+            Some(LockOp::Acquire)
         }
-        "release" | "up" | "signal" => Some(Word::Give),
+        "release" | "up" | "signal" => Some(LockOp::Release),
         _ => None,
     }
 }
@@ -67,7 +67,7 @@ pub(crate) fn token(ret: &Value) -> Option<i64> {
 
 /// Whether an operation succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum LockResult {
     /// It took effect.
     Done,
     /// It did not take effect, and could not have: the result was `false`.
@@ -76,13 +76,13 @@ pub(crate) enum Answer {
     Unknown,
 }
 
-impl Answer {
+impl LockResult {
     /// The meaning of this result. Any result except `false` means success.
-    pub(crate) fn from_ret(ret: Ret<'_>) -> Answer {
+    pub(crate) fn from_ret(ret: Ret<'_>) -> LockResult {
         match ret {
-            Ret::Saw(Value::Bool(false)) => Answer::Refused,
-            Ret::Saw(_) => Answer::Done,
-            Ret::Unknown => Answer::Unknown,
+            Ret::Saw(Value::Bool(false)) => LockResult::Refused,
+            Ret::Saw(_) => LockResult::Done,
+            Ret::Unknown => LockResult::Unknown,
         }
     }
 
@@ -90,9 +90,9 @@ impl Answer {
     /// `None`. An impossible operation of unknown outcome was refused.
     pub(crate) fn applied<S: Clone>(self, state: &S, next: Option<S>) -> Option<S> {
         match self {
-            Answer::Done => next,
-            Answer::Refused => next.is_none().then(|| state.clone()),
-            Answer::Unknown => Some(next.unwrap_or_else(|| state.clone())),
+            LockResult::Done => next,
+            LockResult::Refused => next.is_none().then(|| state.clone()),
+            LockResult::Unknown => Some(next.unwrap_or_else(|| state.clone())),
         }
     }
 }

@@ -1,36 +1,37 @@
 //! Compares the breadth-first engine with the oracle, with each reduction alone and with random
 //! sets of them.
 
+use danso_checkers_common::index::{Row, indices};
 use danso_vocab::{Event, History, Limits, Model, Rng, Stop, Verdict};
 
-use super::fuzz::{env, reductions, shape, show};
+use super::fuzz::{REDUCTIONS, env, reductions, shape, show};
 use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
 use super::{Reductions, call, ok, oracle};
 use crate::linearizable::linearizable;
 use crate::linearizable::object::Object;
-use crate::linearizable::object::erased::Boxed;
-use crate::linearizable::search::machine::Machine;
+use crate::linearizable::object::erased::BoxedModel;
+use crate::linearizable::search::machine::StateMachine;
 use crate::linearizable::search::portfolio::decide;
 use crate::linearizable::search::reduce::reduce;
 use crate::linearizable::search::timeline::Timeline;
-use crate::linearizable::search::{Bound, Budget, Engine, Outcome, Problem, Searched};
+use crate::linearizable::search::{Budget, Engine, Problem, SearchOutcome, SearchResult};
 use crate::linearizable::split;
 use crate::linearizable::witness::replays;
 use crate::models::CasRegister;
 
 /// The engine's result for every object of `history`. Linearizations are replayed.
-fn sweep<M: Model + Clone + 'static>(
+fn breadth_first<M: Model + Clone + 'static>(
     model: &M,
     history: &History,
     reductions: Reductions,
     limits: &Limits,
-) -> Vec<Searched> {
-    let model = &Boxed(model.clone());
+) -> Vec<SearchResult> {
+    let model = &BoxedModel(model.clone());
     let mut all = Vec::new();
-    for rows in split(history, model).unwrap().into_iter().map(|object| object.rows) {
+    for rows in split(history, model).unwrap() {
         let object = Object::new(history, &rows, model).unwrap();
-        let mut machine = Machine::new(model, &object.classes);
+        let mut machine = StateMachine::new(model, &object.classes);
         let items = reduce(&object, &object.items, reductions);
         let line = Timeline::new(&object, &items, reductions.pools);
         let Limits { states, memory, stop, progress, .. } = limits.clone();
@@ -40,8 +41,8 @@ fn sweep<M: Model + Clone + 'static>(
             &mut machine,
             &budget,
         );
-        if let Outcome::Linearizable(order) = &searched.outcome {
-            let order: Vec<u32> = order.iter().map(|i| items[*i as usize].row).collect();
+        if let SearchOutcome::Linearizable(order) = &searched.outcome {
+            let order: Vec<Row> = order.iter().map(|i| items[i.index()].row).collect();
             assert!(replays(history, &rows, &order, model), "{}", show(history));
         }
         all.push(searched);
@@ -54,11 +55,11 @@ pub(super) fn verdict<M: Model + Clone + 'static>(
     history: &History,
     reductions: Reductions,
 ) -> Verdict {
-    let searched = sweep(model, history, reductions, &Limits::default());
-    let of = |s: &Searched| match s.outcome {
-        Outcome::Linearizable(_) => Verdict::Valid,
-        Outcome::Refuted => Verdict::Invalid,
-        Outcome::OutOf(_) => Verdict::Unknown,
+    let searched = breadth_first(model, history, reductions, &Limits::default());
+    let of = |s: &SearchResult| match s.outcome {
+        SearchOutcome::Linearizable(_) => Verdict::Valid,
+        SearchOutcome::Refuted => Verdict::Invalid,
+        SearchOutcome::Undecided(_) => Verdict::Unknown,
     };
     searched.iter().map(of).max().unwrap_or_default()
 }
@@ -72,7 +73,7 @@ fn fuzz<M: Model + Clone + 'static>(name: &str, model: &M, shape: impl Fn(&mut R
         let valid = oracle::linearizable(model, &history);
         let want = if valid { Verdict::Valid } else { Verdict::Invalid };
         seen[usize::from(valid)] += 1;
-        let (some, alone) = (reductions(rng.bits()), reductions(1 << rng.below(11)));
+        let (some, alone) = (reductions(rng.bits()), reductions(1 << rng.below(REDUCTIONS)));
         for reductions in [Reductions::NONE, Reductions::ALL, alone, some] {
             let got = verdict(model, &history, reductions);
             assert_eq!(got, want, "{name} case {case} with {reductions:?}\n{}", show(&history));
@@ -126,15 +127,15 @@ fn counters() {
 /// The verdict does not depend on which engine answers first.
 #[test]
 fn portfolio() {
-    let queue = Boxed(Queue);
+    let queue = BoxedModel(Queue);
     let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("portfolio");
     for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
         let shape = Shape { keys: 0, ..many_unknowns(&mut rng) };
         let shape = Shape { behaviour: objects::queue, draw: objects::queue_call, ..shape };
         let history = simulate::history(&mut rng, &shape);
-        let rows: Vec<u32> = (0..history.len() as u32).collect();
+        let rows: Vec<Row> = indices(history.len()).collect();
         let object = Object::new(&history, &rows, &queue).unwrap();
-        let mut machine = Machine::new(&queue, &object.classes);
+        let mut machine = StateMachine::new(&queue, &object.classes);
         let line = Timeline::new(&object, &object.items, true);
         let progress = danso_vocab::Progress::default();
         let budget = Budget { states: u64::MAX, memory: 1 << 30, stop: Stop::new(), progress };
@@ -147,8 +148,13 @@ fn portfolio() {
             &budget,
         );
         let valid = oracle::linearizable(&Queue, &history);
-        assert_eq!(raced.outcome != Outcome::Refuted, valid, "case {case}\n{}", show(&history));
-        assert!(!matches!(raced.outcome, Outcome::OutOf(_)));
+        assert_eq!(
+            raced.outcome != SearchOutcome::Refuted,
+            valid,
+            "case {case}\n{}",
+            show(&history)
+        );
+        assert!(!matches!(raced.outcome, SearchOutcome::Undecided(_)));
     }
 }
 
@@ -163,12 +169,16 @@ fn reads_amid_additions(adds: u32, reads: u32) -> History {
     super::history(events)
 }
 
-/// The same search depth first.
-fn dive<M: Model + Clone + 'static>(model: &M, history: &History, memory: u64) -> Searched {
-    let rows: Vec<u32> = (0..history.len() as u32).collect();
-    let model = Boxed(model.clone());
+/// The result of the depth-first engine for a history of one object.
+fn depth_first<M: Model + Clone + 'static>(
+    model: &M,
+    history: &History,
+    memory: u64,
+) -> SearchResult {
+    let rows: Vec<Row> = indices(history.len()).collect();
+    let model = BoxedModel(model.clone());
     let object = Object::new(history, &rows, &model).unwrap();
-    let mut machine = Machine::new(&model, &object.classes);
+    let mut machine = StateMachine::new(&model, &object.classes);
     let line = Timeline::new(&object, &object.items, true);
     let progress = danso_vocab::Progress::default();
     let budget = Budget { states: u64::MAX, memory, stop: Stop::new(), progress };
@@ -182,10 +192,10 @@ fn dive<M: Model + Clone + 'static>(model: &M, history: &History, memory: u64) -
 #[test]
 fn it_meets_fewer_configurations_where_observers_differ() {
     let history = reads_amid_additions(10, 8);
-    let wide = &sweep(&Counter, &history, Reductions::ALL, &Limits::default())[0];
-    let deep = dive(&Counter, &history, 1 << 30);
+    let wide = &breadth_first(&Counter, &history, Reductions::ALL, &Limits::default())[0];
+    let deep = depth_first(&Counter, &history, 1 << 30);
     println!("{} breadth first, {} depth first", wide.visited, deep.visited);
-    assert_eq!((&wide.outcome, &deep.outcome), (&Outcome::Refuted, &Outcome::Refuted));
+    assert_eq!((&wide.outcome, &deep.outcome), (&SearchOutcome::Refuted, &SearchOutcome::Refuted));
     assert!(wide.visited * 3 < deep.visited * 2);
 }
 
@@ -199,9 +209,12 @@ fn it_decides_where_depth_first_runs_out_of_memory() {
     events.extend([call(0, "read", ()), ok(0, 17)]);
     let history = super::history(events);
     let limits = Limits { memory: 1 << 20, ..Limits::default() };
-    assert_eq!(dive(&Counter, &history, limits.memory).outcome, Outcome::OutOf(Bound::Memory));
-    let wide = &sweep(&Counter, &history, Reductions::ALL, &limits)[0];
-    assert_eq!(wide.outcome, Outcome::Refuted);
+    assert_eq!(
+        depth_first(&Counter, &history, limits.memory).outcome,
+        SearchOutcome::Undecided(Budget::OUT_OF_MEMORY)
+    );
+    let wide = &breadth_first(&Counter, &history, Reductions::ALL, &limits)[0];
+    assert_eq!(wide.outcome, SearchOutcome::Refuted);
     println!("{} states, {} bytes", wide.visited, wide.bytes);
     let finding = linearizable(Counter).check(&history, &limits);
     assert_eq!(finding.verdict, Verdict::Invalid, "{}", finding.reason);

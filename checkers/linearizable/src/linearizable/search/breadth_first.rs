@@ -1,4 +1,5 @@
-//! The breadth-first search: all configurations at one event, then all at the next.
+//! The breadth-first engine: all configurations at one event, then all at the next, as in the
+//! just-in-time graph search of Lowe (2017). Its worst case is that of the depth-first engine.
 //!
 //! Configurations behind the frontier are dropped, so the memory holds the widest frontier and one
 //! order of the items. In return, every configuration is compared with all others at its event
@@ -10,29 +11,29 @@
 //! Moves and reductions are those of the depth-first search. Each keeps, for every configuration
 //! that can be completed, a move to one that can be completed with fewer operations; replacing a
 //! configuration by one that dominates it never increases that number. So if there is a
-//! linearization, the sweep reaches the end of the timeline.
+//! linearization, this search reaches the end of the timeline.
 
 use std::collections::BTreeMap;
 
 use super::layer::Layer;
 use super::mask::Mask;
-use super::trails::Trails;
-use super::{Budget, Config, Machine, Outcome, Place, Preference, Search, Used};
+use super::timeline::EventIdx;
+use super::trails::{Trail, Trails};
+use super::{Budget, Configuration, MEMORY_CHECK_INTERVAL, MoveOrder, Search, SearchOutcome};
 
 /// The configurations reached and not yet passed, by event.
-type Layers<M> = BTreeMap<u32, Layer<M>>;
+type Layers<M> = BTreeMap<EventIdx, Layer<M>>;
 
 impl<M: Mask> Search<'_, '_, M> {
-    /// Breadth first.
-    pub(super) fn sweep(&mut self, budget: &Budget) -> Outcome {
+    /// Searches until the end of the timeline is reached, or no configuration is left.
+    pub(super) fn breadth_first(&mut self, budget: &Budget) -> SearchOutcome {
         let (mut layers, mut trails) = (Layers::new(), Trails::default());
-        let place = Place { event: 0, state: Machine::INIT, mask: M::empty(self.line.slots) };
-        let mut first = Config { place, used: Used::NONE };
+        let mut first = Configuration::initial(self.line);
         self.trail.clear();
-        if self.settle(&mut first) {
-            return Outcome::Linearizable(std::mem::take(&mut self.trail));
+        if self.advance(&mut first) {
+            return SearchOutcome::Linearizable(std::mem::take(&mut self.trail));
         }
-        self.reach(&mut layers, &mut trails, first, Trails::START);
+        self.reach(&mut layers, &mut trails, first, Trail::NONE);
         let mut steps = 0;
         while let Some(mut first) = layers.first_entry() {
             let event = *first.key();
@@ -41,16 +42,16 @@ impl<M: Mask> Search<'_, '_, M> {
                 continue;
             };
             steps += 1;
-            if steps % 1024 == 1 {
+            if steps % MEMORY_CHECK_INTERVAL == 1 {
                 self.layers = layers.values().map(Layer::bytes).sum::<usize>() + trails.bytes();
             }
-            if let Some(bound) = self.exceeded(steps, budget) {
-                return Outcome::OutOf(bound);
+            if let Err(limit) = self.check_limits(steps, budget) {
+                return SearchOutcome::Undecided(limit);
             }
             let mut from = 0;
             loop {
                 self.cursor.seek(event);
-                let order = (Preference::Open, None);
+                let order = (MoveOrder::Open, None);
                 let Some((candidate, next)) = self.candidate(&config, order, from) else {
                     break;
                 };
@@ -58,22 +59,28 @@ impl<M: Mask> Search<'_, '_, M> {
                 let mut child = config.clone();
                 self.trail.clear();
                 self.apply(&mut child, &candidate);
-                if self.settle(&mut child) {
+                if self.advance(&mut child) {
                     let end = trails.extend(trail, &self.trail);
-                    return Outcome::Linearizable(trails.items(end));
+                    return SearchOutcome::Linearizable(trails.items(end));
                 }
                 self.reach(&mut layers, &mut trails, child, trail);
             }
             trails.release(trail);
         }
-        Outcome::Refuted
+        SearchOutcome::Refuted
     }
 
     /// Adds a configuration at the cursor to its layer, unless the layer covers it. It was reached
     /// by the order `from` followed by the items of the trail.
-    fn reach(&mut self, layers: &mut Layers<M>, trails: &mut Trails, config: Config<M>, from: u32) {
+    fn reach(
+        &mut self,
+        layers: &mut Layers<M>,
+        trails: &mut Trails,
+        config: Configuration<M>,
+        from: Trail,
+    ) {
         let layer =
-            layers.entry(config.place.event).or_insert_with(|| Layer::new(self.open_observers()));
+            layers.entry(config.key.event).or_insert_with(|| Layer::new(self.open_observers()));
         let dominance = self.reductions.dominance;
         if layer.covers(&config, &self.used, dominance) {
             return;

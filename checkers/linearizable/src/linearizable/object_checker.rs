@@ -1,19 +1,21 @@
-//! [`Judge`]: decides one object at a time.
+//! [`ObjectChecker`]: decides one object at a time.
 
+use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{History, Limits, Op, OpId, Value};
 
 use super::object::Object;
-use super::object::erased::Erased;
+use super::object::erased::ErasedModel;
 use super::object::parts;
-use super::polynomial::{How, Part, Polynomial, Refuted, Stopped, Unfit};
-use super::search::machine::Machine;
-use super::search::portfolio::{decide, patience};
+use super::polynomial::{DecideOptions, NoOrder, Polynomial, Refuted, Subhistory, Unsupported};
+use super::search::machine::StateMachine;
+use super::search::portfolio::{decide, head_start};
 use super::search::reduce::{Reductions, reduce};
-use super::search::timeline::{End, Timeline};
-use super::search::{Bound, Budget, Outcome, Problem, Searched};
+use super::search::timeline::{EventIdx, Timeline, TimelineEvent};
+use super::search::{Budget, Problem, SearchOutcome, SearchResult};
 use super::violation::prober::Prober;
-use super::violation::{Violation, Whole, explain, explain_known, explain_unwritten};
+use super::violation::{RecordedObject, Violation, explain, explain_known, explain_unwritten};
 use super::witness::replays;
 use super::{Algorithm, impossible, unwritten};
 use crate::verify::RemovalRules;
@@ -21,23 +23,25 @@ use crate::verify::RemovalRules;
 /// The number of operations of an object up to which a linearization from a procedure is always
 /// replayed, requested or not, and a refutation gets the same name as from the search: the cost is
 /// negligible there.
-const REPLAYED: usize = 100_000;
+const MAX_REPLAYED_OPS: usize = 100_000;
 
 /// How many of the operations that a procedure names may complete a known anomaly.
-const BLAMED: usize = 3;
+const MAX_BLAMED_OPS: usize = 3;
 
 /// The number of operations that a search can usually explain. Of more, the procedure that refuted
 /// them selects fewer first.
-const MANY: usize = 64;
+const MAX_EXPLAINED_OPS: usize = 64;
 
 /// Decides single objects.
-pub(super) struct Judge<'a> {
-    pub(super) model: &'a Erased,
+pub(super) struct ObjectChecker<'a> {
+    pub(super) model: &'a ErasedModel,
     pub(super) procedures: &'a [Box<dyn Polynomial>],
     pub(super) algorithm: Algorithm,
     /// Whether a linearization of every object is requested, large ones included.
     pub(super) witness: bool,
     pub(super) reductions: Reductions,
+    /// Whether the passes that refute without search run before it.
+    pub(super) linear_passes: bool,
     pub(super) limits: &'a Limits,
     /// The number of objects decided at a time: they share the memory.
     pub(super) threads: u64,
@@ -46,8 +50,8 @@ pub(super) struct Judge<'a> {
 }
 
 /// The result for one object.
-pub(super) struct Judged {
-    pub(super) ruling: Ruling,
+pub(super) struct ObjectResult {
+    pub(super) verdict: ObjectVerdict,
     /// What decided: the name of a procedure, or `search`.
     pub(super) by: &'static str,
     /// Operations taken into account.
@@ -61,34 +65,34 @@ pub(super) struct Judged {
 }
 
 /// The verdict on one object.
-pub(super) enum Ruling {
+pub(super) enum ObjectVerdict {
     /// Rows in order, if requested or cheap.
-    Linearizable(Option<Vec<u32>>),
+    Linearizable(Option<Vec<Row>>),
     Violated(Violation),
     Undecided(String),
 }
 
-impl Judge<'_> {
+impl ObjectChecker<'_> {
     /// Decides the object whose operations are in these rows.
-    pub(super) fn object(&self, history: &History, rows: &[u32]) -> Judged {
-        let unfit = match self.algorithm {
+    pub(super) fn object(&self, history: &History, rows: &[Row]) -> ObjectResult {
+        let unsupported = match self.algorithm {
             Algorithm::Search => Vec::new(),
             Algorithm::Auto | Algorithm::Polynomial | Algorithm::Both => {
                 match self.without_search(history, rows) {
-                    Ok(judged) if self.algorithm == Algorithm::Both => {
-                        return self.compared(judged, self.by_search(history, rows));
+                    Ok(result) if self.algorithm == Algorithm::Both => {
+                        return self.compared(result, self.by_search(history, rows));
                     }
-                    Ok(judged) => return judged,
-                    Err(unfit) => unfit,
+                    Ok(result) => return result,
+                    Err(unsupported) => unsupported,
                 }
             }
         };
         if self.algorithm == Algorithm::Polynomial {
-            let why = match unfit.is_empty() {
+            let why = match unsupported.is_empty() {
                 true => format!("there is none for the model `{}`", self.model.name()),
-                false => unfit.join("; "),
+                false => unsupported.join("; "),
             };
-            return Judged::undecided(format!("no polynomial procedure decides this: {why}"));
+            return ObjectResult::undecided(format!("no polynomial procedure decides this: {why}"));
         }
         self.by_search(history, rows)
     }
@@ -97,32 +101,34 @@ impl Judge<'_> {
     ///
     /// # Errors
     /// The reason of each procedure, if none applies.
-    fn without_search(&self, history: &History, rows: &[u32]) -> Result<Judged, Vec<String>> {
-        let mut unfit = Vec::new();
-        let how =
-            How { witness: self.witness || rows.len() <= REPLAYED, stop: self.limits.stop.clone() };
+    fn without_search(&self, history: &History, rows: &[Row]) -> Result<ObjectResult, Vec<String>> {
+        let mut unsupported = Vec::new();
+        let options = DecideOptions {
+            witness: self.witness || rows.len() <= MAX_REPLAYED_OPS,
+            stop: self.limits.stop.clone(),
+        };
         for procedure in self.procedures {
-            let ruling = match procedure.decide(&Part { history, rows }, &how) {
-                Err(Unfit(why)) => {
-                    unfit.push(format!("{}: {why}", procedure.name()));
+            let verdict = match procedure.decide(&Subhistory { history, rows }, &options) {
+                Err(Unsupported(why)) => {
+                    unsupported.push(format!("{}: {why}", procedure.name()));
                     continue;
                 }
-                Ok(None) => Ruling::Linearizable(None),
+                Ok(None) => ObjectVerdict::Linearizable(None),
                 Ok(Some(order)) => self.replayed(history, rows, order),
                 Err(Refuted(hint)) => self.explained(procedure.as_ref(), history, rows, &hint),
-                Err(Stopped) => Ruling::Undecided("time was up".to_owned()),
+                Err(NoOrder::Limit(limit)) => ObjectVerdict::Undecided(self.describe_limit(limit)),
             };
-            return Ok(Judged::new(procedure.name(), rows.len() as u64, ruling));
+            return Ok(ObjectResult::new(procedure.name(), rows.len() as u64, verdict));
         }
-        Err(unfit)
+        Err(unsupported)
     }
 
-    fn replayed(&self, history: &History, rows: &[u32], order: Vec<u32>) -> Ruling {
+    fn replayed(&self, history: &History, rows: &[Row], order: Vec<Row>) -> ObjectVerdict {
         if replays(history, rows, &order, self.model) {
-            return Ruling::Linearizable(Some(order));
+            return ObjectVerdict::Linearizable(Some(order));
         }
         if let Err(op) = Object::new(history, rows, self.model) {
-            return self.unknown(op).ruling;
+            return self.unknown(op).verdict;
         }
         defect(history, rows, "a linearization that does not replay")
     }
@@ -133,92 +139,97 @@ impl Judge<'_> {
         &self,
         procedure: &dyn Polynomial,
         history: &History,
-        rows: &[u32],
-        hint: &[u32],
-    ) -> Ruling {
+        rows: &[Row],
+        hint: &[Row],
+    ) -> ObjectVerdict {
         // An anomaly gets the same name from every algorithm.
-        if rows.len() <= REPLAYED {
+        if rows.len() <= MAX_REPLAYED_OPS {
             match Object::new(history, rows, self.model)
                 .map(|object| self.impossible(&object, rows))
             {
-                Ok(Some(violation)) => return Ruling::Violated(violation),
+                Ok(Some(violation)) => return ObjectVerdict::Violated(violation),
                 Ok(None) => {}
-                Err(op) => return self.unknown(op).ruling,
+                Err(op) => return self.unknown(op).verdict,
             }
         }
-        let whole = Whole { model: self.model, history, rows, chosen: true };
+        let whole = RecordedObject { model: self.model, history, rows, chosen: true };
         match self.conflict(procedure, &whole, hint) {
             // Others may be necessary.
-            Ruling::Undecided(_) => self.conflict(procedure, &whole, rows),
-            ruling => ruling,
+            ObjectVerdict::Undecided(_) => self.conflict(procedure, &whole, rows),
+            verdict => verdict,
         }
     }
 
     /// Explains why these operations conflict.
-    fn conflict(&self, procedure: &dyn Polynomial, whole: &Whole<'_, '_>, hint: &[u32]) -> Ruling {
+    fn conflict(
+        &self,
+        procedure: &dyn Polynomial,
+        whole: &RecordedObject<'_, '_>,
+        hint: &[Row],
+    ) -> ObjectVerdict {
         let mut chosen = hint.to_vec();
         chosen.sort_unstable();
         chosen.dedup();
         let object = match Object::new(whole.history, &chosen, self.model) {
             Ok(object) => object,
-            Err(op) => return self.unknown(op).ruling,
+            Err(op) => return self.unknown(op).verdict,
         };
         if let Some(violation) = self.impossible(&object, whole.rows) {
-            return Ruling::Violated(violation);
+            return ObjectVerdict::Violated(violation);
         }
         let prober = || Prober::new(*whole, &object, self.budget());
-        let item = |row: &u32| {
+        let item = |row: &Row| {
             object.items.iter().find(|item| !object.register && item.row == *row).copied()
         };
         let blamed = item(&hint[0]);
         // The procedure may blame any of the first ones.
-        let mut first = hint.iter().take(BLAMED).filter_map(item);
+        let mut first = hint.iter().take(MAX_BLAMED_OPS).filter_map(item);
         let known = first.find_map(|x| explain_known(&mut prober(), x));
-        if known.is_none() && !object.register && chosen.len() > MANY {
+        if known.is_none() && !object.register && chosen.len() > MAX_EXPLAINED_OPS {
             let fewer = self.fewer(procedure, whole.history, hint);
             if fewer.len() < chosen.len() {
                 return self.conflict(procedure, whole, &fewer);
             }
         }
-        Ruling::refuted(whole, known.or_else(|| explain(&mut prober(), blamed)))
+        ObjectVerdict::refuted(whole, known.or_else(|| explain(&mut prober(), blamed)))
     }
 
     /// As few of these operations as possible that the procedure still refutes, the first one first
     /// if it is among them.
-    fn fewer(&self, procedure: &dyn Polynomial, history: &History, hint: &[u32]) -> Vec<u32> {
+    fn fewer(&self, procedure: &dyn Polynomial, history: &History, hint: &[Row]) -> Vec<Row> {
         let mut rows = hint.to_vec();
         rows.sort_unstable();
-        let ops = rows.iter().map(|row| history.row(*row as usize));
+        let ops = rows.iter().map(|row| row.op(history));
         let rules = RemovalRules::new(self.model, ops, &hint[..1], History::NEVER);
-        let how = How { witness: false, stop: self.limits.stop.clone() };
+        let options = DecideOptions { witness: false, stop: self.limits.stop.clone() };
         let refuted = |kept: &[bool]| {
-            let part = Part { history, rows: &rules.rows(kept) };
-            matches!(procedure.decide(&part, &how), Err(Refuted(_)))
+            let part = Subhistory { history, rows: &rules.kept_rows(kept) };
+            matches!(procedure.decide(&part, &options), Err(Refuted(_)))
         };
         // The first operations are the most likely to matter.
         let some = |many: &usize| {
-            let mut kept = rules.marked(&hint[..*many]);
+            let mut kept = rules.mark_rows(&hint[..*many]);
             rules.complete(&mut kept);
             kept
         };
         let few = [2, 8, 32].iter().map(some).find(|kept| refuted(kept));
         let kept = few.unwrap_or_else(|| vec![true; rules.len()]);
-        let mut rows = rules.rows(&minimize(&rules, kept, &how.stop, refuted));
+        let mut rows = rules.kept_rows(&minimize(&rules, kept, &options.stop, refuted));
         rows.sort_by_key(|row| *row != hint[0]);
         rows
     }
 
     /// The common result of both algorithms, if they agree.
-    fn compared(&self, fast: Judged, search: Judged) -> Judged {
-        let word = |judged: &Judged| match judged.ruling {
-            Ruling::Linearizable(_) => "valid",
-            Ruling::Violated(_) => "invalid",
-            Ruling::Undecided(_) => "unknown",
+    fn compared(&self, fast: ObjectResult, search: ObjectResult) -> ObjectResult {
+        let word = |result: &ObjectResult| match result.verdict {
+            ObjectVerdict::Linearizable(_) => "valid",
+            ObjectVerdict::Violated(_) => "invalid",
+            ObjectVerdict::Undecided(_) => "unknown",
         };
         match (word(&fast), word(&search)) {
             (a, b) if a == b || a == "unknown" => search,
             (_, "unknown") => fast,
-            (a, b) => Judged::undecided(format!(
+            (a, b) => ObjectResult::undecided(format!(
                 "`{}` says {a} and the search says {b}: this is a defect of danso, please report it",
                 fast.by
             )),
@@ -226,54 +237,58 @@ impl Judge<'_> {
     }
 
     /// Decides by search, each independent part separately.
-    pub(super) fn by_search(&self, history: &History, rows: &[u32]) -> Judged {
+    pub(super) fn by_search(&self, history: &History, rows: &[Row]) -> ObjectResult {
         let parts = parts::split(history, rows, self.model);
-        let object = |rows: &Vec<u32>| {
+        let object = |rows: &Vec<Row>| {
             let object = Object::new(history, rows, self.model)?;
             Ok(Object { partial: parts.len() > 1, ..object })
         };
         let objects: Vec<Result<Object<'_>, Op<'_>>> = parts.iter().map(object).collect();
         // Checks that need no search come first: the search of another part may never end.
-        if self.reductions.impossible {
+        if self.linear_passes {
             let known = objects.iter().zip(&parts);
             let known =
                 known.filter_map(|(object, rows)| self.impossible(object.as_ref().ok()?, rows));
             if let Some(violation) = known.min_by_key(|violation| violation.at) {
                 let ops = objects.iter().flatten().map(|object| object.items.len() as u64);
-                return Judged::new("search", ops.sum(), Ruling::Violated(violation));
+                return ObjectResult::new("search", ops.sum(), ObjectVerdict::Violated(violation));
             }
         }
-        let mut judged = objects.iter().zip(&parts).map(|(object, rows)| match object {
+        let mut result = objects.iter().zip(&parts).map(|(object, rows)| match object {
             Ok(object) => self.part(object, rows),
             Err(op) => self.unknown(*op),
         });
         if parts.len() == 1
-            && let Some(judged) = judged.next()
+            && let Some(result) = result.next()
         {
-            return judged;
+            return result;
         }
-        let mut whole = Judged::new("search", 0, Ruling::Linearizable(None));
+        let mut whole = ObjectResult::new("search", 0, ObjectVerdict::Linearizable(None));
         let mut orders = Vec::with_capacity(parts.len());
-        for judged in judged {
-            whole.ops += judged.ops;
-            whole.visited += judged.visited;
-            whole.concurrency = whole.concurrency.max(judged.concurrency);
-            whole.bytes = whole.bytes.max(judged.bytes);
+        for result in result {
+            whole.ops += result.ops;
+            whole.visited += result.visited;
+            whole.concurrency = whole.concurrency.max(result.concurrency);
+            whole.bytes = whole.bytes.max(result.bytes);
             // The first violation in time counts, or else the first part that is undecided.
-            match (&whole.ruling, judged.ruling) {
-                (_, Ruling::Linearizable(order)) => orders.extend(order),
-                (Ruling::Violated(first), Ruling::Violated(next)) if first.at <= next.at => {}
-                (Ruling::Violated(_) | Ruling::Undecided(_), Ruling::Undecided(_)) => {}
-                (_, ruling) => whole.ruling = ruling,
+            match (&whole.verdict, result.verdict) {
+                (_, ObjectVerdict::Linearizable(order)) => orders.extend(order),
+                (ObjectVerdict::Violated(first), ObjectVerdict::Violated(next))
+                    if first.at <= next.at => {}
+                (
+                    ObjectVerdict::Violated(_) | ObjectVerdict::Undecided(_),
+                    ObjectVerdict::Undecided(_),
+                ) => {}
+                (_, verdict) => whole.verdict = verdict,
             }
         }
         if orders.len() == parts.len() {
-            whole.ruling = Ruling::Linearizable(Some(parts::merge(history, &orders)));
+            whole.verdict = ObjectVerdict::Linearizable(Some(parts::merge(history, &orders)));
         }
         whole
     }
 
-    fn unknown(&self, op: Op<'_>) -> Judged {
+    fn unknown(&self, op: Op<'_>) -> ObjectResult {
         let name = self.model.name();
         let hint = match (name, op.f()) {
             ("register" | "cas-register", "get" | "put") => {
@@ -282,7 +297,9 @@ impl Judge<'_> {
             ("register" | "cas-register", "append") => "use --model kv or --model append-log",
             _ => "another model, or another workload? --as FROM=TO renames operations",
         };
-        Judged::undecided(format!("the model `{name}` does not know the operation {op}: {hint}"))
+        ObjectResult::undecided(format!(
+            "the model `{name}` does not know the operation {op}: {hint}"
+        ))
     }
 
     pub(super) fn budget(&self) -> Budget {
@@ -295,48 +312,56 @@ impl Judge<'_> {
     }
 
     /// Decides by search a part that cannot be split, or the whole object.
-    fn part(&self, object: &Object<'_>, rows: &[u32]) -> Judged {
-        let mut machine = Machine::new(self.model, &object.classes);
+    fn part(&self, object: &Object<'_>, rows: &[Row]) -> ObjectResult {
+        let mut machine = StateMachine::new(self.model, &object.classes);
         let items = reduce(object, &object.items, self.reductions);
         let line = Timeline::new(object, &items, self.reductions.pools);
         let budget = self.budget();
-        let alone = self.spare.then(|| patience(&line));
+        let alone = self.spare.then(|| head_start(&line));
         let (model, problem) =
             (self.model, Problem { object, line: &line, reductions: self.reductions });
         let searched = decide(alone, model, problem, &mut machine, &budget);
-        let ruling = match &searched.outcome {
-            Outcome::Linearizable(order) => {
-                let order = order.iter().map(|i| items[*i as usize].row).collect();
+        let verdict = match &searched.outcome {
+            SearchOutcome::Linearizable(order) => {
+                let order = order.iter().map(|i| items[i.index()].row).collect();
                 self.replayed(object.history, rows, order)
             }
-            Outcome::Refuted => {
+            SearchOutcome::Refuted => {
                 let guess = match line.event_at(searched.furthest) {
-                    Some(End::Response(item)) => Some(items[item as usize]),
+                    Some(TimelineEvent::Response(item)) => Some(items[item.index()]),
                     _ => None,
                 };
-                let whole = Whole { model, history: object.history, rows, chosen: false };
+                let whole = RecordedObject { model, history: object.history, rows, chosen: false };
                 let mut prober =
                     Prober::new(whole, object, budget).after(machine, searched.visited);
-                Ruling::refuted(&whole, explain(&mut prober, guess))
+                ObjectVerdict::refuted(&whole, explain(&mut prober, guess))
             }
-            Outcome::OutOf(bound) => {
-                Ruling::Undecided(self.gave_up(object, &line, &items, &searched, *bound))
+            SearchOutcome::Undecided(limit) => {
+                ObjectVerdict::Undecided(self.gave_up(object, &line, &items, &searched, *limit))
             }
         };
         let (visited, concurrency, bytes) = (searched.visited, line.slots as u64, searched.bytes);
-        Judged { ruling, by: "search", ops: object.items.len() as u64, visited, concurrency, bytes }
+        ObjectResult {
+            verdict,
+            by: "search",
+            ops: object.items.len() as u64,
+            visited,
+            concurrency,
+            bytes,
+        }
     }
 
     /// The violation by an operation that no order can explain, if there is one.
-    fn impossible(&self, object: &Object<'_>, rows: &[u32]) -> Option<Violation> {
-        let whole = Whole { model: self.model, history: object.history, rows, chosen: false };
+    fn impossible(&self, object: &Object<'_>, rows: &[Row]) -> Option<Violation> {
+        let whole =
+            RecordedObject { model: self.model, history: object.history, rows, chosen: false };
         let prober = || Prober::new(whole, object, self.budget());
         if let Some(stuck) = impossible::find(object) {
             let first = explain_known(&mut prober(), stuck)?;
             if !first.is_stale_read() {
                 return Some(first);
             }
-            let stalest = impossible::stalest(object).into_iter().take(BLAMED);
+            let stalest = impossible::stalest(object).into_iter().take(MAX_BLAMED_OPS);
             let mut others = stalest.filter_map(|read| explain_known(&mut prober(), read));
             return Some(match others.find(Violation::is_stale_read) {
                 Some(other) => Violation { at: first.at, ..other },
@@ -352,55 +377,60 @@ impl Judge<'_> {
         object: &Object<'_>,
         line: &Timeline,
         items: &[super::object::Item],
-        searched: &Searched,
-        bound: Bound,
+        searched: &SearchResult,
+        limit: LimitExceeded,
     ) -> String {
-        let responses =
-            |upto: u32| (0..upto).filter(|at| matches!(line.event(*at), End::Response(_))).count();
-        let (done, all) = (responses(searched.furthest), responses(line.len()));
-        let End::Response(item) = line.event(searched.furthest) else {
+        let is_response = |at: &EventIdx| matches!(line.event(*at), TimelineEvent::Response(_));
+        let responses = |upto: usize| indices(upto).filter(is_response).count();
+        let (done, all) = (responses(searched.furthest.index()), responses(line.len()));
+        let TimelineEvent::Response(item) = line.event(searched.furthest) else {
             unreachable!("a configuration only waits for responses")
         };
-        let next: OpId = object.op(&items[item as usize]).id();
-        let limit = match bound {
-            Bound::States => format!("the limit of {} states was reached", self.limits.states),
-            Bound::Memory if self.threads > 1 => {
+        let next: OpId = object.op(&items[item.index()]).id();
+        let (key, limit) = (prefix(object.key.as_ref()), self.describe_limit(limit));
+        format!("{key}linearizable up to operation {next} ({done} of {all}), then {limit}")
+    }
+
+    /// The limit that was reached, with its value, as a clause.
+    fn describe_limit(&self, limit: LimitExceeded) -> String {
+        match limit {
+            LimitExceeded::States(_) => {
+                format!("the limit of {} states was reached", self.limits.states)
+            }
+            LimitExceeded::Memory(_) if self.threads > 1 => {
                 let (all, each) = (self.limits.memory, self.limits.memory / self.threads);
                 format!("the memory limit of {} ({} a thread) was reached", size(all), size(each))
             }
-            Bound::Memory => {
+            LimitExceeded::Memory(_) => {
                 format!("the memory limit of {} was reached", size(self.limits.memory))
             }
-            Bound::Stop => "time was up".to_owned(),
-        };
-        format!(
-            "{}linearizable up to operation {next} ({done} of {all}), then {limit}",
-            prefix(object.key.as_ref())
-        )
+            LimitExceeded::Time => "time was up".to_owned(),
+            other => other.to_string(),
+        }
     }
 }
 
-impl Judged {
-    fn new(by: &'static str, ops: u64, ruling: Ruling) -> Judged {
-        Judged { ruling, by, ops, visited: 0, concurrency: 0, bytes: 0 }
+impl ObjectResult {
+    fn new(by: &'static str, ops: u64, verdict: ObjectVerdict) -> ObjectResult {
+        ObjectResult { verdict, by, ops, visited: 0, concurrency: 0, bytes: 0 }
     }
 
-    fn undecided(reason: String) -> Judged {
-        Judged::new("none", 0, Ruling::Undecided(reason))
+    fn undecided(reason: String) -> ObjectResult {
+        ObjectResult::new("none", 0, ObjectVerdict::Undecided(reason))
     }
 }
 
-impl Ruling {
+impl ObjectVerdict {
     /// For an object that was refuted, with the explanation if that was confirmed.
-    fn refuted(whole: &Whole<'_, '_>, violation: Option<Violation>) -> Ruling {
+    fn refuted(whole: &RecordedObject<'_, '_>, violation: Option<Violation>) -> ObjectVerdict {
         let defect = || defect(whole.history, whole.rows, "a refutation that does not hold up");
-        violation.map_or_else(defect, Ruling::Violated)
+        violation.map_or_else(defect, ObjectVerdict::Violated)
     }
 }
 
-fn defect(history: &History, rows: &[u32], what: &str) -> Ruling {
-    let key = prefix(rows.first().and_then(|row| history.row(*row as usize).key()).as_deref());
-    Ruling::Undecided(format!(
+fn defect(history: &History, rows: &[Row], what: &str) -> ObjectVerdict {
+    let key = prefix(rows.first().and_then(|row| row.op(history).key()).as_deref());
+    ObjectVerdict::Undecided(format!(
         "{key}danso found {what}: this is a defect of danso, please report it"
     ))
 }

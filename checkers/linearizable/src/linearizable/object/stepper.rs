@@ -1,0 +1,90 @@
+//! [`Stepper`]: the transitions of a model between interned states.
+
+use std::hash::{Hash, Hasher};
+
+use danso_checkers_common::index_types;
+use danso_vocab::Model;
+use danso_vocab::history::Interner;
+use index_vec::IndexSlice;
+
+use super::{ClassIdx, OpClass};
+
+index_types! {
+    /// A state of a model, numbered in the order in which a [`Stepper`] reached it.
+    pub(crate) struct StateIdx;
+}
+
+impl StateIdx {
+    /// The state before the first operation.
+    pub(crate) const INITIAL: StateIdx = StateIdx::from_raw_unchecked(0);
+}
+
+/// The transitions of any model, so that the search does not depend on the type of its states.
+pub(crate) trait Stepper: Send {
+    /// The state after an operation of `class` in `state`, if that is possible.
+    fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx>;
+
+    /// The state as text.
+    fn describe(&self, state: StateIdx) -> String;
+
+    /// Bytes held.
+    fn bytes(&self) -> usize;
+}
+
+/// The transitions of one model.
+pub(super) struct ModelStepper<'a, M: Model> {
+    model: &'a M,
+    classes: &'a IndexSlice<ClassIdx, [OpClass<'a>]>,
+    states: Interner<M::State>,
+    /// Bytes that the states own.
+    heap: usize,
+}
+
+impl<'a, M: Model> ModelStepper<'a, M> {
+    pub(super) fn new(model: &'a M, classes: &'a IndexSlice<ClassIdx, [OpClass<'a>]>) -> Self {
+        let mut states = Interner::default();
+        states.intern(model.init());
+        ModelStepper { model, classes, states, heap: 0 }
+    }
+}
+
+impl<M: Model> Stepper for ModelStepper<'_, M> {
+    fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx> {
+        let (state, class) = (self.states.get(state.raw()), &self.classes[class]);
+        let next = self.model.step(state, class.f, &class.arg, class.ret())?;
+        // A full interner would need 2³² states: memory limits end a search long before.
+        let known = self.states.len();
+        let next = self.states.intern(next)?;
+        if self.states.len() > known {
+            self.heap += heap_bytes(self.states.get(next));
+        }
+        Some(StateIdx::from_raw(next))
+    }
+
+    fn describe(&self, state: StateIdx) -> String {
+        self.model.describe(self.states.get(state.raw()))
+    }
+
+    fn bytes(&self) -> usize {
+        self.states.len() * (size_of::<M::State>() + 24) + self.heap
+    }
+}
+
+/// Bytes of memory that a state owns: about three for each byte that distinguishes it from others.
+fn heap_bytes(state: &impl Hash) -> usize {
+    struct Length(usize);
+
+    impl Hasher for Length {
+        fn write(&mut self, bytes: &[u8]) {
+            self.0 += bytes.len();
+        }
+
+        fn finish(&self) -> u64 {
+            0
+        }
+    }
+
+    let mut length = Length(0);
+    state.hash(&mut length);
+    3 * length.0
+}

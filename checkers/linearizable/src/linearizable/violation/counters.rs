@@ -1,0 +1,94 @@
+//! The known anomalies of counters.
+//!
+//! | name | what happened |
+//! | --- | --- |
+//! | `stale-read` | a read lacks steps that had ended before it began |
+//! | `lost-update` | a stale read, where every read after all steps had ended lacks some, too |
+//! | `future-read` | a read includes more steps than had begun |
+//! | `thin-air` | no number of steps results in the value read |
+
+use danso_vocab::{Op, Status};
+
+use super::super::object::Item;
+use super::case::PatternCase;
+use super::pattern::Pattern;
+use crate::alphabet::numbers::added;
+
+/// The pattern that *x* completes on a counter.
+pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
+    let (x, did) = (case.x, case.did());
+    let value = i128::from(case.ret(x)?.int()?);
+    let initial = i128::from(case.initial().parse::<i64>().ok()?);
+    // The number of all steps, and their size if they have the same.
+    let happened = |op: &Op<'_>| op.status() != Status::Fail;
+    let step = |op: Op<'_>| added(op.f(), &op.arg()).map(i128::from);
+    let steps = || case.whole.ops().filter(happened).filter_map(step);
+    let first = steps().next().unwrap_or(1);
+    let size = Some(first).filter(|size| *size != 0 && steps().all(|other| other == *size));
+    if case.minimal {
+        return size.and_then(|_| case.named("stale-read"));
+    }
+    // The least or greatest value that *x* can have seen, and the steps that prove it.
+    let bound = |least: bool| {
+        let by = |item: &Item| added(case.class(item).f, &case.class(item).arg).map(i128::from);
+        let counts = |item: &&Item| match by(item) {
+            Some(by) if (by > 0) == least => item.res < x.inv,
+            Some(_) => item.inv < x.res,
+            None => false,
+        };
+        let steps: Vec<&Item> = case.items.iter().rev().filter(counts).collect();
+        (initial + steps.iter().filter_map(|item| by(item)).sum::<i128>(), steps)
+    };
+    let ((least, low), (most, high)) = (bound(true), bound(false));
+    let is_low = value < least;
+    let word = if is_low { "least" } else { "most" };
+    let (bound, proof) = if is_low { (least, &low) } else { (most, &high) };
+    let beyond =
+        format!("{did} although the steps before it and beside it leave at {word} {bound}");
+    let Some(size) = size else {
+        return match (is_low, value > most) {
+            (true, _) if is_lost(case, initial, is_low) => case.pattern("lost-update", low, beyond),
+            (true, _) => case.pattern("stale-read", low, beyond),
+            (false, true) => case.pattern("future-read", high, beyond),
+            (false, false) => None,
+        };
+    };
+    let goes_up = size > 0;
+    if (value - initial) % size != 0 {
+        let because = format!("{did} although it began at {initial} and all steps are {size}");
+        return case.pattern("thin-air", if goes_up { high } else { low }, because);
+    }
+    if value != initial && (value > initial) != goes_up {
+        let word = if goes_up { "up" } else { "down" };
+        let because = format!("{did} although it began at {initial} and only goes {word}");
+        return case.pattern("thin-air", [], because);
+    }
+    let name = match (is_low, value > most) {
+        (false, false) => return None,
+        // It lacks steps that had ended.
+        _ if is_low == goes_up && is_lost(case, initial, is_low) => "lost-update",
+        _ if is_low == goes_up => "stale-read",
+        _ if (value - initial) / size > steps().count() as i128 => "thin-air",
+        _ => "future-read",
+    };
+    case.pattern(name, proof.iter().copied(), beyond)
+}
+
+/// Whether every read that began after all acknowledged steps had ended lacks some of them.
+fn is_lost(case: &PatternCase<'_, '_>, initial: i128, is_low: bool) -> bool {
+    let (mut end, mut sum) = (0, initial);
+    for op in case.whole.ops().filter(|op| op.status() != Status::Fail) {
+        let Some(by) = added(op.f(), &op.arg()) else { continue };
+        if op.is_ok() {
+            end = op.res_rank().max(end);
+        }
+        // Others may have taken effect if that does not explain it.
+        if op.is_ok() || (by > 0) != is_low {
+            sum += i128::from(by);
+        }
+    }
+    let seen = |op: Op<'_>| op.ret().and_then(|ret| ret.int()).map(i128::from);
+    let reads = case.whole.ops().filter(|op| op.f() == "read" && op.is_ok() && op.inv_rank() > end);
+    let mut last = reads.filter_map(seen).peekable();
+    last.peek().is_some() && last.all(|value| if is_low { value < sum } else { value > sum })
+}
