@@ -388,7 +388,9 @@ impl ObjectChecker<'_> {
         };
         let next: OpId = object.op(&items[item.index()]).id();
         let (key, limit) = (prefix(object.key.as_ref()), self.describe_limit(limit));
-        format!("{key}linearizable up to operation {next} ({done} of {all}), then {limit}")
+        format!(
+            "{key}linearizable up to operation {next} ({done} of {all} responses), then {limit}"
+        )
     }
 
     /// The limit that was reached, with its value, as a clause.

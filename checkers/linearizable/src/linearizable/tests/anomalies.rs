@@ -164,7 +164,7 @@ fn lost_update() {
         &h,
         "lost-update",
         &[3, 2, 0],
-        "p4's cas of k from 2 to 7 (#3) and p1's cas from 2 to 5 (#2) both succeeded although 2 was written only once, by p0's write of 2 (#0)",
+        "p4's cas of k from 2 to 7 (#3) and p1's cas from 2 to 5 (#2) both succeeded although value 2 was written only once, by p0's write of 2 (#0)",
     );
     let h = stale(vec![(1207, call(4, "cas", [2, 9])), (1208, ok(4, ()))]);
     let because = STALE.replace("read of k (#4) returned 2", "cas of k from 2 to 9 (#4) succeeded");

@@ -69,29 +69,29 @@ const KINDS: &[Kind] = &[
         "{} although {} had finished {}before it began, and no order of these {} operations explains both",
         |s, p| ended(s.op(p[1]), s.op(p[0])),
     ),
-    ("{} and {} both succeeded although {} was written only once, by {}", |s, p| s.twice(p)),
+    ("{} and {} both succeeded although value {} was written only once, by {}", |s, p| s.twice(p)),
     (
         "{} and {} both succeeded although {} was the initial value and never written again",
         |s, p| s.initial == p[2] && s.writers(p[2]).next().is_none() && s.both(p),
     ),
-    ("{} and {} both took {}, although only {} added it", |s, p| s.twice(p)),
-    ("{} and {} both took {}, although only {} had added it by then", |s, p| {
+    ("{} and {} both took element {}, although only {} added it", |s, p| s.twice(p)),
+    ("{} and {} both took element {}, although only {} had added it by then", |s, p| {
         let end = s.op(p[0]).res_rank().max(s.op(p[1]).res_rank());
         let by_then = s.writers(p[2]).filter(|op| op.inv_rank() < end);
         s.both(p) && by_then.map(|op| op.id()).eq([s.op(p[3]).id()])
     }),
-    ("{} although {} had taken {} before it began", |s, p| {
+    ("{} although {} had taken element {} before it began", |s, p| {
         ended(s.op(p[1]), s.op(p[0])) && s.both(p)
     }),
     (
-        "{} lacks {} although {}, which shows it, had finished {}before it began, and no operation removed {}",
+        "{} lacks element {} although {}, which shows it, had finished {}before it began, and no operation removed {}",
         |s, p| {
             let (x, z) = (s.op(p[0]), s.op(p[2]));
             ended(z, x) && read(z).contains(&p[1].to_owned()) && s.misses(x, p[1])
         },
     ),
     (
-        "{} lacks {} although {} had finished {}before it began, and no operation removed {}",
+        "{} lacks element {} although {} had finished {}before it began, and no operation removed {}",
         |s, p| {
             let (x, add) = (s.op(p[0]), s.op(p[2]));
             let more = match p[4].split_once("; the same is true of ") {

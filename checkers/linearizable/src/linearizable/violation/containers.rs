@@ -53,11 +53,13 @@ pub(super) fn container(case: &PatternCase<'_, '_>) -> Option<Pattern> {
             let (one, other, put_by) = (case.who(x), case.whose(taken), case.whose(put));
             if !removes(x) {
                 let did = case.did();
-                let because = format!("{did} although {other} had taken {element} before it began");
+                let because =
+                    format!("{did} although {other} had taken element {element} before it began");
                 return case.pattern("stale-read", [taken, put], because);
             }
-            let because =
-                format!("{one} and {other} both took {element}, although only {put_by} {added}");
+            let because = format!(
+                "{one} and {other} both took element {element}, although only {put_by} {added}"
+            );
             return case.pattern("duplicate-delivery", [taken, put], because);
         }
     }

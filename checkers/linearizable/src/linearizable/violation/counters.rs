@@ -44,7 +44,7 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let word = if is_low { "least" } else { "most" };
     let (bound, proof) = if is_low { (least, &low) } else { (most, &high) };
     let beyond =
-        format!("{did} although the steps before it and beside it leave at {word} {bound}");
+        format!("{did} although the steps before and during it make the counter at {word} {bound}");
     let Some(size) = size else {
         return match (is_low, value > most) {
             (true, _) if is_lost(case, initial, is_low) => case.pattern("lost-update", low, beyond),
@@ -55,12 +55,13 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     };
     let goes_up = size > 0;
     if (value - initial) % size != 0 {
-        let because = format!("{did} although it began at {initial} and all steps are {size}");
+        let because =
+            format!("{did} although the counter began at {initial} and all steps have size {size}");
         return case.pattern("thin-air", if goes_up { high } else { low }, because);
     }
     if value != initial && (value > initial) != goes_up {
         let word = if goes_up { "up" } else { "down" };
-        let because = format!("{did} although it began at {initial} and only goes {word}");
+        let because = format!("{did} although the counter began at {initial} and only goes {word}");
         return case.pattern("thin-air", [], because);
     }
     let name = match (is_low, value > most) {

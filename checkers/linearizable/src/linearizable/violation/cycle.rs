@@ -23,7 +23,7 @@ pub(super) fn gone(
         vertices: vec![vertex(read), vertex(than)],
         edges: vec![
             edge(1, 0, "rt", format!("{} had ended before {} began", than.id(), read.id()), true),
-            edge(0, 1, "rw", format!("{value} had been replaced by {}", than.id()), true),
+            edge(0, 1, "rw", format!("value {value} had been replaced by {}", than.id()), true),
         ],
     };
     if let Some(writer) = writer {
@@ -41,11 +41,11 @@ pub(super) fn gone(
             let words = format!("{} had ended before {} began", last.id(), than.id());
             graph.edges.push(edge(at, 1, "rt", words, false));
         } else if writer.taken {
-            let words = format!("{} took {value}, written once", than.id());
+            let words = format!("{} replaced value {value}, which was written once", than.id());
             graph.edges.push(edge(2, 1, "wr", words, false));
         }
         if writer.only {
-            graph.edges.push(edge(2, 0, "wr", format!("{value} was written once"), false));
+            graph.edges.push(edge(2, 0, "wr", format!("value {value} was written once"), false));
         }
     }
     Figure::Graph(graph)
@@ -73,7 +73,7 @@ pub(super) fn taken(
 ) -> Figure {
     let value = brief(value);
     let (one, other) = (object.op(x), object.op(y));
-    let takes = |op: Op<'_>| format!("{} took {value} away", op.id());
+    let takes = |op: Op<'_>| format!("{} replaced value {value}", op.id());
     let mut graph = Graph {
         vertices: vec![vertex(one), vertex(other)],
         edges: vec![edge(0, 1, "rw", takes(other), true), edge(1, 0, "rw", takes(one), true)],
@@ -81,7 +81,7 @@ pub(super) fn taken(
     if let Some(writer) = writer {
         graph.vertices.push(vertex(object.op(writer)));
         for to in [0, 1] {
-            graph.edges.push(edge(2, to, "wr", format!("{value} was written once"), false));
+            graph.edges.push(edge(2, to, "wr", format!("value {value} was written once"), false));
         }
     }
     Figure::Graph(graph)

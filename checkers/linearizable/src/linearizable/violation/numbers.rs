@@ -111,7 +111,7 @@ pub(super) fn log(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     if let Some(Entry { at, item, value, .. }) = entries.iter().find(moved) {
         let (who, whose, there) = (case.who(x), case.whose(item), by_value[value].at);
         let because = format!(
-            "{who} has {} at offset {there}, {whose} has it at {at}, and it was appended less often",
+            "{who} has value {} at offset {there}, {whose} has it at offset {at}, and it was appended less often",
             brief(value)
         );
         return case.pattern("duplicate-delivery", case.others(), because);

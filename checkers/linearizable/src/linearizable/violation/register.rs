@@ -16,10 +16,11 @@
 //! | `non-monotonic-read` | all writers of *v* had ended before an operation began that saw another value, and that had ended before *x* began |
 //! | `lost-update` | *x* is a compare-and-set, and *v* had been replaced as in a stale or non-monotonic read; or two compare-and-sets succeeded from *v* although it was written only once |
 //!
-//! If no pattern matches, the search removes operations ([`minimize`](danso_checkers_common::minimize)), and
-//! `stale-read`, `non-monotonic-read` and `lost-update` are tried on the rest, ignoring writers of
-//! unknown outcome: the search has shown that these cannot explain it either. If still no pattern
-//! matches, the anomaly is called `non-linearizable`.
+//! If no pattern matches, the search removes operations
+//! ([`minimize`](danso_checkers_common::minimize)), and `stale-read`, `non-monotonic-read` and
+//! `lost-update` are tried on the rest, ignoring writers of unknown outcome: the search has shown
+//! that these cannot explain it either. If still no pattern matches, the anomaly is called
+//! `non-linearizable`.
 //!
 //! An element of a set is a register, too: it is in the set or not. Its anomalies have other names.
 //!
@@ -322,7 +323,7 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         let once = match self.all.first() {
             Some(writer) => {
                 let writer = words::whose(self.object, writer);
-                format!("{v} was written only once, by {writer}")
+                format!("value {v} was written only once, by {writer}")
             }
             None => format!("{v} was the initial value and never written again"),
         };

@@ -137,7 +137,7 @@ fn missing(case: &PatternCase<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Patt
             more => format!("; the same is true of {more} other elements"),
         };
         let because = format!(
-            "{who} lacks {element} although {whose} had finished {} it began, and no operation removed {element}{more}",
+            "{who} lacks element {element} although {whose} had finished {} it began, and no operation removed {element}{more}",
             before(case.object, add, x)
         );
         return case.pattern("stale-read", [add], because);
@@ -148,7 +148,7 @@ fn missing(case: &PatternCase<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Patt
     reads.into_iter().take(MAX_COMPARED_READS).find_map(|read| {
         let element = elements(case, read)?.into_iter().filter(|element| lacks(element)).min()?;
         let because = format!(
-            "{who} lacks {element} although {}, which shows it, had finished {} it began, and no operation removed {element}",
+            "{who} lacks element {element} although {}, which shows it, had finished {} it began, and no operation removed {element}",
             case.whose(read),
             before(case.object, read, x)
         );
@@ -168,7 +168,7 @@ fn remaining(case: &PatternCase<'_, '_>, shown: &FxHashSet<&Value>) -> Option<Pa
     }
     let remove = case.others().find(|item| item.row == Row::from(remove))?;
     let because = format!(
-        "{} shows {element} although {} had finished {} it began, and no operation added {element} in between",
+        "{} shows element {element} although {} had finished {} it began, and no operation added {element} in between",
         case.who(x),
         case.whose(remove),
         before(case.object, remove, x)

@@ -19,6 +19,8 @@ fn describe(object: &Object<'_>, item: &Item, keyed: bool) -> String {
     let op = object.op(item);
     let (process, f, id) = (op.process(), op.f(), op.id());
     let of = |word: &str| match object.key.as_ref().filter(|_| keyed) {
+        // A bare number could be taken for a value.
+        Some(key) if key.int().is_some() => format!(" {word} key {key}"),
         Some(key) => format!(" {word} {key}"),
         None => String::new(),
     };

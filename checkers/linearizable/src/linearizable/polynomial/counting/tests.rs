@@ -172,7 +172,10 @@ fn what_only_goes_up_is_never_below_where_it_began() {
     let read = history(&[(0, "read", None), (0, "ok", Some(4))]);
     let (name, rows, because) = refuted(&read, 5);
     assert_eq!((&*name, rows), ("thin-air", vec![0]));
-    assert_eq!(because, "p0's read (#0) returned 4 although it began at 5 and only goes up");
+    assert_eq!(
+        because,
+        "p0's read (#0) returned 4 although the counter began at 5 and only goes up"
+    );
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn a_large_set_lacks_an_element() {
     ops.push((3_000, 3_001, "read", Value::Nil, shown.into()));
     let (name, rows, because) = refuted("lin-set", &timed(&ops));
     assert_eq!((&*name, rows), ("stale-read", vec![1_000, 7]));
-    assert!(because.contains("lacks 7 although"), "{because}");
+    assert!(because.contains("lacks element 7 although"), "{because}");
 }
 
 /// Two reads that each lack what the other has.

@@ -7,16 +7,16 @@ use crate::models::append_log::offset;
 use crate::models::counter::added;
 
 pub(super) const KINDS: &[Kind] = &[
-    ("{} although it began at {} and all steps are {}", |s, p| {
+    ("{} although the counter began at {} and all steps have size {}", |s, p| {
         s.begins(p[1]) && s.steps().all(|(_, by)| by.to_string() == p[2])
     }),
-    ("{} although it began at {} and only goes {}", |s, p| {
+    ("{} although the counter began at {} and only goes {}", |s, p| {
         s.begins(p[1]) && s.steps().all(|(_, by)| (by > 0) == (p[2] == "up"))
     }),
-    ("{} although the steps before it and beside it leave at least {}", |s, p| {
+    ("{} although the steps before and during it make the counter at least {}", |s, p| {
         s.bound(p[0], true).to_string() == p[1]
     }),
-    ("{} although the steps before it and beside it leave at most {}", |s, p| {
+    ("{} although the steps before and during it make the counter at most {}", |s, p| {
         s.bound(p[0], false).to_string() == p[1]
     }),
     ("{} although the object began at {}", |s, p| s.begins(p[1])),
@@ -46,10 +46,13 @@ pub(super) const KINDS: &[Kind] = &[
     ("{} although {} had finished {}before it began, and returned {}", |s, p| {
         ended(s.op(p[1]), s.op(p[0])) && s.op(p[1]).ret().is_some_and(|it| it.to_string() == p[3])
     }),
-    ("{} has {} at offset {}, {} has it at {}, and it was appended less often", |s, p| {
-        let (one, other) = (s.at(p[0], p[2]), s.at(p[3], p[4]));
-        one.is_some() && one == other && p[2] != p[4]
-    }),
+    (
+        "{} has value {} at offset {}, {} has it at offset {}, and it was appended less often",
+        |s, p| {
+            let (one, other) = (s.at(p[0], p[2]), s.at(p[3], p[4]));
+            one.is_some() && one == other && p[2] != p[4]
+        },
+    ),
     ("{} although it had finished {}before {} began", |s, p| ended(s.op(p[0]), s.op(p[2]))),
     ("{} although {} had finished {}before it began", |s, p| ended(s.op(p[1]), s.op(p[0]))),
 ];
