@@ -6,24 +6,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// The crates without cycles.
-const CRATES: &[&str] = &["harness/cli", "harness/engine", "harness/vocab"];
+const CRATES: &[&str] = &[
+    "checkers",
+    "checkers/common",
+    "checkers/invariants",
+    "checkers/isolation",
+    "checkers/linearizable",
+    "harness/cli",
+    "harness/engine",
+    "harness/vocab",
+];
 
 /// Modules by path, as in `["spec", "set"]`, with the modules of its crate that each one names.
 type Graph = BTreeMap<Vec<String>, BTreeSet<Vec<String>>>;
 
 #[test]
-fn modules_do_not_import_each_other_in_circles() {
+fn modules_do_not_import_each_other_in_cycles() {
     for krate in CRATES {
         let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(krate).join("src");
         let mut texts = BTreeMap::new();
         collect(&src, &[], &mut texts);
         let graph = graph(&texts);
         assert!(graph.len() > 5, "{krate}: {graph:?}");
-        let circle = circle(&graph).map(|path| {
+        let cycle = cycle(&graph).map(|path| {
             let names: Vec<_> = path.iter().map(|module| module.join("::")).collect();
             names.join(" → ")
         });
-        assert_eq!(circle, None, "{krate}: move what they share to a module of its own");
+        assert_eq!(cycle, None, "{krate}: move what they share to a module of its own");
     }
 }
 
@@ -173,7 +182,7 @@ fn tree(tokens: &[&str], mut at: usize, before: &[String], paths: &mut Vec<Vec<S
 }
 
 /// A cycle, with its first module repeated at the end.
-fn circle(graph: &Graph) -> Option<Vec<Vec<String>>> {
+fn cycle(graph: &Graph) -> Option<Vec<Vec<String>>> {
     let mut done = BTreeSet::new();
     graph.keys().find_map(|start| search(graph, start, &mut Vec::new(), &mut done))
 }
@@ -199,7 +208,7 @@ fn search(
 }
 
 #[test]
-fn a_circle_is_found_through_imports_and_paths_in_code() {
+fn a_cycle_is_found_through_imports_and_paths_in_code() {
     let texts = [
         ("a", "use std::fmt; use crate::{b::Thing as Other, c::{self, d}}; // use crate::x;"),
         ("b", "fn f<'a>(x: &'a str) { let _ = \"crate::a\"; 'x'; super::c::go() }"),
@@ -209,7 +218,7 @@ fn a_circle_is_found_through_imports_and_paths_in_code() {
     let mut texts: BTreeMap<_, _> =
         texts.into_iter().map(|(name, text)| (module(name), text.to_owned())).collect();
     assert_eq!(graph(&texts)[&module("a")], BTreeSet::from([module("b"), module("c")]));
-    assert_eq!(circle(&graph(&texts)), Some(["a", "b", "c", "a"].map(module).to_vec()));
+    assert_eq!(cycle(&graph(&texts)), Some(["a", "b", "c", "a"].map(module).to_vec()));
     texts.insert(module("c"), String::new());
-    assert_eq!(circle(&graph(&texts)), None);
+    assert_eq!(cycle(&graph(&texts)), None);
 }
