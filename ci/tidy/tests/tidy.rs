@@ -42,7 +42,8 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-reports",
         ],
     ),
-    ("danso-browser", &[]),
+    ("danso-browser", &["danso-testing"]),
+    ("danso-testing", &[]),
     ("danso-tidy", &[]),
 ];
 

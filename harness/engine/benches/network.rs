@@ -27,7 +27,7 @@ use peers::{Net, PORT, TIMEOUT, accept, dial, inside, listen, n, node};
 fn main() {
     let prepared = match prepare(Choice::Switch) {
         Ok(prepared) => prepared,
-        Err(error) => return println!("skipped: {error}"),
+        Err(error) => return println!("the switch is not available: {error}"),
     };
     println!("{}", open(&prepared).describe());
     println!("{:<44} {:>12} {:>12}  target", "", "measured", "");
