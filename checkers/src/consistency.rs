@@ -47,7 +47,7 @@ mod visibility;
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
@@ -274,7 +274,7 @@ impl Checker for Consistency {
         let object = self.kind.object;
         let by_key = (self.kind.checker == "kv-map").then(|| translate::by_key(history));
         let history = by_key.as_ref().unwrap_or(history);
-        let known = Known { names: names(object), certain: &[], before: &[] };
+        let known = KnownOps { names: names(object), certain: &[], before: &[] };
         let understood = || Finding::valid(NAME, String::new());
         let understood = match known.names {
             // Their own checkers decide that.
@@ -344,7 +344,7 @@ fn fit(object: ObjectKind, op: Op<'_>) -> Fit {
         ObjectKind::Register => is_register_op(op.f()),
         ObjectKind::GrowingSet => match LinSet::word(op.f()) {
             Some(SetWord::Remove) => {
-                return Fit::Odd(
+                return Fit::Malformed(
                     "nothing is removed from this set; --model lin-set and --model or-set know removals",
                 );
             }

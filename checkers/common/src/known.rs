@@ -1,4 +1,4 @@
-//! [`Known`]: the operations that a checker knows, and how other operations in a history affect its
+//! [`KnownOps`]: the operations that a checker knows, and how other operations in a history affect its
 //! verdict.
 //!
 //! An operation that the checker does not know may have had any effect: under another name it may
@@ -26,7 +26,7 @@ pub enum Fit {
     Unknown,
     /// The checker has an operation of this name, but the argument or the result has another form;
     /// the text says what was expected.
-    Odd(&'static str),
+    Malformed(&'static str),
 }
 
 impl Fit {
@@ -57,7 +57,7 @@ pub fn is_blank(arg: &Value) -> bool {
 
 /// The operations that a checker knows, and the anomalies that hold despite unknown ones.
 #[derive(Clone, Copy, Debug)]
-pub struct Known<'n> {
+pub struct KnownOps<'n> {
     /// Its operations: one that changes the object, one that reads it, then the others.
     pub names: &'n [&'n str],
     /// Anomalies that hold regardless of the effects of unknown operations.
@@ -67,7 +67,7 @@ pub struct Known<'n> {
     pub before: &'static [&'static str],
 }
 
-impl Known<'_> {
+impl KnownOps<'_> {
     /// Runs `judge`, which ignores unknown operations, and keeps the part of its finding that holds
     /// despite them. The levels that it decides hold only for a history that was understood as a
     /// whole.
@@ -84,7 +84,7 @@ impl Known<'_> {
         (finding, levels)
     }
 
-    /// Like [`Known::check_levels`], for checkers that decide no levels.
+    /// Like [`KnownOps::check_levels`], for checkers that decide no levels.
     pub fn check(
         &self,
         history: &History,
@@ -172,7 +172,7 @@ impl<'h> UnknownOps<'h> {
                     continue;
                 }
                 Fit::Unknown => &mut others.unknown.entry(op.f()).or_insert((0, op)).0,
-                Fit::Odd(why) => &mut others.odd.entry(why).or_insert((0, op)).0,
+                Fit::Malformed(why) => &mut others.odd.entry(why).or_insert((0, op)).0,
             };
             *count += 1;
             others.first = others.first.min(op.inv_rank());

@@ -2,9 +2,9 @@
 
 pub mod brief;
 pub mod figure;
+pub mod finding;
 pub mod index;
 pub mod known;
-pub mod ledger;
 pub mod limits;
 pub mod minimize;
 pub mod numbering;

@@ -13,7 +13,7 @@ use danso_vocab::Stop;
 /// Which operations of a counterexample can be removed, by their positions.
 pub trait Removal {
     /// Whether it can ever be allowed to remove an operation.
-    fn may_go(&self, _: usize) -> bool {
+    fn is_removable(&self, _: usize) -> bool {
         true
     }
 
@@ -39,7 +39,8 @@ pub fn minimize(
     let mut last = None;
     while size > 0 && !stop.is_tripped() {
         let (before, mut removed) = (count(&kept), None);
-        let all: Vec<usize> = (0..kept.len()).filter(|i| kept[*i] && rules.may_go(*i)).collect();
+        let all: Vec<usize> =
+            (0..kept.len()).filter(|i| kept[*i] && rules.is_removable(*i)).collect();
         // The latest first: operations after the anomaly are irrelevant to it.
         for chunk in all.rchunks(size) {
             if last.is_some_and(|last| chunk[0] < last) {

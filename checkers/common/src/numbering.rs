@@ -13,9 +13,6 @@ use crate::index_types;
 /// Value ids from here on stand for integers: the id minus this.
 pub const INTEGERS: u32 = 1 << 31;
 
-/// No number.
-pub const NONE: u32 = u32::MAX;
-
 /// Whether this is the id of a small integer.
 pub fn is_small(id: u32) -> bool {
     id >= INTEGERS

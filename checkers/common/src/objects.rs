@@ -3,9 +3,9 @@
 use danso_vocab::{Anomaly, History, Op, Status, Time, Value};
 use index_vec::IndexVec;
 
+use crate::finding::{FindingBuilder, anomaly};
 use crate::index::OptionIdx;
 use crate::index_types;
-use crate::ledger::{FindingBuilder, anomaly};
 use crate::limits::CheckError;
 use crate::numbering::IndexByValue;
 
@@ -57,7 +57,7 @@ index_types! {
 pub fn objects<'h>(
     history: &'h History,
     known: &dyn Fn(&str) -> bool,
-) -> Result<Vec<Object<'h>>, String> {
+) -> Result<Vec<Object<'h>>, CheckError> {
     let known: Vec<bool> = history.fs().map(known).collect();
     let (mut by_key, mut without_key) = (IndexByValue::new(history.len()), OptionIdx::NONE);
     let (mut all, mut keyed, mut keyless) = (IndexVec::<ObjectIdx, _>::new(), None, None);
@@ -72,7 +72,7 @@ pub fn objects<'h>(
         all[object].rows.push(op.row() as u32);
     }
     match (keyed, keyless) {
-        (Some(keyed), Some(keyless)) => Err(partly_keyed(keyed, keyless).into()),
+        (Some(keyed), Some(keyless)) => Err(partly_keyed(keyed, keyless)),
         _ => Ok(all.raw),
     }
 }
@@ -93,7 +93,7 @@ pub fn judge_each<'h>(
     judge: &mut dyn FnMut(&Object<'h>, &mut FindingBuilder) -> Result<(), CheckError>,
 ) -> FindingBuilder {
     let mut builder = FindingBuilder::default();
-    let all = objects(history, &|f| names.contains(&f)).map_err(CheckError::Input);
+    let all = objects(history, &|f| names.contains(&f));
     let judged = all.and_then(|all| match all.is_empty() {
         true => Err(CheckError::Input(nothing.to_owned())),
         false => all.iter().try_for_each(|object| judge(object, &mut builder)),
@@ -133,7 +133,7 @@ pub fn time_phrase(history: &History, word: &str, time: Time) -> String {
 
 /// A number as text, or a text as a number. Clients that return
 /// numbers as text are common, and that is not a fault of the system under test.
-pub fn twin(value: &Value) -> Option<Value> {
+pub fn retyped(value: &Value) -> Option<Value> {
     match value {
         Value::Int(number) => Some(Value::Str(number.to_string())),
         Value::Str(text) => {
@@ -145,13 +145,13 @@ pub fn twin(value: &Value) -> Option<Value> {
 }
 
 /// The error for a read that shows a value as text that was written as a number, or the reverse.
-pub fn misread(op: Op<'_>, value: &Value, twin: &Value) -> String {
+pub fn type_mismatch(op: Op<'_>, value: &Value, retyped: &Value) -> String {
     let kind = |value: &Value| if value.int().is_some() { "number" } else { "text" };
     format!(
-        "{} shows {value} as {}, but {twin} was written as {}: record both in the same form",
+        "{} shows {value} as {}, but {retyped} was written as {}: record both in the same form",
         op.id(),
         kind(value),
-        kind(twin)
+        kind(retyped)
     )
 }
 

@@ -27,9 +27,9 @@ mod surplus;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
-use danso_checkers_common::known::Known;
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 
@@ -197,7 +197,7 @@ impl Checker for Delivery {
     }
 }
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["enqueue", "dequeue", "drain", "ack", "dead-letters"],
     certain: &[],
     before: &[

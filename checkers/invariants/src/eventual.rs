@@ -50,7 +50,7 @@ mod uncertain;
 use std::time::Duration;
 
 use danso_checkers_common::index::Row;
-use danso_checkers_common::known::Known;
+use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
@@ -190,7 +190,7 @@ impl Checker for Eventual {
         if let Err(why) = check_memory(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
-        let known = Known {
+        let known = KnownOps {
             names: self.object.names(),
             certain: CERTAIN_ANOMALIES,
             before: PREFIX_ANOMALIES,

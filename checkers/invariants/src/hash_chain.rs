@@ -15,8 +15,8 @@ mod tests;
 
 use std::borrow::Cow;
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, judge_each, of_key};
 use danso_checkers_common::spec::{Spec, whole};
@@ -35,7 +35,7 @@ pub const HASH_CHAIN: Spec<dyn Checker> = Spec {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HashChain;
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["spend", "read"],
     certain: &["fork", "broken-chain", "altered-block", "double-spend", "lost-spend"],
     before: &["unexpected-spend"],
@@ -76,12 +76,12 @@ impl Checker for HashChain {
 
 fn fit(op: Op<'_>) -> Fit {
     match op.f() {
-        "spend" if op.arg().pair().is_none() => Fit::Odd("expected [coin, owner]"),
+        "spend" if op.arg().pair().is_none() => Fit::Malformed("expected [coin, owner]"),
         "spend" if op.ret().is_some_and(|ret| ret.int().is_none()) => {
-            Fit::Odd("expected the height of its block as the result")
+            Fit::Malformed("expected the height of its block as the result")
         }
         "read" if op.is_ok() && blocks(op).is_none() => {
-            Fit::Odd("expected [{hash, parent, spends: [[coin, owner] …]} …]")
+            Fit::Malformed("expected [{hash, parent, spends: [[coin, owner] …]} …]")
         }
         "spend" | "read" => Fit::Known,
         _ => Fit::other(op),

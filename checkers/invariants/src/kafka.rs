@@ -42,8 +42,8 @@ mod tests;
 
 use std::time::Duration;
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::event::note;
@@ -129,7 +129,7 @@ impl Checker for Kafka {
     }
 }
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["send", "poll", "commit-offsets", "list-committed-offsets"],
     certain: &["nonmonotonic-poll"],
     before: &[

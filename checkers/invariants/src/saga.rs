@@ -57,9 +57,9 @@ mod windows;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::index::{Row, indices};
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::anomaly;
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::rows::Rows;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
@@ -122,7 +122,7 @@ impl Checker for Sagas {
             );
         }
         let names = [&*self.definition.begin, "journal", "state"];
-        let known = Known { names: &names, certain: &["journal-rewritten"], before: &[] };
+        let known = KnownOps { names: &names, certain: &["journal-rewritten"], before: &[] };
         // An operation of another form ends the check with its own reason.
         let fit = |op: Op<'_>| if names.contains(&op.f()) { Fit::Known } else { Fit::other(op) };
         known.check(history, fit, || match Evidence::read(history, &self.definition) {

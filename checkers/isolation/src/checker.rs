@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
-use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Made, whole};
 use danso_vocab::certificate::{Claim, Rejected, TxnCertifier, TxnProof};
@@ -39,7 +39,7 @@ pub struct ObjectModel {
     pub(super) anomalies: &'static [&'static str],
     /// Maximum memory per transaction in bytes.
     pub(super) bytes: u64,
-    pub(super) known: Known<'static>,
+    pub(super) known: KnownOps<'static>,
     pub(super) fit: fn(Op<'_>) -> Fit,
     /// Finds the anomalies of a history and the levels that allow it, or says why there is no answer.
     pub(super) analyze: Analyze,

@@ -3,7 +3,7 @@
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::figure::{edge, vertex};
-use danso_checkers_common::ledger;
+use danso_checkers_common::finding;
 use danso_vocab::figure::{Edge, Graph};
 use danso_vocab::{Anomaly, Figure, Op, Stop, Value};
 use rustc_hash::FxHashSet;
@@ -21,7 +21,7 @@ pub fn anomaly(
     because: String,
 ) -> Anomaly {
     // The operations themselves are shown with every anomaly.
-    Anomaly { name: name.into(), ..ledger::anomaly(key.cloned(), ops.iter().copied(), because) }
+    Anomaly { name: name.into(), ..finding::anomaly(key.cloned(), ops.iter().copied(), because) }
 }
 
 /// Adds transactions to those that an anomaly names.

@@ -1,6 +1,6 @@
 //! [`ListAppend`]: which isolation levels allow transactions on lists.
 
-use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, Op, Stop};
@@ -44,7 +44,7 @@ impl Transactional for ListObjects {
         decides: "transactions on lists are isolated from each other, as the required level demands",
         anomalies: &levels::LIST_ANOMALIES,
         bytes: 500,
-        known: Known {
+        known: KnownOps {
             names: &["txn"],
             certain: &["missed-own-write", "internal", "future-read", "duplicate-element"],
             before: &["G1a", "G1b", "invented-value", "incompatible-order"],

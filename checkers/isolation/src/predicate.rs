@@ -16,7 +16,7 @@ mod rows;
 mod tests;
 mod views;
 
-use danso_checkers_common::known::{Fit, Known};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, Op, ParamSpec};
@@ -63,7 +63,7 @@ impl Transactional for RowObjects {
         anomalies: &levels::ROW_ANOMALIES,
         // Without what searches miss.
         bytes: 2_000,
-        known: Known {
+        known: KnownOps {
             names: &["txn"],
             certain: &["missed-own-write", "internal", "future-read"],
             before: &[],

@@ -1,6 +1,6 @@
 //! [`RwRegister`]: which isolation levels allow transactions on registers.
 
-use danso_checkers_common::known::Known;
+use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::{CheckError, LimitExceeded};
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, ParamSpec};
@@ -72,7 +72,7 @@ impl Transactional for RegisterObjects {
         decides: "transactions on registers are isolated from each other, as the required level demands",
         anomalies: &levels::REGISTER_ANOMALIES,
         bytes: 1_000,
-        known: Known {
+        known: KnownOps {
             names: &["txn"],
             certain: &["missed-own-write", "internal", "future-read"],
             before: &["G1a", "G1b", "invented-value"],

@@ -16,7 +16,7 @@ use std::borrow::Cow;
 
 use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::CheckError;
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::history::MicroOps;
 use danso_vocab::{History, Op, Process, Status, Value};
 use index_vec::IndexVec;
@@ -155,15 +155,15 @@ impl<'h> Txns<'h> {
                 TxnName::from(unrecorded)
             )));
         }
-        let (other_key, other) = (twin(key), twin(value));
+        let (other_key, other) = (retyped(key), retyped(value));
         for mop in self.mops.items() {
             let Some(written) = mop.written() else { continue };
             let (k, v) = (self.key(mop.key()), self.value(written));
             if *k == *key && Some(&*v) == other.as_ref() {
-                return Err(CheckError::Input(misread(op, value, &v)));
+                return Err(CheckError::Input(type_mismatch(op, value, &v)));
             }
             if *v == *value && Some(&*k) == other_key.as_ref() {
-                return Err(CheckError::Input(misread(op, key, &k)));
+                return Err(CheckError::Input(type_mismatch(op, key, &k)));
             }
         }
         Ok(())

@@ -99,7 +99,7 @@ impl Prerequisites {
 }
 
 impl Removal for Prerequisites {
-    fn may_go(&self, op: usize) -> bool {
+    fn is_removable(&self, op: usize) -> bool {
         !self.is_pinned[op]
     }
 

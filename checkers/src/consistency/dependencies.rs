@@ -1,14 +1,14 @@
 //! [`Dependencies`]: the dependency graph of single operations, built on that of transactions.
 
 use danso_isolation::cycles;
-pub(super) use danso_isolation::graph::EdgeKinds as Kinds;
+pub(super) use danso_isolation::graph::EdgeKinds;
 use danso_isolation::graph::GraphBuilder;
 
 use super::ids::OpIdx;
 
 /// Operations that must precede each other, each with the kind of the dependency that leads from it
 /// to the next one. The last leads to the first.
-pub(super) type Cycle = Vec<(OpIdx, Kinds)>;
+pub(super) type Cycle = Vec<(OpIdx, EdgeKinds)>;
 
 /// Which operations must precede which others. Real time does not count.
 pub(super) struct Dependencies(GraphBuilder<OpIdx>);
@@ -19,7 +19,7 @@ impl Dependencies {
         Dependencies(GraphBuilder::untimed(ops))
     }
 
-    pub(super) fn add(&mut self, from: OpIdx, to: OpIdx, kind: Kinds) {
+    pub(super) fn add(&mut self, from: OpIdx, to: OpIdx, kind: EdgeKinds) {
         self.0.add(from, to, kind);
     }
 

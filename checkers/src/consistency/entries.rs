@@ -15,11 +15,11 @@ use danso_checkers_common::brief::malformed;
 use danso_checkers_common::index::{OptionIdx, Row, indices};
 use danso_checkers_common::index_types;
 use danso_checkers_common::limits::CheckError;
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 use index_vec::IndexVec;
 
-use super::dependencies::{Cycle, Kinds};
+use super::dependencies::{Cycle, EdgeKinds};
 use super::explain::{cycle_anomaly, key_phrase, unwritten_value};
 use super::ids::{KeyIdx, OpIdx, ProcessIdx};
 use super::object::ObjectKind;
@@ -179,11 +179,11 @@ impl Entries {
         let reason = |from: OpIdx, to: OpIdx, kind| {
             let (a, b) = (op(from).id(), op(to).id());
             match kind {
-                Kinds::WR => format!("{a} {}, and {b} saw it", update(from)),
-                Kinds::RW if self.ops[to].adds.is_none() => {
+                EdgeKinds::WR => format!("{a} {}, and {b} saw it", update(from)),
+                EdgeKinds::RW if self.ops[to].adds.is_none() => {
                     format!("{a} lacks an entry that {b} saw")
                 }
-                Kinds::RW => {
+                EdgeKinds::RW => {
                     let value = op(to).arg();
                     format!("{a} did not see {value}, so it precedes {b}, which {}", update(to))
                 }
@@ -219,8 +219,8 @@ fn never_added(
 ) -> EntriesError {
     let of_object = || history.ops().filter(|op| op.key_id() == read.key_id() && adds(op.f()));
     let with = |value: &Value| of_object().filter(|op| *op.arg() == *value).collect::<Vec<_>>();
-    if let Some(twin) = twin(value).filter(|twin| !with(twin).is_empty()) {
-        return CheckError::Input(misread(read, value, &twin)).into();
+    if let Some(retyped) = retyped(value).filter(|retyped| !with(retyped).is_empty()) {
+        return CheckError::Input(type_mismatch(read, value, &retyped)).into();
     }
     let all = with(value);
     let add = all.iter().find(|op| op.status() != Status::Fail).or(all.first()).copied();

@@ -13,7 +13,7 @@ use danso_linearizable::models::register::swap;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 use index_vec::{IndexVec, index_vec};
 
-use super::dependencies::{Cycle, Dependencies, Kinds};
+use super::dependencies::{Cycle, Dependencies, EdgeKinds};
 use super::execution::{Execution, Source, read_value};
 use super::ids::{OpIdx, ProcessIdx};
 use super::rule::ReadScope;
@@ -41,8 +41,10 @@ pub(super) fn register_anomaly(
     let reason = |from: OpIdx, to: OpIdx, kind| {
         let (a, b) = (op(from).id(), op(to).id());
         match kind {
-            Kinds::WR => format!("{b} {}, so it follows {a}, which wrote that", reading(op(to))),
-            Kinds::RW => {
+            EdgeKinds::WR => {
+                format!("{b} {}, so it follows {a}, which wrote that", reading(op(to)))
+            }
+            EdgeKinds::RW => {
                 format!("{a} {}, so it precedes {b}, which overwrote that", reading(op(from)))
             }
             _ => {
@@ -69,7 +71,7 @@ pub(super) fn cycle_anomaly<'h>(
     name: &'static str,
     cycle: &Cycle,
     op: &dyn Fn(OpIdx) -> Op<'h>,
-    reason: &dyn Fn(OpIdx, OpIdx, Kinds) -> String,
+    reason: &dyn Fn(OpIdx, OpIdx, EdgeKinds) -> String,
 ) -> Anomaly {
     let ops: Vec<Op<'_>> = cycle.iter().map(|(at, _)| op(*at)).collect();
     let cycle: Vec<_> = cycle.iter().map(|(at, kind)| (at.raw(), *kind)).collect();
@@ -164,7 +166,7 @@ struct Saturation<'e> {
     scope: ReadScope,
     /// The only process whose reads count.
     process: Option<ProcessIdx>,
-    edges: Vec<(OpIdx, OpIdx, Kinds)>,
+    edges: Vec<(OpIdx, OpIdx, EdgeKinds)>,
     inferred: Vec<InferredEdge>,
     /// The operations that precede each one, as a bit set.
     ancestors: IndexVec<OpIdx, u64>,
@@ -180,8 +182,8 @@ impl<'e> Saturation<'e> {
         let mut last: IndexVec<ProcessIdx, _> = index_vec![None; execution.processes];
         let mut edges = Vec::new();
         for (at, op) in execution.iter() {
-            edges.extend(last[op.process].replace(at).map(|last| (last, at, Kinds::PROCESS)));
-            edges.extend(op.source().map(|write| (write, at, Kinds::WR)));
+            edges.extend(last[op.process].replace(at).map(|last| (last, at, EdgeKinds::PROCESS)));
+            edges.extend(op.source().map(|write| (write, at, EdgeKinds::WR)));
         }
         let (inferred, ancestors) = (Vec::new(), index_vec![0; execution.ops.len()]);
         let mut saturation = Saturation { execution, scope, process, edges, inferred, ancestors };
@@ -229,9 +231,9 @@ impl<'e> Saturation<'e> {
                     let overwrites = op.read_from == Source::INITIAL
                         || !is_causal && op.source().is_some_and(|it| self.precedes(it, write));
                     if overwrites && (!is_causal || is_visible) {
-                        new.push((reader, write, Kinds::RW));
+                        new.push((reader, write, EdgeKinds::RW));
                     } else if let Some(newer) = op.source().filter(|_| is_visible) {
-                        new.push((write, newer, Kinds::WW));
+                        new.push((write, newer, EdgeKinds::WW));
                         self.inferred.push(InferredEdge { older: write, newer, reader });
                     }
                 }

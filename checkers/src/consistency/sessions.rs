@@ -29,7 +29,7 @@ use danso_vocab::Limits;
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
 
-use super::dependencies::{Dependencies, Kinds};
+use super::dependencies::{Dependencies, EdgeKinds};
 use super::execution::{Execution, Source};
 use super::ids::{KeyIdx, OpIdx, ProcessIdx};
 use super::rule::SessionGuarantee::{
@@ -303,7 +303,7 @@ impl<'i, 'e> Session<'i, 'e> {
         let mut graph = Dependencies::new(writes.len());
         for (older, newer) in pairs.into_iter().chain(self.pairs()) {
             if let (Some(older), Some(newer)) = (node.get(&older), node.get(&newer)) {
-                graph.add(*older, *newer, Kinds::WW);
+                graph.add(*older, *newer, EdgeKinds::WW);
             }
         }
         let cycle = graph.find_cycle()?;

@@ -13,7 +13,7 @@ use danso_isolation::partial::{PartialGraph, Solution};
 use danso_vocab::{Limits, Process};
 use index_vec::{IndexVec, index_vec};
 
-use super::dependencies::Kinds;
+use super::dependencies::EdgeKinds;
 use super::execution::{Access, Execution, Source};
 use super::greedy_order::finds_order;
 use super::ids::{OpIdx, ProcessIdx};
@@ -77,7 +77,7 @@ pub(super) fn find_violation(
         .add_processes(contained.clone().map(|(at, op)| (Process(op.process.raw()), txn(at))));
     for (at, op) in contained {
         if let Some(write) = op.source() {
-            graph.fixed.add(txn(write), txn(at), Kinds::WR);
+            graph.fixed.add(txn(write), txn(at), EdgeKinds::WR);
         }
         if op.reads() && view.explains(op) {
             graph.add_read(

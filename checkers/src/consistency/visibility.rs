@@ -21,7 +21,7 @@ use danso_vocab::Limits;
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::dependencies::{Cycle, Kinds};
+use super::dependencies::{Cycle, EdgeKinds};
 use super::entries::{AT_END, Absent, Entries, EntryIdx};
 use super::ids::{KeyIdx, OpIdx, ProcessIdx};
 use super::rule::SessionGuarantee::{
@@ -66,7 +66,7 @@ pub(super) fn find_violation(
         process: ProcessIdx::default(),
         current: OpIdx::default(),
         reached_by: index_vec![OptionIdx::NONE; count],
-        towards_reader: index_vec![(OpIdx::default(), Kinds::WR); count],
+        towards_reader: index_vec![(OpIdx::default(), EdgeKinds::WR); count],
         visible_to: index_vec![OptionIdx::NONE; entries.entries.len()],
         evidence: index_vec![OpIdx::default(); entries.entries.len()],
         visible: FxHashMap::default(),
@@ -119,7 +119,7 @@ struct ProcessView<'e> {
     current: OpIdx,
     /// The last process that has seen each operation, and the next edge on the path to that process.
     reached_by: IndexVec<OpIdx, OptionIdx<ProcessIdx>>,
-    towards_reader: IndexVec<OpIdx, (OpIdx, Kinds)>,
+    towards_reader: IndexVec<OpIdx, (OpIdx, EdgeKinds)>,
     /// The last process that must include each entry, and the operation that shows this.
     visible_to: IndexVec<EntryIdx, OptionIdx<ProcessIdx>>,
     evidence: IndexVec<EntryIdx, OpIdx>,
@@ -196,7 +196,7 @@ impl ProcessView<'_> {
                 _ => {
                     self.make_visible(entry, read);
                     if let Some(write) = entries.nearest_writer(entry)
-                        && let Some(cycle) = self.reach(write, read, Kinds::WR)
+                        && let Some(cycle) = self.reach(write, read, EdgeKinds::WR)
                     {
                         return Some(cycle);
                     }
@@ -216,10 +216,10 @@ impl ProcessView<'_> {
         let new = (*seen).min(upto)..upto;
         *seen = upto.max(*seen);
         if !new.is_empty() {
-            self.mark(write, read, Kinds::WR);
+            self.mark(write, read, EdgeKinds::WR);
         }
         for at in session[new].iter().copied() {
-            self.mark(at, write, Kinds::PROCESS);
+            self.mark(at, write, EdgeKinds::PROCESS);
             if guarantee == WritesFollowReads {
                 entries.last_shown(at).iter().for_each(|entry| self.make_visible(*entry, at));
             } else if let Some(entry) = entries.ops[at].adds.get() {
@@ -229,7 +229,7 @@ impl ProcessView<'_> {
     }
 
     /// Records why the process has seen an operation; `false` if that is known.
-    fn mark(&mut self, op: OpIdx, next: OpIdx, kind: Kinds) -> bool {
+    fn mark(&mut self, op: OpIdx, next: OpIdx, kind: EdgeKinds) -> bool {
         let is_new = self.reached_by[op] != self.process;
         if is_new {
             self.reached_by[op] = self.process.into();
@@ -240,7 +240,7 @@ impl ProcessView<'_> {
     }
 
     /// Adds an operation that precedes `next`. Returns a cycle if it is a later one of this process.
-    fn reach(&mut self, op: OpIdx, next: OpIdx, kind: Kinds) -> Option<Cycle> {
+    fn reach(&mut self, op: OpIdx, next: OpIdx, kind: EdgeKinds) -> Option<Cycle> {
         if self.entries.ops[op].process != self.process {
             if self.mark(op, next, kind) {
                 self.stack.push(op);
@@ -252,7 +252,7 @@ impl ProcessView<'_> {
         }
         let mut cycle = vec![(op, kind)];
         let own = self.trace(next, &mut cycle);
-        cycle.push((own, Kinds::PROCESS));
+        cycle.push((own, EdgeKinds::PROCESS));
         Some(cycle)
     }
 
@@ -263,7 +263,7 @@ impl ProcessView<'_> {
                 self.make_visible(entry, op);
             }
             if let Some(previous) = self.previous[op].get()
-                && let Some(cycle) = self.reach(previous, op, Kinds::PROCESS)
+                && let Some(cycle) = self.reach(previous, op, EdgeKinds::PROCESS)
             {
                 return Some(cycle);
             }
@@ -279,14 +279,14 @@ impl ProcessView<'_> {
         let entries = self.entries;
         let shown = if self.visibility == Causal { entries.last_shown(op) } else { &[] };
         for write in shown.iter().filter_map(|entry| entries.nearest_writer(*entry)) {
-            if let Some(cycle) = self.reach(write, op, Kinds::WR) {
+            if let Some(cycle) = self.reach(write, op, EdgeKinds::WR) {
                 return Some(cycle);
             }
         }
         if !matches!(self.visibility, Pram | Causal) {
             return None;
         }
-        self.reach(entries.previous_writer(entries.ops[op].adds.get()?)?, op, Kinds::WW)
+        self.reach(entries.previous_writer(entries.ops[op].adds.get()?)?, op, EdgeKinds::WW)
     }
 
     /// Adds an entry that later reads must include, because the operation `evidence` added or read it.
@@ -344,13 +344,13 @@ impl ProcessView<'_> {
     fn explain(&self, entry: EntryIdx, read: OpIdx) -> Cycle {
         let (ops, evidence, mut cycle) = (&self.entries.ops, self.evidence[entry], Vec::new());
         if ops[evidence].adds != entry {
-            cycle.extend(ops.position(|op| op.adds == entry).map(|add| (add, Kinds::WR)));
+            cycle.extend(ops.position(|op| op.adds == entry).map(|add| (add, EdgeKinds::WR)));
         }
         let own = self.trace(evidence, &mut cycle);
         if own != read {
-            cycle.push((own, Kinds::PROCESS));
+            cycle.push((own, EdgeKinds::PROCESS));
         }
-        cycle.push((read, Kinds::RW));
+        cycle.push((read, EdgeKinds::RW));
         cycle
     }
 }

@@ -15,6 +15,7 @@ const CRATES: &[&str] = &[
     "harness/cli",
     "harness/engine",
     "harness/vocab",
+    "workloads",
 ];
 
 /// Modules by path, as in `["spec", "set"]`, with the modules of its crate that each one names.

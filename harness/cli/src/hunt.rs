@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_reports::hunt::{Found, Hunt};
 
 use self::corpus::Corpus;
@@ -73,7 +73,7 @@ pub(crate) trait HuntObserver {
 /// A hunt that is ready to start.
 pub(crate) struct PreparedHunt {
     options: HuntOptions,
-    site: Site,
+    run_dir: RunDir,
     search: PlanSearch,
     store: Option<CorpusStore>,
     hunt: Hunt,
@@ -95,10 +95,11 @@ impl PreparedHunt {
             None => (None, Corpus::default()),
         };
         let stamp = now().compact();
-        let site = Site::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
-            let out = options.out.display();
-            usage(format!("--out {out}: {e}; name a folder that can be written"))
-        })?;
+        let run_dir =
+            RunDir::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
+                let out = options.out.display();
+                usage(format!("--out {out}: {e}; name a folder that can be written"))
+            })?;
         let hunt = Hunt {
             name: system.name.clone(),
             seed,
@@ -109,7 +110,7 @@ impl PreparedHunt {
             ..Hunt::default()
         };
         let search = PlanSearch::new(system, corpus, options.guided, seed);
-        Ok(PreparedHunt { options, site, search, store, hunt })
+        Ok(PreparedHunt { options, run_dir, search, store, hunt })
     }
 
     /// Runs the hunt. Returns its results and its folder.
@@ -121,16 +122,17 @@ impl PreparedHunt {
         interrupt: &Interrupt,
         observer: &mut dyn HuntObserver,
     ) -> anyhow::Result<(Hunt, PathBuf)> {
-        let PreparedHunt { options, site, search, store, hunt } = self;
-        let hunt = runner::run(&options, &site, search, store.as_ref(), hunt, interrupt, observer)?;
-        Ok((hunt, site.root().to_owned()))
+        let PreparedHunt { options, run_dir, search, store, hunt } = self;
+        let hunt =
+            runner::run(&options, &run_dir, search, store.as_ref(), hunt, interrupt, observer)?;
+        Ok((hunt, run_dir.root().to_owned()))
     }
 }
 
 /// Where tests of anomalies are written: beside the user's test file, because the paths in it are
 /// relative to its folder, otherwise in the folder of the hunt.
-fn tests_folder(options: &HuntOptions, site: &Site) -> PathBuf {
+fn tests_folder(options: &HuntOptions, run_dir: &RunDir) -> PathBuf {
     let test = Path::new(&options.test.test);
     let folder = test.parent().filter(|_| is_test_file(&options.test.test));
-    folder.map_or_else(|| site.root().to_owned(), Path::to_owned)
+    folder.map_or_else(|| run_dir.root().to_owned(), Path::to_owned)
 }

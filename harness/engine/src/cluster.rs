@@ -18,8 +18,8 @@ use crate::network::{Network, Party};
 use crate::process::cgroup::Groups;
 use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
+use crate::run_dir::RunDir;
 use crate::shaping::Shaper;
-use crate::site::Site;
 use crate::target::{Fut, Member, StopPolicy, Target};
 use crate::tmp::PrivateTmp;
 
@@ -51,7 +51,7 @@ pub struct Cluster {
     /// Their temporary folders, if these are private.
     pub(crate) tmp: Option<Arc<PrivateTmp>>,
     pub(crate) leaders: Leaders,
-    pub(crate) site: Site,
+    pub(crate) run_dir: RunDir,
     /// The policies that faults apply to links.
     pub(crate) shaper: Arc<Shaper>,
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
@@ -76,7 +76,7 @@ impl Cluster {
         target: Arc<dyn Target>,
         members: Vec<Member>,
         network: Arc<dyn Network>,
-        site: Site,
+        run_dir: RunDir,
     ) -> io::Result<Cluster> {
         let exe = members.first().map(|m| m.exe.clone());
         let exe = exe.ok_or_else(|| io::Error::other("a cluster without members"))?;
@@ -93,7 +93,7 @@ impl Cluster {
             groups: None,
             tmp: None,
             leaders: Leaders::default(),
-            site,
+            run_dir,
             shaper,
             holds: Mutex::default(),
             starts: Mutex::default(),
@@ -134,7 +134,7 @@ impl Cluster {
     /// A node's data directory, as processes outside the node see it.
     pub fn data(&self, node: NodeId) -> PathBuf {
         let disk = self.disks.get(node).filter(|disk| disk.is_here());
-        disk.map_or_else(|| self.site.data(node), |disk| disk.seen())
+        disk.map_or_else(|| self.run_dir.data(node), |disk| disk.seen())
     }
 
     /// Starts the process of `node`, if the target has processes. Returns whether it has.
@@ -153,7 +153,7 @@ impl Cluster {
     pub fn start_delayed(&self, node: NodeId, delay: Duration) -> Result<bool, String> {
         let member = self.member(node)?;
         let Some(command) = self.target.command(member)? else { return Ok(false) };
-        let (data, logs) = (self.site.data(node), self.site.node(node));
+        let (data, logs) = (self.run_dir.data(node), self.run_dir.node(node));
         std::fs::create_dir_all(&data).map_err(|e| format!("{}: {e}", data.display()))?;
         for (path, text) in self.target.files(member)? {
             let unwritable = |e: io::Error| format!("{}: {e}", path.display());

@@ -9,16 +9,16 @@ use futures_util::future::join_all;
 use crate::cluster::Cluster;
 use crate::machines::Remote;
 use crate::process::LOG_CAP;
-use crate::site::Site;
+use crate::run_dir::RunDir;
 use crate::target::Member;
 
 /// Copies the files that match [`Target::logs`](crate::target::Target::logs) into each node's
 /// folder, up to [`LOG_CAP`] bytes of each. Files that cannot be copied are reported in danso's own
 /// log.
-pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
+pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
     if let Some(remote) = cluster.network.remote() {
         let members = cluster.members.iter();
-        join_all(members.map(|member| fetch(&*remote, cluster, member, site))).await;
+        join_all(members.map(|member| fetch(&*remote, cluster, member, run_dir))).await;
         return;
     }
     for member in &cluster.members {
@@ -39,7 +39,7 @@ pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
                 }
             };
             for path in found {
-                if let Err(error) = copy(&path, &site.node(member.id)) {
+                if let Err(error) = copy(&path, &run_dir.node(member.id)) {
                     tracing::warn!(%error, path = %path.display(), "a log cannot be kept");
                 }
             }
@@ -48,9 +48,9 @@ pub(crate) async fn collect(cluster: &Cluster, site: &Site) {
 }
 
 /// Copies the log files of a node on another machine.
-async fn fetch(remote: &dyn Remote, cluster: &Cluster, member: &Member, site: &Site) {
+async fn fetch(remote: &dyn Remote, cluster: &Cluster, member: &Member, run_dir: &RunDir) {
     for pattern in cluster.target.logs(member) {
-        match remote.fetch(member.id, &pattern, &site.node(member.id), LOG_CAP).await {
+        match remote.fetch(member.id, &pattern, &run_dir.node(member.id), LOG_CAP).await {
             Ok(files) => tracing::info!(node = %member.id, pattern, files, "logs kept"),
             Err(error) => {
                 tracing::warn!(node = %member.id, error, pattern, "logs cannot be kept");

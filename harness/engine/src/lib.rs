@@ -27,7 +27,7 @@
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`mod@run`] | all phases of a run, in order |
 //! | [`task`] | starts tasks and threads |
-//! | [`site`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
+//! | [`run_dir`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
 
 mod access;
 pub mod capabilities;
@@ -60,10 +60,10 @@ pub mod redact;
 pub mod remote;
 mod resilience;
 pub mod run;
+pub mod run_dir;
 pub mod schedule;
 mod shaping;
 pub mod shell;
-pub mod site;
 mod startup;
 pub mod target;
 pub mod task;
@@ -71,4 +71,4 @@ mod tmp;
 mod trial;
 pub mod undo;
 
-pub use run::{Facts, RunError, Setup, run};
+pub use run::{RunError, RunStats, Setup, run};

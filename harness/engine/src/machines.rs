@@ -19,7 +19,7 @@ pub(crate) const LOST: &str = "exit status 255";
 
 /// Operations on all processes of a node at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum RemoteAction {
     /// Kill them; they are gone when this completes.
     Kill,
     /// Pause them; they are stopped when this completes.
@@ -65,7 +65,7 @@ pub trait Remote: Send + Sync {
 
     /// Performs `act` on all processes of `node`. Returns their pids there; none if it does not
     /// run.
-    fn act(&self, node: NodeId, act: Act) -> Fut<'_, Result<Vec<Pid>, String>>;
+    fn act(&self, node: NodeId, act: RemoteAction) -> Fut<'_, Result<Vec<Pid>, String>>;
 
     /// Copies the first `most` bytes of each file there that matches a shell pattern into a local
     /// folder. Returns the number of files.

@@ -64,7 +64,7 @@ pub enum Packets {
     /// Other faults than cuts and losses on the links from clients.
     FromClients,
     /// Corruption that checksums do not reveal.
-    Believable,
+    FixedChecksum,
 }
 
 impl fmt::Display for Need {
@@ -86,7 +86,7 @@ impl fmt::Display for Need {
                 out.write_str("links: faults in bursts")
             }
             Need::There(Packets::FromClients) => out.write_str("links from clients"),
-            Need::There(Packets::Believable) => {
+            Need::There(Packets::FixedChecksum) => {
                 out.write_str("links: corruption with valid checksums")
             }
         }

@@ -48,7 +48,7 @@ use crate::capabilities::Capabilities;
 use crate::cluster::Cluster;
 use crate::need::Need;
 use crate::network::{Link, Policy};
-use crate::platform::{InForce, Platform, PlatformFault};
+use crate::platform::{ActiveFault, Platform, PlatformFault};
 
 pub use self::active::{Active, Effect};
 pub use self::aim::aim;
@@ -243,7 +243,7 @@ impl Nemesis {
         let (links, policy) = self.links(&args, &nodes, members)?;
         let (kind, args) = (self.kind.to_owned(), self.stored_names(&args));
         let fault = PlatformFault { kind, args, nodes: nodes.clone(), links, policy, lasts };
-        let InForce { detail, heal } = platform.inject(fault).await?;
+        let ActiveFault { detail, heal } = platform.inject(fault).await?;
         Ok(Active::new(nodes, detail, async move {
             let (observed, words) = heal.await?;
             Ok(Effect { observed, words })

@@ -34,7 +34,7 @@ pub trait Platform: fmt::Debug + Send + Sync {
     ) -> Fut<'_, Result<(), String>>;
 
     /// Injects a fault and waits until it is in force. If that fails, no effect remains.
-    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<InForce, String>>;
+    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<ActiveFault, String>>;
 
     /// Removes everything that this run has created, and stops observing.
     fn close(&self) -> Fut<'_, Result<(), String>>;
@@ -58,7 +58,7 @@ pub struct PlatformFault {
 }
 
 /// A fault in force.
-pub struct InForce {
+pub struct ActiveFault {
     /// What was injected, for the history.
     pub detail: Value,
     /// Heals it. Returns whether it was observed to take effect, and what was observed.

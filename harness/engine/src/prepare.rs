@@ -34,12 +34,13 @@ impl Cluster {
         let warning = self.prepare_tmp(schedule);
         if nemesis::needed(schedule, Need::Clock) {
             let way = crate::clock::way().map_err(|e| io::Error::other(e.to_string()))?;
-            self.clocks = Clocks::create(&self.site, &self.nodes(), way)?;
+            self.clocks = Clocks::create(&self.run_dir, &self.nodes(), way)?;
         }
         if let Some(way) = crate::disk::way(|need| nemesis::needed(schedule, need))?
             && let Some(first) = self.members.first()
         {
-            let place = |node| (node, self.site.data(node), self.site.node(node).join("disk.log"));
+            let place =
+                |node| (node, self.run_dir.data(node), self.run_dir.node(node).join("disk.log"));
             let parent = |node| self.tmp.as_ref()?.namespace(node);
             self.disks = Disks::open(&first.exe, way, self.nodes().into_iter().map(place), parent)?;
         }
@@ -73,7 +74,7 @@ impl Cluster {
             let user = self.target.command(member).ok().flatten().and_then(|c| c.user);
             user.is_none() && self.network.group(member.id).is_none()
         });
-        match PrivateTmp::create(&first.exe, &self.site, nodes, shared, one_user) {
+        match PrivateTmp::create(&first.exe, &self.run_dir, nodes, shared, one_user) {
             Ok(tmp) => {
                 self.tmp = Some(Arc::new(tmp));
                 misplaced
@@ -125,7 +126,7 @@ impl Cluster {
         open: impl Fn(&dyn Remote, NodeId, &Path) -> Result<T, String> + Copy + Send + 'static,
     ) -> Result<BTreeMap<NodeId, T>, String> {
         let opening = self.nodes().into_iter().map(|node| {
-            let (remote, log) = (remote.clone(), self.site.node(node).join(log));
+            let (remote, log) = (remote.clone(), self.run_dir.node(node).join(log));
             task::spawn_blocking(move || {
                 let opened = open(&*remote, node, &log);
                 opened.map(|opened| (node, opened)).map_err(|why| format!("{node}: {why}"))

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 pub(crate) use crate::machines::LOST;
-pub use crate::machines::{Act, NODE_LOST, Remote, RemoteHelper};
+pub use crate::machines::{NODE_LOST, Remote, RemoteAction, RemoteHelper};
 use crate::need::{Need, Unavailable};
 use crate::network::{Network, NetworkError, Spec};
 

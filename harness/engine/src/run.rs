@@ -24,13 +24,13 @@ use crate::network::{Network, Party};
 use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
 use crate::resilience::RetryPolicy;
-use crate::site::Site;
+use crate::run_dir::RunDir;
 use crate::target::{Connect, Member, Printed, Target};
 use crate::task;
 use crate::undo::UndoLog;
 
 /// How long the closing operations may take beyond their own timeouts.
-pub const CLOSING: Duration = Duration::from_secs(20);
+pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
@@ -42,7 +42,7 @@ pub struct Setup {
     /// The network, already open.
     pub network: Arc<dyn Network>,
     /// The run folder.
-    pub site: Site,
+    pub run_dir: RunDir,
     /// The danso binary, for bundled nodes.
     pub exe: PathBuf,
     /// Creates the clients; `None` uses the target's own clients.
@@ -65,7 +65,7 @@ pub struct Setup {
 
 /// The facts about a run that are not in its history.
 #[derive(Clone, Debug)]
-pub struct Facts {
+pub struct RunStats {
     /// Time 0 of the history.
     pub base: Instant,
     /// From the first start of a process until all nodes were ready.
@@ -111,15 +111,15 @@ pub enum RunError {
 ///
 /// # Errors
 /// See [`RunError`]. The events recorded until then are in the run folder.
-pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
+pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let folder = |path: PathBuf| move |error| RunError::Folder { path, error };
-    let site = setup.site.clone();
-    let undo = UndoLog::create(&site.undo()).map_err(folder(site.undo()))?;
+    let run_dir = setup.run_dir.clone();
+    let undo = UndoLog::create(&run_dir.undo()).map_err(folder(run_dir.undo()))?;
     for node in NodeId::all(plan.target.nodes()) {
-        std::fs::create_dir_all(site.node(node)).map_err(folder(site.node(node)))?;
+        std::fs::create_dir_all(run_dir.node(node)).map_err(folder(run_dir.node(node)))?;
     }
-    let recorder = Recorder::create(&site.history(), setup.interrupt.clone())
-        .map_err(folder(site.history()))?;
+    let recorder = Recorder::create(&run_dir.history(), setup.interrupt.clone())
+        .map_err(folder(run_dir.history()))?;
     if let Ok(now) = nix::time::clock_gettime(nix::time::ClockId::CLOCK_MONOTONIC) {
         let base = Duration::from(now).saturating_sub(recorder.base().elapsed());
         tracing::info!(monotonic_ns = base.as_nanos(), "time 0 of the history");
@@ -130,7 +130,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<Facts, RunError> {
     let members = members(plan, &setup);
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
-    let mut cluster = Cluster::new(target, members, network, site).map_err(internal)?;
+    let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
     let warnings = cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
     let cluster = Arc::new(cluster);
     let control = setup.network.runtime(Party::Control);
@@ -161,9 +161,9 @@ fn members(plan: &Plan, setup: &Setup) -> Vec<Member> {
     let member = |(id, seed): (&NodeId, &u64)| Member {
         id: *id,
         all: all.clone(),
-        data: setup.site.data(*id),
-        conf: setup.site.node(*id).join("conf"),
-        printed: Printed::new(setup.site.node(*id)),
+        data: setup.run_dir.data(*id),
+        conf: setup.run_dir.node(*id).join("conf"),
+        printed: Printed::new(setup.run_dir.node(*id)),
         seed: *seed,
         exe: setup.exe.clone(),
         options: options.clone(),

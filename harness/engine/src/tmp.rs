@@ -34,7 +34,7 @@ pub(crate) use self::helper::helper;
 use self::helper::{Reply, Request};
 use crate::helper::Helper;
 use crate::mount_namespace::MountNamespace;
-use crate::site::Site;
+use crate::run_dir::RunDir;
 use crate::task;
 
 /// The file in the run folder with what the helper has reported, if anything.
@@ -62,12 +62,12 @@ impl PrivateTmp {
     /// If this machine does not allow it.
     pub(crate) fn create(
         exe: &Path,
-        site: &Site,
+        run_dir: &RunDir,
         nodes: u16,
         mut shared: Vec<PathBuf>,
         one_user: bool,
     ) -> io::Result<PrivateTmp> {
-        let run = site.root().canonicalize()?;
+        let run = run_dir.root().canonicalize()?;
         let mut command = Command::new(exe);
         command.args([crate::internal::tools::WORD, "tmp"]);
         let helper = Helper::start(command, &run.join(LOG))?;

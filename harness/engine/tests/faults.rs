@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
 use danso_engine::recorder::Observer;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_engine::target::{Client, Destination, Fut, Member, NodeCommand, Target};
-use danso_engine::{Facts, RunError, Setup, run};
+use danso_engine::{RunError, RunStats, Setup, run};
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, FaultId, History, NodeId, Outcome, Process, Value};
 use nix::time::{ClockId, clock_gettime};
@@ -108,9 +108,9 @@ impl Case {
     }
 }
 
-fn go(case: Case) -> (Result<Facts, RunError>, History, Site, tempfile::TempDir) {
+fn go(case: Case) -> (Result<RunStats, RunError>, History, RunDir, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
-    let site = common::site(dir.path(), "ticker");
+    let run_dir = common::run_dir(dir.path(), "ticker");
     let asked = case.asked();
     let interrupt = Interrupt::default();
     let raise = interrupt.clone();
@@ -123,20 +123,27 @@ fn go(case: Case) -> (Result<Facts, RunError>, History, Site, tempfile::TempDir)
             _ => ControlFlow::Continue(()),
         })
     });
-    let setup = Setup { interrupt, observer, ..asked.setup(&site, Ticker { script: case.script }) };
+    let setup =
+        Setup { interrupt, observer, ..asked.setup(&run_dir, Ticker { script: case.script }) };
     let facts = run(&asked.plan(), setup);
-    let history = common::recorded(&site);
-    (facts, history, site, dir)
+    let history = common::recorded(&run_dir);
+    (facts, history, run_dir, dir)
 }
 
-fn ticks(site: &Site, node: u16) -> Vec<u64> {
-    let log = std::fs::read_to_string(site.node(NodeId(node)).join("stdout.log")).unwrap();
+fn ticks(run_dir: &RunDir, node: u16) -> Vec<u64> {
+    let log = std::fs::read_to_string(run_dir.node(NodeId(node)).join("stdout.log")).unwrap();
     log.lines().filter_map(|l| l.parse().ok()).collect()
 }
 
 /// How often a node ticked while the first fault was in force: after its injection was recorded and
 /// before its planned end, this long after the beginning of the load.
-fn ticks_during(facts: &Facts, history: &History, site: &Site, node: u16, end: Duration) -> usize {
+fn ticks_during(
+    facts: &RunStats,
+    history: &History,
+    run_dir: &RunDir,
+    node: u16,
+    end: Duration,
+) -> usize {
     // The nodes print the real clock.
     let now = Duration::from(clock_gettime(ClockId::CLOCK_REALTIME).unwrap());
     let zero = (now - facts.base.elapsed()).as_nanos() as u64;
@@ -146,11 +153,11 @@ fn ticks_during(facts: &Facts, history: &History, site: &Site, node: u16, end: D
     };
     let injected = time(&|note| note.fault == Some(FaultId(0)));
     let healed = time(&|note| note.value == "load".into()) + end.as_nanos() as u64;
-    ticks(site, node).into_iter().filter(|tick| (injected..healed).contains(tick)).count()
+    ticks(run_dir, node).into_iter().filter(|tick| (injected..healed).contains(tick)).count()
 }
 
-fn starts(site: &Site, node: u16) -> usize {
-    let log = std::fs::read_to_string(site.node(NodeId(node)).join("stdout.log")).unwrap();
+fn starts(run_dir: &RunDir, node: u16) -> usize {
+    let log = std::fs::read_to_string(run_dir.node(NodeId(node)).join("stdout.log")).unwrap();
     log.lines().filter(|l| *l == "started").count()
 }
 
@@ -168,13 +175,13 @@ fn bits(history: &History) -> Vec<bool> {
 #[test]
 fn a_paused_node_misses_time_and_does_not_know() {
     let args = vec![("nodes", "n1".into()), ("at", ["200ms"].into()), ("for", "1100ms".into())];
-    let (facts, history, site, _dir) =
+    let (facts, history, run_dir, _dir) =
         go(Case { faults: vec![("pause", args)], ..Case::default() });
     let facts = facts.unwrap();
-    let ticks = |node| ticks_during(&facts, &history, &site, node, Duration::from_millis(1300));
+    let ticks = |node| ticks_during(&facts, &history, &run_dir, node, Duration::from_millis(1300));
     assert_eq!(ticks(1), 0, "n1 was paused");
     assert!(ticks(2) > 0, "n2 was not paused");
-    assert_eq!(starts(&site, 1), 1, "it never ended");
+    assert_eq!(starts(&run_dir, 1), 1, "it never ended");
     assert_eq!(bits(&history), [true]);
     assert_eq!(notes(&history, "pause")[0].nodes, [NodeId(1)]);
 }
@@ -183,13 +190,14 @@ fn a_paused_node_misses_time_and_does_not_know() {
 fn a_killed_node_starts_again_in_the_same_place() {
     let args =
         vec![("nodes", "primaries".into()), ("at", ["300ms"].into()), ("for", "400ms".into())];
-    let (facts, history, site, _dir) = go(Case { faults: vec![("kill", args)], ..Case::default() });
-    assert_eq!((starts(&site, 1), starts(&site, 2)), (1, 2), "n2 leads, so n2 was killed");
+    let (facts, history, run_dir, _dir) =
+        go(Case { faults: vec![("kill", args)], ..Case::default() });
+    assert_eq!((starts(&run_dir, 1), starts(&run_dir, 2)), (1, 2), "n2 leads, so n2 was killed");
     let end = Duration::from_millis(700);
-    assert_eq!(ticks_during(&facts.unwrap(), &history, &site, 2, end), 0);
+    assert_eq!(ticks_during(&facts.unwrap(), &history, &run_dir, 2, end), 0);
     assert_eq!(bits(&history), [true]);
     assert!(notes(&history, note::NODE_CRASHED).is_empty(), "it was asked for");
-    let undo = std::fs::read_to_string(site.undo()).unwrap();
+    let undo = std::fs::read_to_string(run_dir.undo()).unwrap();
     assert!(undo.contains("\"undo\":\"open\"") && undo.contains("\"undo\":\"done\""));
 }
 
@@ -242,10 +250,11 @@ fn what_faults_do_to_nodes_is_noted_in_its_order() {
 fn a_follower_is_the_one_behind_the_leader() {
     let args =
         vec![("nodes", "follower".into()), ("at", ["300ms"].into()), ("for", "200ms".into())];
-    let (facts, history, site, _dir) = go(Case { faults: vec![("kill", args)], ..Case::default() });
+    let (facts, history, run_dir, _dir) =
+        go(Case { faults: vec![("kill", args)], ..Case::default() });
     facts.unwrap();
     assert_eq!(notes(&history, "kill")[0].nodes, [NodeId(3)], "n2 leads");
-    assert_eq!((starts(&site, 2), starts(&site, 3)), (1, 2));
+    assert_eq!((starts(&run_dir, 2), starts(&run_dir, 3)), (1, 2));
 }
 
 #[test]
@@ -259,11 +268,11 @@ fn a_fault_can_wait_for_a_line_of_log() {
     // Repeated, because nothing that was printed before the load counts.
     let speaks = "while true; do echo now; sleep 0.05; done";
     let script = format!("echo started; case $PWD in */n3/*) {speaks};; esac; sleep 60");
-    let (facts, history, site, _dir) =
+    let (facts, history, run_dir, _dir) =
         go(Case { faults: vec![("kill", args)], script: script.leak(), ..Case::default() });
     facts.unwrap();
     assert_eq!(notes(&history, "kill")[0].nodes, [NodeId(3)]);
-    assert_eq!(starts(&site, 3), 2);
+    assert_eq!(starts(&run_dir, 3), 2);
 }
 
 #[test]
@@ -355,10 +364,10 @@ fn a_cluster_that_does_not_come_up_is_an_error_with_its_last_words() {
         }
     }
     let dir = tempfile::tempdir().unwrap();
-    let site = common::site(dir.path(), "dies");
+    let run_dir = common::run_dir(dir.path(), "dies");
     let case = Case::default();
     let asked = case.asked();
-    let error = run(&asked.plan(), asked.setup(&site, Dies)).unwrap_err().to_string();
+    let error = run(&asked.plan(), asked.setup(&run_dir, Dies)).unwrap_err().to_string();
     assert!(error.contains("port 7000 is taken"), "{error}");
     assert!(Path::new("/bin/sh").exists());
 }
@@ -381,11 +390,11 @@ fn each_injection_affects_its_own_nodes() {
         ("kill", vec![("nodes", node.into()), ("at", at.into()), ("for", "200ms".into())])
     };
     let faults = vec![kill("n1", "0s"), kill("n3", "400ms")];
-    let (facts, history, site, _dir) = go(Case { faults, ..Case::default() });
+    let (facts, history, run_dir, _dir) = go(Case { faults, ..Case::default() });
     facts.unwrap();
     assert_eq!(bits(&history), [true, true]);
     assert_eq!(notes(&history, "kill")[1].nodes, [NodeId(3)]);
-    assert_eq!((starts(&site, 1), starts(&site, 2), starts(&site, 3)), (2, 1, 2));
+    assert_eq!((starts(&run_dir, 1), starts(&run_dir, 2), starts(&run_dir, 3)), (2, 1, 2));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use danso_engine::cluster::Cluster;
 use danso_engine::nemesis::{Active, DrawContext, Effect, available, find};
 use danso_engine::network::{self, Backend, Choice, Spec};
 use danso_engine::process::NodeEventKind;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Printed, Target};
 use danso_testing::skip;
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Process, Rng, Schedule, Start, Value};
@@ -58,7 +58,7 @@ impl Target for Script {
 /// Three nodes that run a script.
 struct World {
     cluster: Arc<Cluster>,
-    site: Site,
+    run_dir: RunDir,
     capabilities: Capabilities,
     _dir: tempfile::TempDir,
 }
@@ -71,16 +71,16 @@ impl World {
     /// Prepares what a fault of this kind needs.
     fn new(script: &'static str, kind: &'static str) -> World {
         let dir = tempfile::tempdir().unwrap();
-        let site = Site::create(dir.path(), "script", "now").unwrap();
+        let run_dir = RunDir::create(dir.path(), "script", "now").unwrap();
         let ids = NodeId::all(3);
         let network = network::prepare(Choice::None).unwrap();
         let network = network.open(&Spec::new(ids.clone(), vec![7000])).unwrap();
         let member = |id: &NodeId| Member {
             id: *id,
             all: ids.clone(),
-            data: site.data(*id),
-            conf: site.node(*id).join("conf"),
-            printed: Printed::new(site.node(*id)),
+            data: run_dir.data(*id),
+            conf: run_dir.node(*id).join("conf"),
+            printed: Printed::new(run_dir.node(*id)),
             seed: 1,
             exe: env!("CARGO_BIN_EXE_danso-internal").into(),
             options: Arc::default(),
@@ -88,7 +88,7 @@ impl World {
         };
         let members = ids.iter().map(member).collect();
         let mut cluster =
-            Cluster::new(Arc::new(Script(script)), members, network, site.clone()).unwrap();
+            Cluster::new(Arc::new(Script(script)), members, network, run_dir.clone()).unwrap();
         let fault = Fault {
             kind: kind.into(),
             nodes: Nodes::These(vec![N1]),
@@ -98,11 +98,11 @@ impl World {
         let injection = Injection { id: FaultId(0), fault, start, lasts: TIMEOUT };
         cluster.prepare(&Schedule::new(vec![injection])).unwrap();
         for node in &ids {
-            std::fs::create_dir_all(site.node(*node)).unwrap();
+            std::fs::create_dir_all(run_dir.node(*node)).unwrap();
             cluster.start(*node).unwrap();
         }
         let capabilities = Capabilities::new(Backend::None, true, Vec::new());
-        World { cluster: Arc::new(cluster), site, capabilities, _dir: dir }
+        World { cluster: Arc::new(cluster), run_dir, capabilities, _dir: dir }
     }
 
     async fn inject(&self, kind: &str, entries: &[(&str, Value)]) -> Active {
@@ -128,7 +128,7 @@ impl World {
     }
 
     fn said(&self, node: NodeId) -> Vec<String> {
-        let path = self.site.node(node).join("stdout.log");
+        let path = self.run_dir.node(node).join("stdout.log");
         std::fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
     }
 
@@ -178,7 +178,7 @@ async fn stop_lets_a_node_tidy_up_and_kill_does_not() {
     assert!(effect.observed && effect.words.contains("exit status 0"), "{effect:?}");
     wait_for("n1 again", || (world.count(N1, "up") == 2).then_some(())).await;
     let active = world.inject("kill", &[on_n1(), ("wipe", true.into())]).await;
-    assert_eq!(std::fs::read_dir(world.site.data(N1)).unwrap().count(), 0, "its disk is empty");
+    assert_eq!(std::fs::read_dir(world.run_dir.data(N1)).unwrap().count(), 0, "its disk is empty");
     let effect = world.heal(active).await;
     assert!(effect.observed && effect.words.contains("SIGKILL"), "{effect:?}");
     assert!(effect.words.contains("disk emptied"), "{effect:?}");

@@ -51,6 +51,7 @@ impl Nodes {
     }
 
     /// The former name of [`Nodes::from_word`].
+    #[deprecated(note = "renamed to `from_word`")]
     pub fn of_word(word: &str) -> Option<Nodes> {
         Nodes::from_word(word)
     }

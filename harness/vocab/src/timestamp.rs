@@ -18,6 +18,7 @@ pub struct Timestamp(Duration);
 impl Timestamp {
     /// The current time, for people and for names of files.
     #[expect(clippy::disallowed_methods, reason = "nothing that must be repeatable depends on it")]
+    #[deprecated(note = "use `Timestamp::from(SystemTime::now())`")]
     pub fn now() -> Timestamp {
         SystemTime::now().into()
     }

@@ -33,6 +33,7 @@ impl Verdict {
     }
 
     /// The former name of [`Verdict::from_word`].
+    #[deprecated(note = "renamed to `from_word`")]
     pub fn of_word(word: &str) -> Option<Verdict> {
         Verdict::from_word(word)
     }

@@ -137,7 +137,7 @@ pub fn read(bytes: &[u8]) -> Result<Suite, String> {
 fn load(test: StoredTest) -> Result<Test, String> {
     let load = |t: StoredTry| {
         let verdict = |word: String| {
-            Verdict::of_word(&word).ok_or_else(|| format!("`{word}` is not a verdict"))
+            Verdict::from_word(&word).ok_or_else(|| format!("`{word}` is not a verdict"))
         };
         Ok::<_, String>(Try {
             outcome: outcome(&t.outcome)?,

@@ -80,7 +80,7 @@ pub fn entries(txn: &Call) -> Vec<String> {
 /// The requests to a system, as `[client]` describes them.
 pub(crate) trait ClientProtocol: Send + Sync {
     /// The operations it supports; `None` if only the program that answers knows.
-    fn speaks(&self) -> Option<Vec<String>>;
+    fn supported_ops(&self) -> Option<Vec<String>>;
 
     /// Fails if this machine lacks something it needs: one line, with the fix.
     fn fits(&self) -> Result<(), String> {

@@ -186,7 +186,7 @@ pub(crate) fn build_with(
         let why = "a target of kind external has no roles: remove `role`";
         return Err(ConfigError::new(why).at("role").at("client"));
     }
-    let speaks = protocol.speaks();
+    let supported_ops = protocol.supported_ops();
     let target = External {
         ready: probe(&table.ready, "ready")?,
         primary: probe(&table.primary, "primary")?,
@@ -201,7 +201,7 @@ pub(crate) fn build_with(
         one_queue: one_queue(&settings),
         more: more.clone(),
     };
-    Ok(DeclaredTarget { target: Arc::new(target), nodes: count, speaks })
+    Ok(DeclaredTarget { target: Arc::new(target), nodes: count, supported_ops })
 }
 
 impl External {
@@ -304,9 +304,10 @@ impl Target for External {
                 let why = "its name has no {key}, so messages of earlier runs are consumed as well";
                 facts.insert("queue:".to_owned(), why.into());
             }
-            let speaks = self.protocol.speaks();
-            let known =
-                |call: &&Call| speaks.as_ref().is_none_or(|s| s.iter().any(|f| call.f == *f));
+            let supported_ops = self.protocol.supported_ops();
+            let known = |call: &&Call| {
+                supported_ops.as_ref().is_none_or(|s| s.iter().any(|f| call.f == *f))
+            };
             if let Some(call) = call.filter(known) {
                 let nodes = (1..=self.addresses.len()).map(|id| NodeId(id as u16));
                 let answers = nodes.map(|node| self.initial_read(node, call));

@@ -51,8 +51,6 @@ pub use self::config::{ConfigError, remove_other_spelling, reword_serde_error};
 pub use self::kubernetes::clean as clean_cluster;
 pub use self::maelstrom::availability;
 pub use self::ssh::{clean as clean_hosts, disconnect as disconnect_hosts};
-pub use self::{ConfigError as Mistake, TargetKind as Kind}; // Former names.
-pub use self::{reword_serde_error as nearest, workload_aliases as spoken}; // Former names.
 
 /// A kind of target that a test file can describe.
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +82,7 @@ pub struct DeclaredTarget {
     /// How many nodes it has.
     pub nodes: u16,
     /// The operations its client supports; `None` if only the client program knows them.
-    pub speaks: Option<Vec<String>>,
+    pub supported_ops: Option<Vec<String>>,
 }
 
 /// The folder of the test file, and the settings of `[target]` itself.
@@ -119,7 +117,7 @@ pub struct WorkloadAlias {
     /// Fixed parameters.
     pub params: &'static [Param],
     /// Default parameters.
-    pub usual: &'static [Param],
+    pub defaults: &'static [Param],
 }
 
 /// The workloads for which targets of this kind have names of their own; none if the test file

@@ -181,7 +181,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         services: Arc::default(),
         served: Mutex::default(),
     };
-    Ok(DeclaredTarget { target: Arc::new(target), nodes: inner.nodes, speaks: None })
+    Ok(DeclaredTarget { target: Arc::new(target), nodes: inner.nodes, supported_ops: None })
 }
 
 /// The share of operations that must succeed, from 0 to 1, from the setting `availability`.

@@ -15,8 +15,8 @@ mod tests;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
@@ -65,14 +65,14 @@ fn fit(op: Op<'_>) -> Fit {
             let amount = arg.get("amount").and_then(Value::int);
             match arg.get("from").is_some() && arg.get("to").is_some() && amount.is_some() {
                 true => Fit::Known,
-                false => Fit::Odd("expected {from, to, amount}"),
+                false => Fit::Malformed("expected {from, to, amount}"),
             }
         }
         "read" => match op.ret().as_deref() {
             None | Some(Value::Nil) => Fit::Known,
             Some(_) if !known::is_blank(&op.arg()) => Fit::Known,
             Some(ret) if is_snapshot(ret) => Fit::Known,
-            Some(_) => Fit::Odd("expected {account: balance}, with numbers as balances"),
+            Some(_) => Fit::Malformed("expected {account: balance}, with numbers as balances"),
         },
         _ => Fit::other(op),
     }
@@ -109,7 +109,7 @@ impl Checker for Bank {
         // Without a given total, the majority of the snapshots does not prove the total before an
         // unknown operation.
         let before = if self.total.is_some() { ANOMALIES } else { &["negative-balance"] };
-        let known = Known { names: &["transfer", "read"], certain: &[], before };
+        let known = KnownOps { names: &["transfer", "read"], certain: &[], before };
         known.check(history, fit, || self.account(history, limits))
     }
 }

@@ -1,7 +1,7 @@
 //! [`Echo`]: every result equals its argument.
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{Checker, Finding, History, Limits, Op};
 
@@ -24,7 +24,7 @@ impl Checker for Echo {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let known = Known { names: &["echo"], certain: self.anomalies(), before: &[] };
+        let known = KnownOps { names: &["echo"], certain: self.anomalies(), before: &[] };
         let fit = |op: Op<'_>| if op.f() == "echo" { Fit::Known } else { Fit::other(op) };
         let unknown = |error: CheckError| Finding::unknown(self.name(), error);
         known.check(history, fit, || self.judge(history, limits).unwrap_or_else(unknown))

@@ -3,7 +3,7 @@
 use danso_checkers_common::index::{OptionIdx, Row, indices};
 use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::{Numbering, entry, stored};
-use danso_checkers_common::objects::{Object, twin};
+use danso_checkers_common::objects::{Object, retyped};
 use danso_vocab::{History, Op, Status, Value};
 use index_vec::IndexVec;
 
@@ -146,10 +146,10 @@ impl<'h> Elements<'h> {
 
     /// The value that was added instead of a value that no operation adds: the same number as text,
     /// or the same text as a number.
-    pub(super) fn twin(&mut self, value: &Value) -> Option<Value> {
-        let twin = twin(value)?;
-        let number = self.numbers.id(self.history, self.history.value_id(&twin)?);
-        self.at(number.into()).row.is_some().then_some(twin)
+    pub(super) fn retyped(&mut self, value: &Value) -> Option<Value> {
+        let retyped = retyped(value)?;
+        let number = self.numbers.id(self.history, self.history.value_id(&retyped)?);
+        self.at(number.into()).row.is_some().then_some(retyped)
     }
 
     /// The number of a value that `read` shows, and the reason if it should not be there; reported

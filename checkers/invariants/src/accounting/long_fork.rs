@@ -16,9 +16,9 @@ mod tests;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::describe;
@@ -52,7 +52,7 @@ impl Checker for LongFork {
     }
 }
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["write", "read"],
     certain: &[],
     before: &["long-fork", "aborted-read", "unexpected-value"],
@@ -62,7 +62,7 @@ const KNOWN: Known = Known {
 fn fit(op: Op<'_>) -> Fit {
     match op.f() {
         _ if is_txn(&op.arg()) => Fit::Known,
-        "read" | "write" | "txn" => Fit::Odd("expected [[r k nil] …] or [[w k v]]"),
+        "read" | "write" | "txn" => Fit::Malformed("expected [[r k nil] …] or [[w k v]]"),
         _ => Fit::other(op),
     }
 }

@@ -23,10 +23,12 @@ mod finals;
 #[cfg(test)]
 pub(super) mod tests;
 
-use danso_checkers_common::known::{self, Fit, Known};
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_checkers_common::objects::{Object, format_values, judge_each, misread, unanswered_note};
+use danso_checkers_common::objects::{
+    Object, format_values, judge_each, type_mismatch, unanswered_note,
+};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
 use super::elements::{BadElement, ElementIdx, ElementSet, Elements, shown};
@@ -40,7 +42,7 @@ pub struct Set;
 
 const OP_NAMES: &[&str] = &["add", "insert", "broadcast", "read"];
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["add", "read"],
     certain: &["duplicate-element"],
     before: &["unexpected-element", "aborted-read"],
@@ -49,15 +51,17 @@ const KNOWN: Known = Known {
 /// How an operation fits a set that only grows.
 fn fit(op: Op<'_>) -> Fit {
     match op.f() {
-        "add" | "insert" | "broadcast" if op.arg().is_nil() => Fit::Odd("expected an element"),
+        "add" | "insert" | "broadcast" if op.arg().is_nil() => {
+            Fit::Malformed("expected an element")
+        }
         "add" | "insert" | "broadcast" => Fit::Known,
-        "read" if !known::is_blank(&op.arg()) => Fit::Odd("expected a read of the whole set"),
+        "read" if !known::is_blank(&op.arg()) => Fit::Malformed("expected a read of the whole set"),
         "read" if op.ret().is_some_and(|ret| !ret.is_nil() && ret.list().is_none()) => {
-            Fit::Odd("expected a list of elements")
+            Fit::Malformed("expected a list of elements")
         }
         "read" => Fit::Known,
         "contains" | "member" => Fit::Irrelevant,
-        "remove" | "delete" | "del" | "discard" | "clear" | "pop" => Fit::Odd(
+        "remove" | "delete" | "del" | "discard" | "clear" | "pop" => Fit::Malformed(
             "an element that was removed is not lost; --model lin-set and --model or-set know removals",
         ),
         _ => Fit::other(op),
@@ -142,8 +146,8 @@ fn scan_reads<'h>(
             let (number, bad) = elements.see(read, value);
             finals.show(read, number);
             let Some(bad) = bad else { continue };
-            if let (BadElement::Unexpected, Some(twin)) = (&bad, elements.twin(value)) {
-                return Err(CheckError::Input(misread(read, value, &twin)));
+            if let (BadElement::Unexpected, Some(retyped)) = (&bad, elements.retyped(value)) {
+                return Err(CheckError::Input(type_mismatch(read, value, &retyped)));
             }
             report(object, read, value, bad, builder);
         }

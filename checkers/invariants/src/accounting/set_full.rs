@@ -19,8 +19,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::{OptionIdx, Row};
-use danso_checkers_common::ledger::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::time::human;

@@ -1,7 +1,7 @@
 //! Messages that were acknowledged and never delivered.
 
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
-use danso_checkers_common::ledger::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::of_key;
 use danso_vocab::{Limits, Op, Status};

@@ -6,8 +6,8 @@
 //! pair: of all messages whose enqueue had ended by then, only the one whose delivery began last
 //! matters. O(n log n).
 
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
-use danso_checkers_common::ledger::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{Limits, Status};
 

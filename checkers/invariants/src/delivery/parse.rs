@@ -34,12 +34,12 @@ pub(super) fn queue_op(f: &str) -> Option<QueueOp> {
 pub(super) fn fit(op: Op<'_>) -> Fit {
     match queue_op(op.f()) {
         Some(QueueOp::Enqueue) if nothing(&op.arg()) => {
-            Fit::Odd("expected a message; nil and `empty` stand for none")
+            Fit::Malformed("expected a message; nil and `empty` stand for none")
         }
         Some(QueueOp::Drain | QueueOp::DeadLetters)
             if op.ret().is_some_and(|ret| !is_lists(&ret)) =>
         {
-            Fit::Odd("expected a list of messages, or a map with the list `values`")
+            Fit::Malformed("expected a list of messages, or a map with the list `values`")
         }
         Some(_) => Fit::Known,
         None if matches!(op.f(), "nack" | "peek") => Fit::Irrelevant,

@@ -1,10 +1,10 @@
 //! Messages that should not have been delivered: never sent, delivered too often, or already
 //! acknowledged.
 
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
-use danso_checkers_common::ledger::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Limits, Status, Value};
 
 use super::accounts::{Accounts, MessageIdx, Observation, ObservedAs, paired};
@@ -33,7 +33,7 @@ pub(super) fn check(
             never_sent += 1;
             // If one message is recorded in another form, all are, so only the first is checked.
             if never_sent == 1
-                && let Some(why) = message.misread()
+                && let Some(why) = message.type_mismatch()
             {
                 return Err(CheckError::Input(why));
             }
@@ -97,14 +97,14 @@ impl Message<'_, '_> {
 
     /// Why this message, which no operation sends, may still have been sent: it is recorded in
     /// another form. O(n).
-    fn misread(&self) -> Option<String> {
+    fn type_mismatch(&self) -> Option<String> {
         let op = self.accounts.op(self.takes.first()?.row);
         let value = self.accounts.value_ref(self.message)?.value();
         let sent = |value: &Value| {
             self.accounts.sends.items().iter().any(|send| *self.accounts.op(*send).arg() == *value)
         };
-        if let Some(twin) = twin(&value).filter(sent) {
-            return Some(misread(op, &value, &twin));
+        if let Some(retyped) = retyped(&value).filter(sent) {
+            return Some(type_mismatch(op, &value, &retyped));
         }
         let batch = value.list().filter(|list| !list.is_empty())?;
         batch.iter().take(MAX_LOOKUPS).all(sent).then(|| {

@@ -42,7 +42,7 @@ pub(super) fn fit(object: Object, op: Op<'_>) -> Fit {
     match (object, LinSet::word(op.f())) {
         (Object::GSet | Object::OrSet, Some(SetWord::Contains)) => Fit::Irrelevant,
         (Object::GSet, Some(SetWord::Remove)) => {
-            Fit::Odd("a g-set only grows; --model or-set knows removals")
+            Fit::Malformed("a g-set only grows; --model or-set knows removals")
         }
         _ => Fit::other(op),
     }

@@ -2,7 +2,7 @@
 //! wins.
 
 use danso_checkers_common::limits::CheckError;
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Op, Value};
 use rustc_hash::FxHashSet;
 
@@ -44,10 +44,10 @@ pub(super) fn judge(
     for read in key.reads.iter().filter(|read| read.state != initial) {
         let (name, why) = match of(read.state) {
             None => {
-                if let Some((value, twin)) = read_twin(read.op)
-                    && of(value_id(key.history, &twin, elements)).is_some()
+                if let Some((value, retyped)) = read_retyped(read.op)
+                    && of(value_id(key.history, &retyped, elements)).is_some()
                 {
-                    return Err(CheckError::Input(misread(read.op, &value, &twin)));
+                    return Err(CheckError::Input(type_mismatch(read.op, &value, &retyped)));
                 }
                 ("invented-value", "no operation writes it".to_owned())
             }
@@ -97,10 +97,10 @@ pub(super) fn judge(
 }
 
 /// The value that a read shows, and the same value as text or as a number.
-fn read_twin(read: Op<'_>) -> Option<(Value, Value)> {
+fn read_retyped(read: Op<'_>) -> Option<(Value, Value)> {
     let ret = read.ret()?;
     let shown = ret.get("seen").and_then(|_| ret.get("value")).unwrap_or(&ret);
-    Some((shown.clone(), twin(shown)?))
+    Some((shown.clone(), retyped(shown)?))
 }
 
 /// Reports replicas that lack an acknowledged write which no other write overwrote.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use danso_checkers_common::ledger::{FindingBuilder, anomaly};
+use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::objects::{self, unanswered_note};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};

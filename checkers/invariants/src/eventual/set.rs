@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::limits::CheckError;
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::{Op, OpId, Status, Value};
 use index_vec::{IndexVec, index_vec};
@@ -132,12 +132,12 @@ fn unexplained(
             }
             if add.is_none() {
                 let value = elements.value(*element);
-                let added = |twin: &Value| {
-                    let state = elements.find(twin).and_then(|twin| states.get(twin));
+                let added = |retyped: &Value| {
+                    let state = elements.find(retyped).and_then(|retyped| states.get(retyped));
                     state.is_some_and(|state| state.first.is_some())
                 };
-                if let Some(twin) = twin(&value).filter(added) {
-                    return Err(CheckError::Input(misread(read, &value, &twin)));
+                if let Some(retyped) = retyped(&value).filter(added) {
+                    return Err(CheckError::Input(type_mismatch(read, &value, &retyped)));
                 }
             }
             let aborted = add.is_some() && !state.may_have_happened;

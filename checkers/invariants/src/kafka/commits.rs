@@ -1,6 +1,6 @@
 //! Committed offsets.
 
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::CheckError;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;

@@ -26,8 +26,8 @@ mod parse;
 mod tests;
 mod visibility;
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::CheckError;
 use danso_vocab::{History, Limits, Op, Time};
 
@@ -35,7 +35,7 @@ use consumers::Consumers;
 use messages::Messages;
 use parse::Transactions;
 
-pub(super) const KNOWN: Known = Known {
+pub(super) const KNOWN: KnownOps = KnownOps {
     names: &["send", "poll", "txn", "assign", "subscribe", "crash"],
     certain: &[],
     before: &[

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::FxHashMap;

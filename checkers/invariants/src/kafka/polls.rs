@@ -1,8 +1,8 @@
 //! The messages that polls show, and those they skip.
 
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -75,8 +75,10 @@ fn check_sent(
             Some(send) => {
                 ("invented-value", format!("ended before the send of it ({}) began", send.id()))
             }
-            None => match twin(message).filter(|twin| log.sends.contains_key(twin)) {
-                Some(twin) => return Err(CheckError::Input(misread(op, message, &twin))),
+            None => match retyped(message).filter(|retyped| log.sends.contains_key(retyped)) {
+                Some(retyped) => {
+                    return Err(CheckError::Input(type_mismatch(op, message, &retyped)));
+                }
                 None => ("invented-value", "no operation sends it there".to_owned()),
             },
         };

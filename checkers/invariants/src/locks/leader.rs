@@ -6,8 +6,8 @@
 //! terms that one client observes never decrease; if reads are promised to be linearizable, this
 //! also holds for consecutive observations of different clients.
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, describe, judge_each};
@@ -68,7 +68,7 @@ impl Checker for Leader {
     }
 }
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["campaign", "leader"],
     certain: &["two-leaders"],
     before: &["term-regression"],
@@ -84,7 +84,7 @@ fn fit(op: Op<'_>) -> Fit {
     };
     match op.ret().is_none_or(|ret| is_none(&ret)) || Observation::parse(op).is_some() {
         true => Fit::Known,
-        false => Fit::Odd("expected {term, leader}, with a number as term, or nil"),
+        false => Fit::Malformed("expected {term, leader}, with a number as term, or nil"),
     }
 }
 

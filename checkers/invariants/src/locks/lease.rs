@@ -17,8 +17,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use danso_checkers_common::known::{Fit, Known};
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
@@ -95,7 +95,7 @@ impl Checker for LeaseLock {
     }
 }
 
-const KNOWN: Known = Known {
+const KNOWN: KnownOps = KnownOps {
     names: &["acquire", "release", "write", "read"],
     certain: &["token-regression"],
     before: &["two-holders", "stale-holder-accepted", "stale-read"],
@@ -112,7 +112,7 @@ fn fit(op: Op<'_>) -> Fit {
         {
             Fit::Known
         }
-        ("acquire", _) => Fit::Odd(
+        ("acquire", _) => Fit::Malformed(
             "expected {token} with a number, nil for a lock without tokens, or false if the lock is held",
         ),
         ("release" | "write" | "read", _) => Fit::Known,

@@ -3,7 +3,7 @@
 //! Sagas do not promise isolation (Garcia-Molina and Salem 1987, section 3), so this is a
 //! statistic, and an anomaly only if the definition declares a countermeasure.
 
-use danso_checkers_common::ledger::anomaly;
+use danso_checkers_common::finding::anomaly;
 use danso_vocab::{History, Value};
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;

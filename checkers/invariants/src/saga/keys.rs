@@ -1,6 +1,6 @@
 //! Idempotency keys that were used for more than one effect.
 
-use danso_checkers_common::ledger::anomaly;
+use danso_checkers_common::finding::anomaly;
 use danso_vocab::{History, Value};
 use rustc_hash::FxHashMap;
 

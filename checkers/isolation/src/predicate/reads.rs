@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::limits::{CheckError, LimitExceeded, check_time};
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Limits, Status, Value};
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashMap;
@@ -285,11 +285,15 @@ impl<'r, 'h> RowReads<'r, 'h> {
             }
             (None, Observation::Value(value)) => {
                 let value = self.rows.shown(value);
-                let other = twin(value);
+                let other = retyped(value);
                 let known = writes().map(|write| write.value).chain([self.initial[key]]);
                 let mut known = known.map(|value| self.rows.shown(value));
                 if let Some(other) = known.find(|value| Some(*value) == other.as_ref()) {
-                    return Err(CheckError::Input(misread(self.rows.txns[txn].op, value, other)));
+                    return Err(CheckError::Input(type_mismatch(
+                        self.rows.txns[txn].op,
+                        value,
+                        other,
+                    )));
                 }
                 ("invented-value", None)
             }

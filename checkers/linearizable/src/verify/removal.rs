@@ -105,8 +105,8 @@ pub struct RemovalRules {
 }
 
 impl Removal for RemovalRules {
-    fn may_go(&self, i: usize) -> bool {
-        self.may_go(i)
+    fn is_removable(&self, i: usize) -> bool {
+        self.is_removable(i)
     }
 
     fn release(&self, kept: &mut [bool]) {
@@ -293,7 +293,7 @@ impl RemovalRules {
             ObjectKind::Register => self.unread(kept),
             ObjectKind::Container => self.torn(kept),
             ObjectKind::Other => {
-                let gone = (0..self.len()).filter(|i| !kept[*i] && !self.may_go(*i));
+                let gone = (0..self.len()).filter(|i| !kept[*i] && !self.is_removable(*i));
                 let gone: Vec<usize> = gone.collect();
                 let mut stays = (0..self.len()).filter(|i| kept[*i]);
                 let (Some(&first), Some(by)) = (gone.first(), stays.next()) else {
@@ -306,7 +306,7 @@ impl RemovalRules {
     }
 
     /// Whether the rules can ever allow that this operation is omitted.
-    pub(crate) fn may_go(&self, i: usize) -> bool {
+    pub(crate) fn is_removable(&self, i: usize) -> bool {
         let effect = self.acts[i].effect;
         let sees = matches!(effect, Effect::Sees | Effect::Lacks | Effect::Peeks(_));
         self.kind != ObjectKind::Other || sees || effect == Effect::Nothing

@@ -1,7 +1,7 @@
 //! Reads of values that no write can have left.
 
 use danso_checkers_common::limits::CheckError;
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::register::swap;
 use danso_vocab::{Anomaly, Op, Value};
 
@@ -25,9 +25,9 @@ impl ReadsFrom<'_> {
             _ => false,
         };
         let of_key = || self.history.ops().filter(|op| op.key_id() == read.key_id());
-        let twin = twin(&value).filter(|twin| of_key().any(|op| writes(&op, twin)));
-        if let Some(twin) = twin {
-            return Err(CheckError::Input(misread(read, &value, &twin)));
+        let retyped = retyped(&value).filter(|retyped| of_key().any(|op| writes(&op, retyped)));
+        if let Some(retyped) = retyped {
+            return Err(CheckError::Input(type_mismatch(read, &value, &retyped)));
         }
         let write = of_key().find(|op| writes(op, &value));
         Ok(Some(explain::unwritten_value(read, &value, write, ["wrote", "write of it"])))

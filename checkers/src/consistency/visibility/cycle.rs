@@ -12,7 +12,7 @@ use danso_vocab::Limits;
 use index_vec::{IndexVec, index_vec};
 
 use super::{Sessions, session_predecessors};
-use crate::consistency::dependencies::{Cycle, Dependencies, Kinds};
+use crate::consistency::dependencies::{Cycle, Dependencies, EdgeKinds};
 use crate::consistency::entries::{AT_END, Absent, Entries, EntryIdx};
 use crate::consistency::ids::{KeyIdx, OpIdx};
 use crate::consistency::rule::Visibility::{self, Pram, Sequential};
@@ -31,14 +31,14 @@ pub(super) fn find_cycle(
     let previous = session_predecessors(entries, sessions, visibility);
     for ((at, op), previous) in entries.iter().zip(previous) {
         if let Some(previous) = previous.get().filter(|_| visibility != Pram || op.adds.is_some()) {
-            graph.add(previous, at, Kinds::PROCESS);
+            graph.add(previous, at, EdgeKinds::PROCESS);
         }
     }
     for entry in indices(entries.entries.len()) {
         if let Some(older) = entries.previous_writer(entry)
             && let Some(newer) = entries.entries[entry].writer.get()
         {
-            graph.add(older, newer, Kinds::WW);
+            graph.add(older, newer, EdgeKinds::WW);
         }
     }
     let adds = (visibility == Sequential).then(|| Adds::new(entries, &mut graph));
@@ -53,7 +53,7 @@ pub(super) fn find_cycle(
         for entry in entries.last_shown(read).iter().copied() {
             last_read[entry] = OptionIdx::<OpIdx>::from(read);
             if let Some(write) = entries.nearest_writer(entry) {
-                graph.add(write, read, Kinds::WR);
+                graph.add(write, read, EdgeKinds::WR);
             }
         }
         if let Some(adds) = &adds {
@@ -82,7 +82,7 @@ impl Adds {
             log_ends.extend((0..entries.keys).map(|_| graph.add_auxiliary_node()));
             for (at, op, _) in adds().filter(|(.., entry)| entries.entries[*entry].offset == AT_END)
             {
-                graph.add(log_ends[op.key], at, Kinds::PASS);
+                graph.add(log_ends[op.key], at, EdgeKinds::PASS);
             }
         }
         Adds {
@@ -102,7 +102,7 @@ impl Adds {
         graph: &mut Dependencies,
     ) {
         let op = &entries.ops[read];
-        let mut add = |at: OpIdx| graph.add(read, at, Kinds::RW);
+        let mut add = |at: OpIdx| graph.add(read, at, EdgeKinds::RW);
         match op.lacks {
             Absent::Nothing => {}
             Absent::One(element) => self.by_element.of(element).iter().for_each(|at| add(*at)),

@@ -9,7 +9,7 @@ mod merge;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
@@ -41,7 +41,7 @@ pub(crate) struct Loaded {
     pub(crate) format: Format,
     pub(crate) plan: Option<Plan>,
     pub(crate) results: Option<Results>,
-    pub(crate) site: Option<Site>,
+    pub(crate) run_dir: Option<RunDir>,
     /// Notices from reading it.
     pub(crate) notices: Vec<String>,
     /// Where the order of lines, which the history uses, contradicts that of timestamps.
@@ -162,7 +162,7 @@ pub(crate) fn from_history(name: String, history: History) -> Loaded {
         format: Format::Jsonl,
         plan: None,
         results: None,
-        site: None,
+        run_dir: None,
         notices: Vec::new(),
         disorder: None,
         unread: None,
@@ -179,7 +179,7 @@ pub(crate) fn load_run(path: &Path) -> anyhow::Result<Loaded> {
 
 fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
     let run = without_history(path)?;
-    let file = site(path).history();
+    let file = run_dir(path).history();
     // A killed recorder leaves at most one truncated line, in danso's own format.
     let mut options = ReadOptions::from(Options {
         format: Some(Format::Jsonl),
@@ -201,8 +201,8 @@ fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
     Ok(Loaded { history: loaded.history, notices, ..run })
 }
 
-fn site(path: &Path) -> Site {
-    Site::open(path.canonicalize().unwrap_or_else(|_| path.to_owned()))
+fn run_dir(path: &Path) -> RunDir {
+    RunDir::open(path.canonicalize().unwrap_or_else(|_| path.to_owned()))
 }
 
 /// Loads everything in a run folder except its history.
@@ -210,18 +210,18 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
     if !path.join("plan.json").exists() {
         return Err(usage(no_run(path)));
     }
-    let site = site(path);
-    let plan = std::fs::read(site.plan())
-        .map_err(|e| usage(format!("{}: {e}; is this a run folder?", site.plan().display())))?;
-    let plan = codec::plan::read(&plan).map_err(|e| usage(place(&site.plan(), &e)))?;
-    let results = match std::fs::read(site.results()) {
+    let run_dir = run_dir(path);
+    let plan = std::fs::read(run_dir.plan())
+        .map_err(|e| usage(format!("{}: {e}; is this a run folder?", run_dir.plan().display())))?;
+    let plan = codec::plan::read(&plan).map_err(|e| usage(place(&run_dir.plan(), &e)))?;
+    let results = match std::fs::read(run_dir.results()) {
         Ok(bytes) => {
-            Some(codec::results::read(&bytes).map_err(|e| usage(place(&site.results(), &e)))?)
+            Some(codec::results::read(&bytes).map_err(|e| usage(place(&run_dir.results(), &e)))?)
         }
         Err(_) => None,
     };
     let empty = from_history(path.display().to_string(), History::default());
-    Ok(Loaded { plan: Some(plan), results, site: Some(site), ..empty })
+    Ok(Loaded { plan: Some(plan), results, run_dir: Some(run_dir), ..empty })
 }
 
 /// Why this is not a run folder, and what to do with it instead.

@@ -13,8 +13,8 @@ pub(crate) const WARNINGS: &str = "warnings";
 
 /// The page.
 pub(crate) fn html(loaded: &Loaded, results: &Results) -> anyhow::Result<String> {
-    let logs = match (&loaded.site, &loaded.plan) {
-        (Some(site), Some(plan)) => load::logs(site, plan, &loaded.history, results),
+    let logs = match (&loaded.run_dir, &loaded.plan) {
+        (Some(run_dir), Some(plan)) => load::logs(run_dir, plan, &loaded.history, results),
         _ => Vec::new(),
     };
     Ok(danso_reports::html(&record(loaded, results, &logs)))

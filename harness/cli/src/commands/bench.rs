@@ -3,7 +3,7 @@
 use clap::Args;
 use danso_engine::network::{self, Choice, Spec as NetworkSpec};
 use danso_engine::progress::Interrupt;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_vocab::NodeId;
 use danso_vocab::history::Counts;
 
@@ -45,8 +45,8 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         };
         let plan = planner::draw(&Spec::from_options(&test)?, 1)?;
         let parts = Parts::new(&plan)?;
-        let site = Site::create(&out, target, "bench")?;
-        std::fs::write(site.plan(), danso_vocab::codec::plan::write(&plan))?;
+        let run_dir = RunDir::create(&out, target, "bench")?;
+        std::fs::write(run_dir.plan(), danso_vocab::codec::plan::write(&plan))?;
         let nodes = NodeId::all(plan.target.nodes());
         let network = prepared.open(&NetworkSpec::new(nodes, parts.target.ports().to_vec()))?;
         let launch = Launch {
@@ -62,8 +62,8 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
             reproduce: String::new(),
             observer: &Terminal,
         };
-        let facts = launch.execute(&site, network)?;
-        let (results, checked) = timed(|| conclude(&site, &parts, &budget, None));
+        let facts = launch.execute(&run_dir, network)?;
+        let (results, checked) = timed(|| conclude(&run_dir, &parts, &budget, None));
         let (_, results) = results?;
         let ops: u64 = results.counts.values().copied().map(Counts::total).sum();
         let rate = ops as f64 / plan.load.time.as_secs_f64();

@@ -29,9 +29,9 @@ pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
         Some(results) => results.clone(),
         None => recheck_run(&loaded, &Budget::with_defaults(&Terminal))?,
     };
-    let site = loaded.site.as_ref().context("a run folder has a place")?;
+    let run_dir = loaded.run_dir.as_ref().context("a run folder has a place")?;
     let html = html(&loaded, &results)?;
-    write_whole(&site.report(), html.as_bytes())?;
-    say!("report: {}", site.report().display());
+    write_whole(&run_dir.report(), html.as_bytes())?;
+    say!("report: {}", run_dir.report().display());
     Ok(Exit::Valid)
 }

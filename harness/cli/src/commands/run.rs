@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_engine::network::{self, Choice};
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -79,22 +79,22 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     .run(&prepared)?;
     summary::print(&ended.loaded, &ended.results);
     ended.ensure_complete()?;
-    say!("report      {}", ended.site.report().display());
+    say!("report      {}", ended.run_dir.report().display());
     if args.discard_data && ended.results.verdict == Verdict::Valid {
-        discard_data(&ended.site, &plan);
+        discard_data(&ended.run_dir, &plan);
     }
     let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::report(&suite)?;
     if args.json {
-        json::print_stored(&codec::results::write(&ended.results), ended.site.root())?;
+        json::print_stored(&codec::results::write(&ended.results), ended.run_dir.root())?;
     }
     Ok(Exit::from_verdict(ended.results.verdict))
 }
 
 /// Deletes the data folders of the nodes. A folder that stays does not change the verdict.
-fn discard_data(site: &Site, plan: &Plan) {
-    for folder in NodeId::all(plan.target.nodes()).into_iter().map(|node| site.data(node)) {
+fn discard_data(run_dir: &RunDir, plan: &Plan) {
+    for folder in NodeId::all(plan.target.nodes()).into_iter().map(|node| run_dir.data(node)) {
         match std::fs::remove_dir_all(&folder) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                 say!("note: --discard-data: {}: {error}; remove it by hand", folder.display());

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
 use danso_vocab::Verdict;
 
@@ -45,7 +45,7 @@ enum WorkerEvent {
 /// If no cluster can be run, or the results cannot be stored.
 pub(super) fn run(
     options: &HuntOptions,
-    site: &Site,
+    run_dir: &RunDir,
     search: PlanSearch,
     store: Option<&CorpusStore>,
     hunt: Hunt,
@@ -54,7 +54,7 @@ pub(super) fn run(
 ) -> anyhow::Result<Hunt> {
     let mut state = HuntState {
         options,
-        site,
+        run_dir,
         store,
         search,
         hunt,
@@ -81,7 +81,7 @@ pub(super) fn run(
                 && let Some(i) = state.to_shrink.pop_front()
             {
                 let (sender, run, test) = (sender.clone(), state.run_folder(i), state.test_file(i));
-                let out = site.root().join(format!("s{}", i + 1));
+                let out = run_dir.root().join(format!("s{}", i + 1));
                 let deadline = state.since + options.budget;
                 scope.spawn(move || {
                     let shrunk =
@@ -152,7 +152,7 @@ pub(super) fn run(
 /// A hunt that is running.
 struct HuntState<'a> {
     options: &'a HuntOptions,
-    site: &'a Site,
+    run_dir: &'a RunDir,
     store: Option<&'a CorpusStore>,
     search: PlanSearch,
     hunt: Hunt,
@@ -207,12 +207,12 @@ impl HuntState<'_> {
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
         self.begun += 1;
-        (self.begun, self.site.root().join(self.begun.to_string()))
+        (self.begun, self.run_dir.root().join(self.begun.to_string()))
     }
 
     fn ended(&mut self, number: u32, trial: Trial, interrupt: &Interrupt) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
-        let out = self.site.root().join(number.to_string());
+        let out = self.run_dir.root().join(number.to_string());
         let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == Verdict::Invalid);
         if interrupt.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
@@ -273,7 +273,7 @@ impl HuntState<'_> {
             reproduce: shell::quote(["danso", "replay", &shown]),
             folder: Some(
                 folder
-                    .strip_prefix(self.site.root())
+                    .strip_prefix(self.run_dir.root())
                     .unwrap_or(&folder)
                     .to_string_lossy()
                     .into_owned(),
@@ -315,21 +315,21 @@ impl HuntState<'_> {
     }
 
     fn run_folder(&self, i: usize) -> PathBuf {
-        self.site.root().join(self.hunt.found[i].folder.as_deref().unwrap_or_default())
+        self.run_dir.root().join(self.hunt.found[i].folder.as_deref().unwrap_or_default())
     }
 
     fn test_file(&self, i: usize) -> PathBuf {
         let name = self.hunt.found[i].anomalies.first().map_or("anomaly", |name| name);
         let name = name.split(':').next().unwrap_or(name);
         let stem = folder_name(&format!("{}-{name}", self.hunt.name), "hunt");
-        free_file(&tests_folder(self.options, self.site), &stem)
+        free_file(&tests_folder(self.options, self.run_dir), &stem)
     }
 
     fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let found = &mut self.hunt.found[i];
         found.recurs = smallest.words;
-        let inside = |file: &PathBuf| Some(file.strip_prefix(self.site.root()).ok()?.to_owned());
+        let inside = |file: &PathBuf| Some(file.strip_prefix(self.run_dir.root()).ok()?.to_owned());
         let history = smallest.history.as_ref().and_then(inside);
         found.history = history.map(|file| file.to_string_lossy().into_owned());
         if let Some(file) = smallest.file {
@@ -342,7 +342,7 @@ impl HuntState<'_> {
         } else {
             self.observer.message(&format!("no test     {}", found.recurs));
         }
-        remove(&self.site.root().join(format!("s{}", i + 1)))?;
+        remove(&self.run_dir.root().join(format!("s{}", i + 1)))?;
         self.write()
     }
 
@@ -380,7 +380,7 @@ impl HuntState<'_> {
                 .into(),
         };
         self.hunt.faults = kinds.iter().map(row).collect();
-        let root = self.site.root();
+        let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_vocab::{Finding, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
@@ -58,10 +58,10 @@ pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
 fn seen(folder: &Path, results: &Results) -> anyhow::Result<TrialResult> {
     let loaded = load::load_run(folder)?;
     let nodes = loaded.plan.as_ref().map_or(0, |plan| plan.target.nodes());
-    let site = Site::open(folder);
+    let run_dir = RunDir::open(folder);
     let files = NodeId::all(nodes)
         .into_iter()
-        .flat_map(|node| ["stderr.log", "stdout.log"].map(|name| site.node(node).join(name)));
+        .flat_map(|node| ["stderr.log", "stdout.log"].map(|name| run_dir.node(node).join(name)));
     // A node without a log has printed nothing.
     let logs: Vec<String> = files.filter_map(|file| read_log(&file).ok()).collect();
     let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);

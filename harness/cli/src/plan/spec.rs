@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use danso_adapters::Mistake;
+use danso_adapters::ConfigError;
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
 use danso_vocab::time::parse_duration;
@@ -262,7 +262,7 @@ impl Spec {
     }
 
     /// A mistake in a table of the file.
-    fn mistaken(&self, mut mistake: Mistake, table: &[&str]) -> anyhow::Error {
+    fn mistaken(&self, mut mistake: ConfigError, table: &[&str]) -> anyhow::Error {
         mistake.at.splice(..0, table.iter().map(ToString::to_string));
         self.blame(Some(ErrorSubject::Setting(mistake.at)), &mistake.why)
     }
@@ -311,7 +311,7 @@ fn ipv6(word: &str) -> Result<bool, String> {
 }
 
 fn verdict(word: &str) -> Result<Verdict, String> {
-    Verdict::of_word(word)
+    Verdict::from_word(word)
         .ok_or_else(|| format!("expect.verdict is `{word}`, but must be valid, unknown or invalid"))
 }
 

@@ -12,8 +12,8 @@ use danso_engine::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
 use danso_engine::progress::{Interrupt, Monitor};
-use danso_engine::site::Site;
-use danso_engine::{Facts, RunError, Setup};
+use danso_engine::run_dir::RunDir;
+use danso_engine::{RunError, RunStats, Setup};
 use danso_vocab::event::note;
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 
@@ -49,7 +49,7 @@ pub(crate) struct Launch<'a> {
 
 /// A finished run.
 pub(crate) struct FinishedRun {
-    pub(crate) site: Site,
+    pub(crate) run_dir: RunDir,
     pub(crate) loaded: Loaded,
     pub(crate) results: Results,
     /// Why the history is incomplete, if it is.
@@ -64,7 +64,7 @@ impl FinishedRun {
     /// If the history or the report could not be written.
     pub(crate) fn ensure_complete(&mut self) -> anyhow::Result<()> {
         if let Some(why) = &self.torn {
-            let history = self.site.history();
+            let history = self.run_dir.history();
             anyhow::bail!("{}: {why}; free some space and run again", history.display());
         }
         std::mem::replace(&mut self.stored, Ok(()))
@@ -78,12 +78,12 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
-        let site = site(self.out, self.plan)?;
+        let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
-            RunLock::hold(site.root()).with_context(|| site.root().display().to_string())?;
-        let _log = log::start(&site, self.observer)?;
+            RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
+        let _log = log::start(&run_dir, self.observer)?;
         prepared.notes.iter().for_each(|note| self.observer.message(&format!("network: {note}")));
-        let network_spec = self.network_spec(&site);
+        let network_spec = self.network_spec(&run_dir);
         let network = match self.parts.target.hosts() {
             Some(hosts) => hosts.open(&network_spec)?,
             None => prepared.open(&network_spec)?,
@@ -98,13 +98,13 @@ impl Launch<'_> {
         self.observer.message(&format!("network: {word}: {about}"));
         let network_handle = network.clone();
         if let Some(live_check) = &mut self.live_check {
-            live_check.follow(site.root())?;
+            live_check.follow(run_dir.root())?;
         }
-        let facts = match self.execute(&site, network) {
+        let facts = match self.execute(&run_dir, network) {
             Ok(facts) => Some(facts),
             // A truncated history is still worth checking; the exit code reports the failure.
             Err(RunError::Recording(_)) => None,
-            Err(error) => return Err(error).with_context(|| site.root().display().to_string()),
+            Err(error) => return Err(error).with_context(|| run_dir.root().display().to_string()),
         };
         if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {
             self.observer
@@ -115,7 +115,7 @@ impl Launch<'_> {
         self.observer.message("checking…");
         // The cause of the interruption may have prevented its record in the history.
         let interrupted = self.interrupt.raised();
-        let (loaded, mut results) = conclude(&site, self.parts, self.budget, interrupted)?;
+        let (loaded, mut results) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
         loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
         results.environment =
             environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
@@ -135,9 +135,9 @@ impl Launch<'_> {
             results.environment.insert(record::WARNINGS.to_owned(), warnings.join("; "));
         }
         results.reproduce.clone_from(&self.reproduce);
-        let stored = store(&site, &loaded, &results);
+        let stored = store(&run_dir, &loaded, &results);
         let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
-        Ok(FinishedRun { site, loaded, results, torn, stored })
+        Ok(FinishedRun { run_dir, loaded, results, torn, stored })
     }
 
     /// Runs the plan and records the history.
@@ -146,15 +146,15 @@ impl Launch<'_> {
     /// As [`danso_engine::run`].
     pub(crate) fn execute(
         &self,
-        site: &Site,
+        run_dir: &RunDir,
         network: Arc<dyn Network>,
-    ) -> Result<Facts, RunError> {
+    ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
         let setup = Setup {
             target: target.clone(),
             network,
-            site: site.clone(),
+            run_dir: run_dir.clone(),
             exe: self.exe.to_owned(),
             connect: connect.clone(),
             load: self.parts.generators(false),
@@ -170,15 +170,15 @@ impl Launch<'_> {
     }
 
     /// The network that the run requires.
-    fn network_spec(&self, site: &Site) -> NetworkSpec {
+    fn network_spec(&self, run_dir: &RunDir) -> NetworkSpec {
         let nodes = NodeId::all(self.plan.target.nodes());
         let mut spec = NetworkSpec::new(nodes, self.parts.target.ports().to_vec());
         if self.plan.ipv6 {
             spec.ip = Ip::V6;
         }
         spec.seed = danso_vocab::Rng::new(self.plan.seed).split("network").seed();
-        spec.capture = self.pcap.then(|| site.root().join("nodes"));
-        spec.traffic = self.traffic.then(|| site.root().join("traffic.jsonl"));
+        spec.capture = self.pcap.then(|| run_dir.root().join("nodes"));
+        spec.traffic = self.traffic.then(|| run_dir.root().join("traffic.jsonl"));
         spec
     }
 }
@@ -204,15 +204,16 @@ fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Res
 }
 
 /// Creates the run folder and stores the plan in it.
-fn site(out: &Path, plan: &Plan) -> anyhow::Result<Site> {
+fn run_dir(out: &Path, plan: &Plan) -> anyhow::Result<RunDir> {
     let stamp = now().compact();
     let unwritable = |e: std::io::Error| {
         usage(format!("--out {}: {e}; name a folder that can be written", out.display()))
     };
     let name = run_name::folder(out, plan);
-    let site = Site::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
-    std::fs::write(site.plan(), codec::plan::write(plan)).map_err(unwritable)?;
-    Ok(site)
+    let run_dir =
+        RunDir::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
+    std::fs::write(run_dir.plan(), codec::plan::write(plan)).map_err(unwritable)?;
+    Ok(run_dir)
 }
 
 /// Checks the content of a run folder; `interrupted` is a reason that its history may lack.
@@ -220,13 +221,13 @@ fn site(out: &Path, plan: &Plan) -> anyhow::Result<Site> {
 /// # Errors
 /// If it has no readable history.
 pub(crate) fn conclude(
-    site: &Site,
+    run_dir: &RunDir,
     parts: &Parts,
     budget: &Budget,
     interrupted: Option<String>,
 ) -> anyhow::Result<(Loaded, Results)> {
     let budget = &budget.started();
-    let loaded = load::load_within(site.root(), &LoadOptions::default(), budget)?;
+    let loaded = load::load_within(run_dir.root(), &LoadOptions::default(), budget)?;
     if let Some(results) = loaded.results_if_unread() {
         return Ok((loaded, results));
     }
@@ -235,13 +236,13 @@ pub(crate) fn conclude(
 }
 
 /// Stores results, report and junit.xml; each completely or not at all.
-fn store(site: &Site, loaded: &Loaded, results: &Results) -> anyhow::Result<()> {
-    let stored = write_whole(&site.results(), &codec::results::write(results));
+fn store(run_dir: &RunDir, loaded: &Loaded, results: &Results) -> anyhow::Result<()> {
+    let stored = write_whole(&run_dir.results(), &codec::results::write(results));
     let html = record::html(loaded, results);
-    let stored = stored.and(html.and_then(|html| write_whole(&site.report(), html.as_bytes())));
+    let stored = stored.and(html.and_then(|html| write_whole(&run_dir.report(), html.as_bytes())));
     let Some(plan) = &loaded.plan else { return stored };
     let junit = danso_reports::junit(&junit::from_run(plan, loaded, results));
-    stored.and(write_whole(&site.root().join("junit.xml"), junit.as_bytes()))
+    stored.and(write_whole(&run_dir.root().join("junit.xml"), junit.as_bytes()))
 }
 
 /// The recorded state of a system that was not started for the run.
@@ -258,7 +259,7 @@ fn opening(history: &History) -> Option<String> {
 fn environment(
     network: &str,
     network_handle: Option<&dyn Network>,
-    facts: Option<&Facts>,
+    facts: Option<&RunStats>,
 ) -> BTreeMap<String, String> {
     let mut environment = record::machine();
     environment.insert("network".to_owned(), network.to_owned());
@@ -287,7 +288,7 @@ fn environment(
 fn links(
     environment: &mut BTreeMap<String, String>,
     network_handle: &dyn Network,
-    facts: Option<&Facts>,
+    facts: Option<&RunStats>,
 ) {
     let backend = network_handle.backend();
     for (name, can) in [("links can have", true), ("links cannot have", false)] {

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use anyhow::Context;
 use danso_engine::redact;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt;
@@ -35,10 +35,10 @@ impl Drop for Log {
 ///
 /// # Errors
 /// If it cannot be created.
-pub(crate) fn start(site: &Site, observer: &dyn Observer) -> anyhow::Result<Log> {
+pub(crate) fn start(run_dir: &RunDir, observer: &dyn Observer) -> anyhow::Result<Log> {
     static SUBSCRIBED: OnceLock<bool> = OnceLock::new();
-    let mut file = File::create(site.log())
-        .with_context(|| format!("{} cannot be made", site.log().display()))?;
+    let mut file = File::create(run_dir.log())
+        .with_context(|| format!("{} cannot be made", run_dir.log().display()))?;
     let mut ignored = None;
     let ours = SUBSCRIBED.get_or_init(|| {
         let filter = filter().unwrap_or_else(|note| {

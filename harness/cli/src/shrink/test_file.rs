@@ -176,7 +176,7 @@ fn without_faults(plan: &Plan) -> TestFile {
         // Some kinds get the workload's name automatically.
         let called = options.remove("workload");
         if let Some(called) =
-            called.filter(|_| !danso_adapters::spoken(&plan.target.name).is_empty())
+            called.filter(|_| !danso_adapters::workload_aliases(&plan.target.name).is_empty())
         {
             file.top
                 .iter_mut()

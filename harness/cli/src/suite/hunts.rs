@@ -78,7 +78,7 @@ pub(super) fn run(
 
 /// The results of a hunt as those of a run.
 fn results(stored: Stored) -> Option<Results> {
-    let verdict = Verdict::of_word(&stored.verdict)?;
+    let verdict = Verdict::from_word(&stored.verdict)?;
     let names = stored.found.into_iter().flat_map(|found| found.anomalies);
     let anomaly = |name: String| Anomaly {
         name: name.into(),

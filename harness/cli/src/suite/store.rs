@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Context;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_reports::suite::{self, Suite};
 
 use crate::common::clock::now;
@@ -14,7 +14,7 @@ use crate::common::files::{folder_name, write_whole};
 
 /// The folder of a suite.
 pub(super) struct SuiteStore {
-    site: Site,
+    run_dir: RunDir,
     junit: Option<PathBuf>,
     since: Instant,
 }
@@ -30,15 +30,15 @@ impl SuiteStore {
         junit: Option<PathBuf>,
     ) -> anyhow::Result<SuiteStore> {
         let stamp = now().compact();
-        let site = Site::create(out, &folder_name(name, "suite"), &stamp).map_err(|e| {
+        let run_dir = RunDir::create(out, &folder_name(name, "suite"), &stamp).map_err(|e| {
             let out = out.display();
             usage(format!("--out {out}: {e}; name a folder that can be written"))
         })?;
-        Ok(SuiteStore { site, junit, since: Instant::now() })
+        Ok(SuiteStore { run_dir, junit, since: Instant::now() })
     }
 
     pub(super) fn root(&self) -> &Path {
-        self.site.root()
+        self.run_dir.root()
     }
 
     /// A folder for a run of test number `i`. Its name is short: the folders of nodes are deep

@@ -32,8 +32,8 @@ impl Report {
             name,
             seed,
             results: ended.results,
-            folder: ended.site.root().to_owned(),
-            page: ended.site.report(),
+            folder: ended.run_dir.root().to_owned(),
+            page: ended.run_dir.report(),
             network,
             notes,
         }

@@ -14,7 +14,7 @@ use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
 use crate::process::LaunchSpec;
-use crate::site::Site;
+use crate::run_dir::RunDir;
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
 /// processes.
@@ -33,15 +33,15 @@ impl Clocks {
     ///
     /// # Errors
     /// If a page or the library cannot be created.
-    pub fn create(site: &Site, nodes: &[NodeId], way: ClockMethod) -> io::Result<Clocks> {
+    pub fn create(run_dir: &RunDir, nodes: &[NodeId], way: ClockMethod) -> io::Result<Clocks> {
         let clock = |node: &NodeId| {
-            let path = site.node(*node).join("clock");
+            let path = run_dir.node(*node).join("clock");
             let clock = Clock::create(&path);
             let named = |e| io::Error::other(format!("{}: {e}", path.display()));
             clock.map(|c| (*node, c)).map_err(named)
         };
         let clocks = nodes.iter().map(clock).collect::<Result<_, _>>()?;
-        let library = matches!(way, ClockMethod::Preloaded).then(|| Library::write(site.root()));
+        let library = matches!(way, ClockMethod::Preloaded).then(|| Library::write(run_dir.root()));
         Ok(Clocks { clocks, library: library.transpose()?, remote: OnceLock::new() })
     }
 
@@ -172,10 +172,10 @@ mod tests {
     #[test]
     fn a_process_that_is_not_preloaded_is_reported() {
         let dir = tempfile::tempdir().unwrap();
-        let site = Site::open(dir.path());
+        let run_dir = RunDir::open(dir.path());
         let node = NodeId(1);
-        std::fs::create_dir_all(site.node(node)).unwrap();
-        let clocks = match Clocks::create(&site, &[node], ClockMethod::Preloaded) {
+        std::fs::create_dir_all(run_dir.node(node)).unwrap();
+        let clocks = match Clocks::create(&run_dir, &[node], ClockMethod::Preloaded) {
             Ok(clocks) => clocks,
             Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };

@@ -139,7 +139,7 @@ pub(super) static CORRUPT: Nemesis = Nemesis {
     needs: |args| {
         // Invalid arguments are rejected when the fault is drawn.
         let fix_checksum = matches!(args.flag("fix-checksum"), Ok(true));
-        let more = fix_checksum.then_some(Need::There(Packets::Believable));
+        let more = fix_checksum.then_some(Need::There(Packets::FixedChecksum));
         changing(args, Ability::Corrupt).into_iter().chain(more).collect()
     },
     impairs: |_| Impairs::Nothing,

@@ -7,7 +7,7 @@ use danso_vocab::event::note;
 use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, warning};
 use futures_util::future::join_all;
 
-use super::{Controller, Facts, RunError};
+use super::{Controller, RunError, RunStats};
 use crate::collect::collect;
 use crate::target::Fut;
 use crate::{observe, redact, task};
@@ -19,7 +19,7 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Controller {
     /// Performs the whole run, and stops the cluster however it ends.
-    pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<Facts, RunError> {
+    pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<RunStats, RunError> {
         warnings.iter().for_each(|warning| self.note(warning.clone()));
         let elsewhere = self.setup.network.remote().is_some();
         let listener = observe::nodes(elsewhere, self.recorder.clone());
@@ -43,9 +43,9 @@ impl Controller {
             warnings.push(warning);
         }
         self.cluster.down().await;
-        collect(&self.cluster, &self.setup.site).await;
+        collect(&self.cluster, &self.setup.run_dir).await;
         let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {
-            let path = self.setup.site.node(node);
+            let path = self.setup.run_dir.node(node);
             redact::logs(&path).map_err(|error| RunError::Folder { path, error })
         });
         let left = self.clean_up_remote().await;
@@ -68,7 +68,7 @@ impl Controller {
         done.unwrap_or_else(|_| Err(format!("timed out after {SETUP_TIMEOUT:?}")))
     }
 
-    async fn phases(&self) -> Result<Facts, RunError> {
+    async fn phases(&self) -> Result<RunStats, RunError> {
         let interrupt = &self.setup.interrupt;
         self.setup.monitor.enter("starting");
         let ready = tokio::select! {
@@ -105,7 +105,7 @@ impl Controller {
         let base = self.recorder.base();
         let clients = self.retry_policy.summary();
         let teardown = Duration::ZERO;
-        Ok(Facts { base, ready, teardown, cpu, isolation, clients, left: None, interrupted })
+        Ok(RunStats { base, ready, teardown, cpu, isolation, clients, left: None, interrupted })
     }
 
     async fn start(&self) -> Result<Duration, String> {

@@ -10,12 +10,12 @@ impl Controller {
     pub(super) async fn set_up_remote(&self) -> Result<(), String> {
         let intend = |kind, traces| {
             let intended = self.undo.intend(undo::HOSTS, kind, &traces);
-            intended.map_err(|e| format!("{}: {e}", self.setup.site.undo().display()))
+            intended.map_err(|e| format!("{}: {e}", self.setup.run_dir.undo().display()))
         };
         if let Some(platform) = self.setup.target.platform() {
             intend(undo::ON_PLATFORM, platform.traces())?;
             let nodes = self.cluster.nodes().into_iter();
-            let folders = nodes.map(|node| self.setup.site.node(node)).collect();
+            let folders = nodes.map(|node| self.setup.run_dir.node(node)).collect();
             let observer = Arc::new(observe::PlatformNodes(self.cluster.clone()));
             return platform.open(folders, observer).await;
         }

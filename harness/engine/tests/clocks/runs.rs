@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use danso_engine::run;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_vocab::event::note;
 use danso_vocab::{Call, History, NodeId, Outcome, Process, Value};
@@ -51,9 +51,12 @@ impl Client for Idle {
     }
 }
 
-fn go(faults: &[(&str, Vec<(&str, Value)>)], time: Duration) -> (History, Site, tempfile::TempDir) {
+fn go(
+    faults: &[(&str, Vec<(&str, Value)>)],
+    time: Duration,
+) -> (History, RunDir, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
-    let site = common::site(dir.path(), "ticker");
+    let run_dir = common::run_dir(dir.path(), "ticker");
     let asked = common::Run {
         name: "ticker",
         faults,
@@ -64,13 +67,13 @@ fn go(faults: &[(&str, Vec<(&str, Value)>)], time: Duration) -> (History, Site, 
         load: ("none", 0),
         closing: ("none", 0),
     };
-    run(&asked.plan(), asked.setup(&site, Ticker)).unwrap();
-    (common::recorded(&site), site, dir)
+    run(&asked.plan(), asked.setup(&run_dir, Ticker)).unwrap();
+    (common::recorded(&run_dir), run_dir, dir)
 }
 
 /// The output of each start of a node.
-fn lives(site: &Site, node: u16) -> Vec<Vec<i64>> {
-    let log = std::fs::read_to_string(site.node(NodeId(node)).join("stdout.log")).unwrap();
+fn lives(run_dir: &RunDir, node: u16) -> Vec<Vec<i64>> {
+    let log = std::fs::read_to_string(run_dir.node(NodeId(node)).join("stdout.log")).unwrap();
     let lives = log.split("started\n").skip(1);
     lives.map(|life| life.lines().filter_map(|l| l.parse().ok()).collect()).collect()
 }
@@ -100,19 +103,19 @@ fn a_skewed_node_stays_skewed_when_it_starts_again_until_it_is_healed() {
         ("for", "2700ms".into()),
     ];
     let kill = vec![("nodes", "n1".into()), ("at", ["1500ms"].into()), ("for", "100ms".into())];
-    let (history, site, _dir) =
+    let (history, run_dir, _dir) =
         go(&[("clock", clock), ("kill", kill)], Duration::from_millis(3500));
     let ended = true_clock(ClockId::CLOCK_REALTIME);
     let right = |t: &i64| (begun..=ended).contains(t);
     let wrong = |t: &i64| (begun + hour..=ended + hour).contains(t);
-    let lives_1 = lives(&site, 1);
+    let lives_1 = lives(&run_dir, 1);
     assert_eq!(lives_1.len(), 2);
     assert!(lives_1.iter().flatten().all(|t| right(t) || wrong(t)));
     assert!(lives_1[0].first().is_none_or(right), "it was right at first");
     assert!(lives_1[0].iter().any(wrong), "it was wrong before it was killed");
     assert!(lives_1[1].first().is_some_and(wrong), "it began wrong");
     assert!(lives_1[1].last().is_some_and(right), "it was healed");
-    assert!(lives(&site, 2).iter().flatten().all(right), "n2 was left alone");
+    assert!(lives(&run_dir, 2).iter().flatten().all(right), "n2 was left alone");
     let (bit, words) = &effects(&history)[0];
     assert!(bit, "{words}");
     assert!(words.contains("+3600.000 s in") && words.contains("+0.000000 s in"), "{words}");
@@ -136,7 +139,7 @@ fn every_mode_is_seen_and_healed() {
     // first is healed, and their effects would add up.
     let observe = |cases: [Vec<(&'static str, Value)>; 3]| {
         let faults = cases.map(|args| ("clock", args));
-        let (history, site, _dir) = go(&faults, Duration::from_millis(1700));
+        let (history, run_dir, _dir) = go(&faults, Duration::from_millis(1700));
         let effects = effects(&history);
         assert_eq!(effects.len(), faults.len());
         for ((bit, words), (_, args)) in effects.iter().zip(&faults) {
@@ -145,7 +148,7 @@ fn every_mode_is_seen_and_healed() {
         // Processes started after the last change show the true time again.
         let now = true_clock(ClockId::CLOCK_REALTIME);
         for node in 1..=3 {
-            let last = *lives(&site, node)[0].last().unwrap();
+            let last = *lives(&run_dir, node)[0].last().unwrap();
             assert!((now - 60 * SECOND..=now).contains(&last), "n{node}: {}", last - now);
         }
         effects
@@ -167,6 +170,6 @@ fn every_mode_is_seen_and_healed() {
 #[test]
 fn a_run_without_clock_faults_traces_no_process() {
     let kill = vec![("nodes", "n1".into()), ("at", ["100ms"].into()), ("for", "100ms".into())];
-    let (_, site, _dir) = go(&[("kill", kill)], Duration::from_millis(300));
-    assert!(!site.node(NodeId(1)).join("clock").exists());
+    let (_, run_dir, _dir) = go(&[("kill", kill)], Duration::from_millis(300));
+    assert!(!run_dir.node(NodeId(1)).join("clock").exists());
 }

@@ -9,7 +9,7 @@ use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{DrawContext, Request, draw};
 use danso_engine::network::{self, Backend, Choice, Spec};
 use danso_engine::progress::{Interrupt, Monitor};
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_engine::target::{NodeCommand, Target};
 use danso_vocab::codec::jsonl;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
@@ -87,14 +87,14 @@ impl Run<'_> {
         }
     }
 
-    pub(crate) fn setup(&self, site: &Site, target: impl Target + 'static) -> Setup {
+    pub(crate) fn setup(&self, run_dir: &RunDir, target: impl Target + 'static) -> Setup {
         let spec = Spec::new(NodeId::all(3), vec![7000]);
         let ((f, count), (last, closing)) = (self.load, self.closing);
         Setup {
             connect: None,
             target: Arc::new(target),
             network: network::prepare(Choice::None).unwrap().open(&spec).unwrap(),
-            site: site.clone(),
+            run_dir: run_dir.clone(),
             exe: env!("CARGO_BIN_EXE_danso-internal").into(),
             load: Box::new(move |_| Box::new(Calls(f, count))),
             closing: Box::new(move |_| Box::new(Calls(last, closing))),
@@ -108,12 +108,12 @@ impl Run<'_> {
 }
 
 /// A new run folder in `dir`.
-pub(crate) fn site(dir: &Path, name: &str) -> Site {
-    Site::create(dir, name, "now").unwrap()
+pub(crate) fn run_dir(dir: &Path, name: &str) -> RunDir {
+    RunDir::create(dir, name, "now").unwrap()
 }
 
 /// The history that a run has recorded.
-pub(crate) fn recorded(site: &Site) -> History {
-    let bytes = std::fs::read(site.history()).unwrap();
+pub(crate) fn recorded(run_dir: &RunDir) -> History {
+    let bytes = std::fs::read(run_dir.history()).unwrap();
     jsonl::read(&bytes, jsonl::Tail::Strict).unwrap().history
 }

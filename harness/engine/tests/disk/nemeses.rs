@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use danso_engine::disk;
 use danso_engine::progress::Interrupt;
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_engine::{Setup, run};
 use danso_testing::skip;
@@ -60,7 +60,7 @@ while true; do i=$((i + 1)); echo $i >>log && sync log && echo "safe $i"; sleep 
 "#;
 
 struct Writer {
-    site: Site,
+    run_dir: RunDir,
     script: &'static str,
 }
 
@@ -79,7 +79,7 @@ impl Target for Writer {
     }
 
     fn ready<'a>(&'a self, member: &'a Member) -> Fut<'a, Result<(), String>> {
-        let said = std::fs::read_to_string(self.site.node(member.id).join("stdout.log"));
+        let said = std::fs::read_to_string(self.run_dir.node(member.id).join("stdout.log"));
         let ready = said.is_ok_and(|said| said.contains("found "));
         Box::pin(async move { if ready { Ok(()) } else { Err("it has not started".to_owned()) } })
     }
@@ -89,12 +89,12 @@ impl Target for Writer {
     }
 
     fn connect(&self, _: &[Member], _: NodeId, _: Process) -> Box<dyn Client> {
-        Box::new(Onlooker(self.site.clone()))
+        Box::new(Onlooker(self.run_dir.clone()))
     }
 }
 
 /// Signals `n1` to continue and waits until it has synced once more.
-struct Onlooker(Site);
+struct Onlooker(RunDir);
 
 impl Client for Onlooker {
     fn invoke<'a>(&'a mut self, _: &'a Call) -> Fut<'a, Outcome> {
@@ -121,7 +121,7 @@ pub(crate) struct Seen {
     pub(crate) detail: Value,
     /// The output of the script: a word and a number in each line.
     said: Vec<(String, u64)>,
-    pub(crate) site: Site,
+    pub(crate) run_dir: RunDir,
     _dir: tempfile::TempDir,
 }
 
@@ -141,7 +141,7 @@ impl Seen {
     }
 
     pub(crate) fn log(&self) -> Vec<u8> {
-        std::fs::read(self.site.data(NodeId(1)).join("log")).unwrap()
+        std::fs::read(self.run_dir.data(NodeId(1)).join("log")).unwrap()
     }
 }
 
@@ -192,8 +192,8 @@ fn run_script(
         closing: ("look", 2),
     };
     let dir = tempfile::tempdir().unwrap();
-    let site = common::site(dir.path(), "writer");
-    let target = Writer { site: site.clone(), script };
+    let run_dir = common::run_dir(dir.path(), "writer");
+    let target = Writer { run_dir: run_dir.clone(), script };
     let stop_load = Interrupt::default();
     let healed = stop_load.clone();
     let observer = move |_, _, event: &Event| match event {
@@ -204,14 +204,14 @@ fn run_script(
         _ => ControlFlow::Continue(()),
     };
     let setup =
-        Setup { stop_load, observer: Some(Box::new(observer)), ..asked.setup(&site, target) };
+        Setup { stop_load, observer: Some(Box::new(observer)), ..asked.setup(&run_dir, target) };
     run(&asked.plan(), setup).unwrap();
-    let history = common::recorded(&site);
+    let history = common::recorded(&run_dir);
     let notes: Vec<_> = history.notes().map(|(_, _, n)| n).collect();
     let all = || format!("{notes:#?}");
     let injected = notes.iter().find(|n| n.f == *kind).unwrap_or_else(|| panic!("{}", all()));
     let healed = notes.iter().find(|n| n.f == note::HEAL).unwrap_or_else(|| panic!("{}", all()));
-    let out = std::fs::read_to_string(site.node(NodeId(1)).join("stdout.log")).unwrap();
+    let out = std::fs::read_to_string(run_dir.node(NodeId(1)).join("stdout.log")).unwrap();
     let said = out.lines().filter_map(|line| {
         let (word, number) = line.split_once(' ')?;
         Some((word.to_owned(), number.parse().ok()?))
@@ -223,7 +223,7 @@ fn run_script(
         effect,
         detail: injected.value.clone(),
         said: said.collect(),
-        site,
+        run_dir,
         _dir: dir,
     })
 }
@@ -330,7 +330,7 @@ fn an_old_state_comes_back() {
     let Some(seen) = meet("snapshot-restore", &[]) else { return };
     assert!(seen.bit && seen.effect.contains("files restored"), "{}", seen.effect);
     assert!(seen.last("found", 2) < seen.last("safe", 1), "{}", seen.effect);
-    let beside = std::fs::read_dir(seen.site.node(NodeId(1))).unwrap();
+    let beside = std::fs::read_dir(seen.run_dir.node(NodeId(1))).unwrap();
     let left: Vec<_> = beside
         .map(|e| e.unwrap().file_name().into_string().unwrap())
         .filter(|name| name.contains("snapshot"))

@@ -119,7 +119,7 @@ fn a_node_loses_what_it_had_not_synced() {
     let Some(seen) = loses_three_lines(&[("disk", "loop".into())]) else { return };
     let lines = String::from_utf8(seen.log()).unwrap().lines().count() as u64;
     assert!(lines >= seen.last("safe", 2), "the run's folder shows the files: {lines}");
-    let folder = seen.site.node(NodeId(1));
+    let folder = seen.run_dir.node(NodeId(1));
     assert!(detached(&folder) && mounts_of(&folder) == 0);
     assert_eq!(seen.detail.get("lost").and_then(Value::str), Some(seen.effect.as_str()));
 }

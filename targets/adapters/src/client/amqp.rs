@@ -171,7 +171,7 @@ impl Amqp {
 }
 
 impl ClientProtocol for Amqp {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         let queue = ["enqueue", "dequeue", "ack", "nack", "drain", "dead-letters"];
         Some(queue.map(str::to_owned).to_vec())
     }

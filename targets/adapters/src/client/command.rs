@@ -137,7 +137,7 @@ impl Commands {
 }
 
 impl ClientProtocol for Commands {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }
 

@@ -29,7 +29,7 @@ use serde::Deserialize;
 use self::step::{HttpStep, HttpStepConfig, headers};
 use self::txn::HttpTxn;
 use super::steps::{self, Saved};
-use super::txn::{TXN, speaks, split};
+use super::txn::{TXN, split, supported_ops};
 use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
@@ -114,8 +114,8 @@ impl Http {
 }
 
 impl ClientProtocol for Http {
-    fn speaks(&self) -> Option<Vec<String>> {
-        let txn = self.txn.iter().flat_map(|_| speaks(txn::ENTRIES.iter()));
+    fn supported_ops(&self) -> Option<Vec<String>> {
+        let txn = self.txn.iter().flat_map(|_| supported_ops(txn::ENTRIES.iter()));
         Some(self.ops.keys().cloned().chain(txn).collect())
     }
 

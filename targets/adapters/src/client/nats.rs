@@ -215,7 +215,7 @@ impl Nats {
 }
 
 impl ClientProtocol for Nats {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         let queue = ["enqueue", "dequeue", "ack", "nack", "drain", "dead-letters"];
         let ops: &[&str] = if self.shared.reads.is_some() { &["read", "write"] } else { &queue };
         Some(ops.iter().map(|op| (*op).to_owned()).collect())

@@ -147,8 +147,8 @@ impl Redis {
 }
 
 impl ClientProtocol for Redis {
-    fn speaks(&self) -> Option<Vec<String>> {
-        let txn = self.txn.iter().flat_map(|txn| txn.speaks());
+    fn supported_ops(&self) -> Option<Vec<String>> {
+        let txn = self.txn.iter().flat_map(|txn| txn.supported_ops());
         Some(self.ops.keys().cloned().chain(txn).collect())
     }
 

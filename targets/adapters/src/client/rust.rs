@@ -21,7 +21,7 @@ pub(super) const KIND: ClientKind = ClientKind {
 struct Unavailable;
 
 impl ClientProtocol for Unavailable {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }
 

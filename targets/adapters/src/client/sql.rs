@@ -201,8 +201,8 @@ pub(super) fn protocol<D: Database>(
 struct Sql<D>(Arc<Shared<D>>);
 
 impl<D: Database> ClientProtocol for Sql<D> {
-    fn speaks(&self) -> Option<Vec<String>> {
-        let txn = self.0.txn.iter().flat_map(SqlTxn::speaks);
+    fn supported_ops(&self) -> Option<Vec<String>> {
+        let txn = self.0.txn.iter().flat_map(SqlTxn::supported_ops);
         Some(self.0.ops.keys().cloned().chain(txn).collect())
     }
 

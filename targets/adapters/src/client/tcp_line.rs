@@ -169,7 +169,7 @@ fn rest<'a>(line: &'a str, prefix: &str) -> Option<&'a str> {
 }
 
 impl ClientProtocol for TcpLine {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         Some(self.ops.keys().cloned().collect())
     }
 

@@ -38,7 +38,7 @@ pub(super) fn reads(entry: &str) -> bool {
 }
 
 /// The operations of a client with these entries: `txn`, and `txn:append` for an entry `append`.
-pub(super) fn speaks<'a>(entries: impl Iterator<Item = &'a &'static str>) -> Vec<String> {
+pub(super) fn supported_ops<'a>(entries: impl Iterator<Item = &'a &'static str>) -> Vec<String> {
     let entries = entries.map(|entry| format!("{TXN}:{entry}"));
     std::iter::once(TXN.to_owned()).chain(entries).collect()
 }

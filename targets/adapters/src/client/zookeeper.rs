@@ -124,7 +124,7 @@ impl ZooKeeper {
 }
 
 impl ClientProtocol for ZooKeeper {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         Some(["read", "write", "cas"].map(str::to_owned).to_vec())
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::capabilities::Unavailable;
-use danso_engine::platform::InForce;
+use danso_engine::platform::ActiveFault;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use serde_json::{Value as Json, json};
@@ -46,7 +46,7 @@ pub(super) async fn delete(
     access: Arc<Kubectl>,
     observed: Arc<Observed>,
     nodes: Vec<NodeId>,
-) -> Result<InForce, String> {
+) -> Result<ActiveFault, String> {
     let one = |node: NodeId| {
         let (access, observed) = (&access, &observed);
         async move {
@@ -96,5 +96,5 @@ pub(super) async fn delete(
             false => Ok((false, format!("{} of {} nodes were running", ended.len(), nodes.len()))),
         }
     };
-    Ok(InForce { detail, heal: Box::pin(heal) })
+    Ok(ActiveFault { detail, heal: Box::pin(heal) })
 }

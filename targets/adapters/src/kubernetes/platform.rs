@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use danso_engine::capabilities::Unavailable;
 use danso_engine::network::{Link, Policy};
-use danso_engine::platform::{InForce, NodeChange, NodeObserver, Platform, PlatformFault};
+use danso_engine::platform::{ActiveFault, NodeChange, NodeObserver, Platform, PlatformFault};
 use danso_engine::target::Fut;
 use danso_engine::task;
 use danso_vocab::{NodeId, Value};
@@ -224,7 +224,7 @@ impl Pods {
         observed: Arc<Observed>,
         resource: &'static Resource,
         fault: &PlatformFault,
-    ) -> Result<InForce, String> {
+    ) -> Result<ActiveFault, String> {
         let mut place =
             self.planned().map_err(|unavailable| unavailable.to_string())?.place.clone();
         place.pods = (1..=self.count).map(|id| observed.pod(NodeId(id))).collect();
@@ -276,7 +276,7 @@ impl Pods {
             }
             Ok((still || replaced, words))
         };
-        Ok(InForce { detail, heal: Box::pin(heal) })
+        Ok(ActiveFault { detail, heal: Box::pin(heal) })
     }
 }
 
@@ -309,7 +309,7 @@ async fn hold(
     observed: Arc<Observed>,
     container: String,
     fault: &PlatformFault,
-) -> Result<InForce, String> {
+) -> Result<ActiveFault, String> {
     let mut paused = Vec::new();
     let mut failed = None;
     let pods = fault.nodes.iter().map(|node| {
@@ -355,7 +355,7 @@ async fn hold(
         }
         Ok((affected == count, words.join(", ")))
     };
-    let in_force = InForce { detail, heal: Box::pin(heal) };
+    let in_force = ActiveFault { detail, heal: Box::pin(heal) };
     match failed {
         None => Ok(in_force),
         Some(why) => match in_force.heal.await {
@@ -433,7 +433,7 @@ impl Platform for Pods {
         })
     }
 
-    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<InForce, String>> {
+    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<ActiveFault, String>> {
         Box::pin(async move {
             let observed = self.observed()?;
             let mechanism =

@@ -59,7 +59,7 @@ pub(super) struct RequestCodec {
 }
 
 impl ClientProtocol for RequestCodec {
-    fn speaks(&self) -> Option<Vec<String>> {
+    fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }
 

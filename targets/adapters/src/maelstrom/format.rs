@@ -27,26 +27,36 @@ const KAFKA: &[Param] = &[("settle", || Value::Int(5_000))];
 
 /// The workloads that these nodes support: Maelstrom's names, and danso's.
 pub(crate) const WORKLOADS: &[WorkloadAlias] = &[
-    WorkloadAlias { name: "echo", workload: "echo", params: &[], usual: &[] },
-    WorkloadAlias { name: "unique-ids", workload: "unique-ids", params: &[], usual: &[] },
-    WorkloadAlias { name: "broadcast", workload: "broadcast", params: &[], usual: SETTLE },
-    WorkloadAlias { name: "g-set", workload: "g-set", params: &[], usual: SETTLE },
+    WorkloadAlias { name: "echo", workload: "echo", params: &[], defaults: &[] },
+    WorkloadAlias { name: "unique-ids", workload: "unique-ids", params: &[], defaults: &[] },
+    WorkloadAlias { name: "broadcast", workload: "broadcast", params: &[], defaults: SETTLE },
+    WorkloadAlias { name: "g-set", workload: "g-set", params: &[], defaults: SETTLE },
     WorkloadAlias {
         name: "g-counter",
         workload: "crdt-counter",
         params: &[("keys", || Value::Int(1)), ("object", || "g-counter".into())],
-        usual: SETTLE,
+        defaults: SETTLE,
     },
     WorkloadAlias {
         name: "pn-counter",
         workload: "crdt-counter",
         params: &[("keys", || Value::Int(1)), ("object", || "pn-counter".into())],
-        usual: SETTLE,
+        defaults: SETTLE,
     },
-    WorkloadAlias { name: "lin-kv", workload: "register", params: &[], usual: &[] },
-    WorkloadAlias { name: "kafka", workload: "kafka", params: &[], usual: KAFKA },
-    WorkloadAlias { name: "txn-list-append", workload: "txn-list-append", params: &[], usual: &[] },
-    WorkloadAlias { name: "txn-rw-register", workload: "txn-rw-register", params: &[], usual: &[] },
+    WorkloadAlias { name: "lin-kv", workload: "register", params: &[], defaults: &[] },
+    WorkloadAlias { name: "kafka", workload: "kafka", params: &[], defaults: KAFKA },
+    WorkloadAlias {
+        name: "txn-list-append",
+        workload: "txn-list-append",
+        params: &[],
+        defaults: &[],
+    },
+    WorkloadAlias {
+        name: "txn-rw-register",
+        workload: "txn-rw-register",
+        params: &[],
+        defaults: &[],
+    },
 ];
 
 /// The messages of a workload.

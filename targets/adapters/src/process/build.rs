@@ -51,11 +51,11 @@ pub(crate) fn build_with(
         let why = format!("the role `{name}` has no nodes, so clients cannot use it");
         return Err(ConfigError::new(why).at("role").at("client"));
     }
-    let speaks = protocol.speaks();
+    let supported_ops = protocol.supported_ops();
     let target =
         describe(table, settings, roster, protocol, clients_of).map_err(ConfigError::in_target)?;
     let nodes = target.names.roster.count();
-    Ok(DeclaredTarget { target: Arc::new(target), nodes, speaks })
+    Ok(DeclaredTarget { target: Arc::new(target), nodes, supported_ops })
 }
 
 fn roster(table: &ProcessConfig, nodes: Option<u16>) -> Result<Roles, ConfigError> {

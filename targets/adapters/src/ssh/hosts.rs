@@ -240,7 +240,7 @@ impl Hosts for HostList {
                 "leave `correlation` out; only `loss` supports it on hosts",
             )),
             Need::There(Packets::FromClients) => self.change_inbound(),
-            Need::There(Packets::Believable) => Err(Unavailable::new(
+            Need::There(Packets::FixedChecksum) => Err(Unavailable::new(
                 "the kernels of hosts do not correct the checksums of packets that they corrupt",
                 "leave `believably` out",
             )),

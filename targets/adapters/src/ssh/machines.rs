@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::remote::{Act, Remote, RemoteHelper};
+use danso_engine::remote::{Remote, RemoteAction, RemoteHelper};
 use danso_engine::target::{Fut, NodeCommand};
 use danso_engine::task;
 use danso_vocab::{NodeId, Value};
@@ -207,7 +207,7 @@ impl Remote for Machines {
         ssh
     }
 
-    fn act(&self, node: NodeId, act: Act) -> Fut<'_, Result<Vec<Pid>, String>> {
+    fn act(&self, node: NodeId, act: RemoteAction) -> Fut<'_, Result<Vec<Pid>, String>> {
         let machines = self.clone();
         Box::pin(blocking(move || {
             let output = machines.get(node)?.session.run_script(script::act(act))?;

@@ -6,7 +6,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use danso_engine::remote::{Act, RemoteHelper};
+use danso_engine::remote::{RemoteAction, RemoteHelper};
 use danso_engine::target::NodeCommand;
 
 /// The environment variable with the mark.
@@ -297,12 +297,12 @@ pub(super) fn receive(mark: &RunMarker) -> String {
 }
 
 /// Applies this action to all processes of a node and prints their ids.
-pub(super) fn act(act: Act) -> String {
+pub(super) fn act(act: RemoteAction) -> String {
     match act {
-        Act::Kill => "end_all".to_owned(),
-        Act::Pause => "pause_all".to_owned(),
-        Act::Resume => "resume_all".to_owned(),
-        Act::Signal(signal) => {
+        RemoteAction::Kill => "end_all".to_owned(),
+        RemoteAction::Pause => "pause_all".to_owned(),
+        RemoteAction::Resume => "resume_all".to_owned(),
+        RemoteAction::Signal(signal) => {
             let name = signal.as_str().trim_start_matches("SIG");
             format!("p=$(of_it); [ -z \"$p\" ] || kill -{name} $p; echo $p")
         }
@@ -448,7 +448,7 @@ mod tests {
         understood(&settle(&mark()));
         understood(&script);
         assert!(script.contains("<<'danso-0-1'") && script.contains("'K=v\nw'"), "{script}");
-        for act in [Act::Kill, Act::Pause, Act::Resume].map(act) {
+        for act in [RemoteAction::Kill, RemoteAction::Pause, RemoteAction::Resume].map(act) {
             understood(&act);
         }
         understood(CAN_RUN);

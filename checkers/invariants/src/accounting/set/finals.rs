@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};

@@ -8,7 +8,7 @@
 //! - after a transaction that failed: the consumer may poll the same messages again, or go on.
 
 use danso_checkers_common::brief::malformed;
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{History, Limits, Op, Process, Status, Time, Value};
 use index_vec::{IndexVec, index_vec};

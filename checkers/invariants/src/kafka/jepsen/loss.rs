@@ -8,7 +8,7 @@
 //! | they end before that, or another consumer of its log ends with an empty poll after all sends | unknown: it may only be late |
 //! | none of these | it is counted: the history ends before a consumer reached it |
 
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_vocab::Op;
 
 use super::consumers::{Consumers, Jump};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_checkers_common::objects::{misread, twin};
+use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{History, Limits, Op, Status, Value};
 use index_vec::IndexVec;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -138,10 +138,16 @@ impl<'h> Messages<'h> {
                         "invented-value",
                         format!("ended before the send of it ({}) began", send.id()),
                     ),
-                    None => match twin(message).filter(|twin| log.senders.contains_key(twin)) {
-                        Some(twin) => return Err(CheckError::Input(misread(op, message, &twin))),
-                        None => ("invented-value", "no operation sends it there".to_owned()),
-                    },
+                    None => {
+                        match retyped(message).filter(|retyped| log.senders.contains_key(retyped)) {
+                            Some(retyped) => {
+                                return Err(CheckError::Input(type_mismatch(
+                                    op, message, &retyped,
+                                )));
+                            }
+                            None => ("invented-value", "no operation sends it there".to_owned()),
+                        }
+                    }
                 };
                 let key = transactions.keys.name(key);
                 let send = sender.filter(|(at, _)| *at != nth).map(|(_, send)| send);

@@ -8,7 +8,7 @@
 //! O(transactions + messages polled).
 
 use danso_checkers_common::brief::joined;
-use danso_checkers_common::ledger::FindingBuilder;
+use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{Limits, Op, Status, Value};
 use petgraph::algo::kosaraju_scc;

@@ -144,7 +144,7 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
 fn answered(history: &History, plan: &Plan, from: Time) -> bool {
     let Some(end) = phase(history, "end") else { return false };
-    if end - from >= danso_engine::run::CLOSING {
+    if end - from >= danso_engine::run::CLOSING_TIMEOUT {
         return false;
     }
     let workers = plan.load.workers().max(1);

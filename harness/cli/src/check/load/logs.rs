@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use danso_engine::site::Site;
+use danso_engine::run_dir::RunDir;
 use danso_reports::{NodeLog, Stamped};
 use danso_vocab::event::note;
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
@@ -28,13 +28,18 @@ const MAX_LINE_CHARS: usize = 400;
 pub(crate) const TIME_ZERO: &str = "time 0";
 
 /// The parts of the nodes' output that a report contains.
-pub(crate) fn logs(site: &Site, plan: &Plan, history: &History, results: &Results) -> Vec<NodeLog> {
+pub(crate) fn logs(
+    run_dir: &RunDir,
+    plan: &Plan,
+    history: &History,
+    results: &Results,
+) -> Vec<NodeLog> {
     let zero = results.environment.get(TIME_ZERO).and_then(|text| text.parse().ok());
     let moments = moments(history, results);
     let mut logs = Vec::new();
     for node in NodeId::all(plan.target.nodes()) {
         for name in ["stderr", "stdout"] {
-            let path = site.node(node).join(format!("{name}.log"));
+            let path = run_dir.node(node).join(format!("{name}.log"));
             let Some(text) = read_log(&path).ok().filter(|text| !text.is_empty()) else { continue };
             let around = zero.and_then(|zero| around(&text, zero, history.end(), &moments));
             let tail =

@@ -65,7 +65,10 @@ fn targets() -> anyhow::Result<Vec<Group>> {
         groups.push(group(format!("{}, if it is installed", tests[0].system()), entries));
     }
     let kinds = danso_adapters::KINDS.iter().map(|kind| Entry {
-        workloads: danso_adapters::spoken(kind.name).iter().map(|alias| alias.name).collect(),
+        workloads: danso_adapters::workload_aliases(kind.name)
+            .iter()
+            .map(|alias| alias.name)
+            .collect(),
         ..Entry::new("target-kind", kind.name, kind.about)
     });
     groups.push(group("your own system, described in a test file: [target] kind = …", kinds));
@@ -128,7 +131,7 @@ fn workload(workload: &Workload) -> Entry {
     let bundled = TARGETS.iter().filter(|t| t.workloads.contains(&workload.name));
     let mut targets: Vec<_> = bundled.map(|t| t.name).collect();
     for kind in danso_adapters::KINDS {
-        let supported = danso_adapters::spoken(kind.name);
+        let supported = danso_adapters::workload_aliases(kind.name);
         if supported.iter().any(|alias| alias.workload == workload.name) {
             targets.push(kind.name);
         }

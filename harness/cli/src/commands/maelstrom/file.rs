@@ -63,7 +63,8 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
 
 /// Fails if danso has no such workload.
 fn known(workload: &str) -> Result<(), String> {
-    let known: Vec<_> = danso_adapters::spoken("maelstrom").iter().map(|s| s.name).collect();
+    let known: Vec<_> =
+        danso_adapters::workload_aliases("maelstrom").iter().map(|s| s.name).collect();
     if known.contains(&workload) {
         return Ok(());
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_adapters::{Kind, WorkloadAlias};
+use danso_adapters::{TargetKind, WorkloadAlias};
 use danso_vocab::{Params, Rng, Step, Value, Workload};
 
 use super::{Overrides, ResolvedTest, choose_workload};
@@ -13,7 +13,7 @@ use crate::plan::spec::{ErrorSubject, Spec, no_such};
 pub(super) fn resolve(
     spec: &Spec,
     own: &Overrides,
-    kind: &'static Kind,
+    kind: &'static TargetKind,
 ) -> anyhow::Result<ResolvedTest> {
     let about_workload = |e: String| spec.blame(Some(ErrorSubject::Workload), &e);
     let (mut options, mut params) = (spec.options.clone(), spec.params.clone());
@@ -21,7 +21,7 @@ pub(super) fn resolve(
         let rust = || Value::from_entries([("kind", danso_adapters::client::RUST.into())]);
         options.entry("client".to_owned()).or_insert_with(rust);
     }
-    let spoken = danso_adapters::spoken(kind.name);
+    let spoken = danso_adapters::workload_aliases(kind.name);
     let workload = if spoken.is_empty() || own.workload.is_some() {
         None
     } else {
@@ -52,9 +52,9 @@ pub(super) fn resolve(
         Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
         None => true,
     };
-    if let Some(speaks) = built.speaks.as_ref().filter(|_| own.connect.is_none()) {
+    if let Some(supported_ops) = built.supported_ops.as_ref().filter(|_| own.connect.is_none()) {
         let ops = workload.ops.iter().map(|op| op.f);
-        let operations = speaks.iter().filter(|s| !s.contains(':'));
+        let operations = supported_ops.iter().filter(|s| !s.contains(':'));
         if let Some(odd) = operations.clone().find(|s| ops.clone().all(|op| op != **s)) {
             let path = ["client", "ops", odd].map(str::to_owned);
             let known: Vec<_> = ops.clone().collect();
@@ -63,12 +63,12 @@ pub(super) fn resolve(
                 spec.blame(Some(ErrorSubject::Setting(path.into())), &format!("{name}: {why}"))
             );
         }
-        let missing: Vec<&str> = ops.filter(|op| !speaks.iter().any(|s| s == op)).collect();
+        let missing: Vec<&str> = ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
         if let Some(op) = missing.iter().find(|op| asked(op)) {
             let about = ErrorSubject::Setting(["client", "ops"].map(str::to_owned).into());
             return Err(spec.blame(Some(about), &missing_op(workload, &params, op, &missing)));
         }
-        if let Some(entry) = missing_entry(workload, &params, speaks) {
+        if let Some(entry) = missing_entry(workload, &params, supported_ops) {
             let about = ErrorSubject::Setting(["client", "ops", "txn"].map(str::to_owned).into());
             let why = format!("{entry} is missing, which the workload {name} uses");
             return Err(spec.blame(Some(about), &why));
@@ -105,9 +105,9 @@ fn missing_op(
 fn missing_entry(
     workload: &Workload,
     params: &BTreeMap<String, Value>,
-    speaks: &[String],
+    supported_ops: &[String],
 ) -> Option<String> {
-    let entries: Vec<&str> = speaks.iter().filter_map(|s| s.strip_prefix("txn:")).collect();
+    let entries: Vec<&str> = supported_ops.iter().filter_map(|s| s.strip_prefix("txn:")).collect();
     let params = Params::complete(workload.params, params).ok().filter(|_| !entries.is_empty())?;
     let info = danso_vocab::WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     let mut load = (workload.generator)(&params, info).ok()?;
@@ -133,7 +133,7 @@ fn apply_alias(spoken: &WorkloadAlias, params: &mut BTreeMap<String, Value>) -> 
             _ => {}
         }
     }
-    for (name, value) in spoken.usual {
+    for (name, value) in spoken.defaults {
         params.entry((*name).to_owned()).or_insert_with(value);
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use danso_adapters::{Mistake, nearest};
+use danso_adapters::{ConfigError, reword_serde_error};
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
 use serde::Deserialize;
@@ -18,14 +18,16 @@ use crate::plan::lookup;
 
 impl ResilienceTable {
     /// These settings, with missing ones from `usual`.
-    fn over(self, usual: &Resilience) -> Result<Resilience, Mistake> {
+    fn over(self, usual: &Resilience) -> Result<Resilience, ConfigError> {
         let time = |name: &str, given: Option<String>| {
             let read = given.map(|text| duration(&format!("load.client.{name}"), &text));
-            read.transpose().map_err(|e| Mistake::new(e).at(name))
+            read.transpose().map_err(|e| ConfigError::new(e).at(name))
         };
         let (max, most) = (time("max", self.max)?, time("most", self.most)?);
         if max.is_some() && most.is_some() {
-            return Err(Mistake::new("`most` is the former name of `max`: remove it").at("most"));
+            return Err(
+                ConfigError::new("`most` is the former name of `max`: remove it").at("most")
+            );
         }
         Ok(Resilience {
             attempt: time("attempt", self.attempt)?.or(usual.attempt),
@@ -194,7 +196,9 @@ impl Spec {
         self.nodes = match target.remove("nodes").map(u16::deserialize).transpose() {
             Ok(nodes) => nodes,
             Err(error) => {
-                return Err(self.blame(about("nodes"), &nearest(&one_line(error.message()))));
+                return Err(
+                    self.blame(about("nodes"), &reword_serde_error(&one_line(error.message())))
+                );
             }
         };
         if danso_adapters::find(&self.target).is_some() {
@@ -241,7 +245,7 @@ impl Spec {
                     let why = format!(
                         "unknown field `{name}`, expected one of `kind`, `nodes`, `bug`, `options`"
                     );
-                    return Err(self.blame(about(&name), &nearest(&why)));
+                    return Err(self.blame(about(&name), &reword_serde_error(&why)));
                 }
             }
         }

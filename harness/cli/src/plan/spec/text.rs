@@ -1,7 +1,7 @@
 //! Reads TOML files in the encodings that editors use: with a byte order mark, as UTF-16, with the
 //! line ends of any system.
 
-use danso_adapters::nearest;
+use danso_adapters::reword_serde_error;
 use serde::de::DeserializeOwned;
 
 use super::one_line;
@@ -56,7 +56,11 @@ pub(crate) fn parse<T: DeserializeOwned>(places: &Places) -> anyhow::Result<T> {
         let at = error.span().map_or(0, |span| span.start);
         match typographic(&places.text, at) {
             Some((at, why)) => usage(format!("{}: {why}", places.at(at))),
-            None => usage(format!("{}: {}", places.at(at), nearest(&one_line(error.message())))),
+            None => usage(format!(
+                "{}: {}",
+                places.at(at),
+                reword_serde_error(&one_line(error.message()))
+            )),
         }
     })
 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use danso_adapters::Mistake;
+use danso_adapters::ConfigError;
 use danso_vocab::Value;
 
 /// All entries of a table.
 ///
 /// # Errors
 /// If one cannot be converted: its name, and the reason.
-pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Mistake> {
+pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, ConfigError> {
     let value = |(name, value): (&String, &toml::Value)| {
         let value = match value {
             toml::Value::Table(variables) if name == "env" => environment(variables),
@@ -21,7 +21,7 @@ pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Mis
 }
 
 /// Environment variables, whose fractions and dates become text.
-fn environment(variables: &toml::Table) -> Result<Value, Mistake> {
+fn environment(variables: &toml::Table) -> Result<Value, ConfigError> {
     let text = |(name, value): (&String, &toml::Value)| match value {
         toml::Value::Float(number) => (name.clone(), format!("{number:?}").into()),
         toml::Value::Datetime(date) => (name.clone(), date.to_string().into()),
@@ -34,7 +34,7 @@ fn environment(variables: &toml::Table) -> Result<Value, Mistake> {
 ///
 /// # Errors
 /// As [`values`].
-pub(super) fn value_of(value: &toml::Value) -> Result<Value, Mistake> {
+pub(super) fn value_of(value: &toml::Value) -> Result<Value, ConfigError> {
     Ok(match value {
         toml::Value::String(s) => Value::Str(s.clone()),
         toml::Value::Integer(i) => Value::Int(*i),
@@ -45,10 +45,12 @@ pub(super) fn value_of(value: &toml::Value) -> Result<Value, Mistake> {
         }
         toml::Value::Table(table) => Value::Map(values(table)?),
         toml::Value::Float(f) => {
-            return Err(Mistake::new(format!(
+            return Err(ConfigError::new(format!(
                 "{f} is not an integer; fractions have no place here"
             )));
         }
-        toml::Value::Datetime(d) => return Err(Mistake::new(format!("{d}: write dates as text"))),
+        toml::Value::Datetime(d) => {
+            return Err(ConfigError::new(format!("{d}: write dates as text")));
+        }
     })
 }

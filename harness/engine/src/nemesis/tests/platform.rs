@@ -31,10 +31,10 @@ impl Platform for Simple {
         Box::pin(async { Ok(()) })
     }
 
-    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<InForce, String>> {
+    fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<ActiveFault, String>> {
         self.0.lock().unwrap().push(fault);
         let heal = Box::pin(async { Ok((true, "seen".to_owned())) });
-        Box::pin(async { Ok(InForce { detail: Value::Nil, heal }) })
+        Box::pin(async { Ok(ActiveFault { detail: Value::Nil, heal }) })
     }
 
     fn close(&self) -> Fut<'_, Result<(), String>> {

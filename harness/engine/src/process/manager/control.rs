@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
 use super::{KILL_TIMEOUT, ProcessManager};
-use crate::machines::Act;
+use crate::machines::RemoteAction;
 use crate::process::node_events::NodeEventKind;
 use crate::process::tree;
 use crate::progress::lock;
@@ -33,7 +33,7 @@ impl ProcessManager {
         }) else {
             return Ok(None);
         };
-        let act_remotely = self.act_remotely(node, Act::Kill).await?;
+        let act_remotely = self.act_remotely(node, RemoteAction::Kill).await?;
         receiver.request_kill();
         let mut ended = self.ended(node, KILL_TIMEOUT).await?;
         if ended.is_none() {
@@ -53,7 +53,9 @@ impl ProcessManager {
                 // The node may have been about to start there.
                 for _ in 0..REMOTE_KILL_ATTEMPTS {
                     tokio::time::sleep(Duration::from_millis(100)).await;
-                    if let Some(act_remotely) = self.act_remotely(node, Act::Kill).await?.first() {
+                    if let Some(act_remotely) =
+                        self.act_remotely(node, RemoteAction::Kill).await?.first()
+                    {
                         return Ok(Some((*act_remotely, killed)));
                     }
                 }
@@ -79,8 +81,8 @@ impl ProcessManager {
         }) else {
             return Ok(None);
         };
-        let act_remotely = self.act_remotely(node, Act::Signal(signal)).await?;
-        self.act_remotely(node, Act::Resume).await?;
+        let act_remotely = self.act_remotely(node, RemoteAction::Signal(signal)).await?;
+        self.act_remotely(node, RemoteAction::Resume).await?;
         self.is_paused(node, false);
         let pid = act_remotely.first().copied().unwrap_or(pid);
         for process in processes.iter().filter(|_| self.remote.is_none()) {
@@ -99,7 +101,7 @@ impl ProcessManager {
     }
 
     /// Performs `act` on `node` on another machine; does nothing if it runs on this one.
-    async fn act_remotely(&self, node: NodeId, act: Act) -> io::Result<Vec<Pid>> {
+    async fn act_remotely(&self, node: NodeId, act: RemoteAction) -> io::Result<Vec<Pid>> {
         let Some(remote) = &self.remote else { return Ok(Vec::new()) };
         let done = remote.act(node, act).await;
         done.map_err(|why| io::Error::other(format!("{node}: {why}")))
@@ -128,7 +130,7 @@ impl ProcessManager {
     pub async fn pause(&self, node: NodeId) -> io::Result<Option<Vec<Pid>>> {
         let deadline = Instant::now() + SIGNAL_TIMEOUT;
         while self.remote.is_some() {
-            let stopped = self.act_remotely(node, Act::Pause).await?;
+            let stopped = self.act_remotely(node, RemoteAction::Pause).await?;
             if !stopped.is_empty() {
                 self.is_paused(node, true);
                 return Ok(Some(stopped));
@@ -174,7 +176,7 @@ impl ProcessManager {
     /// If a signal cannot be sent, or a process stays stopped.
     pub async fn resume(&self, node: NodeId) -> io::Result<usize> {
         if self.remote.is_some() {
-            let resumed = self.act_remotely(node, Act::Resume).await?.len();
+            let resumed = self.act_remotely(node, RemoteAction::Resume).await?.len();
             self.is_paused(node, false);
             return Ok(resumed);
         }

@@ -108,9 +108,9 @@ impl RedisTxn {
         Ok(RedisTxn { commands, exec: command(CommandLine::Text("EXEC".to_owned()), None)?, watch })
     }
 
-    /// See [`txn::speaks`].
-    pub(super) fn speaks(&self) -> Vec<String> {
-        txn::speaks(self.commands.keys())
+    /// See [`txn::supported_ops`].
+    pub(super) fn supported_ops(&self) -> Vec<String> {
+        txn::supported_ops(self.commands.keys())
     }
 
     /// The commands of a transaction, and its keys as far as they are watched.

@@ -124,9 +124,9 @@ impl SqlTxn {
         Ok(SqlTxn { steps, partial, read_only_to: table.read_only_to })
     }
 
-    /// See [`txn::speaks`].
-    pub(super) fn speaks(&self) -> Vec<String> {
-        txn::speaks(self.steps.keys())
+    /// See [`txn::supported_ops`].
+    pub(super) fn supported_ops(&self) -> Vec<String> {
+        txn::supported_ops(self.steps.keys())
     }
 
     /// The statements for the micro-operations of `call`.

@@ -1,4 +1,4 @@
-//! [`Site`]: the run folder and its layout.
+//! [`RunDir`]: the run folder and its layout.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,16 +7,16 @@ use danso_vocab::NodeId;
 
 /// A run folder. Defines only names; the codecs define the contents.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Site {
+pub struct RunDir {
     root: PathBuf,
 }
 
-impl Site {
+impl RunDir {
     /// Creates `out/name/stamp/`, with a suffix if that exists, and points `out/latest` at it.
     ///
     /// # Errors
     /// If a folder cannot be created.
-    pub fn create(out: &Path, name: &str, stamp: &str) -> io::Result<Site> {
+    pub fn create(out: &Path, name: &str, stamp: &str) -> io::Result<RunDir> {
         let parent = out.join(name);
         std::fs::create_dir_all(&parent)?;
         let mut attempt = 1;
@@ -31,14 +31,14 @@ impl Site {
                 Err(e) => return Err(e),
             }
         };
-        let site = Site { root: root.canonicalize()? };
-        site.link_latest(out);
-        Ok(site)
+        let run_dir = RunDir { root: root.canonicalize()? };
+        run_dir.link_latest(out);
+        Ok(run_dir)
     }
 
     /// An existing run folder.
-    pub fn open(root: impl Into<PathBuf>) -> Site {
-        Site { root: root.into() }
+    pub fn open(root: impl Into<PathBuf>) -> RunDir {
+        RunDir { root: root.into() }
     }
 
     /// Points `out/latest` at this run. If the link cannot be created, the run continues: the link
@@ -107,8 +107,8 @@ mod tests {
     #[test]
     fn two_runs_in_one_second_get_two_folders() {
         let out = tempfile::tempdir().unwrap();
-        let a = Site::create(out.path(), "x", "s-1").unwrap();
-        let b = Site::create(out.path(), "x", "s-1").unwrap();
+        let a = RunDir::create(out.path(), "x", "s-1").unwrap();
+        let b = RunDir::create(out.path(), "x", "s-1").unwrap();
         assert_ne!(a, b);
         assert_eq!(out.path().join("latest").canonicalize().unwrap(), b.root());
     }
