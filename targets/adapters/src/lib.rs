@@ -104,6 +104,17 @@ pub fn find(name: &str) -> Option<&'static TargetKind> {
     KINDS.iter().find(|kind| kind.name == name)
 }
 
+/// Why the remains of a dead run cannot be removed.
+#[derive(Debug, thiserror::Error)]
+pub enum CleanupError {
+    /// The entry of its undo log is incomplete: the reason.
+    #[error("invalid undo log: {0}")]
+    InvalidLog(String),
+    /// A host or cluster cannot be reached, or rejects the removal: the reason.
+    #[error("{0}")]
+    Failed(String),
+}
+
 /// A parameter and its value.
 pub type Param = (&'static str, fn() -> Value);
 

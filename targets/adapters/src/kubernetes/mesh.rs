@@ -11,6 +11,7 @@ use super::access::{ApiError, Kubectl, Verb, wait};
 use super::chaos::{RESOURCES, Resource, merge};
 use super::pause;
 use super::pods::{Selection, items, text};
+use crate::CleanupError;
 
 /// How long it may take until a fault is in force, and until its pods have recovered.
 const INJECTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -244,12 +245,12 @@ pub(super) async fn sweep(access: &Kubectl, run: &str) -> Result<Vec<String>, St
 ///
 /// # Errors
 /// If the cluster does not respond, or something cannot be removed.
-pub fn clean(traces: &Value, paused: bool) -> Result<String, String> {
+pub fn clean(traces: &Value, paused: bool) -> Result<String, CleanupError> {
     let word = |name: &str| traces.get(name).and_then(Value::str).map(str::to_owned);
     let (Some(run), Some(namespace), Some(selection)) =
         (word("run"), word("namespace"), Selection::stored(traces))
     else {
-        return Err("the log names no cluster".to_owned());
+        return Err(CleanupError::InvalidLog("it names no cluster".to_owned()));
     };
     let options = traces.get("options").and_then(Value::list).unwrap_or_default().iter();
     let options = options.filter_map(Value::str).map(str::to_owned).collect();
@@ -263,8 +264,8 @@ pub fn clean(traces: &Value, paused: bool) -> Result<String, String> {
             done.extend(resumed.into_iter().map(|pod| format!("continued {pod}")));
         }
         Ok(done)
-    })?;
-    Ok(match done.as_slice() {
+    });
+    Ok(match done.map_err(CleanupError::Failed)?.as_slice() {
         [] => format!("nothing of it is left in the namespace {namespace}"),
         done => format!("in the namespace {namespace}: {}", done.join(", ")),
     })

@@ -18,6 +18,7 @@ use super::network::HostNetwork;
 use super::parallel;
 use super::script::{self, RunMarker};
 use super::session::Session;
+use crate::CleanupError;
 
 /// The folder of the hosts' sockets: paths of sockets must be short.
 const SOCKET_DIR: &str = "/tmp";
@@ -270,21 +271,21 @@ impl Hosts for HostList {
 ///
 /// # Errors
 /// If one does not respond, or something cannot be removed.
-pub fn clean(traces: &Value) -> Result<String, String> {
-    let hosts = traces.get("hosts").and_then(Value::list).ok_or("the log names no hosts")?;
+pub fn clean(traces: &Value) -> Result<String, CleanupError> {
+    let hosts = traces.get("hosts").and_then(Value::list);
+    let hosts = hosts.ok_or_else(|| CleanupError::InvalidLog("it names no hosts".to_owned()))?;
     let mut cleaned = Vec::new();
     for host in hosts {
         let text = |name: &str| host.get(name).and_then(Value::str).map(str::to_owned);
         let (Some(login), Some(token), Some(node), Some(folder)) =
             (Login::stored(host), text("token"), text("node"), text("folder"))
         else {
-            return Err(format!("{host} is not a host"));
+            return Err(CleanupError::InvalidLog(format!("{host} is not a host")));
         };
-        let machine = open(&login, RunMarker { token, node, folder })?;
-        machine
-            .session
-            .run_script("leave".to_owned())
-            .map_err(|why| format!("{}: {why}", login.to))?;
+        let machine =
+            open(&login, RunMarker { token, node, folder }).map_err(CleanupError::Failed)?;
+        let left = machine.session.run_script("leave".to_owned());
+        left.map_err(|why| CleanupError::Failed(format!("{}: {why}", login.to)))?;
         cleaned.push(login.to);
     }
     Ok(format!("nothing of it is left on {}", cleaned.join(", ")))
