@@ -243,7 +243,7 @@ impl Hosts for HostList {
             Need::There(Packets::FromClients) => self.change_inbound(),
             Need::There(Packets::FixedChecksum) => Err(Unavailable::new(
                 "the kernels of hosts do not correct the checksums of packets that they corrupt",
-                "leave `believably` out",
+                "leave `fix-checksum` out",
             )),
             Need::Link(_) => self.filter(),
             Need::Clock => self.help(RemoteHelper::Clock),

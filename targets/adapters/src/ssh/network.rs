@@ -89,7 +89,7 @@ impl HostNetwork {
             return Err(NetworkError(why.to_owned()));
         }
         if policy.fix_checksum {
-            let why = "the network `hosts` cannot corrupt packets believably";
+            let why = "the network `hosts` cannot fix packet checksums";
             return Err(NetworkError(why.to_owned()));
         }
         Ok(())
