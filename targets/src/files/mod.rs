@@ -17,6 +17,7 @@ mod codec;
 mod message;
 mod names;
 mod node;
+mod pending;
 mod settings;
 
 #[cfg(test)]

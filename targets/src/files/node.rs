@@ -14,6 +14,7 @@ use danso_vocab::{NodeId, Value};
 
 use super::message::{BlockId, Message, Record};
 use super::names::Names;
+use super::pending::{MetadataRequest, Read, Write};
 use super::settings::{Bug, OPTIONS, PLANTED_BUGS};
 use crate::kit::http::Method;
 use crate::kit::{self, Boot, Input, Now, Ready, Request, Response, Ticket};
@@ -29,37 +30,6 @@ const PEER_TIMEOUT: u64 = 400_000_000;
 const EARLY_CLOSE_TIMEOUT: u64 = 20_000_000;
 /// The first ticket of a node's own requests to the name table. The shell counts from 0.
 const FIRST_INTERNAL_TICKET: u64 = 1 << 63;
-
-/// A client's request that waits for the name table.
-enum MetadataRequest {
-    /// To open the file of a write: the request.
-    Open(Ticket, Request),
-    /// To close it.
-    Close(Ticket),
-    /// To look up the blocks of a file.
-    Lookup(Ticket, String),
-}
-
-/// A write, which stores one block after the other.
-struct Write {
-    ticket: Ticket,
-    /// The client's request, whose session the name table needs.
-    request: Request,
-    generation: u64,
-    blocks: Vec<Vec<i64>>,
-    /// The number of blocks that are stored.
-    stored: usize,
-    /// The nodes that have the next one.
-    copies: BTreeSet<NodeId>,
-    until: u64,
-}
-
-/// A read whose blocks are being collected.
-struct Read {
-    ticket: Ticket,
-    blocks: Vec<Option<Vec<i64>>>,
-    until: u64,
-}
 
 /// See the [module](self).
 pub(crate) struct FileNode {
