@@ -173,7 +173,7 @@ pub(super) fn replies(mut bytes: &[u8]) -> impl Iterator<Item = Reply<'_>> {
         let code = i32::from_ne_bytes(message[HEADER..HEADER + 4].try_into().ok()?);
         Some(Reply {
             about: u32::from_ne_bytes(message[8..12].try_into().ok()?),
-            error: (i32::from(kind) == libc::NLMSG_ERROR).then_some(-code),
+            error: (i32::from(kind) == libc::NLMSG_ERROR).then_some(code.saturating_neg()),
             attributes: &message[HEADER + FAMILY_HEADER..],
         })
     })
