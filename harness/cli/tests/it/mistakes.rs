@@ -80,7 +80,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("\"GET /{key}\"", "\"GET /{kye}\"", "22:17", &["did you mean `{key}`?"]),
     ("\"int\"", "\"itn\"", "22:44", &["no step `itn`", "did you mean `int`?"]),
     ("200 = \"int\"", "2000 = \"int\"", "22:45", &["`2000` is not an HTTP status"]),
-    ("200 = \"int\", 404 = \"nil\"", "", "22:31", &["it can never succeed"]),
+    ("200 = \"int\", 404 = \"nil\"", "", "22:31", &["the operation can never succeed"]),
     ("[503]", "[200]", "22:73", &["200 is listed under both"]),
     ("[503]", "[\"503\"]", "22:74", &["string \"503\"", "expected a number"]),
 ];
@@ -122,7 +122,7 @@ fn faults_and_clients_are_blamed_where_they_stand() {
     let tcp = tcp
         + "[client]\nkind = \"tcp-line\"\n[client.ops]\nread = { send = \"G\", ok = { V = \"int\" }, fail = [\"V\"] }\n";
     blamed(&tcp, "21:49", &["`V` is listed under both"]);
-    blamed(&tcp.replace("\"G\"", "\"G\\nH\""), "21:17", &["more than a line"]);
+    blamed(&tcp.replace("\"G\"", "\"G\\nH\""), "21:17", &["contains a line break"]);
     let command = RIGHT.split("[client]").next().unwrap().to_owned();
     let command = command + "[client]\nkind = \"command\"\ncommand = [\"sh\", \"{key}\"]\n";
     blamed(&command, "20:18", &["there is no `{key}`", "node:N.addr"]);

@@ -178,7 +178,7 @@ fn a_message_has_one_offset_and_an_offset_one_message() {
     finds(&[poll(1, &[0]), sends(&[0])], &["invented-value"]);
     let again = op(2, "send", "[[:send 1 7]]", "ok", "[[:send 1 [0 7]]]");
     finds(&[sends(&[0]), again], &["inconsistent-offsets"]);
-    is_unknown(&[sends(&[0]), sends(&[0])], "was sent to 1 twice");
+    is_unknown(&[sends(&[0]), sends(&[0])], "was sent to log 1 twice");
     is_unknown(&[sends(&[0]), shows(r#"[[0 "10"]]"#)], "record both in the same form");
     is_unknown(&[sends(&[0]), shows("[10]")], "cannot read");
     is_unknown(

@@ -35,7 +35,7 @@ fn runs_are_listed_filtered_and_compared() {
     assert!(about.contains("<h1>invalid</h1>") && about.contains("report.html"), "{about}");
     let both = server.get(&format!("/compare?run={}&run={}", run(1), run(2)));
     assert_eq!(both.status, 200);
-    for reported in ["test-1", "test-2", ">workload<", "Waiting times"] {
+    for reported in ["test-1", "test-2", ">workload<", ">Latency<"] {
         assert!(both.body.contains(reported), "{reported} is not in {}", both.body);
     }
     assert_eq!(server.get(&format!("/compare?run={}", run(1))).status, 400);

@@ -28,7 +28,7 @@ fn causal_includes_the_order_of_each_process() {
         level("causal")
             .exits(1)
             .says("causality-violation-process")
-            .says("p0 executed #0 before #2");
+            .says("p0 executed T0 before T2");
         level("strong-session-causal").exits(1);
         level("strong-session-consistent-view").exits(1).says("G-single-process");
         level("causal-cerone,strong-session-read-atomic,strong-PL-2,serializable").exits(0);

@@ -158,7 +158,7 @@ fn what_is_invalid_is_refused() {
         (Skew::Bump(i64::MAX), "100 years"),
         (Skew::Bump(i64::MIN), "100 years"),
         (Skew::Drift { ppm: -1_000_001, monotonic: false }, "between 0 and 100"),
-        (Skew::Slew { by: 1, over: Duration::ZERO }, "jump"),
+        (Skew::Slew { by: 1, over: Duration::ZERO }, "too fast"),
         (Skew::Slew { by: -2, over: Duration::from_nanos(1) }, "backwards"),
         (Skew::Strobe { by: 1, every: Duration::ZERO }, "microsecond"),
     ] {

@@ -64,7 +64,7 @@ fn what_is_invalid_is_refused() {
         (vec![("mode", "drift".into()), ("rate", "-1".into())], "between 0 and 100"),
         (vec![("mode", "drift".into()), ("rate", "fast".into())], "write \"1.1\""),
         (vec![("mode", "strobe".into()), ("period", "0s".into())], "microsecond"),
-        (vec![("mode", "slew".into()), ("by", "1d".into()), ("over", "1s".into())], "jump"),
+        (vec![("mode", "slew".into()), ("by", "1d".into()), ("over", "1s".into())], "too fast"),
         (vec![("nodes", "n9".into())], "no n9"),
     ] {
         let error = draw(&entries, 1).unwrap_err();
