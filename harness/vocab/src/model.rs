@@ -204,6 +204,13 @@ pub trait Model: Send + Sync {
         false
     }
 
+    /// All results that `f(arg)` may return in `state`; `None` if the model cannot list them. Only
+    /// explanations use this. Without it, they try the results that occur in the history.
+    fn allowed_results(&self, state: &Self::State, f: &str, arg: &Value) -> Option<Vec<Value>> {
+        let _ = (state, f, arg);
+        None
+    }
+
     /// The state as text, for counterexamples.
     fn describe(&self, state: &Self::State) -> String {
         format!("{state:?}")
@@ -235,6 +242,12 @@ pub trait Nondeterministic: Send + Sync {
     /// As [`Model::data_flow`].
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
         let _ = (f, arg, ret);
+        None
+    }
+
+    /// As [`Model::allowed_results`].
+    fn allowed_results(&self, state: &Self::State, f: &str, arg: &Value) -> Option<Vec<Value>> {
+        let _ = (state, f, arg);
         None
     }
 
@@ -277,6 +290,14 @@ impl<N: Nondeterministic> Model for AnyOf<N> {
 
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
         self.0.data_flow(f, arg, ret)
+    }
+
+    fn allowed_results(&self, state: &Self::State, f: &str, arg: &Value) -> Option<Vec<Value>> {
+        let mut results = BTreeSet::new();
+        for state in state {
+            results.extend(self.0.allowed_results(state, f, arg)?);
+        }
+        Some(results.into_iter().collect())
     }
 
     fn describe(&self, state: &Self::State) -> String {
