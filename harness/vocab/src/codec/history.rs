@@ -42,7 +42,7 @@ pub use fields::FieldRole;
 pub use format::{FileFormat, Format, sniff};
 pub use options::{Order, ReadOptions, TimeUnit};
 pub use order::Disorder;
-pub use records::{MergeError, read_merged};
+pub use records::{CsvRow, Decoded, MergeError, read_merged};
 
 use std::io::Read;
 

@@ -12,6 +12,7 @@
 mod cell;
 mod collect;
 mod column;
+mod decoded;
 mod detect;
 mod etcd;
 mod flag;
@@ -45,6 +46,7 @@ use crate::codec::ReadError;
 use collect::{Collected, Collector};
 use row::LateError;
 
+pub use decoded::{CsvRow, Decoded};
 pub(super) use detect::{detect, is_record, is_table};
 
 /// Reads the records of one file.

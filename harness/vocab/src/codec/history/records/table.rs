@@ -116,7 +116,7 @@ pub(super) fn read(
 }
 
 /// Reads the next row. Returns the line in which it begins.
-fn next(source: &mut Source<'_>, rows: &mut Rows) -> Result<Option<usize>, ReadError> {
+pub(super) fn next(source: &mut Source<'_>, rows: &mut Rows) -> Result<Option<usize>, ReadError> {
     loop {
         source.fill_to(1)?;
         match source.rest().iter().take_while(|byte| matches!(byte, b'\r' | b'\n')).count() {
