@@ -124,7 +124,7 @@ impl Worker {
                     }
                 }
                 Step::Invoke(call) => {
-                    if !self.await_client(&mut pace.over).await {
+                    if !self.await_client(&call, &mut pace.over).await {
                         break;
                     }
                     if let Some(slots) = &mut slots
@@ -141,8 +141,9 @@ impl Worker {
     }
 
     /// Waits for a client that will report when it is ready; returns false if time is over first.
-    async fn await_client(&mut self, over: &mut watch::Receiver<bool>) -> bool {
-        let Some(startup) = self.start_client().filter(|startup| startup.announced) else {
+    async fn await_client(&mut self, call: &Call, over: &mut watch::Receiver<bool>) -> bool {
+        let Some(startup) = self.client().startup_for(call).filter(|startup| startup.announced)
+        else {
             return true;
         };
         // If it is not ready in time, the next call records that.
@@ -157,10 +158,12 @@ impl Worker {
     async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
         let (process, node) = (self.process, self.node);
         let ready_timeout = self.context.cluster.target.ready_timeout();
-        let expired = expiry(self.start_client(), ready_timeout, self.context.timeout);
+        let expired = expiry(self.client().startup_for(call), ready_timeout, self.context.timeout);
         let may_retry = self.context.retry_policy.may_retry();
-        let destination = recorded_node(self.client().destination(call), node, may_retry);
-        let invoke = Event::Invoke { process, node: destination, call: call.clone() };
+        let destination = self.client().destination(call);
+        let node = if let Destination::Always(other) = destination { other } else { node };
+        let recorded = recorded_node(destination, node, may_retry);
+        let invoke = Event::Invoke { process, node: recorded, call: call.clone() };
         let start = self.context.recorder.record(&invoke);
         let retry_policy = self.context.retry_policy.clone();
         let limit = self.context.timeout;
@@ -206,6 +209,7 @@ impl Worker {
 fn recorded_node(destination: Destination, home: NodeId, may_retry: bool) -> Option<NodeId> {
     match destination {
         Destination::Home => Some(home),
+        Destination::Always(node) => Some(node),
         Destination::Node(node) if !may_retry => Some(node),
         Destination::Node(_) | Destination::Unknown => None,
     }
@@ -259,6 +263,7 @@ mod tests {
         let all = [Destination::Home, Destination::Node(other), Destination::Unknown];
         assert_eq!(all.map(|to| recorded_node(to, home, false)), [Some(home), Some(other), None]);
         assert_eq!(all.map(|to| recorded_node(to, home, true)), [Some(home), None, None]);
+        assert_eq!(recorded_node(Destination::Always(other), home, true), Some(other));
     }
 
     #[test]

@@ -142,7 +142,7 @@ impl RetryPolicy {
         let outcome = match self.rules.attempt {
             None => client.invoke(call).await,
             Some(attempt_timeout) => {
-                let startup = client.startup();
+                let startup = client.startup_for(call);
                 let expired = async {
                     // The timeout of the whole operation limits this.
                     if let Some(startup) = startup {

@@ -250,6 +250,13 @@ pub trait Client: Send {
         None
     }
 
+    /// [`Client::startup`] before this call, for a client that needs different things for different
+    /// calls.
+    fn startup_for(&mut self, call: &Call) -> Option<Startup> {
+        let _ = call;
+        self.startup()
+    }
+
     /// The node that will get this call, which the history records. Checkers of replicas rely on
     /// it, so a client that may contact other nodes than its own should implement this.
     fn destination(&self, call: &Call) -> Destination {
@@ -266,6 +273,8 @@ pub enum Destination {
     Home,
     /// This node.
     Node(NodeId),
+    /// This node, which also gets every retry of the call.
+    Always(NodeId),
     /// It is not known in advance, as when the client first has to find the primary.
     Unknown,
 }

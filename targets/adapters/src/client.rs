@@ -3,6 +3,7 @@
 //! To add one: a file here with its [`ClientKind`], a line in [`CLIENTS`], a table of its outcomes in its
 //! own documentation.
 
+mod addresses;
 pub(crate) mod amqp;
 pub(crate) mod command;
 mod drain;
@@ -15,6 +16,8 @@ mod op;
 mod postgres;
 #[cfg(feature = "redis")]
 pub(crate) mod redis;
+mod router;
+pub(crate) mod routes;
 mod rust;
 mod socket;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -30,6 +33,8 @@ use danso_engine::target::Client;
 use danso_vocab::{Call, Value};
 use schemars::{Schema, SchemaGenerator};
 
+pub use self::routes::check_role;
+use self::steps::Saved;
 use crate::cluster_view::ClusterView;
 use crate::config::no_such;
 use crate::template::plain;
@@ -89,6 +94,12 @@ pub(crate) trait ClientProtocol: Send + Sync {
 
     /// A client. Cheap and without I/O: a connection is opened at the first call.
     fn client(&self, cluster: ClusterView) -> Box<dyn Client>;
+
+    /// A client that shares what its steps save with the other clients of its process.
+    fn client_sharing(&self, cluster: ClusterView, saved: &Saved) -> Box<dyn Client> {
+        let _ = saved;
+        self.client(cluster)
+    }
 }
 
 /// The protocol of `[client]`, and the role whose nodes receive its requests, if it is limited to
@@ -96,30 +107,29 @@ pub(crate) trait ClientProtocol: Send + Sync {
 pub(crate) fn build(
     settings: &Settings,
 ) -> Result<(Arc<dyn ClientProtocol>, Option<String>), ConfigError> {
-    let known =
-        || CLIENTS.iter().map(|client_kind| client_kind.name).collect::<Vec<_>>().join(", ");
     let Some(table) = settings.get("client").and_then(Value::map) else {
         let why =
-            format!("[client] is missing: it describes the protocol; kind is one of {}", known());
+            format!("[client] is missing: it describes the protocol; kind is one of {}", kinds());
         return Err(ConfigError::new(why));
     };
     let mut table = table.clone();
-    let (kind, role) = (table.remove("kind"), table.remove("role"));
-    let unknown = |kind: &Value| {
-        let known: Vec<_> = CLIENTS.iter().map(|client_kind| client_kind.name).collect();
-        no_such("client", &plain(kind), &known)
-    };
-    let of = |why: String, at: &str| ConfigError::new(why).at(at).at("client");
-    let kind = kind.ok_or_else(|| of(format!("kind is missing: one of {}", known()), "kind"))?;
-    let client_kind = CLIENTS
-        .iter()
-        .find(|client_kind| kind.str() == Some(client_kind.name))
-        .ok_or_else(|| of(unknown(&kind), "kind"))?;
-    let role = match role {
-        None => None,
-        Some(Value::Str(role)) => Some(role),
-        Some(other) => return Err(of(format!("{other} is not a role's name"), "role")),
-    };
-    let protocol = (client_kind.build)(&Value::Map(table), settings).map_err(|m| m.at("client"))?;
+    let role = routes::take_role(&mut table).map_err(|error| error.at("client"))?;
+    let protocol = routes::build(table, settings).map_err(|error| error.at("client"))?;
     Ok((protocol, role))
+}
+
+/// The names of all protocols, for messages.
+fn kinds() -> String {
+    CLIENTS.iter().map(|kind| kind.name).collect::<Vec<_>>().join(", ")
+}
+
+/// Removes `kind` from the table of a client, and returns the protocol that it names.
+fn take_kind(table: &mut Settings) -> Result<&'static ClientKind, ConfigError> {
+    let wrong = |why: String| ConfigError::new(why).at("kind");
+    let kind = table.remove("kind");
+    let kind = kind.ok_or_else(|| wrong(format!("kind is missing: one of {}", kinds())))?;
+    CLIENTS.iter().find(|known| kind.str() == Some(known.name)).ok_or_else(|| {
+        let known: Vec<_> = CLIENTS.iter().map(|known| known.name).collect();
+        wrong(no_such("client", &plain(&kind), &known))
+    })
 }

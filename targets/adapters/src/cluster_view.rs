@@ -20,6 +20,23 @@ pub(crate) struct ClusterView {
 }
 
 impl ClusterView {
+    /// The view of the same process with the nodes of a role. It keeps its own node if that has
+    /// the role; otherwise processes are spread over these nodes.
+    ///
+    /// # Errors
+    /// If there is no such role, or it has no nodes.
+    pub(crate) fn for_role(&self, role: &str) -> Result<ClusterView, String> {
+        let own = self.hosts.get(self.home).ok_or("the client has no node")?;
+        let Location::Managed(member, names) = &own.location else {
+            return Err(format!("there is no role `{role}`: the target has no roles"));
+        };
+        let nodes = names.roster.nodes_of(names.roster.for_clients(role)?);
+        let home = nodes.iter().position(|node| *node == own.id);
+        let home = home.unwrap_or(self.process.0 as usize % nodes.len());
+        let host = |node: &NodeId| Host::managed(&names.member(*node, member), names);
+        Ok(ClusterView { hosts: nodes.iter().map(host).collect(), home, process: self.process })
+    }
+
     /// The addresses of all nodes of the cluster, also of those that it may not use. `port` applies
     /// to those that it may use; the others have their first port.
     pub(crate) fn addresses(&self, port: Option<u16>) -> Vec<(NodeId, String)> {

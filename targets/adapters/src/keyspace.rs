@@ -141,6 +141,10 @@ impl Client for Renaming {
         self.inner.startup()
     }
 
+    fn startup_for(&mut self, call: &Call) -> Option<Startup> {
+        self.inner.startup_for(call)
+    }
+
     fn destination(&self, call: &Call) -> Destination {
         self.inner.destination(call)
     }

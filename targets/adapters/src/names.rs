@@ -22,7 +22,7 @@ use danso_engine::target::Member;
 use danso_vocab::{NodeId, Value};
 
 use crate::Settings;
-use crate::config::similar;
+use crate::config::{no_such, similar};
 use crate::template::Template;
 
 /// Names of a node itself.
@@ -41,6 +41,33 @@ pub(crate) struct Roles {
 }
 
 impl Roles {
+    /// The roles in the settings of a target whose nodes danso starts. Invalid ones are left out.
+    pub(crate) fn from_settings(settings: &Settings) -> Roles {
+        let count = |nodes: Option<&Value>| u16::try_from(nodes?.int()?).ok();
+        let role =
+            |role: &Value| Some((role.get("name")?.str()?.to_owned(), count(role.get("nodes"))?));
+        let roles = match settings.get("role").and_then(Value::list) {
+            Some(roles @ [_, ..]) => roles.iter().filter_map(role).collect(),
+            _ => vec![("node".to_owned(), count(settings.get("nodes")).unwrap_or(1))],
+        };
+        Roles { roles }
+    }
+
+    /// The position of a role that clients can send requests to.
+    ///
+    /// # Errors
+    /// If there is no such role, or it has no nodes.
+    pub(crate) fn for_clients(&self, name: &str) -> Result<usize, String> {
+        match self.roles.iter().position(|(role, _)| role == name) {
+            Some(at) if self.roles[at].1 > 0 => Ok(at),
+            Some(_) => Err(format!("the role `{name}` has no nodes, so clients cannot use it")),
+            None => {
+                let known: Vec<_> = self.roles.iter().map(|(role, _)| role.as_str()).collect();
+                Err(no_such("role", name, &known))
+            }
+        }
+    }
+
     /// All nodes together.
     pub(crate) fn count(&self) -> u16 {
         self.roles.iter().map(|(_, count)| count).sum()
@@ -173,7 +200,7 @@ impl Names {
     }
 
     /// The member `id` of the cluster that `me` belongs to.
-    fn member(&self, id: NodeId, me: &Member) -> Member {
+    pub(crate) fn member(&self, id: NodeId, me: &Member) -> Member {
         let folder = match me.network.remote() {
             Some(remote) => remote.folder(id),
             None => me.data.parent().unwrap_or(Path::new("")).with_file_name(id.to_string()),
@@ -234,15 +261,8 @@ pub(crate) fn known_to_client(settings: &Settings, name: &str) -> Result<(), Str
     if let Some(addresses) = settings.get("addresses").and_then(Value::list) {
         return known_to_running(name, addresses.len(), &["dir"]);
     }
-    let count = |nodes: Option<&Value>| u16::try_from(nodes?.int()?).ok();
-    let role =
-        |role: &Value| Some((role.get("name")?.str()?.to_owned(), count(role.get("nodes"))?));
-    let roles = match settings.get("role").and_then(Value::list) {
-        Some(roles @ [_, ..]) => roles.iter().filter_map(role).collect(),
-        _ => vec![("node".to_owned(), count(settings.get("nodes")).unwrap_or(1))],
-    };
     let lists = settings.get("lists").and_then(Value::map).into_iter().flat_map(BTreeMap::keys);
-    Roles { roles }.knows(name, &lists.cloned().collect::<Vec<_>>())
+    Roles::from_settings(settings).knows(name, &lists.cloned().collect::<Vec<_>>())
 }
 
 /// What `{text}` stands for, if `text` is a name that is `known`, with or without filters.

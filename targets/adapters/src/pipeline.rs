@@ -15,7 +15,7 @@ use crate::config::similar;
 use crate::template::{self, Template};
 
 /// Steps from a response to a result. Each gets the result of the one before; nil stays nil, except
-/// for `expect`, `require` and `or`.
+/// for `expect`, `require`, `or` and `header`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Pipeline(Vec<Step>);
 
@@ -26,15 +26,23 @@ enum Step {
     Int,
     Bool,
     Json,
-    At(Vec<String>),
+    At(Pointer),
+    /// The name that has the value of the header.
+    Header(String),
     Base64,
     Split(String),
     Each(Box<Step>),
     Expect(Expected),
-    Require(Vec<String>, Expected),
+    Require(Pointer, Expected),
     AtLeast(Expected),
     Or(Expected),
 }
+
+/// The parts of a JSON pointer, which may contain names.
+type Pointer = Vec<Template>;
+
+/// The prefix of the names of response headers, as in `header:etag`.
+pub(crate) const HEADER: &str = "header:";
 
 /// Parses the operand of a step, which may contain names.
 pub(crate) type Parse<'a> = &'a dyn Fn(&str) -> Result<Template, String>;
@@ -49,11 +57,12 @@ const STEP_HELP: &str = "nil (no result), text, int, bool, json (parse it), at /
                      it; nil if absent), base64 (decode it), split SEPARATOR (text to a list), \
                      each STEP (of a list), \
                      expect VALUE (else the operation failed), require /POINTER VALUE (the same \
-                     of a part, and the whole goes on), at-least NUMBER (else it failed), or VALUE (instead of nil)";
+                     of a part, and the whole goes on), at-least NUMBER (else it failed), or VALUE (instead of nil), \
+                     header NAME (of an HTTP response, in place of its body)";
 
 const STEP_NAMES: &[&str] = &[
     "nil", "text", "int", "bool", "json", "at", "base64", "split", "each", "expect", "require",
-    "at-least", "or",
+    "at-least", "or", "header",
 ];
 
 /// Why there is no result.
@@ -124,7 +133,8 @@ fn step(text: &str, operand: Parse<'_>, depth: usize) -> Result<Step, String> {
         "bool" => plain(Step::Bool),
         "json" => plain(Step::Json),
         "base64" => plain(Step::Base64),
-        "at" => pointer(arg).map(Step::At),
+        "at" => pointer(arg, operand).map(Step::At),
+        "header" => header(arg, operand),
         "at-least" => match Expected::new(arg, operand)? {
             least if least.may_be_int() => Ok(Step::AtLeast(least)),
             _ => Err("`at-least` needs an integer".to_owned()),
@@ -132,7 +142,7 @@ fn step(text: &str, operand: Parse<'_>, depth: usize) -> Result<Step, String> {
         "require" => {
             let both = arg.split_once(char::is_whitespace);
             let (path, wanted) = both.ok_or("`require` needs a pointer and a value")?;
-            Ok(Step::Require(pointer(path)?, Expected::new(wanted.trim(), operand)?))
+            Ok(Step::Require(pointer(path, operand)?, Expected::new(wanted.trim(), operand)?))
         }
         "split" if !arg.is_empty() => Ok(Step::Split(arg.to_owned())),
         "split" => Ok(Step::Split(" ".to_owned())),
@@ -147,11 +157,21 @@ fn step(text: &str, operand: Parse<'_>, depth: usize) -> Result<Step, String> {
     }
 }
 
+fn header(name: &str, operand: Parse<'_>) -> Result<Step, String> {
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) {
+        return Err("`header` needs the name of a header, as in header ETag".to_owned());
+    }
+    let name = format!("{HEADER}{name}");
+    operand(&format!("{{{name}}}"))
+        .map_err(|_| "the step `header` exists only in `ok` and `save` of the client http")?;
+    Ok(Step::Header(name))
+}
+
 /// The names in `/kvs/0/value`.
-fn pointer(text: &str) -> Result<Vec<String>, String> {
+fn pointer(text: &str, operand: Parse<'_>) -> Result<Pointer, String> {
     let unescape = |s: &str| s.replace("~1", "/").replace("~0", "~");
     match text.strip_prefix('/') {
-        Some(path) => Ok(path.split('/').map(unescape).collect()),
+        Some(path) => path.split('/').map(|part| operand(&unescape(part))).collect(),
         None => Err(format!("`{text}`: a pointer begins with a slash, as in at /kvs/0/value")),
     }
 }
@@ -170,11 +190,12 @@ impl Step {
     fn apply(&self, value: Value, values: Values<'_>) -> Result<Value, ReadError> {
         match self {
             Step::Nil => return Ok(Value::Nil),
+            Step::Header(name) => return values(name).map_err(ReadError::BadResponse),
             Step::Or(other) if value.is_nil() => return other.value(values),
             Step::Or(_) => return Ok(value),
             Step::Expect(expected) => return expected.check(&value, values).map(|()| value),
             Step::Require(path, expected) => {
-                let part = at(&value, path).unwrap_or(&Value::Nil);
+                let part = follow(&value, path, values)?.unwrap_or(&Value::Nil);
                 return expected.check(part, values).map(|()| value);
             }
             _ if value.is_nil() => return Ok(value),
@@ -200,7 +221,7 @@ impl Step {
             },
             Step::Json => json::from_str(text()?)
                 .map_err(|error| protocol_error(&format!("JSON: {error}")))?,
-            Step::At(path) => at(&value, path).cloned().unwrap_or_default(),
+            Step::At(path) => follow(&value, path, values)?.cloned().unwrap_or_default(),
             Step::Base64 => {
                 let bytes =
                     STANDARD.decode(text()?.trim()).map_err(|_| protocol_error("base64"))?;
@@ -222,13 +243,29 @@ impl Step {
                 )?;
                 value
             }
-            Step::Nil | Step::Or(_) | Step::Expect(_) | Step::Require(..) => value,
+            Step::Nil | Step::Header(_) | Step::Or(_) | Step::Expect(_) | Step::Require(..) => {
+                value
+            }
         })
     }
 }
 
-fn at<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
-    path.iter().try_fold(value, |value, name| match value {
+/// The part of a value that a pointer leads to.
+fn follow<'a>(
+    value: &'a Value,
+    pointer: &Pointer,
+    values: Values<'_>,
+) -> Result<Option<&'a Value>, ReadError> {
+    let path: Result<Vec<_>, _> = pointer.iter().map(|part| part.fill(None, values)).collect();
+    Ok(at(value, path.map_err(ReadError::BadResponse)?.iter().map(String::as_str)))
+}
+
+/// The part of a value that these keys of maps and indices of lists lead to.
+pub(crate) fn at<'a, 'p>(
+    value: &'a Value,
+    mut path: impl Iterator<Item = &'p str>,
+) -> Option<&'a Value> {
+    path.try_fold(value, |value, name| match value {
         Value::Map(map) => map.get(name),
         Value::List(list) => list.get(name.parse::<usize>().ok()?),
         _ => None,

@@ -13,7 +13,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value as Json, json};
 
 use crate::KINDS;
-use crate::client::CLIENTS;
+use crate::client::{CLIENTS, routes};
 
 /// The schema of `[target]` for all [`KINDS`]: a `oneOf` of references to definitions, which it
 /// adds to the generator.
@@ -54,7 +54,10 @@ pub fn client(generator: &mut SchemaGenerator) -> Schema {
         },
     });
     let kinds = CLIENTS.iter().map(|kind| (kind.name, kind.about, kind.schema));
-    one_of(kinds, "Client", &common, generator)
+    let choice = one_of(kinds, "Client", &common, generator);
+    let names: Vec<_> = CLIENTS.iter().map(|kind| upper_camel_case(kind.name) + "Client").collect();
+    routes::add_to_schema(&names, generator);
+    choice
 }
 
 /// The name, the description and the keys of a kind.

@@ -12,6 +12,8 @@
 //! `steps`. Transactions of micro-operations are described in `txn`.
 
 #[cfg(test)]
+mod header_tests;
+#[cfg(test)]
 mod request_tests;
 mod step;
 #[cfg(test)]
@@ -120,10 +122,14 @@ impl ClientProtocol for Http {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        self.client_sharing(cluster, &Saved::default())
+    }
+
+    fn client_sharing(&self, cluster: ClusterView, saved: &Saved) -> Box<dyn Client> {
         let address = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         let http = Transport::new(&address.unwrap_or_default(), self.tls.as_ref());
         let (ops, txn, max_response) = (self.ops.clone(), self.txn.clone(), self.max_response);
-        Box::new(Connection { http, cluster, ops, txn, max_response, saved: Saved::default() })
+        Box::new(Connection { http, cluster, ops, txn, max_response, saved: saved.clone() })
     }
 }
 

@@ -3,7 +3,7 @@
 use danso_vocab::{Call, Process, Value};
 
 use crate::config::similar;
-use crate::pipeline::Pipeline;
+use crate::pipeline::{self, Pipeline};
 use crate::secret;
 use crate::template::Template;
 
@@ -17,6 +17,10 @@ const NAMES: &[(&str, &str)] = &[
     ("process", "the process' number"),
     ("f", "the operation's name"),
 ];
+
+/// Short for `value.service`: the service whose effects a saga reads. Steps may save a value under
+/// this name, which then replaces it.
+pub(super) const SERVICE: &str = "service";
 
 /// Whether there is such a name.
 pub(crate) fn knows(name: &str) -> bool {
@@ -47,8 +51,16 @@ fn check(name: &str, more: &dyn Fn(&str) -> bool) -> Result<(), String> {
     if let Some(variable) = secret::variable(name) {
         return variable.map(drop);
     }
-    if more(name) || knows(name) {
+    if more(name) || knows(name) || name == SERVICE {
         return Ok(());
+    }
+    // Those of existing nodes are filled in before the operations are read.
+    if name.split_once(':').is_some_and(|(_, rest)| rest.starts_with(|c: char| c.is_ascii_digit()))
+    {
+        return Err(format!(
+            "there is no `{{{name}}}`: write the name of a role, the number of one of its nodes, \
+             and id, name, ip, port or addr, as in {{db:1.addr}}"
+        ));
     }
     let names: Vec<_> = NAMES.iter().map(|(name, _)| *name).collect();
     if let Some(near) = similar(name, &names) {
@@ -76,12 +88,18 @@ pub(crate) fn value(name: &str, call: &Call, process: Process) -> Result<Value, 
         "process" => Ok(Value::Int(process.0.into())),
         "f" => Ok(Value::Str(call.f.to_string())),
         _ if name.starts_with("env:") => secret::variable(name).unwrap_or(Ok(Value::Nil)),
+        SERVICE => Ok(call.arg.get(SERVICE).cloned().unwrap_or_default()),
         _ => {
-            let part = name.strip_prefix("value.").and_then(|part| call.arg.get(part));
+            let part = name.strip_prefix("value.").and_then(|path| part(&call.arg, path));
             let none = || format!("{}'s argument is {}, which has no {name}", call.f, call.arg);
             part.cloned().ok_or_else(none)
         }
     }
+}
+
+/// The entry `path` of a map, or else the part that its words and indices lead to: `items.0.id`.
+fn part<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+    value.get(path).or_else(|| pipeline::at(value, path.split('.')))
 }
 
 #[cfg(test)]
@@ -96,6 +114,7 @@ mod tests {
             ("key", Value::Nil, "k".into()),
             ("value", 7.into(), 7.into()),
             ("value.ttl-ms", lease.clone(), 500.into()),
+            ("value.1.owner", Value::List(vec![Value::Nil, lease.clone()]), "w1".into()),
             ("old", [1, 2].into(), 1.into()),
             ("new", [1, 2].into(), 2.into()),
             ("process", Value::Nil, 3.into()),

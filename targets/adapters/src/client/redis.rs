@@ -153,6 +153,10 @@ impl ClientProtocol for Redis {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        self.client_sharing(cluster, &Saved::default())
+    }
+
+    fn client_sharing(&self, cluster: ClusterView, saved: &Saved) -> Box<dyn Client> {
         let monitor = self.monitor.clone();
         let home = cluster.hosts.get(cluster.home).map(|host| host.address(self.port));
         Box::new(Connection {
@@ -163,7 +167,7 @@ impl ClientProtocol for Redis {
             server: home.unwrap_or_default(),
             sentinels: monitor.map(|monitor| Sentinels::new(monitor, &cluster)),
             cluster,
-            saved: Saved::default(),
+            saved: saved.clone(),
             link: None,
             own: None,
             port: self.port,

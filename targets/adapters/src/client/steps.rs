@@ -12,6 +12,7 @@
 //! | `info` otherwise | any | `info` |
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -21,7 +22,7 @@ use serde::de::DeserializeOwned;
 use super::op;
 use crate::ConfigError;
 use crate::config;
-use crate::pipeline::{Pipeline, ReadError};
+use crate::pipeline::{Pipeline, ReadError, Values};
 
 /// A step as written in a test file.
 pub(super) trait StepConfig: DeserializeOwned + JsonSchema {
@@ -112,6 +113,14 @@ impl Save {
         table: &BTreeMap<String, String>,
         saved: &BTreeSet<String>,
     ) -> Result<Save, ConfigError> {
+        Save::with_names(table, &|name| saved.contains(name))
+    }
+
+    /// Like [`Save::new`]; `more` accepts names besides the usual ones.
+    pub(super) fn with_names(
+        table: &BTreeMap<String, String>,
+        more: &dyn Fn(&str) -> bool,
+    ) -> Result<Save, ConfigError> {
         let taken = || table.keys().filter(|name| op::knows(name));
         if let Some(first) = taken().next() {
             let all: Vec<String> = taken().map(|name| format!("{{{name}}}")).collect();
@@ -121,10 +130,7 @@ impl Save {
         let mut save = Vec::new();
         for (name, steps) in table {
             let wrong = |why: String| ConfigError::new(why).at(name).at("save");
-            save.push((
-                name.clone(),
-                op::pipeline(steps, &|name| saved.contains(name)).map_err(wrong)?,
-            ));
+            save.push((name.clone(), op::pipeline(steps, more).map_err(wrong)?));
         }
         Ok(Save(save))
     }
@@ -140,30 +146,47 @@ impl Save {
         call: &Call,
         process: Process,
     ) -> Result<(), Outcome> {
+        self.store_with(answer, saved, &|name| saved.value(name, call, process))
+    }
+
+    /// Like [`Save::store`], with these values of names.
+    pub(super) fn store_with(
+        &self,
+        answer: &Value,
+        saved: &Saved,
+        values: Values<'_>,
+    ) -> Result<(), Outcome> {
         for (name, steps) in &self.0 {
-            let value = saved.read(steps, answer.clone(), call, process)?;
+            let value = steps.read(answer.clone(), values).map_err(ReadError::outcome)?;
             if value.is_nil() {
                 return Err(ReadError::BadResponse(format!("it has no {name} to save")).outcome());
             }
-            saved.0.insert(name.clone(), value);
+            saved.values().insert(name.clone(), value);
         }
         Ok(())
     }
 }
 
-/// The saved values, for the lifetime of their process.
-#[derive(Default)]
-pub(super) struct Saved(BTreeMap<String, Value>);
+/// The saved values, for the lifetime of their process. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Saved(Arc<Mutex<BTreeMap<String, Value>>>);
 
 impl Saved {
+    fn values(&self) -> MutexGuard<'_, BTreeMap<String, Value>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The value of a name in a template.
     ///
     /// # Errors
     /// If it has none: the reason.
     pub(super) fn value(&self, name: &str, call: &Call, process: Process) -> Result<Value, String> {
-        match self.0.get(name) {
+        match self.values().get(name) {
             Some(value) => Ok(value.clone()),
             None if op::knows(name) || name.contains(':') => op::value(name, call, process),
+            None if name == op::SERVICE && call.arg.get(name).is_some() => {
+                op::value(name, call, process)
+            }
             None => Err(format!("unsent: no step of this client has saved {{{name}}} yet")),
         }
     }

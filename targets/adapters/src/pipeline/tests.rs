@@ -28,6 +28,13 @@ fn bad_response(steps: &str, response: &str) -> String {
 }
 
 #[test]
+fn a_pointer_may_contain_names() {
+    assert_eq!(read("json | at /{id}/v{old}", r#"{"17": {"v3": 5}}"#), Ok(5.into()));
+    assert_eq!(read("json | require /{id} 5 | at /18", r#"{"17": 5}"#), Ok(Value::Nil));
+    assert_eq!(parse("at /{kye}").unwrap_err(), "no kye");
+}
+
+#[test]
 fn steps_lead_to_a_result() {
     assert_eq!(read("int", " 3\n"), Ok(3.into()));
     assert_eq!(read("nil", "whatever"), Ok(Value::Nil));

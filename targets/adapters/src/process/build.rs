@@ -38,19 +38,8 @@ pub(crate) fn build_with(
     let mut with_nodes = settings.clone();
     with_nodes.insert("nodes".to_owned(), Value::Int(roster.count().into()));
     let (protocol, role) = client(&with_nodes)?;
-    let clients_of = role
-        .map(|name| {
-            let found = roster.roles.iter().position(|(role, _)| *role == name);
-            found.ok_or_else(|| {
-                let known: Vec<_> = roster.roles.iter().map(|(role, _)| role.as_str()).collect();
-                ConfigError::new(no_such("role", &name, &known)).at("role").at("client")
-            })
-        })
-        .transpose()?;
-    if let Some((name, 0)) = clients_of.map(|role| &roster.roles[role]) {
-        let why = format!("the role `{name}` has no nodes, so clients cannot use it");
-        return Err(ConfigError::new(why).at("role").at("client"));
-    }
+    let clients_of = role.map(|name| roster.for_clients(&name)).transpose();
+    let clients_of = clients_of.map_err(|why| ConfigError::new(why).at("role").at("client"))?;
     let supported_ops = protocol.supported_ops();
     let target =
         describe(table, settings, roster, protocol, clients_of).map_err(ConfigError::in_target)?;

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::ConfigError;
 use crate::client::op;
 use crate::client::steps::{self, Save, Saved};
-use crate::pipeline::{Pipeline, Values};
+use crate::pipeline::{HEADER, Pipeline, ReadError, Values};
 use crate::template::{Filter, Part, Template};
 use crate::transport::{self, BodyError, Transport};
 
@@ -32,7 +32,7 @@ pub(super) struct HttpStepConfig {
     #[schemars(extend("examples" = [{ "Content-Type": "application/json" }]))]
     headers: BTreeMap<String, String>,
     /// The statuses that mean success, such as `200` or `2xx`, each with the steps that read the
-    /// body. It is required unless the request has `save`.
+    /// body or, after `header NAME`, a header. It is required unless the request has `save`.
     #[schemars(extend("examples" = [{ "200": "json | at /value | int", "404": "nil" }]))]
     ok: Option<BTreeMap<String, String>>,
     /// The statuses that guarantee that nothing happened. Statuses that are not listed here or
@@ -43,7 +43,7 @@ pub(super) struct HttpStepConfig {
     /// Values to keep from the response: for each name, the steps that read it. Later steps and
     /// operations use it as `{name}`.
     #[serde(default)]
-    #[schemars(extend("examples" = [{ "lease": "json | at /id" }]))]
+    #[schemars(extend("examples" = [{ "lease": "json | at /id", "etag": "header ETag" }]))]
     save: BTreeMap<String, String>,
     /// `false` asserts that this step cannot make the operation happen, so the operation is `fail`
     /// however this step goes wrong.
@@ -175,7 +175,7 @@ impl HttpStep {
             headers: merged(headers(&table.headers, saved)?, common, &table.save),
             ok,
             fail: table.fail.clone(),
-            save: Save::new(&table.save, saved)?,
+            save: Save::with_names(&table.save, &|name| in_response(name, saved))?,
             effect: table.effect,
         })
     }
@@ -217,16 +217,33 @@ impl HttpStep {
             let failed = self.fail.contains(&status);
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };
+        let headers = response.headers().clone();
         let body = transport::body(response, max_response).await.map_err(|error| match error {
             BodyError::TooLong(_) => Outcome::Info("response-too-long".into()),
             BodyError::Incomplete(_) => Outcome::Info("broken-response".into()),
         })?;
         let body = String::from_utf8(body);
         let body = Value::Str(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
-        let result = saved.read(pipeline, body.clone(), call, process)?;
-        self.save.store(&body, saved, call, process)?;
+        let values = |name: &str| match name.strip_prefix(HEADER) {
+            Some(name) => Ok(header(&headers, name)),
+            None => saved.value(name, call, process),
+        };
+        let result = pipeline.read(body.clone(), &values).map_err(ReadError::outcome)?;
+        self.save.store_with(&body, saved, &values)?;
         Ok(result)
     }
+}
+
+/// Whether the steps that read a response can use this name, besides the usual ones.
+fn in_response(name: &str, saved: &BTreeSet<String>) -> bool {
+    saved.contains(name) || name.starts_with(HEADER)
+}
+
+/// The value of a header, or nil. Several values are joined as in RFC 9110, section 5.3.
+fn header(headers: &HeaderMap, name: &str) -> Value {
+    let values = headers.get_all(name).iter();
+    let values: Vec<_> = values.map(|value| String::from_utf8_lossy(value.as_bytes())).collect();
+    if values.is_empty() { Value::Nil } else { Value::Str(values.join(", ")) }
 }
 
 /// The meaning of each status that counts as ok.
@@ -237,7 +254,7 @@ fn statuses(
     let mut ok = BTreeMap::new();
     for (status, steps) in table {
         let wrong = |why: String| ConfigError::new(why).at(status);
-        let pipeline = op::pipeline(steps, &|name| saved.contains(name)).map_err(wrong)?;
+        let pipeline = op::pipeline(steps, &|name| in_response(name, saved)).map_err(wrong)?;
         let known: Vec<u16> = match status.strip_suffix("xx") {
             Some(hundred) => {
                 let hundred: u16 = hundred.parse::<u8>().unwrap_or_default().into();
