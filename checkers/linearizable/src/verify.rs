@@ -364,8 +364,7 @@ impl<'h, 'm, M: Model + ?Sized> Remainder<'h, 'm, M> {
 pub(crate) fn refute<M: Model + ?Sized>(part: &Remainder<'_, '_, M>) -> Result<(), Rejected> {
     let (model, ops) = (part.model, &part.ops);
     for DecodedOp { op, arg, .. } in ops {
-        let known = model.step(&model.init(), op.f(), arg, Ret::Unknown).is_some();
-        holds(known, || format!("the model does not know {op}"))?;
+        holds(model.knows(op.f(), arg), || format!("the model does not know {op}"))?;
     }
     let mut ends: Vec<usize> = (0..ops.len()).filter(|i| ops[*i].is_required()).collect();
     ends.sort_by_key(|i| ops[*i].end);

@@ -141,6 +141,11 @@ pub trait Model: Send + Sync {
         next.map(|next| *state = next).is_some()
     }
 
+    /// Whether `f(arg)` is an operation of this model. A history with any other is `unknown`.
+    fn knows(&self, f: &str, arg: &Value) -> bool {
+        self.step(&self.init(), f, arg, Ret::Unknown).is_some()
+    }
+
     /// Whether `f` never changes any state, whatever it returns. Returning true makes checking much
     /// faster; returning true wrongly makes verdicts wrong.
     fn is_read(&self, f: &str) -> bool {

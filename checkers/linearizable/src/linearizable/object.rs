@@ -123,7 +123,7 @@ impl<'h> Object<'h> {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
                     let arg = argument(op, model);
-                    if model.changes_init(op.f(), &arg, Ret::Unknown).is_none() {
+                    if !model.knows(op.f(), &arg) {
                         return Err(op);
                     }
                     let class = classify(op, arg, model, &mut object.values);
@@ -195,8 +195,9 @@ fn is_one_part<'p>(mut parts: impl Iterator<Item = Parts<'p>>) -> bool {
 
 /// The initial value, if `class` reveals it.
 fn initial(class: &OpClass<'_>, model: &ErasedModel) -> Option<ValueIdx> {
+    let access = class.access?;
     let changes = model.changes_init(class.f, &class.arg, class.ret())?;
-    match class.access? {
+    match access {
         Access::Reads(value) if class.ret.is_some() => Some(value),
         // In any other state it is impossible or, with an unknown result, changes nothing.
         Access::Swaps { old, .. } if changes => Some(old),

@@ -2,7 +2,7 @@
 //! be trusted when it accepts a history.
 
 use danso_checkers_common::index::Row;
-use danso_vocab::{History, Op, Ret, Status};
+use danso_vocab::{History, Op, Status};
 
 use super::object::argument;
 use super::object::erased::ErasedModel;
@@ -43,9 +43,6 @@ fn may_be_missing(op: Op<'_>, model: &ErasedModel) -> bool {
     match op.status() {
         Status::Ok => false,
         Status::Fail => true,
-        Status::Info => {
-            let known = || model.changes_init(op.f(), &argument(op, model), Ret::Unknown);
-            model.is_read(op.f()) || known().is_some()
-        }
+        Status::Info => model.is_read(op.f()) || model.knows(op.f(), &argument(op, model)),
     }
 }

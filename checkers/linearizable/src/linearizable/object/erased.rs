@@ -61,6 +61,10 @@ impl<M: Model + 'static> Model for BoxedModel<M> {
         }
     }
 
+    fn knows(&self, f: &str, arg: &Value) -> bool {
+        self.0.knows(f, arg)
+    }
+
     fn is_read(&self, f: &str) -> bool {
         self.0.is_read(f)
     }
