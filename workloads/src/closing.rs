@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, WorkerInfo};
 
 /// The pause before a call that did not succeed is repeated.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
+pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Repeats one call to this worker's home node until it has succeeded a given number of times, and
 /// pauses before each repetition. Of the workers of one home node only the first makes the calls.

@@ -14,6 +14,7 @@ pub mod closing;
 pub mod counter;
 pub mod crdt_counter;
 pub mod crdt_set;
+pub mod custom;
 pub mod echo;
 pub mod files;
 pub mod g_set;

@@ -1,14 +1,16 @@
 //! Finds targets and workloads by name.
 
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use danso_engine::target::Target;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::plan::TargetPlan;
 use danso_vocab::suggest::no_such;
-use danso_vocab::{Value, Workload};
+use danso_vocab::{OpSpec, Value, Workload};
 use danso_workloads::WORKLOADS;
+use danso_workloads::custom::{self, Definition, TableError};
 
 use super::embedded::{self, UnpackError};
 use crate::common::manual::pages;
@@ -29,6 +31,9 @@ pub(crate) enum LookupError {
     /// The target rejected its options.
     #[error("{0}")]
     InvalidOptions(String),
+    /// A mistake in the table that describes a workload.
+    #[error(transparent)]
+    Table(#[from] TableError),
     #[error(transparent)]
     Unpack(#[from] UnpackError),
 }
@@ -78,7 +83,46 @@ fn invalid_options(error: impl ToString) -> LookupError {
     LookupError::InvalidOptions(error.to_string())
 }
 
-/// The workload called `name`.
+/// The table of a test file that describes the workload called `name`, and is its parameters; `None`
+/// for a bundled workload.
+pub(crate) fn table_of(name: &str) -> Option<&'static str> {
+    match name {
+        custom::NAME => Some("workload"),
+        "saga" => Some("saga"),
+        _ => None,
+    }
+}
+
+/// The workload called `name`, with the operations that it has with these parameters.
+///
+/// # Errors
+/// If there is none, or a table describes it and has a mistake.
+pub(crate) fn workload_with(
+    name: &str,
+    params: &BTreeMap<String, Value>,
+) -> Result<&'static Workload, LookupError> {
+    match name {
+        custom::NAME => Ok(with_alphabet(&Definition::parse(params)?)),
+        _ => workload(name),
+    }
+}
+
+/// The workload `custom` with these operations. A [`Workload`] borrows its alphabet for the lifetime
+/// of the process, so each distinct alphabet is allocated once and never freed.
+fn with_alphabet(definition: &Definition) -> &'static Workload {
+    type Alphabet = Vec<(String, String, bool)>;
+    static KNOWN: Mutex<BTreeMap<Alphabet, &'static Workload>> = Mutex::new(BTreeMap::new());
+    let ops = definition.operations().iter();
+    let alphabet = ops.map(|op| (op.name.clone(), op.precondition(), op.reads)).collect();
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    known.entry(alphabet).or_insert_with_key(|alphabet| {
+        let ops = alphabet.iter().cloned();
+        let ops = ops.map(|(f, about, reads)| OpSpec { f: f.leak(), about: about.leak(), reads });
+        Box::leak(Box::new(Workload { ops: ops.collect::<Vec<_>>().leak(), ..custom::WORKLOAD }))
+    })
+}
+
+/// The bundled workload called `name`.
 pub(crate) fn workload(name: &str) -> Result<&'static Workload, LookupError> {
     WORKLOADS.iter().copied().find(|w| w.name == name).ok_or_else(|| {
         let known = WORKLOADS.iter().map(|w| w.name.to_owned()).collect();

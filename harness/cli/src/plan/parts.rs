@@ -5,10 +5,13 @@ use std::sync::Arc;
 
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
+use danso_vocab::plan::WorkloadPlan;
+use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan, Workload};
+use danso_workloads::custom::{self, Definition};
 
 use crate::common::error::usage;
-use crate::plan::lookup;
+use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
 
 /// The workload and parameters that a plan's history is checked with. They do not depend on the
@@ -17,13 +20,15 @@ use crate::plan::planner::Overrides;
 /// # Errors
 /// If its workload is unknown in this binary, because it belongs to a user's own program.
 pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload, Params)> {
-    let workload = lookup::workload(&plan.workload.name).map_err(|error| {
-        usage(format!(
+    let WorkloadPlan { name, params } = &plan.workload;
+    let workload = lookup::workload_with(name, params).map_err(|error| match error {
+        LookupError::Table(error) => usage(format!("the workload of the plan: {error}")),
+        error => usage(format!(
             "{error}; a workload of your own is known only to the program that defines it: check \
              its history with --model (danso list models)"
-        ))
+        )),
     })?;
-    Ok((workload, Params::stored(plan.workload.params.clone())))
+    Ok((workload, Params::stored(params.clone())))
 }
 
 /// Tries the parameters, which only generators validate.
@@ -46,6 +51,8 @@ pub(crate) struct Parts {
     pub(crate) params: Params,
     /// The factory of clients, if it is not the target.
     pub(crate) connect: Option<Connect>,
+    /// The workload, if `[workload]` describes it.
+    custom: Option<Definition>,
 }
 
 impl Parts {
@@ -72,11 +79,26 @@ impl Parts {
         };
         let invalid = |e: ParamError| usage(format!("{}: {e}", workload.name));
         validate_params(workload, &params, plan).map_err(invalid)?;
-        Ok(Parts { target, workload, params, connect: own.connect.clone() })
+        let is_custom = own.workload.is_none() && workload.name == custom::NAME;
+        let custom = is_custom.then(|| Definition::parse(params.all())).transpose()?;
+        Ok(Parts { target, workload, params, connect: own.connect.clone(), custom })
     }
 
-    pub(crate) fn generators(&self, closing: bool) -> Generators {
-        let make = if closing { self.workload.closing } else { self.workload.generator };
+    /// The generators of one run: those of the load, and those of the closing phase.
+    pub(crate) fn generators(&self) -> (Generators, Generators) {
+        if let Some(definition) = &self.custom {
+            let run = custom::Run::new(definition.clone());
+            let same = run.clone();
+            return (
+                Box::new(move |info| run.load(info)),
+                Box::new(move |info| same.closing(info)),
+            );
+        }
+        (self.independent(self.workload.generator), self.independent(self.workload.closing))
+    }
+
+    /// Generators that share no state.
+    fn independent(&self, make: MakeGenerator) -> Generators {
         let params = self.params.clone();
         Box::new(move |info| make(&params, info).expect("settings were tried when planning"))
     }

@@ -1,6 +1,7 @@
 //! From the user's request to a [`Plan`]: looks up names and draws every random choice.
 
 mod bundled;
+mod custom;
 mod declared;
 pub(crate) mod expect;
 mod faults;
@@ -13,8 +14,9 @@ use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::WORKLOADS;
+use danso_workloads::custom::TableError;
 
-use crate::plan::lookup;
+use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
 
 /// The parameter of workloads whose objects or transactions have levels.
@@ -51,9 +53,20 @@ fn choose_workload(
     }
     let name = spec.workload.as_deref().or(usual).ok_or_else(|| {
         let known: Vec<_> = WORKLOADS.iter().map(|w| w.name).collect();
-        about_workload(format!("workload is missing: one of {}", known.join(", ")))
+        about_workload(format!(
+            "workload is missing: one of {}, or a table [workload] with your own operations",
+            known.join(", ")
+        ))
     })?;
-    lookup::workload(name).map_err(|e| about_workload(e.to_string()))
+    lookup::workload_with(name, &spec.params).map_err(|error| match error {
+        LookupError::Table(error) => spec.blame_params(&error),
+        error => about_workload(error.to_string()),
+    })
+}
+
+/// Whether `[workload]` describes the workload.
+fn is_custom(workload: &Workload, own: &Overrides) -> bool {
+    own.workload.is_none() && workload.name == danso_workloads::custom::NAME
 }
 
 /// Resolves a target that the user supplies.
@@ -87,8 +100,7 @@ fn blame_param(spec: &Spec, workload: &Workload, error: &ParamError) -> anyhow::
         }
         ParamError::Bad { name, .. } => (name, error.to_string()),
     };
-    let about = ErrorSubject::Setting(vec!["params".to_owned(), name.clone()]);
-    spec.blame(Some(about), &format!("{}: {why}", workload.name))
+    spec.blame_params(&TableError::new(format!("{}: {why}", workload.name)).at(name))
 }
 
 /// Draws the plan of `spec` from `seed`.
@@ -111,7 +123,10 @@ pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Resu
         (None, Some(kind)) => declared::resolve(spec, own, kind)?,
         (None, None) => bundled::resolve(spec, own)?,
     };
-    let ResolvedTest { target, nodes: count, options, workload, params, network } = resolved;
+    let ResolvedTest { target, nodes: count, options, workload, mut params, network } = resolved;
+    if is_custom(workload, own) {
+        params = custom::resolve_model(spec, params)?;
+    }
     let params =
         Params::complete(workload.params, &params).map_err(|e| blame_param(spec, workload, &e))?;
     let info = danso_vocab::WorkerInfo { worker: 0, workers: spec.processes, nodes: count };

@@ -6,6 +6,7 @@
 
 mod faults;
 mod parameters;
+mod workload;
 
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator, json_schema};
@@ -24,7 +25,7 @@ pub(crate) fn test_file() -> Schema {
     let details = [
         ("target", json!({ "oneOf": targets })),
         ("client", danso_adapters::schema::client(generator).into()),
-        ("workload", json!({ "enum": parameters::workload_names() })),
+        ("workload", workload::workload(generator)),
         ("schedule", faults::schedule(generator)),
         ("fault", json!({ "items": faults::scheduled(generator) })),
         ("faults", faults::chosen()),

@@ -8,6 +8,7 @@ mod set;
 pub(crate) mod tables;
 pub(crate) mod text;
 mod values;
+mod workload;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -193,9 +194,12 @@ impl Spec {
         self.processes = options.processes.unwrap_or(self.processes);
         self.rate = options.rate.or(self.rate);
         if let Some(workload) = &options.workload {
-            self.workload = Some(workload.clone());
-            self.given(&["workload"], Places::typed("--workload", workload));
+            self.name_workload(workload);
+            if self.workload_table().is_none() {
+                self.given(&["workload"], Places::typed("--workload", workload));
+            }
         }
+        self.pass_params_to_model();
         if let Some(ip) = &options.ip {
             self.ipv6 = ipv6(ip).map_err(usage)?;
         }

@@ -151,14 +151,15 @@ impl Launch<'_> {
     ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
+        let (load, closing) = self.parts.generators();
         let setup = Setup {
             target: target.clone(),
             network,
             run_dir: run_dir.clone(),
             exe: self.exe.to_owned(),
             connect: connect.clone(),
-            load: self.parts.generators(false),
-            closing: self.parts.generators(true),
+            load,
+            closing,
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),
             observer: None,

@@ -13,8 +13,8 @@ use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
 use crate::common::text::as_toml;
 use crate::plan::options::TestOptions;
-use crate::plan::planner;
 use crate::plan::spec::Spec;
+use crate::plan::{lookup, planner};
 
 /// The content of a test file, by table; faults one by one.
 #[derive(Clone, Default)]
@@ -22,6 +22,8 @@ struct TestFile {
     /// The lines before the first table.
     top: Vec<(&'static str, Value)>,
     params: BTreeMap<String, Value>,
+    /// The table that has the parameters, if they describe the workload.
+    workload_table: Option<&'static str>,
     load: BTreeMap<String, Value>,
     target: BTreeMap<String, Value>,
     client: BTreeMap<String, Value>,
@@ -145,7 +147,10 @@ fn without_faults(plan: &Plan) -> TestFile {
     file.top.push(("name", plan.name.as_str().into()));
     // TOML cannot represent one of more than 63 bits, so reading it back fails.
     file.top.push(("seed", Value::Int(plan.seed.cast_signed())));
-    file.top.push(("workload", plan.workload.name.as_str().into()));
+    file.workload_table = lookup::table_of(&plan.workload.name);
+    if file.workload_table.is_none() {
+        file.top.push(("workload", plan.workload.name.as_str().into()));
+    }
     if plan.network != "auto" {
         file.top.push(("network", plan.network.as_str().into()));
     }
@@ -311,9 +316,12 @@ fn text(file: &TestFile) -> String {
     };
     file.top.iter().for_each(|(name, value)| line(name, value));
     for (name, table) in [("params", &file.params), ("load", &file.load)] {
-        if !table.is_empty() {
+        if !table.is_empty() && (name == "load" || file.workload_table.is_none()) {
             line(name, &Value::Map(table.clone()));
         }
+    }
+    if let Some(name) = file.workload_table {
+        put_table(&mut text, name, &file.params);
     }
     put_table(&mut text, "target", &file.target);
     put_table(&mut text, "client", &file.client);
@@ -331,16 +339,21 @@ fn text(file: &TestFile) -> String {
     text
 }
 
-/// A table, with its most important setting first.
+/// A table, with its most important setting first, and its operations as a table of their own.
 fn put_table(text: &mut String, name: &str, table: &BTreeMap<String, Value>) {
     if table.is_empty() {
         return;
     }
     *text += &format!("\n[{name}]\n");
     let first = |name: &str| name == "kind" || name == "verdict";
-    let (head, rest): (Vec<_>, Vec<_>) = table.iter().partition(|(name, _)| first(name));
+    let ops = table.get("ops").and_then(Value::map).filter(|ops| !ops.is_empty());
+    let inline = table.iter().filter(|(name, _)| *name != "ops" || ops.is_none());
+    let (head, rest): (Vec<_>, Vec<_>) = inline.partition(|(name, _)| first(name));
     for (name, value) in head.into_iter().chain(rest) {
         *text += &format!("{} = {}\n", key(name), as_toml(value));
+    }
+    if let Some(ops) = ops {
+        put_table(text, &format!("{name}.ops"), ops);
     }
 }
 

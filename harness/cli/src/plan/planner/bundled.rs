@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::{ParamSpec, Params, Value};
+use danso_vocab::{ParamSpec, Params, Value, Workload};
 
-use super::{Overrides, ResolvedTest, choose_workload};
+use super::{Overrides, ResolvedTest, choose_workload, is_custom};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec};
 
@@ -25,7 +25,12 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     let workload = choose_workload(spec, own, Some(target.workloads[0]))?;
     // A supplied workload or client is taken to fit the target.
     let vouched = own.workload.is_some() || own.connect.is_some();
-    if !vouched && !target.workloads.contains(&workload.name) {
+    let supported = match is_custom(workload, own) && !vouched {
+        true => with_operations(target.workloads, workload)
+            .map_err(|why| about_workload(format!("{}: {why}", target.name)))?,
+        false => workload.name,
+    };
+    if !vouched && !target.workloads.contains(&supported) {
         let (target, known) = (target.name, target.workloads.join(", "));
         return Err(about_workload(format!(
             "{target} does not support the workload `{}`; it supports {known}",
@@ -34,9 +39,10 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     }
     let mut options = target.stored_options(&spec.options).map_err(about_target)?;
     let mut params = spec.params.clone();
-    for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == workload.name) {
+    for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == supported) {
         let (given, name) = match name.strip_prefix("options.") {
             Some(option) => (&mut options, option),
+            None if supported != workload.name => continue,
             None => (&mut params, *name),
         };
         given.entry(name.to_owned()).or_insert_with(value);
@@ -48,6 +54,20 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     let recipe = (target.build)(options.all()).map_err(about_target)?;
     let options = options.all().clone();
     Ok(ResolvedTest { target: recipe, nodes, options, workload, params, network: "auto" })
+}
+
+/// The first of a target's workloads that has all operations of `custom`.
+///
+/// # Errors
+/// If there is none: the operations of each.
+fn with_operations(workloads: &[&str], custom: &Workload) -> Result<&'static str, String> {
+    let names = |workload: &Workload| workload.ops.iter().map(|op| op.f).collect::<Vec<_>>();
+    let all = || workloads.iter().filter_map(|name| danso_workloads::find(name));
+    let found = all().find(|it| names(custom).iter().all(|op| names(it).contains(op)));
+    found.map(|workload| workload.name).ok_or_else(|| {
+        let known: Vec<_> = all().map(|workload| names(workload).join(", ")).collect();
+        format!("its client does not have these operations; it has {}", known.join("; or "))
+    })
 }
 
 /// Settings that target and workload share must be equal, or a system would be checked against

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use danso_adapters::{TargetKind, WorkloadAlias};
 use danso_vocab::{Params, Rng, Step, Value, Workload};
 
-use super::{Overrides, ResolvedTest, choose_workload};
+use super::{Overrides, ResolvedTest, choose_workload, custom, is_custom};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
 
@@ -52,7 +52,10 @@ pub(super) fn resolve(
         Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
         None => true,
     };
-    if let Some(supported_ops) = built.supported_ops.as_ref().filter(|_| own.connect.is_none()) {
+    let supported_ops = built.supported_ops.as_ref().filter(|_| own.connect.is_none());
+    if let Some(supported_ops) = supported_ops.filter(|_| is_custom(workload, own)) {
+        custom::validate_client(spec, workload, supported_ops)?;
+    } else if let Some(supported_ops) = supported_ops {
         let ops = workload.ops.iter().map(|op| op.f);
         let operations = supported_ops.iter().filter(|s| !s.contains(':'));
         if let Some(odd) = operations.clone().find(|s| ops.clone().all(|op| op != **s)) {

@@ -89,7 +89,7 @@ fn bundled_target(generator: &mut SchemaGenerator, target: &TargetSpec) -> Json 
     define(generator, &format!("{name}Bundled"), schema)
 }
 
-fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
+pub(super) fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
     specs.iter().map(|spec| (spec.name.to_owned(), property(spec))).collect()
 }
 

@@ -94,9 +94,7 @@ impl Spec {
         if let Some(ip) = &file.ip {
             self.ipv6 = ipv6(ip).map_err(|e| self.blame(Some(setting(&["ip"])), &e))?;
         }
-        self.workload = file.workload.or_else(|| self.workload.take());
-        let params = values(&file.params).map_err(|m| self.mistaken(m, &["params"]))?;
-        self.params.extend(params);
+        self.take_workload(file.workload, &file.params)?;
         let schedule = values(&file.schedule).map_err(|m| self.mistaken(m, &["schedule"]))?;
         self.take_faults(file.fault, file.faults)?;
         self.schedule.extend(schedule);

@@ -4,7 +4,7 @@
 use danso_engine::nemesis::{self, Request};
 use danso_vocab::codec::json;
 use danso_vocab::{ParamSpec, Value};
-use danso_workloads::WORKLOADS;
+use danso_workloads::{WORKLOADS, custom};
 
 use super::places::Places;
 use super::values::value_of;
@@ -53,6 +53,9 @@ impl Spec {
             Some(value) if matches!(words[..], [.., "env", _]) && !value.is_str() => {
                 Ok(Value::Str(text.to_owned()))
             }
+            Some(toml::Value::Float(share)) if words.last() == Some(&"again") => {
+                Ok(share.to_string().into())
+            }
             Some(value) => value_of(value).map_err(|m| wrong(m.to_string())),
             None => Ok(Value::Str(text.to_owned())),
         };
@@ -61,6 +64,20 @@ impl Spec {
             ["params", name @ ..] if !name.is_empty() => {
                 self.params.insert(name.join("."), value()?);
                 self.given(&["params", &name.join(".")], typed);
+            }
+            [table, within @ ..] if !within.is_empty() && self.workload_table() == Some(table) => {
+                let value = value()?;
+                let mut params = Value::Map(std::mem::take(&mut self.params));
+                let put = put(&mut params, within, value);
+                if let Value::Map(params) = params {
+                    self.params = params;
+                }
+                put.map_err(wrong)?;
+                self.given(&words, typed);
+            }
+            ["workload", _, ..] => {
+                let why = "the test has no table [workload]; a bundled workload has params.NAME";
+                return Err(wrong(why.to_owned()));
             }
             ["schedule", name @ ..] if !name.is_empty() => {
                 self.schedule.insert(name.join("."), value()?);
@@ -136,6 +153,9 @@ impl Spec {
         let is = |specs: &[ParamSpec]| specs.iter().any(|spec| spec.name == name);
         if danso_targets::find(&self.target).is_ok_and(|target| is(target.options)) {
             return Some(format!("options.{name}"));
+        }
+        if self.workload.as_deref() == Some(custom::NAME) && is(custom::WORKLOAD.params) {
+            return (name != "params").then(|| format!("workload.{name}"));
         }
         let is_param = WORKLOADS.iter().any(|workload| is(workload.params));
         is_param.then(|| format!("params.{name}"))

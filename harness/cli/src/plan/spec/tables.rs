@@ -28,10 +28,11 @@ pub(crate) struct TestFile {
     /// The address family of the nodes.
     #[schemars(example = &"v6", extend("default" = "v4", "enum" = ["v4", "v6"]))]
     pub(super) ip: Option<String>,
-    /// The operations of the clients, and their checkers. Maelstrom's names need a target of that kind.
-    /// Default: the first workload that the target supports.
-    #[schemars(example = &"set")]
-    pub(super) workload: Option<String>,
+    /// The operations of the clients, and their checkers: the name of a bundled workload, or a table
+    /// with your own. Maelstrom's names need a target of that kind. Default: the first workload that
+    /// the target supports.
+    #[schemars(with = "Option<serde_json::Value>", example = &"set")]
+    pub(super) workload: Option<toml::Value>,
     /// The parameters of the workload.
     #[serde(default)]
     #[schemars(with = "AnyTable", example = json!({ "keys": 4 }))]

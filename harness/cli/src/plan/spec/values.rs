@@ -13,6 +13,7 @@ pub(super) fn values(table: &toml::Table) -> Result<BTreeMap<String, Value>, Con
     let value = |(name, value): (&String, &toml::Value)| {
         let value = match value {
             toml::Value::Table(variables) if name == "env" => environment(variables),
+            toml::Value::Float(share) if name == "again" => Ok(share.to_string().into()),
             value => value_of(value),
         };
         Ok((name.clone(), value.map_err(|mistake| mistake.at(name))?))

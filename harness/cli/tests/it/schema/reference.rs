@@ -10,6 +10,7 @@ use super::own_keys;
 /// The chapters, each with the JSON pointers of the parts of the schema whose tables it describes.
 const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
+    ("Your own workload", &["/properties/workload"]),
     ("Targets", &["/properties/target"]),
     ("Clients", &["/properties/client"]),
     ("Faults", &["/properties/schedule", "/definitions/CommonArgs", "/properties/fault"]),

@@ -1,0 +1,75 @@
+//! Completes a workload that `[workload]` describes, and verifies that its model and its client fit it.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::codec::json;
+use danso_vocab::suggest::similar;
+use danso_vocab::{Params, Value, Workload};
+use danso_workloads::custom::{self, Definition, TableError};
+
+use crate::plan::spec::{ErrorSubject, Spec};
+
+/// The parameters as a plan stores them.
+///
+/// # Errors
+/// If the model does not exist, or does not have the operations.
+pub(super) fn resolve_model(
+    spec: &Spec,
+    params: BTreeMap<String, Value>,
+) -> anyhow::Result<BTreeMap<String, Value>> {
+    let stored = Params::stored(params.clone());
+    let valid = Definition::parse(&params).and_then(|it| custom::validate_model(&it, &stored));
+    valid.map_err(|error| spec.blame_params(&error))?;
+    Ok(params)
+}
+
+/// Verifies a client that has these operations.
+///
+/// # Errors
+/// If it lacks one, describes one that the workload lacks, or disagrees about keys.
+pub(super) fn validate_client(
+    spec: &Spec,
+    workload: &Workload,
+    supported: &[String],
+) -> anyhow::Result<()> {
+    let client = spec.options.get("client").unwrap_or(&Value::Nil);
+    let described = client.get("ops").and_then(Value::map).into_iter().flat_map(BTreeMap::keys);
+    let described: Vec<&str> = described.map(String::as_str).collect();
+    let about_client = |within: &[&str], why: &str| {
+        let path = ["client", "ops"].iter().chain(within).map(ToString::to_string);
+        spec.blame(Some(ErrorSubject::Setting(path.collect())), why)
+    };
+    let ops: Vec<&str> = workload.ops.iter().map(|op| op.f).collect();
+    let is_declared = |name: &str| spec.params.get("ops").and_then(|it| it.get(name)).is_some();
+    if let Some(odd) = described.iter().find(|name| !is_declared(name)) {
+        let fix = match similar(odd, &ops).filter(|near| !described.contains(near)) {
+            Some(near) => format!("; did you mean `{near}`?"),
+            None => ": add it there, with weight = 0 if it is not to be called".to_owned(),
+        };
+        return Err(about_client(&[odd], &format!("[workload.ops] has no `{odd}`{fix}")));
+    }
+    if let Some(op) = ops.iter().find(|op| !supported.iter().any(|name| name == *op)) {
+        let why = match described.is_empty() {
+            true if !supported.is_empty() => {
+                format!("the client has no `{op}`; it has: {}", supported.join(", "))
+            }
+            _ => format!("[client.ops] has no `{op}`: add it there, or set weight = 0"),
+        };
+        return Err(spec.blame_params(&TableError::new(why).at(op).at("ops")));
+    }
+    // Operations that a protocol has built in use their key without a template.
+    let text = json::to_string(client);
+    let sends_key = text.contains("{key}") || text.contains("{key|");
+    let is_all_described = ops.iter().all(|op| described.contains(op));
+    let why = match spec.params.contains_key("keys") {
+        true if !sends_key && is_all_described => {
+            "no entry of [client.ops] uses {key}, so all keys would be the same object: add {key} \
+             to the requests, or remove keys"
+        }
+        false if sends_key => {
+            "[client.ops] uses {key}, but the operations have no key: add keys = 2 to [workload]"
+        }
+        _ => return Ok(()),
+    };
+    Err(spec.blame_params(&TableError::new(why).at("keys")))
+}

@@ -1,0 +1,89 @@
+//! Workload `custom`: the operations, values and keys that `[workload]` of a test file describes.
+//!
+//! The table is the workload's parameters. Its alphabet depends on them, so it is not listed in
+//! [`WORKLOADS`](crate::WORKLOADS): [`WORKLOAD`] has everything else, and [`Definition`] has the
+//! operations.
+//!
+//! Unlike those of other workloads, the workers of a [`Run`] share what they have sent and received.
+//! Two clients must send the same idempotency key, or cancel the same booking, at the same time to
+//! show a race, and the closing operations must know which keys were used.
+
+mod closing;
+mod definition;
+mod earlier;
+mod error;
+mod keys;
+mod model;
+mod run;
+mod values;
+
+#[cfg(test)]
+mod tests;
+
+use danso_vocab::{ParamError, ParamSpec, Params, Value, Workload};
+
+pub use self::definition::{Definition, Operation};
+pub use self::error::TableError;
+pub use self::model::{builtin_model, validate_model};
+pub use self::run::Run;
+pub use self::values::{ValueGenerator, ValueSpec};
+
+/// The name of the workload in plans.
+pub const NAME: &str = "custom";
+
+/// The workload without its alphabet. Each of its generators is alone in a [`Run`] of its own.
+pub const WORKLOAD: Workload = Workload {
+    name: NAME,
+    about: "results that contradict your own model or checks",
+    ops: &[],
+    params: PARAMS,
+    generator: |params, info| Ok(run(params)?.load(info)),
+    closing: |params, info| Ok(run(params)?.closing(info)),
+    checkers: model::checkers,
+};
+
+const PARAMS: &[ParamSpec] = &[
+    ParamSpec {
+        name: "model",
+        about: "the sequential specification of one object: the name of a built-in model (`danso \
+                list models`), a Python file, or a command as a list. Paths begin at the folder of \
+                the test file. Without a model, the test needs a `[[check]]`",
+        default: || Value::Nil,
+    },
+    ParamSpec {
+        name: "params",
+        about: "the parameters of a built-in model",
+        default: || Value::Nil,
+    },
+    ParamSpec {
+        name: "keys",
+        about: "the number of independent objects in use at a time, or a list of keys that are \
+                never replaced. Without it there is one object, and operations have no key",
+        default: || Value::Nil,
+    },
+    ParamSpec {
+        name: "key-type",
+        about: "if `keys` is a number: `string` for k0, k1, …, or `integer` for 0, 1, …",
+        default: || "string".into(),
+    },
+    ParamSpec {
+        name: "ops-per-key",
+        about: "if `keys` is a number: operations on an object before a new one replaces it; 0 for \
+                never",
+        default: || 100.into(),
+    },
+    ParamSpec {
+        name: "settle",
+        about: "the pause between healing and the closing operations, at most 10s",
+        default: || "0s".into(),
+    },
+    ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },
+];
+
+fn run(params: &Params) -> Result<Run, ParamError> {
+    let invalid = |error: TableError| {
+        let name = error.at.first().map_or("ops", String::as_str);
+        params.bad(name, &format!("valid: {error}"))
+    };
+    Definition::parse(params.all()).map(Run::new).map_err(invalid)
+}

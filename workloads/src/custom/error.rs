@@ -1,0 +1,46 @@
+//! [`TableError`]: a mistake in a table that describes a workload.
+
+use std::fmt;
+
+use danso_vocab::ParamError;
+
+/// A mistake in a table that describes a workload.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TableError {
+    /// The path of the setting within the table; entries of lists are numbered from 0.
+    pub at: Vec<String>,
+    /// What is wrong, and the fix.
+    pub why: String,
+}
+
+impl TableError {
+    /// A mistake in the value at hand.
+    pub fn new(why: impl Into<String>) -> TableError {
+        TableError { at: Vec::new(), why: why.into() }
+    }
+
+    /// The same mistake, seen from the table that has the value under `name`.
+    #[must_use]
+    pub fn at(mut self, name: &str) -> TableError {
+        self.at.insert(0, name.to_owned());
+        self
+    }
+}
+
+impl From<ParamError> for TableError {
+    fn from(error: ParamError) -> TableError {
+        let (ParamError::NoSuch { name, .. } | ParamError::Bad { name, .. }) = &error;
+        TableError::new(error.to_string()).at(name)
+    }
+}
+
+impl fmt::Display for TableError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.at.is_empty() {
+            write!(out, "{}: ", self.at.join("."))?;
+        }
+        out.write_str(&self.why)
+    }
+}
+
+impl std::error::Error for TableError {}

@@ -1,0 +1,169 @@
+//! The model of a workload: its checker, and whether the operations fit it.
+
+use std::collections::BTreeMap;
+
+use danso_checkers::linearizable::ANOMALIES;
+use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec};
+use danso_vocab::suggest::no_such;
+use danso_vocab::{
+    Call, Checker, Event, Finding, History, Limits, Outcome, Params, Process, Rng, Time, Value,
+    Verdict,
+};
+
+use super::definition::{Definition, Operation};
+use super::error::TableError;
+use super::keys::Keys;
+use crate::WORKLOADS;
+
+/// How many arguments of each operation are tried on a built-in model.
+const SAMPLES: usize = 16;
+
+/// The built-in model that these parameters name, and its own parameters.
+pub fn builtin_model(params: &Params) -> Option<(&'static CheckerSpec, BTreeMap<String, Value>)> {
+    let spec = danso_checkers::find(params.get("model").str()?)?;
+    Some((spec, params.get("params").map().cloned().unwrap_or_default()))
+}
+
+/// The checker of the model; none without a model.
+pub(super) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
+    if params.get("model").is_nil() {
+        return Vec::new();
+    }
+    let builtin = builtin_model(params).and_then(|(spec, given)| spec.checker(&given).ok());
+    vec![builtin.map_or_else(|| Box::new(NotStarted) as Box<dyn Checker>, AnyChecker::into_checker)]
+}
+
+/// Stands for a model that is a program, which this crate cannot start. The caller that may start it
+/// replaces this checker.
+struct NotStarted;
+
+impl Checker for NotStarted {
+    fn name(&self) -> &'static str {
+        "linearizable"
+    }
+
+    fn decides(&self) -> &'static str {
+        "the results are those of the model, in an order that agrees with real time"
+    }
+
+    fn anomalies(&self) -> &'static [&'static str] {
+        ANOMALIES
+    }
+
+    fn check(&self, _: &History, _: &Limits) -> Finding {
+        Finding::unknown(self.name(), "the model was not run")
+    }
+
+    fn violations_are_final(&self) -> Result<(), &'static str> {
+        Ok(())
+    }
+}
+
+/// Validates `model` and `params`, except for a model that is a program.
+///
+/// # Errors
+/// If there is no such model, a parameter is invalid, or the model lacks an operation.
+pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), TableError> {
+    let (model, given) = (params.get("model"), params.get("params"));
+    if !given.is_nil() && given.map().is_none() {
+        return Err(params.bad("params", "a table, as in { initial = 0 }").into());
+    }
+    let name = match model {
+        Value::Str(name) => name,
+        Value::Nil | Value::Map(_) if given.is_nil() => return Ok(()),
+        Value::Nil | Value::Map(_) => {
+            let why = "only built-in models have parameters: remove params";
+            return Err(TableError::new(why).at("params"));
+        }
+        _ => return Err(params.bad("model", "a name, a Python file or a command").into()),
+    };
+    let (spec, given) = builtin_model(params).ok_or_else(|| {
+        let known: Vec<_> = CHECKERS.iter().map(|spec| spec.name).collect();
+        TableError::new(no_such("model", name, &known)).at("model")
+    })?;
+    let checker = spec.checker(&given).map_err(|error| TableError::from(error).at("params"))?;
+    // With a consistency level, the checker of the object is hidden within that of the level.
+    let plain = spec.checker(&BTreeMap::new()).ok().filter(|_| checker.object().is_none());
+    let checker = plain.filter(|plain| plain.object().is_some()).unwrap_or(checker);
+    let key = (!matches!(definition.keys, Keys::None)).then(|| Value::from("k0"));
+    for op in &definition.ops {
+        if let Some(call) = misfit(op, key.as_ref(), spec, &checker) {
+            let why = format!(
+                "the model {} has no operation `{call}`; it has: {}. Change the operation, or \
+                 write a model (danso help models)",
+                spec.name,
+                description(spec)
+            );
+            return Err(TableError::new(why).at(&op.name).at("ops"));
+        }
+    }
+    Ok(())
+}
+
+/// A call of this operation, without its key, that the model does not accept.
+fn misfit(
+    op: &Operation,
+    key: Option<&Value>,
+    spec: &CheckerSpec,
+    checker: &AnyChecker,
+) -> Option<Call> {
+    let is_named = is_named(&op.name, spec, checker);
+    let accepts = |arg: &Value| {
+        let call = Call { f: op.name.clone().into(), key: key.cloned(), arg: arg.clone() };
+        let finding = checker.check(&with_unknown_outcome(call), &Limits::default());
+        match checker.object() {
+            // Every operation of a model is possible if its outcome is unknown. A read that the model
+            // ignores changes nothing that it would need to know.
+            Some(_) => {
+                finding.verdict != Verdict::Unknown
+                    || op.reads && finding.reason.contains("left out")
+            }
+            // These skip unknown operations, and decide nothing about a single call.
+            None => is_named && !finding.reason.contains("cannot read"),
+        }
+    };
+    let mut rng = Rng::new(0);
+    let fresh: Vec<_> = (0..SAMPLES).filter_map(|_| op.value.sample(&mut rng, None)).collect();
+    // The type of a value from an earlier call is unknown.
+    let misfit = match fresh.is_empty() {
+        true => {
+            op.value.sample(&mut rng, Some(&Value::Int(1))).filter(|a| !is_named && !accepts(a))
+        }
+        false => fresh.into_iter().find(|arg| !accepts(arg)),
+    };
+    misfit.map(|arg| Call::new(op.name.clone(), arg))
+}
+
+fn with_unknown_outcome(call: Call) -> History {
+    let (process, outcome) = (Process(0), Outcome::Info("timeout".into()));
+    let events =
+        [Event::Invoke { process, node: None, call }, Event::Complete { process, outcome }];
+    History::from_events((0..).map(Time).zip(events)).expect("one complete call is well formed")
+}
+
+/// Whether the description of the model names the operation, or a bundled workload with the same
+/// checker has it.
+fn is_named(op: &str, spec: &CheckerSpec, checker: &AnyChecker) -> bool {
+    let text = description(spec);
+    let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '-');
+    let mut bundled = WORKLOADS.iter().filter(|workload| workload.ops.iter().any(|it| it.f == op));
+    words.any(|word| word == op)
+        || checker.object().is_none()
+            && bundled.any(|workload| {
+                let params = Params::complete(workload.params, &BTreeMap::new());
+                let checkers = (workload.checkers)(&params.unwrap_or_default());
+                checkers.iter().any(|other| other.name() == checker.name())
+            })
+}
+
+/// The description of a model, after that of the model that it extends.
+fn description(spec: &CheckerSpec) -> String {
+    let extends = |spec: &CheckerSpec| {
+        ["as ", "the same", "a mutex"].iter().any(|it| spec.about.starts_with(it))
+    };
+    let before = CHECKERS.iter().take_while(|other| other.name != spec.name);
+    match before.filter(|other| !extends(other)).last().filter(|_| extends(spec)) {
+        Some(base) => format!("{}; {}", base.about, spec.about),
+        None => spec.about.to_owned(),
+    }
+}

@@ -1,0 +1,117 @@
+//! [`Run`]: the generators of one run, and the state that they share.
+//!
+//! Keys, operations and fresh values come from the worker's own seed. Other workers only determine
+//! which earlier calls exist, and whether a worker is so far behind that it skips keys.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
+
+use super::closing::{self, Closing, Objects};
+use super::definition::Definition;
+use super::earlier::{EarlierCall, Source};
+use super::values::Unique;
+use crate::generators::{Combine, weighted};
+
+/// The generators of one run of a workload.
+#[derive(Clone)]
+pub struct Run {
+    definition: Arc<Definition>,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    objects: Objects,
+    /// The unique numbers of each worker, which continue in the closing phase.
+    unique: BTreeMap<u32, Unique>,
+    /// The number of calls of the fastest worker.
+    fastest: u64,
+}
+
+impl Run {
+    /// A run in which nothing has been called yet.
+    pub fn new(definition: Definition) -> Run {
+        Run { definition: Arc::new(definition), state: Arc::default() }
+    }
+
+    /// The generator of a worker during the load.
+    pub fn load(&self, info: WorkerInfo) -> Box<dyn Generator> {
+        Box::new(Load { run: self.clone(), info, calls: 0, until_ok: false, is_done: false })
+    }
+
+    /// The generator of a worker after the load. Without closing operations, the worker continues
+    /// the load until a call succeeds, which shows that the system has recovered.
+    pub fn closing(&self, info: WorkerInfo) -> Box<dyn Generator> {
+        let (run, settle) = (self.clone(), self.definition.settle);
+        if self.definition.ops.iter().any(|op| op.closing) {
+            return Box::new(Closing::new(settle, move |rng| {
+                let State { objects, unique, .. } = &mut *run.state();
+                let unique = unique.entry(info.worker).or_insert_with(|| Unique::new(info));
+                closing::calls(&run.definition, objects, info, unique, rng)
+            }));
+        }
+        let calls = self.state().fastest;
+        let load = Load { run, info, calls, until_ok: true, is_done: false };
+        Box::new(Closing::new(settle, |_| Vec::new()).then(load))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps a call, if some value refers to it.
+    fn keep(&self, objects: &mut Objects, call: &Call, result: Option<&Value>) {
+        let source = Source { op: call.f.to_string(), succeeded: result.is_some() };
+        if self.definition.sources.contains(&source) {
+            let kept =
+                EarlierCall { arg: call.arg.clone(), result: result.cloned().unwrap_or_default() };
+            objects.entry(call.key.clone()).or_default().push(source, kept);
+        }
+    }
+}
+
+struct Load {
+    run: Run,
+    info: WorkerInfo,
+    calls: u64,
+    /// Whether the first success ends it.
+    until_ok: bool,
+    is_done: bool,
+}
+
+impl Generator for Load {
+    fn next(&mut self, rng: &mut Rng) -> Step {
+        if self.is_done {
+            return Step::Done;
+        }
+        // How much a call draws depends on other workers, and must not change the later calls.
+        let rng = &mut Rng::new(rng.bits());
+        let (Definition { ops, keys, .. }, info) = (&*self.run.definition, self.info);
+        let State { objects, unique, fastest } = &mut *self.run.state();
+        self.calls = keys.catch_up(self.calls, *fastest, info.workers);
+        let key = keys.draw(self.calls, info.workers, rng);
+        self.calls += 1;
+        *fastest = self.calls.max(*fastest);
+        let unique = unique.entry(info.worker).or_insert_with(|| Unique::new(info));
+        let earlier = objects.entry(key.clone()).or_default();
+        let mut weights: Vec<u64> = ops.iter().map(|op| op.weight).collect();
+        let call = loop {
+            let i = weighted(&weights, rng).expect("some operation needs no earlier call");
+            match ops[i].value.draw(rng, unique, earlier, None) {
+                Some(arg) => break Call { f: ops[i].name.clone().into(), key, arg },
+                None => weights[i] = 0,
+            }
+        };
+        self.run.keep(objects, &call, None);
+        Step::Invoke(call)
+    }
+
+    fn observe(&mut self, call: &Call, outcome: &Outcome) {
+        if let Outcome::Ok(result) = outcome {
+            self.run.keep(&mut self.run.state().objects, call, Some(result));
+            self.is_done = self.until_ok;
+        }
+    }
+}
