@@ -328,6 +328,9 @@ impl Session for PostgresSession {
                     unsupported_column(column.name(), column.type_()).reason(),
                 ));
             }
+            if answer.rows.is_empty() {
+                answer.columns = row.columns().iter().map(|c| c.name().to_owned()).collect();
+            }
             let cells = (0..row.len()).map(|i| row.try_get::<_, Cell>(i).map(|cell| cell.0));
             answer.rows.push(cells.collect::<Result<_, _>>().map_err(trouble)?);
         }

@@ -121,6 +121,6 @@ END
     // A procedure can commit only if it needs no transaction for its settings.
     run(pool.port, &set(CALL), &[]).valid().records("mismatch", "info");
     run(pool.port, &set(CALL), &[serializable]).records("behind a pool, set", "fail");
-    let unread = set(r#""INSERT INTO item VALUES ({value}) RETURNING 1.5""#);
+    let unread = set(r#""INSERT INTO item VALUES ({value}) RETURNING point(1, 2)""#);
     run(pool.port, &unread, &[]).records("cast it to bigint", "info");
 }

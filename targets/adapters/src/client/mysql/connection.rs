@@ -251,6 +251,7 @@ async fn result<P: Protocol>(
 ) -> Result<SqlResponse, Error> {
     // Read now, because the end of this result loads the next one.
     let changed = response.columns_ref().is_empty().then(|| response.affected_rows());
+    let columns = response.columns_ref().iter().map(|c| c.name_str().into_owned()).collect();
     let mut rows = Vec::new();
     while let Some(row) = response.next().await? {
         let cells = row.unwrap();
@@ -259,7 +260,7 @@ async fn result<P: Protocol>(
         *left = left.checked_sub(size).ok_or_else(Error::too_long)?;
         rows.push(cells.into_iter().map(value).collect::<Result<_, _>>()?);
     }
-    Ok(SqlResponse { affected: changed.unwrap_or(rows.len() as u64), rows })
+    Ok(SqlResponse { affected: changed.unwrap_or(rows.len() as u64), columns, rows })
 }
 
 /// A parameter to be bound.
@@ -284,8 +285,12 @@ fn value(cell: Cell) -> Result<Value, Error> {
         Cell::Bytes(bytes) => {
             String::from_utf8(bytes).map(Value::Str).map_err(|_| odd("bytes that are not UTF-8"))
         }
-        Cell::Float(_) | Cell::Double(_) => Err(odd("a fraction")),
-        Cell::Date(..) | Cell::Time(..) => Err(odd("a time")),
+        Cell::Float(number) => Ok(number.to_string().into()),
+        Cell::Double(number) => Ok(number.to_string().into()),
+        Cell::Date(year, month, day, hour, minute, second, micros) => Ok(Value::Str(format!(
+            "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{micros:06}"
+        ))),
+        Cell::Time(..) => Err(odd("a duration")),
     }
 }
 
@@ -300,7 +305,11 @@ mod tests {
         }
         assert_eq!(parameter(&Value::from([1, 2])), Cell::Bytes(b"[1,2]".to_vec()));
         assert_eq!(parameter(&true.into()), Cell::Int(1));
-        for odd in [Cell::Double(0.5), Cell::UInt(u64::MAX), Cell::Bytes(vec![0xff])] {
+        assert_eq!(value(Cell::Double(0.5)), Ok("0.5".into()));
+        let time = Cell::Date(2026, 11, 21, 9, 4, 1, 20);
+        assert_eq!(value(time), Ok("2026-11-21T09:04:01.000020".into()));
+        for odd in [Cell::Time(false, 0, 1, 0, 0, 0), Cell::UInt(u64::MAX), Cell::Bytes(vec![0xff])]
+        {
             let Err(Error::Broken(why)) = value(odd) else { panic!("it has no counterpart") };
             assert!(why.ends_with(": cast it to a number or text"), "{why}");
         }

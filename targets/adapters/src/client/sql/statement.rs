@@ -34,7 +34,7 @@ pub(super) struct SqlOpConfig {
     ))]
     steps: Vec<SqlStepConfig>,
     /// The steps that read the last response. They may begin with the part to read: `value` (the
-    /// default), `rows`, `map` or `affected`.
+    /// default), `records`, `rows`, `map` or `affected`.
     #[schemars(extend("examples" = ["affected | expect 1 | nil"]))]
     ok: String,
     /// The node that receives this operation, if it differs from `to` of `[client]`.
@@ -102,6 +102,8 @@ pub(super) struct Statement {
 /// A server's response to a statement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::client) struct SqlResponse {
+    /// The names of its columns, if it has rows.
+    pub(in crate::client) columns: Vec<String>,
     /// Its rows.
     pub(in crate::client) rows: Vec<Vec<Value>>,
     /// The number of rows it found, inserted, changed or deleted.
@@ -115,6 +117,7 @@ pub(super) struct ResultReader(ResultPart, Pipeline);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ResultPart {
     Value,
+    Records,
     Rows,
     Map,
     Affected,
@@ -124,6 +127,8 @@ enum ResultPart {
 const RESULT_PARTS: &[(&str, ResultPart)] = &[
     // The first column of the first row; nil if there is no row.
     ("value", ResultPart::Value),
+    // A list of all rows, each a map from the names of the columns to their values.
+    ("records", ResultPart::Records),
     // A list of all rows: of their values if they have one column, else of lists.
     ("rows", ResultPart::Rows),
     // Of rows of two columns: the second by the first.
@@ -144,7 +149,9 @@ impl ResultReader {
         let pipeline =
             steps.map(|steps| op::pipeline(steps, &|name| saved.contains(name))).transpose();
         let pipeline = pipeline.map_err(|e| {
-            format!("{e}; the steps may begin with value (the default), rows, map or affected")
+            format!(
+                "{e}; the steps may begin with value (the default), records, rows, map or affected"
+            )
         })?;
         Ok(ResultReader(what, pipeline.unwrap_or_default()))
     }
@@ -164,6 +171,7 @@ impl ResultReader {
                 rows.first().and_then(|row| row.first()).cloned().unwrap_or_default()
             }
             ResultPart::Affected => Value::Int(i64::try_from(answer.affected).unwrap_or(i64::MAX)),
+            ResultPart::Records => records(answer)?,
             ResultPart::Rows => Value::List(
                 rows.iter()
                     .map(|row| match row.as_slice() {
@@ -186,6 +194,18 @@ impl ResultReader {
         };
         self.1.read(value, values)
     }
+}
+
+/// The rows of a response, each as a map by the names of the columns.
+fn records(answer: &SqlResponse) -> Result<Value, ReadError> {
+    let mut seen = BTreeSet::new();
+    if let Some(name) = answer.columns.iter().find(|name| !seen.insert(*name)) {
+        let why = format!("two columns are called {name}: rename one with AS");
+        return Err(ReadError::BadResponse(why));
+    }
+    let record =
+        |row: &Vec<Value>| Value::Map(answer.columns.iter().cloned().zip(row.clone()).collect());
+    Ok(Value::List(answer.rows.iter().map(record).collect()))
 }
 
 impl SqlOp {

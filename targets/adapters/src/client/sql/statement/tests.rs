@@ -53,6 +53,7 @@ fn mistakes_are_refused() {
 #[test]
 fn answers_are_taken_apart() {
     let answer = SqlResponse {
+        columns: vec!["k".into(), "v".into()],
         rows: vec![vec![0.into(), "7".into()], vec![1.into(), Value::Nil]],
         affected: 2,
     };
@@ -74,7 +75,12 @@ fn answers_are_taken_apart() {
     assert_eq!(taken("map"), Ok(Value::from_entries([("0", "7".into()), ("1", Value::Nil)])));
     let rows: Value = vec![vec![0.into(), Value::from("7")], vec![1.into(), Value::Nil]].into();
     assert_eq!(taken("rows"), Ok(rows));
-    let one = SqlResponse { rows: vec![vec![3.into()], vec![4.into()]], affected: 2 };
+    let record = |k: i64, v: Value| Value::from_entries([("k", k.into()), ("v", v)]);
+    assert_eq!(taken("records"), Ok(vec![record(0, "7".into()), record(1, Value::Nil)].into()));
+    assert_eq!(from(&SqlResponse::default(), "records"), Ok(Value::List(Vec::new())));
+    let twice = SqlResponse { columns: vec!["k".into(); 2], ..answer.clone() };
+    assert!(matches!(from(&twice, "records"), Err(ReadError::BadResponse(_))));
+    let one = SqlResponse { rows: vec![vec![3.into()], vec![4.into()]], ..SqlResponse::default() };
     assert_eq!(from(&one, "rows"), Ok(vec![3, 4].into()));
     assert!(matches!(from(&one, "map"), Err(ReadError::BadResponse(_))));
     assert_eq!(from(&SqlResponse::default(), "or 5"), Ok(5.into()));

@@ -68,7 +68,7 @@ impl<const ATOMIC: bool> Test<ATOMIC> {
 type Reply = fn() -> Result<SqlResponse, SqlError>;
 
 fn yes() -> Result<SqlResponse, SqlError> {
-    Ok(SqlResponse { rows: Vec::new(), affected: 1 })
+    Ok(SqlResponse { affected: 1, ..SqlResponse::default() })
 }
 
 fn none() -> Result<SqlResponse, SqlError> {
@@ -120,7 +120,12 @@ async fn a_statement_ends_as_the_table_says() {
         ("UPDATE", || refused("USER", false), "fail", true),
         ("UPDATE", || refused("XX000", false), "info", false),
         ("UPDATE", broken, "info", false),
-        ("UPDATE", || Ok(SqlResponse { rows: Vec::new(), affected: DOUBTED }), "info", true),
+        (
+            "UPDATE",
+            || Ok(SqlResponse { affected: DOUBTED, ..SqlResponse::default() }),
+            "info",
+            true,
+        ),
         ("prepare UPDATE", || refused("XX000", false), "fail", true),
         ("prepare UPDATE", broken, "fail", false),
     ];
@@ -145,7 +150,11 @@ async fn a_transaction_ends_as_the_table_says() {
         ("COMMIT", broken, both("info", false)),
         ("COMMIT", || refused("40001", true), both("fail", true)),
         ("COMMIT", || refused("57P01", false), both("info", false)),
-        ("COMMIT", || Ok(SqlResponse { rows: Vec::new(), affected: DOUBTED }), both("info", true)),
+        (
+            "COMMIT",
+            || Ok(SqlResponse { affected: DOUBTED, ..SqlResponse::default() }),
+            both("info", true),
+        ),
     ];
     for (at, answer, [atomic, other]) in table {
         assert_eq!(end::<true>(TWO, at, *answer).await, *atomic, "{at}: {:?}", answer());
@@ -306,7 +315,11 @@ async fn micro_operations_run_one_after_the_other_in_one_transaction() {
     let server = move |sql: &str| match sql {
         "R" => {
             let read = reads.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-            Ok(SqlResponse { rows: vec![vec![Value::List(vec![read.into()])]], affected: 1 })
+            Ok(SqlResponse {
+                rows: vec![vec![Value::List(vec![read.into()])]],
+                affected: 1,
+                columns: Vec::new(),
+            })
         }
         _ => yes(),
     };
