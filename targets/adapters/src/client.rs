@@ -19,6 +19,7 @@ pub(crate) mod redis;
 mod router;
 pub(crate) mod routes;
 mod rust;
+mod shell;
 mod socket;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(crate) mod sql;
@@ -61,6 +62,7 @@ pub const CLIENTS: &[ClientKind] = &[
     http::KIND,
     command::KIND,
     tcp_line::KIND,
+    shell::KIND,
     rust::KIND,
     // Protocols of one system each.
     amqp::KIND,

@@ -1,0 +1,269 @@
+//! Client `shell`: a command for each operation, whose output is the response.
+//!
+//! | what happens | outcome |
+//! | --- | --- |
+//! | it exits with 0 | `ok` with the result of the steps for its output; `fail` if `expect` fails; `info` if the output is invalid |
+//! | it exits with a code listed under `fail` | `fail`: the user asserts that nothing happened |
+//! | it exits otherwise, or prints too much | `info` |
+//! | it cannot be started, or a value has a meaning for the shell | `fail`: nothing was run |
+//!
+//! When the operation's time is up, the command is killed with everything it started.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::Arc;
+
+use danso_engine::shell::ends_with_thread;
+use danso_engine::target::{Client, Fut};
+use danso_vocab::{Call, Outcome, Value};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::Command;
+
+use super::{ClientKind, ClientProtocol, op};
+use crate::cluster_view::ClusterView;
+use crate::pipeline::{Pipeline, ReadError};
+use crate::template::{Part, Template};
+use crate::{ConfigError, Settings, config, names, program, split_settings};
+
+/// The registry's row.
+pub(super) const KIND: ClientKind = ClientKind {
+    name: "shell",
+    about: "a command for each operation, whose output is the result",
+    build: |table, settings| Ok(Arc::new(Shell::new(table, settings)?)),
+    schema: ShellConfig::json_schema,
+};
+
+/// The default maximum number of bytes of the output.
+const DEFAULT_MAX_RESPONSE: u64 = 1 << 26;
+/// The number of bytes of standard error that the history keeps.
+const MAX_ERROR_BYTES: u64 = 2_048;
+/// The characters besides letters and digits that mean nothing to a shell, in or outside of quotes.
+const INERT: &str = "_-.,:/@%+=";
+
+/// `[client]` of kind `shell`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+struct ShellConfig {
+    /// The maximum size of the output in bytes. An operation with a longer one is `info`.
+    #[schemars(extend("default" = DEFAULT_MAX_RESPONSE, "examples" = [65536]))]
+    max_response: Option<u64>,
+    /// The command for each operation of the workload, by its name.
+    #[schemars(extend("examples" = [{ "read": { "run": "cat {key}", "ok": "int" } }]))]
+    ops: BTreeMap<String, ShellOpConfig>,
+}
+
+/// The command of an operation. It runs in the folder of the test file, and can contain the
+/// placeholders of the operation and those of its node.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "ShellOperation")]
+struct ShellOpConfig {
+    /// A line for `/bin/sh`, or a program and its arguments. Only a list can take values with
+    /// spaces or quotes.
+    #[schemars(extend("examples" = ["sqlite3 -json {data}/db 'SELECT * FROM steps'"]))]
+    run: CommandConfig,
+    /// The steps that read the output, which is nil if it is empty. They may begin with `lines`: the
+    /// list of its lines.
+    #[schemars(extend("default" = "text", "examples" = ["lines | each json"]))]
+    ok: Option<String>,
+    /// The exit codes that guarantee that nothing happened.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[3]]))]
+    fail: Vec<i32>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "run must be a command, or a list of a program and its arguments")]
+#[schemars(inline)]
+enum CommandConfig {
+    Line(String),
+    Words(Vec<String>),
+}
+
+struct ShellOp {
+    /// The program and its arguments, or one line for the shell.
+    words: Vec<Template>,
+    is_line: bool,
+    /// Whether `ok` reads the list of the lines.
+    reads_lines: bool,
+    ok: Pipeline,
+    fail: Vec<i32>,
+}
+
+impl ShellOp {
+    fn new(table: ShellOpConfig, settings: &Settings) -> Result<ShellOp, ConfigError> {
+        let (words, is_line) = match table.run {
+            CommandConfig::Line(line) => (vec![line], true),
+            CommandConfig::Words(words) => (words, false),
+        };
+        if words.first().is_none_or(|first| first.trim().is_empty()) {
+            return Err(ConfigError::new("the command is missing").at("run"));
+        }
+        let of_node = |name: &str| names::known_to_client(settings, name).is_ok();
+        let words: Result<_, _> = words.iter().map(|word| op::template(word, &of_node)).collect();
+        let ok = table.ok.as_deref().unwrap_or("text");
+        let (first, rest) = ok.split_once('|').map_or((ok, None), |(f, r)| (f, Some(r)));
+        let reads_lines = first.trim() == "lines";
+        let steps = if reads_lines { rest } else { Some(ok) };
+        let ok = steps.map(|steps| op::pipeline(steps, &|_| false)).transpose();
+        Ok(ShellOp {
+            words: words.map_err(|why| ConfigError::new(why).at("run"))?,
+            is_line,
+            reads_lines,
+            ok: ok.map_err(|why| ConfigError::new(why).at("ok"))?.unwrap_or_default(),
+            fail: table.fail,
+        })
+    }
+
+    fn response(&self, output: &str) -> Value {
+        let lines = output.lines().filter(|line| !line.trim().is_empty());
+        match output.trim() {
+            _ if self.reads_lines => Value::List(lines.map(Value::from).collect()),
+            "" => Value::Nil,
+            text => text.into(),
+        }
+    }
+}
+
+struct Shell(Arc<Shared>);
+
+struct Shared {
+    ops: BTreeMap<String, ShellOp>,
+    dir: PathBuf,
+    max_response: u64,
+}
+
+impl Shell {
+    fn new(table: &Value, settings: &Settings) -> Result<Shell, ConfigError> {
+        let table: ShellConfig = config::parse(table)?;
+        let mut ops = BTreeMap::new();
+        for (f, op) in table.ops {
+            let op = ShellOp::new(op, settings).map_err(|error| error.at(&f).at("ops"))?;
+            ops.insert(f, op);
+        }
+        let max_response = table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE);
+        Ok(Shell(Arc::new(Shared { ops, dir: split_settings(settings).0, max_response })))
+    }
+}
+
+impl ClientProtocol for Shell {
+    fn supported_ops(&self) -> Option<Vec<String>> {
+        Some(self.0.ops.keys().cloned().collect())
+    }
+
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        Box::new(ShellClient { shared: self.0.clone(), cluster })
+    }
+}
+
+struct ShellClient {
+    shared: Arc<Shared>,
+    cluster: ClusterView,
+}
+
+impl ShellClient {
+    fn value(&self, name: &str, call: &Call) -> Result<Value, String> {
+        match name {
+            "dir" => Ok(Value::Str(self.shared.dir.to_string_lossy().into())),
+            _ if op::knows(name) || name.starts_with("env:") => {
+                op::value(name, call, self.cluster.process)
+            }
+            _ => self.cluster.value(name),
+        }
+    }
+
+    /// The command for a call.
+    ///
+    /// # Errors
+    /// If the call lacks a value, or has one that the shell would interpret: it may come from the
+    /// system under test.
+    fn command(&self, op: &ShellOp, call: &Call) -> Result<Command, String> {
+        let value = |name: &str| self.value(name, call);
+        let is_of_call = |part: &&Part| matches!(part, Part::Name(name, _) if op::knows(name));
+        for part in op.words[0].parts.iter().filter(is_of_call).filter(|_| op.is_line) {
+            let text = Template { parts: vec![part.clone()] }.fill(None, &value)?;
+            if let Some(c) = text.chars().find(|c| !c.is_alphanumeric() && !INERT.contains(*c)) {
+                return Err(format!("a value contains {c:?}: write `run` as a list of words"));
+            }
+        }
+        let words: Result<Vec<_>, _> = op.words.iter().map(|w| w.fill(None, &value)).collect();
+        let mut words = words?;
+        if op.is_line {
+            words.splice(..0, ["/bin/sh".to_owned(), "-c".to_owned()]);
+        }
+        let mut command = Command::new(program::resolve(&words[0], &self.shared.dir));
+        command.args(&words[1..]).current_dir(&self.shared.dir);
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        // The thread that forks is a worker of the clients' runtime and lives as long as it.
+        ends_with_thread(command.process_group(0).kill_on_drop(true));
+        Ok(command)
+    }
+
+    async fn run(&self, op: &ShellOp, call: &Call) -> Result<Value, Outcome> {
+        let unsent = |why: String| Outcome::Fail(format!("unsent: {why}").into());
+        let info = |why: String| Outcome::Info(why.into());
+        let spawned = self.command(op, call).map_err(unsent)?.spawn();
+        let mut child = spawned.map_err(|e| unsent(format!("the command cannot start: {e}")))?;
+        let mut group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
+        let limit = self.shared.max_response;
+        let (output, errors) = (child.stdout.take(), child.stderr.take());
+        let (output, errors) =
+            tokio::join!(read(output, limit.saturating_add(1)), read(errors, MAX_ERROR_BYTES));
+        let status = child.wait().await.map_err(|error| info(error.to_string()))?;
+        group.0 = None;
+        if !status.success() {
+            let errors = String::from_utf8_lossy(&errors);
+            let why = format!("{status}: {}", errors.trim().lines().last().unwrap_or("no message"));
+            let is_definite = status.code().is_some_and(|code| op.fail.contains(&code));
+            return Err(if is_definite { Outcome::Fail(why.into()) } else { info(why) });
+        }
+        if output.len() as u64 > limit {
+            return Err(info("response-too-long".to_owned()));
+        }
+        let not_text = |_| ReadError::BadResponse("the output is not UTF-8".to_owned());
+        let response = str::from_utf8(&output).map(|text| op.response(text)).map_err(not_text);
+        let result = response.and_then(|text| op.ok.read(text, &|name| self.value(name, call)));
+        result.map_err(ReadError::outcome)
+    }
+}
+
+impl Client for ShellClient {
+    fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
+        Box::pin(async {
+            let Some(op) = self.shared.ops.get(&*call.f) else {
+                return Outcome::Fail("unsupported".into());
+            };
+            self.run(op, call).await.map_or_else(|outcome| outcome, Outcome::Ok)
+        })
+    }
+}
+
+/// The processes of a command, which are killed if its operation is dropped.
+struct ProcessGroup(Option<Pid>);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        if let Some(group) = self.0 {
+            let _gone_already = killpg(group, Signal::SIGKILL);
+        }
+    }
+}
+
+/// The first bytes of a pipe, which is read to its end.
+async fn read(pipe: Option<impl AsyncRead + Unpin>, limit: u64) -> Vec<u8> {
+    let mut kept = Vec::new();
+    if let Some(mut pipe) = pipe {
+        // A pipe has no errors except its end.
+        let _ = (&mut pipe).take(limit).read_to_end(&mut kept).await;
+        let _ = tokio::io::copy(&mut pipe, &mut tokio::io::sink()).await;
+    }
+    kept
+}
