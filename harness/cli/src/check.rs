@@ -8,6 +8,7 @@ pub(crate) mod judge;
 pub(crate) mod load;
 pub(crate) mod model;
 pub(crate) mod order;
+pub(crate) mod program;
 pub(crate) mod record;
 pub(crate) mod unrecorded;
 
@@ -16,6 +17,7 @@ use danso_vocab::{Params, Results, Workload};
 
 use self::budget::Budget;
 use self::load::Loaded;
+use self::program::Trust;
 use crate::plan::parts::stored_workload;
 
 /// Checks a loaded run with its workload's own checkers.
@@ -24,9 +26,10 @@ pub(crate) fn check_run(
     workload: &Workload,
     params: &Params,
     budget: &Budget,
+    trust: Trust,
     interrupted: Option<String>,
 ) -> Results {
-    let own = (workload.checkers)(params);
+    let own = program::checkers(workload, params, trust);
     let (findings, levels) = checkers::check(&loaded.history, &own, budget);
     let plan = loaded.plan.as_ref();
     let results = judge::judge(&loaded.history, plan, workload.ops, findings, interrupted);
@@ -37,8 +40,12 @@ pub(crate) fn check_run(
 ///
 /// # Errors
 /// If it has no plan, or the plan has an unknown name.
-pub(crate) fn recheck_run(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Results> {
+pub(crate) fn recheck_run(
+    loaded: &Loaded,
+    budget: &Budget,
+    trust: Trust,
+) -> anyhow::Result<Results> {
     let plan = loaded.plan.as_ref().context("a run folder has a plan")?;
     let (workload, params) = stored_workload(plan)?;
-    Ok(check_run(loaded, workload, &params, budget, None))
+    Ok(check_run(loaded, workload, &params, budget, trust, None))
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod embedded;
 pub(crate) mod lookup;
+pub(crate) mod model_program;
 pub(crate) mod options;
 pub(crate) mod parts;
 pub(crate) mod planner;

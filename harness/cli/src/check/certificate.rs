@@ -40,6 +40,11 @@ pub(crate) enum ProofError {
 pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
     let Some(plan) = &loaded.plan else { return Err(unsupported()) };
     let (workload, params) = stored_workload(plan)?;
+    match SelectedChecker::from_custom(workload, &params)? {
+        Some(selected) if selected.is_program() => return Err(not_for_programs()),
+        Some(selected) => return Ok(selected),
+        None => {}
+    }
     let checkers = (workload.checkers)(&params);
     if let Some(certifier) = checkers.iter().find_map(|checker| checker.txn_certifier()) {
         return selected(certifier.model(), certifier.params());
@@ -50,6 +55,14 @@ pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
 
 fn selected(model: &str, params: BTreeMap<String, Value>) -> anyhow::Result<SelectedChecker> {
     Ok(SelectedChecker::new(find(model).ok_or_else(unsupported)?, params)?)
+}
+
+/// The error for `--certificate` with a model that is a program.
+pub(crate) fn not_for_programs() -> anyhow::Error {
+    usage(
+        "--certificate: a model that is a program has no certificates, since `danso verify` starts \
+         no program; `danso shrink` writes the few operations that show an anomaly",
+    )
 }
 
 fn unsupported() -> anyhow::Error {
@@ -106,7 +119,7 @@ fn prove(
     finding: Option<&Finding>,
     limits: &Limits,
 ) -> Result<(Verdict, Vec<u8>), String> {
-    let model = selected.spec.name.to_owned();
+    let model = selected.name();
     if let Some(certifier) = checker.txn_certifier() {
         let proof = match finding {
             Some(finding) => certifier.prove_finding(history, finding, limits)?,

@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
 use danso_vocab::codec::history::Format;
 use danso_vocab::suggest::no_such;
-use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};
+use danso_vocab::{History, Op, ParamError, Params, Plan, Value, Workload, codec};
+use danso_workloads::custom;
 
+use crate::check::program::{ProgramChecker, Trust};
 use crate::common::error::usage;
+use crate::plan::model_program::ModelProgram;
 use crate::plan::parts::{stored_workload, validate_params};
 
 /// The choice of a checker for a recorded history.
@@ -23,13 +26,21 @@ pub(crate) struct ModelOptions {
     pub(crate) flags: Vec<(&'static str, Value)>,
 }
 
-/// A checker from the registry and its parameters.
+/// A checker and its parameters.
 #[derive(Clone)]
 pub(crate) struct SelectedChecker {
-    pub(crate) spec: &'static CheckerSpec,
+    source: Source,
     params: BTreeMap<String, Value>,
     /// The value of the parameter that `--initial` sets, if it is given.
     initial: Option<Value>,
+}
+
+/// Where a checker comes from.
+#[derive(Clone)]
+enum Source {
+    Registry(&'static CheckerSpec),
+    /// A program, and how the user named it.
+    Program(ProgramChecker, String),
 }
 
 impl ModelOptions {
@@ -46,6 +57,10 @@ impl ModelOptions {
     /// # Errors
     /// If there is none, or it has no such parameter, or a value is invalid.
     pub(crate) fn select(&self, name: &str) -> anyhow::Result<SelectedChecker> {
+        let program = ModelProgram::from_option(name);
+        if let Some(program) = program.map_err(|why| usage(format!("--model: {why}")))? {
+            return self.select_program(program, name);
+        }
         let spec = find(name).ok_or_else(|| unknown(name))?;
         let mut params = self.params()?;
         let initial = self.initial.as_deref().map(initial).transpose()?;
@@ -67,6 +82,32 @@ impl ModelOptions {
             };
             usage(format!("{flag}: {}: {error}", spec.name))
         })
+    }
+
+    /// Starts a program, so that it loads while the history is read.
+    fn select_program(
+        &self,
+        mut program: ModelProgram,
+        name: &str,
+    ) -> anyhow::Result<SelectedChecker> {
+        if self.initial.is_some() {
+            return Err(usage(
+                "--initial: a model that is a program sets its initial state itself",
+            ));
+        }
+        for (param, value) in self.params()? {
+            let set = match (param.as_str(), &value) {
+                ("timeout", Value::Str(text)) => program.set_timeout(text),
+                ("timeout", _) => program.set_timeout(&value.to_string()),
+                _ => {
+                    Err(format!("`{param}` is not a parameter of a program: it has only `timeout`"))
+                }
+            };
+            set.map_err(|why| usage(format!("{}: {why}", self.flag(&param))))?;
+        }
+        let checker = ProgramChecker::new(program, Trust::Granted);
+        checker.start()?;
+        Ok(SelectedChecker::from_program(checker, name.to_owned()))
     }
 
     /// The option that set this parameter.
@@ -125,21 +166,74 @@ impl SelectedChecker {
     ) -> Result<SelectedChecker, ParamError> {
         spec.checker(&params)?;
         let initial = spec.initial().and_then(|param| params.get(param.name).cloned());
-        Ok(SelectedChecker { spec, params, initial })
+        Ok(SelectedChecker { source: Source::Registry(spec), params, initial })
+    }
+
+    fn from_program(checker: ProgramChecker, name: String) -> SelectedChecker {
+        let source = Source::Program(checker, name);
+        SelectedChecker { source, params: BTreeMap::new(), initial: None }
+    }
+
+    /// The model of a workload that a test file describes. If it is a program, then
+    /// [`SelectedChecker::checker`] starts it.
+    ///
+    /// # Errors
+    /// If the plan is damaged.
+    pub(crate) fn from_custom(
+        workload: &Workload,
+        params: &Params,
+    ) -> anyhow::Result<Option<SelectedChecker>> {
+        if let Some(checker) = ProgramChecker::from_workload(workload, params, Trust::Granted)? {
+            let name = checker.program().option();
+            return Ok(Some(SelectedChecker::from_program(checker, name)));
+        }
+        let builtin = custom::builtin_model(params).filter(|_| workload.name == custom::NAME);
+        let selected = builtin.map(|(spec, params)| SelectedChecker::new(spec, params));
+        selected.transpose().map_err(|error| usage(format!("the model of the plan: {error}")))
+    }
+
+    /// The arguments that set its parameters.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let param = |(name, value)| format!("{name}={}", codec::json::to_string(value));
+        self.params.iter().flat_map(|entry| ["--param".to_owned(), param(entry)]).collect()
+    }
+
+    /// The value of `--model` that selects it.
+    pub(crate) fn name(&self) -> String {
+        match &self.source {
+            Source::Registry(spec) => spec.name.to_owned(),
+            Source::Program(_, name) => name.clone(),
+        }
+    }
+
+    /// Whether its model is a program.
+    pub(crate) fn is_program(&self) -> bool {
+        self.spec().is_none()
+    }
+
+    fn spec(&self) -> Option<&'static CheckerSpec> {
+        if let Source::Registry(spec) = self.source { Some(spec) } else { None }
     }
 
     /// The checker.
     ///
     /// # Errors
-    /// If a parameter is invalid.
+    /// If a parameter is invalid, or a program cannot be loaded.
     pub(crate) fn checker(&self) -> anyhow::Result<AnyChecker> {
-        let made = self.spec.checker(&self.params);
-        made.map_err(|error| usage(format!("{}: {error}", self.spec.name)))
+        match &self.source {
+            Source::Registry(spec) => {
+                spec.checker(&self.params).map_err(|error| usage(format!("{}: {error}", spec.name)))
+            }
+            Source::Program(checker, _) => {
+                checker.load()?;
+                Ok(AnyChecker::Object(Box::new(checker.clone())))
+            }
+        }
     }
 
     /// Whether the checker depends on an initial value that is not given.
     pub(crate) fn lacks_initial(&self) -> bool {
-        self.initial.is_none() && self.spec.initial().is_some()
+        self.initial.is_none() && self.spec().is_some_and(|spec| spec.initial().is_some())
     }
 
     /// The object before the first operation, as a certificate states it.
@@ -155,8 +249,9 @@ impl SelectedChecker {
         format: Format,
         history: &History,
     ) -> Option<&'static str> {
-        let param = self.spec.initial().filter(|_| self.initial.is_none())?;
-        let (value, note) = match (format, self.spec.name) {
+        let spec = self.spec()?;
+        let param = spec.initial().filter(|_| self.initial.is_none())?;
+        let (value, note) = match (format, spec.name) {
             _ if history.initial() == Some(&0.into()) => {
                 (0.into(), "keys begin with 0; --initial overrides")
             }
@@ -167,7 +262,7 @@ impl SelectedChecker {
             _ => return None,
         };
         // Balances are never text.
-        self.spec.starting(value.clone()).ok()?;
+        spec.starting(value.clone()).ok()?;
         self.params.insert(param.name.to_owned(), value.clone());
         self.initial = Some(value);
         Some(note)

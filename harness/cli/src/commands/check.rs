@@ -13,6 +13,7 @@ use self::elle::ElleArgs;
 use crate::check::budget::Budget;
 use crate::check::load::{self, Loaded};
 use crate::check::model::{self, SelectedChecker, change_params};
+use crate::check::program::Trust;
 use crate::check::{certificate, checkers, judge, order, recheck_run, record, unrecorded};
 use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs};
 use crate::commands::exit::Exit;
@@ -44,6 +45,9 @@ pub(crate) struct CheckArgs {
     /// history without a proof counts as unknown.
     #[arg(long, value_name = "FILE")]
     certificate: Option<PathBuf>,
+    /// Start the model that a run folder names, if it is a program. It can do whatever you can.
+    #[arg(long)]
+    trust: bool,
     #[command(flatten)]
     limits: LimitArgs,
     #[command(flatten)]
@@ -71,6 +75,9 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     args.elle.notes().for_each(|note| say_on_stderr!("note: {note}"));
     let budget = args.limits.budget()?;
     let selected = args.select.options().selected()?;
+    if args.certificate.is_some() && selected.as_ref().is_some_and(SelectedChecker::is_program) {
+        return Err(certificate::not_for_programs());
+    }
     let many = histories.len() > 1;
     if args.certificate.is_some() && many {
         return Err(usage("--certificate takes one history"));
@@ -166,7 +173,7 @@ fn check_one(
             let results = judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
             Ok(Results { levels, ..results })
         }
-        (None, Some(_)) => recheck_run(loaded, budget),
+        (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
         (None, None) => {
             Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
         }

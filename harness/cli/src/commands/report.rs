@@ -4,8 +4,10 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use danso_vocab::Verdict;
 
 use crate::check::budget::Budget;
+use crate::check::program::Trust;
 use crate::check::record::html;
 use crate::check::{load, recheck_run};
 use crate::commands::exit::Exit;
@@ -17,6 +19,9 @@ pub(crate) struct ReportArgs {
     /// The run folder.
     #[arg(value_name = "RUN")]
     run: PathBuf,
+    /// If the run has no results yet, start its model, if that is a program. It can do whatever you can.
+    #[arg(long)]
+    trust: bool,
 }
 
 /// Writes `report.html` again; checks first if there are no results yet.
@@ -27,7 +32,14 @@ pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
     }
     let results = match &loaded.results {
         Some(results) => results.clone(),
-        None => recheck_run(&loaded, &Budget::with_defaults(&Terminal))?,
+        None => {
+            let budget = Budget::with_defaults(&Terminal);
+            let results = recheck_run(&loaded, &budget, Trust::from_flag(args.trust))?;
+            if results.verdict == Verdict::Unknown {
+                say!("note: the verdict is unknown: {}", results.reason);
+            }
+            results
+        }
     };
     let run_dir = loaded.run_dir.as_ref().context("a run folder has a place")?;
     let html = html(&loaded, &results)?;

@@ -130,6 +130,8 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         )));
     }
     let mut selected = selected(&args.select.options(), &loaded)?;
+    let given = Some(args.select.options().words()).filter(|words| !words.is_empty());
+    let model = [vec![selected.name()], given.unwrap_or_else(|| selected.words())].concat();
     loaded
         .notices
         .extend(selected.apply_default_initial(loaded.format, &loaded.history).map(str::to_owned));
@@ -172,7 +174,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     if args.json {
         println!("{:#}", as_json(&small, &args.out));
     } else {
-        print(&loaded, &small, took, args, selected.spec.name);
+        print(&loaded, &small, took, args, &model);
     }
     if let Some(file) = &args.report {
         std::fs::write(file, report(args, small)?)
@@ -190,6 +192,10 @@ fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedC
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };
     let (workload, params) = stored_workload(plan)?;
+    if let Some(selected) = SelectedChecker::from_custom(workload, &params)? {
+        let has_options = !options.words().is_empty();
+        return if has_options { options.select(&selected.name()) } else { Ok(selected) };
+    }
     let checkers = (workload.checkers)(&params);
     let mut models = checkers.iter().filter_map(|c| c.certifier()).map(Certifier::model);
     let known = models.find(|name| find(name).is_some());
@@ -211,7 +217,7 @@ fn print(
     small: &ShrunkHistory,
     took: std::time::Duration,
     args: &ShrinkArgs,
-    model: &str,
+    model: &[String],
 ) {
     say!("{}: {}", loaded.name, text::count(loaded.history.len(), "operation"));
     for notice in &loaded.notices {
@@ -240,10 +246,8 @@ fn print(
     say!("minimal     {}", small.claim());
     say!("shrunk      {}", args.out.display());
     let file = args.out.to_string_lossy();
-    let words = args.select.options().words();
-    let words = ["danso", "check", &file, "--model", model]
-        .into_iter()
-        .chain(words.iter().map(String::as_str));
+    let words =
+        ["danso", "check", &file, "--model"].into_iter().chain(model.iter().map(String::as_str));
     say!("check       {}", shell::quote(words));
 }
 

@@ -19,6 +19,7 @@ use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 
 use crate::check::budget::Budget;
 use crate::check::load::{self, LoadOptions, Loaded, TIME_ZERO};
+use crate::check::program::{self, Trust};
 use crate::check::{check_run, judge, record};
 use crate::common::clock::now;
 use crate::common::error::usage;
@@ -78,6 +79,7 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
+        program::rehearse(self.parts.workload, &self.parts.params)?;
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
@@ -232,7 +234,8 @@ pub(crate) fn conclude(
     if let Some(results) = loaded.results_if_unread() {
         return Ok((loaded, results));
     }
-    let results = check_run(&loaded, parts.workload, &parts.params, budget, interrupted);
+    let results =
+        check_run(&loaded, parts.workload, &parts.params, budget, Trust::Granted, interrupted);
     Ok((loaded, results))
 }
 

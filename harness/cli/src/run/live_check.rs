@@ -16,6 +16,7 @@ use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 
 use crate::check::budget::Budget;
 use crate::check::load;
+use crate::check::program::{self, Trust};
 use crate::common::error::usage;
 use crate::common::observer::Observer;
 use crate::plan::parts::Parts;
@@ -85,7 +86,7 @@ impl LiveCheck {
     /// # Errors
     /// As [`LiveCheck::new`].
     pub(crate) fn from_parts(parts: &Parts, budget: &Budget) -> anyhow::Result<LiveCheck> {
-        LiveCheck::new((parts.workload.checkers)(&parts.params), budget)
+        LiveCheck::new(program::checkers(parts.workload, &parts.params, Trust::Granted), budget)
     }
 
     /// Raised at the first violation.

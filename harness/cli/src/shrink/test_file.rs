@@ -14,7 +14,7 @@ use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use crate::common::text::as_toml;
 use crate::plan::options::TestOptions;
 use crate::plan::spec::Spec;
-use crate::plan::{lookup, planner};
+use crate::plan::{lookup, model_program, planner};
 
 /// The content of a test file, by table; faults one by one.
 #[derive(Clone, Default)]
@@ -40,6 +40,11 @@ struct TestFile {
 pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Result<String> {
     let trial = Trial { plan, path: path.with_extension("try.toml") };
     let mut file = without_faults(plan);
+    if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
+        let file = std::path::absolute(path)?;
+        *model =
+            model_program::as_written(model, &file.parent().unwrap_or(&file).to_string_lossy());
+    }
     for injection in &plan.schedule.injections {
         let candidates = candidate_args(injection);
         let kind = injection.fault.kind.to_string();

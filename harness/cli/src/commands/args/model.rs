@@ -8,8 +8,9 @@ use crate::check::model::ModelOptions;
 /// The options that select a checker.
 #[derive(Args, Clone, Default)]
 pub(crate) struct ModelArgs {
-    /// The model or checker (see `danso list models`). Run folders contain theirs.
-    #[arg(long, value_name = "NAME")]
+    /// The model or checker (see `danso list models`), a Python file with a class, or a command (see
+    /// `danso help models`). Run folders contain theirs.
+    #[arg(long, value_name = "NAME|FILE.py|COMMAND")]
     pub(crate) model: Option<String>,
     /// A parameter of the model, as in `--param lease=10ms` (see `danso list MODEL`). May be
     /// repeated.

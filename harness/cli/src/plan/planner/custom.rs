@@ -7,6 +7,7 @@ use danso_vocab::suggest::similar;
 use danso_vocab::{Params, Value, Workload};
 use danso_workloads::custom::{self, Definition, TableError};
 
+use crate::plan::model_program;
 use crate::plan::spec::{ErrorSubject, Spec};
 
 /// The parameters as a plan stores them.
@@ -15,8 +16,14 @@ use crate::plan::spec::{ErrorSubject, Spec};
 /// If the model does not exist, or does not have the operations.
 pub(super) fn resolve_model(
     spec: &Spec,
-    params: BTreeMap<String, Value>,
+    mut params: BTreeMap<String, Value>,
 ) -> anyhow::Result<BTreeMap<String, Value>> {
+    if let Some(model) = params.get_mut("model").filter(|model| !model.is_nil()) {
+        let program = model_program::resolve(model, &spec.dir().unwrap_or_default());
+        let program =
+            program.map_err(|why| spec.blame_params(&TableError::new(why).at("model")))?;
+        *model = program.unwrap_or_else(|| model.clone());
+    }
     let stored = Params::stored(params.clone());
     let valid = Definition::parse(&params).and_then(|it| custom::validate_model(&it, &stored));
     valid.map_err(|error| spec.blame_params(&error))?;

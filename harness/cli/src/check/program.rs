@@ -1,0 +1,313 @@
+//! [`ProgramChecker`]: linearizability against a model in another process, a Python class or a command.
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `process.rs`, `driver.py` | the process, and the program in it that serves a Python class |
+//! | `protocol.rs` | its answers |
+//! | `session.rs` | its questions, their memo, and the test for purity |
+//! | `steps.rs` | the program as a `Model` |
+//! | `guesses.rs` | results that the server chose and no client received |
+//! | `decide.rs` | the passes over a history |
+
+mod decide;
+mod guesses;
+mod process;
+mod protocol;
+mod session;
+mod steps;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, OnceLock};
+
+use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
+use danso_vocab::{
+    Checker, Finding, History, Limits, Model, OpId, Params, Ret, Rng, Status, Step, Stop, Value,
+    Verdict, WorkerInfo, Workload,
+};
+
+use self::decide::{Decision, NAME};
+use self::session::{Answer, Failure, Given, Question, Session};
+use self::steps::{Notes, Shared, lock};
+use crate::common::error::usage;
+use crate::common::shell;
+use crate::plan::model_program::ModelProgram;
+
+/// The statistic of a finding that is `unknown` because the model is broken.
+const MODEL_ERRORS: &str = "model-errors";
+
+/// Before a verdict other than `invalid`, one in this many steps is asked again; otherwise all are.
+const AUDITED_SHARE: usize = 32;
+
+/// The number of generated operations in which [`rehearse`] looks for one of each kind.
+const REHEARSED_CALLS: usize = 200;
+
+/// Whether the program that a plan names may be started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trust {
+    /// The user runs this plan, or has given `--trust`.
+    Granted,
+    Withheld,
+}
+
+impl Trust {
+    /// The meaning of `--trust`.
+    pub(crate) fn from_flag(is_given: bool) -> Trust {
+        if is_given { Trust::Granted } else { Trust::Withheld }
+    }
+}
+
+/// Decides linearizability against a program. Its clones share one process, which starts when it is
+/// first needed and serves all their checks.
+#[derive(Clone)]
+pub(crate) struct ProgramChecker {
+    connection: Arc<Connection>,
+    trust: Trust,
+    algorithm: Algorithm,
+}
+
+struct Connection {
+    program: ModelProgram,
+    /// Locked for a whole check.
+    running: Mutex<Option<Arc<Mutex<Shared>>>>,
+    name: OnceLock<&'static str>,
+}
+
+impl ProgramChecker {
+    /// A checker that has started nothing yet.
+    pub(crate) fn new(program: ModelProgram, trust: Trust) -> ProgramChecker {
+        let connection = Connection { program, running: Mutex::default(), name: OnceLock::new() };
+        ProgramChecker { connection: Arc::new(connection), trust, algorithm: Algorithm::Auto }
+    }
+
+    /// The checker of a workload whose model is a program.
+    ///
+    /// # Errors
+    /// If the plan is damaged.
+    pub(crate) fn from_workload(
+        workload: &Workload,
+        params: &Params,
+        trust: Trust,
+    ) -> anyhow::Result<Option<ProgramChecker>> {
+        // A workload in Rust may have a parameter of the same name.
+        if workload.name != danso_workloads::custom::NAME {
+            return Ok(None);
+        }
+        let program = ModelProgram::from_stored(params.get("model"));
+        let program = program.map_err(|why| usage(format!("the model of the plan: {why}")))?;
+        Ok(program.map(|program| ProgramChecker::new(program, trust)))
+    }
+
+    /// Its program.
+    pub(crate) fn program(&self) -> &ModelProgram {
+        &self.connection.program
+    }
+
+    /// Starts the program without waiting for it.
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub(crate) fn start(&self) -> anyhow::Result<()> {
+        self.with_session(|_| Ok(())).map_err(error)
+    }
+
+    /// Waits until the program is ready.
+    ///
+    /// # Errors
+    /// If it cannot be started, or its class cannot be loaded.
+    pub(crate) fn load(&self) -> anyhow::Result<()> {
+        self.with_session(|shared| lock(shared).session.load()).map_err(error)
+    }
+
+    fn with_session<T>(
+        &self,
+        work: impl FnOnce(&Arc<Mutex<Shared>>) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        assert_eq!(self.trust, Trust::Granted, "an untrusted program is never started");
+        let mut running = lock(&self.connection.running);
+        let shared = match running.take() {
+            Some(shared) => shared,
+            None => {
+                let session = Session::start(self.program())?;
+                Arc::new(Mutex::new(Shared { session, notes: Notes::default() }))
+            }
+        };
+        let result = work(&shared);
+        // A session that ran out of memory is ended, so the next check has all of it.
+        let is_full = lock(&shared).session.is_full();
+        *running = Some(shared).filter(|_| !is_full);
+        result
+    }
+
+    fn decide(
+        &self,
+        shared: &Arc<Mutex<Shared>>,
+        history: &History,
+        limits: &Limits,
+    ) -> Result<Finding, Failure> {
+        let lacking = |session: &Session| {
+            let used: BTreeSet<&str> =
+                history.ops().filter(|op| op.status() != Status::Fail).map(|op| op.f()).collect();
+            let lacks = used.into_iter().find_map(|f| session.lacks(f));
+            lacks.map_or(Ok(()), |why| Err(Failure::Broken(why)))
+        };
+        let name = {
+            let session = &mut lock(shared).session;
+            session.limit(&limits.stop, limits.memory);
+            session.load()?;
+            lacking(session)?;
+            // `Model::name` is static. This happens once for each program.
+            *self.connection.name.get_or_init(|| session.name().leak())
+        };
+        let decided = Decision { shared, name, algorithm: self.algorithm, limits }.history(history);
+        let session = &mut lock(shared).session;
+        let (steps, states) = session.size();
+        let mut finding = match decided {
+            Err(Failure::Memory) => Finding::unknown(NAME, ""),
+            decided => decided?,
+        };
+        if session.failure().is_none() {
+            session.audit(if finding.verdict == Verdict::Invalid { 1 } else { AUDITED_SHARE })?;
+        }
+        // A command greets with its first answer, after `name` was set.
+        finding.reason =
+            finding.reason.replace(&format!("({name}, "), &format!("({}, ", session.name()));
+        let is_limited =
+            session.is_full() || limits.stop.is_tripped() || finding.reason.contains(" limit of ");
+        if finding.verdict == Verdict::Unknown && is_limited {
+            if session.is_full() {
+                finding.reason =
+                    format!("the memory limit of {} MiB was reached", limits.memory >> 20);
+            }
+            let flag = if limits.stop.is_tripped() && !session.is_full() {
+                "--timeout"
+            } else {
+                "--memory"
+            };
+            finding.reason += &format!(
+                "; the model has reached {states} distinct states: use more keys with fewer operations \
+                 each, or fewer clients, keep only what results depend on in the state, or raise {flag}"
+            );
+        }
+        Ok(finding.stat("model-steps", steps as u64).stat("model-states", states as u64))
+    }
+}
+
+fn error(failure: Failure) -> anyhow::Error {
+    usage(message(failure))
+}
+
+fn message(failure: Failure) -> String {
+    match failure {
+        Failure::Broken(message) => message,
+        Failure::Memory => "the model needs more memory than the limit; raise --memory".to_owned(),
+    }
+}
+
+/// A model of which nothing is known, so that only operations without an effect may be removed.
+struct Opaque;
+
+impl Model for Opaque {
+    type State = ();
+
+    fn name(&self) -> &'static str {
+        "program"
+    }
+
+    fn init(&self) {}
+
+    fn step(&self, (): &(), _: &str, _: &Value, _: Ret<'_>) -> Option<()> {
+        Some(())
+    }
+}
+
+impl Checker for ProgramChecker {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn decides(&self) -> &'static str {
+        linearizable::linearizable(Opaque).decides()
+    }
+
+    fn anomalies(&self) -> &'static [&'static str] {
+        linearizable::ANOMALIES
+    }
+
+    fn violations_are_final(&self) -> Result<(), &'static str> {
+        Ok(())
+    }
+
+    fn check(&self, history: &History, limits: &Limits) -> Finding {
+        if self.trust == Trust::Withheld {
+            let model = shell::quote([self.program().option().as_str()]);
+            let why = format!(
+                "the model of this run is a program, {model}, which danso did not start; if you trust \
+                 the run folder, add --trust"
+            );
+            return Finding::unknown(NAME, why);
+        }
+        let finding = self.with_session(|shared| self.decide(shared, history, limits));
+        finding.unwrap_or_else(|failure| {
+            Finding::unknown(NAME, message(failure)).stat(MODEL_ERRORS, 1)
+        })
+    }
+}
+
+impl Linearizability for ProgramChecker {
+    fn decide_by(&mut self, algorithm: Algorithm) {
+        self.algorithm = algorithm;
+    }
+
+    fn removal_rules(&self, history: &History, about: &[OpId], cut: bool) -> RemovalRules {
+        linearizable::linearizable(Opaque).removal_rules(history, about, cut)
+    }
+}
+
+/// The checkers of a workload. Where its model is a program, the workload only has a stand-in.
+pub(crate) fn checkers(
+    workload: &Workload,
+    params: &Params,
+    trust: Trust,
+) -> Vec<Box<dyn Checker>> {
+    let mut checkers = (workload.checkers)(params);
+    // A damaged plan keeps the stand-in, whose verdict is unknown.
+    if let Ok(Some(checker)) = ProgramChecker::from_workload(workload, params, trust) {
+        checkers.retain(|checker| checker.name() != NAME);
+        checkers.insert(0, Box::new(checker));
+    }
+    checkers
+}
+
+/// Tries the program of a workload before a run: it must know all operations, and answer one of each
+/// kind in the initial state.
+///
+/// # Errors
+/// If it does not, or is not pure.
+pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<()> {
+    let checker = ProgramChecker::from_workload(workload, params, Trust::Granted)?;
+    let Some(checker) = checker else { return Ok(()) };
+    let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
+    let (mut generator, mut rng) =
+        ((workload.generator)(params, info).map_err(usage)?, Rng::new(0));
+    let mut tried = BTreeSet::new();
+    let calls = (0..REHEARSED_CALLS).filter_map(|_| match generator.next(&mut rng) {
+        Step::Invoke(call) if tried.insert(call.f.clone()) => Some(call),
+        _ => None,
+    });
+    let rehearsal = |shared: &Arc<Mutex<Shared>>| {
+        let session = &mut lock(shared).session;
+        let lacking = |session: &Session| workload.ops.iter().find_map(|op| session.lacks(op.f));
+        session.limit(&Stop::new(), Limits::default().memory);
+        session.load()?;
+        for call in calls {
+            let call = session.call(&call.f, &call.arg);
+            let question = Question { state: 0, call, result: Given::Nothing };
+            if matches!(*session.ask(question)?, Answer::Error(_)) && lacking(session).is_none() {
+                let message = session.error(question);
+                return Err(Failure::Broken(session.with_output(&message)));
+            }
+        }
+        lacking(session).map_or_else(|| session.audit(1), |why| Err(Failure::Broken(why)))
+    };
+    checker.with_session(rehearsal).map_err(error)
+}

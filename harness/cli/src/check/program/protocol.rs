@@ -1,0 +1,312 @@
+//! The lines that a model's program sends, as `docs/models.md` describes them.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::{Value, codec};
+
+/// The key of the map that stands for a number that is not a 64-bit integer. A [`Value`] has such
+/// numbers as text, but a program must get back the state that it sent.
+const NUMBER: &str = "\0number";
+
+/// A line from the program.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Line {
+    Greeting(Greeting),
+    /// The possible outcomes of a step, and the values that a placeholder was compared with.
+    Outcomes(Vec<Outcome>, Vec<Value>),
+    /// The operation needs the result that the server chose.
+    NeedsResult {
+        placeholders: bool,
+    },
+    /// A state as text.
+    Shown(String),
+    Error(String),
+}
+
+/// What a program may say about itself in its first line.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Greeting {
+    pub(super) name: String,
+    pub(super) operations: Option<Vec<String>>,
+    /// Whether it answers a question that has only a state with that state as text.
+    pub(super) describes: bool,
+}
+
+/// One way in which a step may end.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Outcome {
+    pub(super) result: Expected,
+    /// The next state as JSON; `None` if it does not change.
+    pub(super) state: Option<String>,
+    pub(super) shown: Option<String>,
+}
+
+/// The results that an outcome allows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Expected {
+    /// Exactly this scalar.
+    Exactly(Value),
+    Any,
+    /// The model says nothing about the result.
+    Void,
+    List(Vec<Expected>),
+    /// A list of these elements in any order.
+    Unordered(Vec<Expected>),
+    Map(BTreeMap<String, Expected>),
+}
+
+impl Expected {
+    fn new(value: Value) -> Expected {
+        let all = |items: Vec<Value>| items.into_iter().map(Expected::new).collect();
+        let map = |entries: BTreeMap<String, Value>| {
+            Expected::Map(entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect())
+        };
+        match value {
+            Value::List(items) => Expected::List(all(items)),
+            Value::Map(entries) if entries.len() != 1 => map(entries),
+            Value::Map(mut entries) => match entries.pop_first().unwrap_or_default() {
+                (key, text @ Value::Str(_)) if key == NUMBER => Expected::Exactly(text),
+                (key, Value::Bool(true)) if key == "$any" => Expected::Any,
+                (key, Value::Bool(true)) if key == "$void" => Expected::Void,
+                (key, Value::List(items)) if key == "$unordered" => Expected::Unordered(all(items)),
+                (key, Value::Map(entries)) if key == "$literal" => map(entries),
+                entry => map([entry].into()),
+            },
+            scalar => Expected::Exactly(scalar),
+        }
+    }
+
+    /// Whether it allows this result.
+    pub(super) fn allows(&self, seen: &Value) -> bool {
+        match (self, seen) {
+            (Expected::Any, _) | (Expected::Void, Value::Nil) => true,
+            (Expected::Exactly(value), _) => value == seen,
+            (Expected::List(items), Value::List(seen)) => {
+                items.len() == seen.len() && items.iter().zip(seen).all(|(a, b)| a.allows(b))
+            }
+            (Expected::Unordered(items), Value::List(seen)) => is_permutation(items, seen),
+            (Expected::Map(entries), Value::Map(seen)) => {
+                let allows = |(key, entry): (&String, &Expected)| {
+                    seen.get(key).is_some_and(|seen| entry.allows(seen))
+                };
+                entries.len() == seen.len() && entries.iter().all(allows)
+            }
+            _ => false,
+        }
+    }
+
+    /// One of the results that it allows, with `any` wherever all values are allowed.
+    pub(super) fn example(&self, any: &Value) -> Value {
+        match self {
+            Expected::Exactly(value) => value.clone(),
+            Expected::Any => any.clone(),
+            Expected::Void => Value::Nil,
+            Expected::List(items) | Expected::Unordered(items) => {
+                Value::List(items.iter().map(|item| item.example(any)).collect())
+            }
+            Expected::Map(entries) => {
+                Value::Map(entries.iter().map(|(k, v)| (k.clone(), v.example(any))).collect())
+            }
+        }
+    }
+
+    /// Whether it allows exactly one result.
+    fn is_exact(&self) -> bool {
+        match self {
+            Expected::Exactly(_) | Expected::Void => true,
+            Expected::Any | Expected::Unordered(_) => false,
+            Expected::List(items) => items.iter().all(Expected::is_exact),
+            Expected::Map(entries) => entries.values().all(Expected::is_exact),
+        }
+    }
+}
+
+/// Whether each of `items` can be given an element of its own that it allows. Exact items are
+/// sorted; others need a bipartite matching (Kuhn's algorithm, O(*n*³)).
+fn is_permutation(items: &[Expected], seen: &[Value]) -> bool {
+    fn assign(
+        item: usize,
+        (items, seen): (&[Expected], &[Value]),
+        owners: &mut [Option<usize>],
+        tried: &mut [bool],
+    ) -> bool {
+        (0..seen.len()).any(|at| {
+            let is_found = items[item].allows(&seen[at])
+                && !std::mem::replace(&mut tried[at], true)
+                && owners[at].is_none_or(|owner| assign(owner, (items, seen), owners, tried));
+            if is_found {
+                owners[at] = Some(item);
+            }
+            is_found
+        })
+    }
+
+    if items.len() != seen.len() {
+        return false;
+    }
+    if items.iter().all(Expected::is_exact) {
+        let mut items: Vec<Value> = items.iter().map(|item| item.example(&Value::Nil)).collect();
+        let mut seen: Vec<&Value> = seen.iter().collect();
+        items.sort_unstable();
+        seen.sort_unstable();
+        return items.iter().eq(seen);
+    }
+    let mut owners = vec![None; seen.len()];
+    (0..items.len())
+        .all(|item| assign(item, (items, seen), &mut owners, &mut vec![false; seen.len()]))
+}
+
+/// Reads a line.
+///
+/// # Errors
+/// What is wrong with it.
+pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
+    let number = |text| Value::from_entries([(NUMBER, Value::Str(text))]);
+    let value = codec::json::from_slice_with(line, number)
+        .map_err(|_| "it is not JSON; write other output to standard error")?;
+    let mut fields = match value {
+        Value::List(listed) => return outcomes(listed, Vec::new()),
+        Value::Map(fields) => fields,
+        _ => BTreeMap::new(),
+    };
+    let mut take = |name: &str| fields.remove(name);
+    if let Some(error) = take("error") {
+        return Ok(Line::Error(text(error)));
+    }
+    if let Some(Value::List(listed)) = take("outcomes") {
+        return outcomes(listed, take("compared").and_then(list).unwrap_or_default());
+    }
+    if take("need").is_some_and(|need| need.str() == Some("result")) {
+        return Ok(Line::NeedsResult { placeholders: take("placeholders") == Some(true.into()) });
+    }
+    if let Some(name) = take("model") {
+        let operations = take("operations").and_then(list);
+        let operations = operations.map(|names| names.into_iter().map(text).collect());
+        let describes = take("describes") == Some(true.into());
+        return Ok(Line::Greeting(Greeting { name: text(name), operations, describes }));
+    }
+    match take("shown") {
+        Some(shown) if fields.is_empty() => Ok(Line::Shown(text(shown))),
+        _ => Err(r#"write a list of outcomes, as in [{"result": "held", "state": 1}]"#.to_owned()),
+    }
+}
+
+fn outcomes(listed: Vec<Value>, compared: Vec<Value>) -> Result<Line, String> {
+    let outcome = |value: Value| {
+        let Value::Map(mut fields) = value else {
+            return Err("an outcome must be an object".into());
+        };
+        let result =
+            fields.remove("result").ok_or("an outcome needs a `result`, which may be null")?;
+        let state = fields.remove("state").map(|state| {
+            let mut json = String::new();
+            write(&state, &mut json);
+            json
+        });
+        let shown = fields.remove("shown").map(text);
+        match fields.keys().next() {
+            // A misspelled `state` would mean that nothing changes.
+            Some(other) => {
+                Err(format!("an outcome has `result`, `state` and `shown`, not `{other}`"))
+            }
+            None => Ok(Outcome { result: Expected::new(result), state, shown }),
+        }
+    };
+    let compared = compared.into_iter().map(|value| Expected::new(value).example(&Value::Nil));
+    Ok(Line::Outcomes(
+        listed.into_iter().map(outcome).collect::<Result<_, _>>()?,
+        compared.collect(),
+    ))
+}
+
+fn list(value: Value) -> Option<Vec<Value>> {
+    if let Value::List(items) = value { Some(items) } else { None }
+}
+
+fn text(value: Value) -> String {
+    if let Value::Str(text) = value { text } else { value.to_string() }
+}
+
+/// Writes a state as JSON in one form for equal values.
+fn write(value: &Value, out: &mut String) {
+    match (value, value.get(NUMBER)) {
+        (_, Some(Value::Str(number))) => out.push_str(number),
+        (Value::List(items), _) => {
+            out.push('[');
+            for (at, item) in items.iter().enumerate() {
+                out.push_str(if at > 0 { "," } else { "" });
+                write(item, out);
+            }
+            out.push(']');
+        }
+        (Value::Map(entries), _) => {
+            out.push('{');
+            for (at, (key, entry)) in entries.iter().enumerate() {
+                out.push_str(if at > 0 { "," } else { "" });
+                write(&key.as_str().into(), out);
+                out.push(':');
+                write(entry, out);
+            }
+            out.push('}');
+        }
+        (scalar, _) => out.push_str(&codec::json::to_string(scalar)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outcome(fields: &str) -> Outcome {
+        match parse(format!("[{{{fields}}}]").as_bytes()) {
+            Ok(Line::Outcomes(mut outcomes, _)) => outcomes.remove(0),
+            other => panic!("{fields}: {other:?}"),
+        }
+    }
+
+    #[test]
+    fn results_are_compared_as_json() {
+        for (expected, seen, allowed) in [
+            ("1", "true", false),
+            ("1", "\"1\"", false),
+            ("2.0", "2", true),
+            ("9.990", "9.99", true),
+            ("null", "[]", false),
+            ("[1, 2]", "[2, 1]", false),
+            (r#"{"a": 1}"#, r#"{"a": 1, "b": 2}"#, false),
+            (r#"{"a": 1, "at": {"$any": true}}"#, r#"{"a": 1, "at": 5}"#, true),
+            (r#"{"a": 1, "at": {"$any": true}}"#, r#"{"a": 1, "to": 5}"#, false),
+            (r#"{"$literal": {"$any": true}}"#, "1", false),
+            (r#"{"$literal": {"$any": true}}"#, r#"{"$any": true}"#, true),
+            (r#"{"$unordered": [1, 2]}"#, "[2, 1]", true),
+            (r#"{"$unordered": [1, 2]}"#, "[2, 2]", false),
+            (r#"{"$unordered": [1, 2]}"#, "[2, 1, 1]", false),
+            (r#"{"$unordered": [{"$any": true}, 1]}"#, "[1, 2]", true),
+            (r#"{"$unordered": [{"$any": true}, 1]}"#, "[2, 2]", false),
+        ] {
+            let result = outcome(&format!("\"result\": {expected}")).result;
+            let value = codec::json::from_str(seen).unwrap();
+            assert_eq!(result.allows(&value), allowed, "{expected} and {seen}");
+        }
+    }
+
+    #[test]
+    fn a_state_keeps_its_numbers_and_has_one_form() {
+        let state =
+            outcome(r#""result": 0, "state": {"b": [1.50, "1.5"], "a": 18446744073709551616}"#);
+        assert_eq!(state.state.unwrap(), r#"{"a":18446744073709551616,"b":[1.5,"1.5"]}"#);
+    }
+
+    #[test]
+    fn wrong_lines_are_named() {
+        for (line, want) in [
+            ("hello", "it is not JSON"),
+            (r#"{"result": 1, "state": 1, "shown": "x"}"#, "write a list of outcomes"),
+            ("[1]", "must be an object"),
+            (r#"[{"state": 1}]"#, "needs a `result`"),
+            (r#"[{"result": 1, "next": 1}]"#, "not `next`"),
+        ] {
+            assert!(parse(line.as_bytes()).unwrap_err().contains(want), "{line}");
+        }
+    }
+}
