@@ -12,7 +12,7 @@ use crate::pipe::{Event, Pipe};
 use crate::{keys, lock};
 
 /// How long a condition may take to become true.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A page in a browser.
 #[derive(Debug)]
@@ -87,9 +87,11 @@ impl Page {
             };
             match last {
                 Ok(value) if is_so => return value,
-                last if since.elapsed() > PATIENCE => {
+                last if since.elapsed() > WAIT_TIMEOUT => {
                     let console = self.console();
-                    panic!("{expression}: still {last:?} after {PATIENCE:?}; console: {console:?}");
+                    panic!(
+                        "{expression}: still {last:?} after {WAIT_TIMEOUT:?}; console: {console:?}"
+                    );
                 }
                 _ => std::thread::sleep(Duration::from_millis(20)),
             }

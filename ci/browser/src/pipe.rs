@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 /// How long the browser may take for one response. A busy machine is slow; the exit of the browser
 /// is detected at once.
-const PATIENCE: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A connection. Messages are JSON, each terminated by a NUL.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl Pipe {
         params: Value,
     ) -> Result<Value, String> {
         let id = self.send(session, method, params);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         loop {
             let message = self.receive(deadline, method);
             if message["id"] == id {
@@ -79,7 +79,7 @@ impl Pipe {
     /// Waits for an event.
     #[track_caller]
     pub(crate) fn await_event(&mut self, session: &str, method: &str) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         while !self.events.iter().any(|e| e.session == session && e.method == method) {
             let message = self.receive(deadline, method);
             self.keep(message);

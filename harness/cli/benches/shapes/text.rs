@@ -58,7 +58,7 @@ pub(crate) fn jsonl(ops: u64) -> String {
     out
 }
 
-/// The same in Jepsen's notation, of one register.
+/// Operations on one register in Jepsen's notation.
 pub(crate) fn edn(ops: u64) -> String {
     let mut out = String::new();
     events(ops, |index, process, kind, f, _, value| {
@@ -84,7 +84,7 @@ fn operations(ops: u64, mut each: impl FnMut(u64, &str, u64, u64, u64, u64)) {
     }
 }
 
-/// The same as JSON objects.
+/// One JSON object for each operation.
 pub(crate) fn records(ops: u64) -> String {
     let mut out = String::new();
     operations(ops, |process, f, key, value, start, end| {
@@ -98,7 +98,7 @@ pub(crate) fn records(ops: u64) -> String {
     out
 }
 
-/// The same as a table.
+/// One row of a table for each operation.
 pub(crate) fn csv(ops: u64) -> String {
     let mut out = "process,f,key,value,start,end\n".to_owned();
     operations(ops, |process, f, key, value, start, end| {

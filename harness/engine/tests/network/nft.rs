@@ -158,8 +158,8 @@ fn datagrams(setup: Setup) {
     assert!(hear(&server, QUIET).is_none() && hear(&client, QUIET).is_none());
 }
 
-/// The same addresses and ports, but another node: its packets are not attributed to the previous
-/// one.
+/// Another node uses the addresses and ports of a previous one: its packets are not attributed to
+/// the previous node.
 fn a_port_used_again(setup: Setup) {
     let net = open(setup);
     let server = datagram(&net, node(2), PORT);
