@@ -9,7 +9,11 @@
 //! from being applied. Savepoints are not supported: a step that is applied again after its
 //! compensation is an anomaly.
 //!
-//! **The evidence.** Three kinds of operations, all of them reads except the first:
+//! **Two kinds of evidence.** A [`SagaTable`] defines a saga. Applications show rows of effects,
+//! which `effects.rs` checks. The bundled system also shows the journals of its services and of its
+//! coordinator, which prove more; the rest of this page is about those.
+//!
+//! **Journals.** Three kinds of operations, all of them reads except the first:
 //!
 //! | operation | argument | result |
 //! | --- | --- | --- |
@@ -39,6 +43,7 @@ mod bit_graph;
 mod case;
 mod conservation;
 mod definition;
+mod effects;
 mod entry;
 mod evidence;
 mod figure;
@@ -49,6 +54,7 @@ mod keys;
 mod pages;
 mod picture;
 mod precedence;
+mod table;
 mod tally;
 mod timestamps;
 mod unchecked;
@@ -66,10 +72,12 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 use index_vec::{Idx, IndexVec};
 
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
+pub use effects::{RecordedEffects, Span};
 use evidence::{Evidence, SagaIdx};
 use judge::Judge;
 pub use picture::{JournalEvent, Picture};
 pub use precedence::{Edge, Event};
+pub use table::{SagaOutcome, SagaTable, TableError};
 use tally::AnomalyTally;
 use timestamps::Timestamps;
 use unchecked::Unchecked;

@@ -4,17 +4,8 @@ use std::time::Duration;
 
 use danso_vocab::Name;
 
-/// Whether a step can be compensated once it is done (Richardson 2018, chapter 4; the words are
-/// older).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepKind {
-    /// It has a compensation.
-    Compensatable,
-    /// The point of no return: once it is done, the saga must complete.
-    Pivot,
-    /// It comes after the pivot, has no compensation and must eventually succeed.
-    Retriable,
-}
+pub use super::table::StepKind;
+use super::table::{Field, Initial, Quantity, SagaTable};
 
 /// One step: a forward action T of one service, and its compensation C by the same service.
 #[derive(Clone, Debug)]
@@ -68,42 +59,21 @@ impl Definition {
     pub const MAX_STEPS: usize = 16;
 
     /// The sagas of an order service: reserve stock, charge the customer, arrange shipping, one
-    /// after another, all of them compensatable.
+    /// after another, all of them compensatable. They are defined by a table `[saga]`, which
+    /// `danso help sagas` shows.
     pub fn orders(recovery: Duration) -> Definition {
-        type Text = &'static str;
-        let step = |[name, undo, service]: [Text; 3], after: &[usize], ledger| SagaStep {
-            name: name.into(),
-            undo: undo.into(),
-            service: service.into(),
-            after: after.to_vec(),
-            kind: StepKind::Compensatable,
-            ledger: Some(ledger),
-        };
-        let stock = AmountFields {
-            object: Some("item".into()),
-            measure: Some("quantity".into()),
-            free: Some(["initial".into(), "stock".into()]),
-            held: vec![("reserved".into(), false), ("sold".into(), false)],
-        };
-        let money = AmountFields {
-            object: Some("customer".into()),
-            measure: Some("amount".into()),
-            free: Some(["initial".into(), "accounts".into()]),
-            held: vec![("charged".into(), false), ("refunded".into(), true)],
-        };
-        let parcels = AmountFields {
-            object: None,
-            measure: None,
-            free: None,
-            held: vec![("shipments".into(), false)],
-        };
+        let table = SagaTable::orders();
+        let steps = table.steps.iter().enumerate().map(|(i, step)| SagaStep {
+            name: step.name.clone().into(),
+            undo: step.undo.clone().unwrap_or_default().into(),
+            service: step.service.clone().unwrap_or_default().into(),
+            after: step.after.clone(),
+            kind: step.kind,
+            ledger: table.conserved.iter().find(|it| it.take == 1 << i).map(amount_fields),
+        });
         Definition {
             begin: "order".into(),
-            steps: vec![
-                step(["reserve", "release", "inventory"], &[], stock),
-                step(["charge", "refund", "payment"], &[0], money),
-                step(["arrange", "cancel", "shipping"], &[1], parcels),
-            ],
+            steps: steps.collect(),
             decider: "coordinator".into(),
             isolated: false,
             recovery,
@@ -151,6 +121,20 @@ impl Definition {
             }
         }
         services
+    }
+}
+
+fn amount_fields(quantity: &Quantity) -> AmountFields {
+    let name = |field: &Field| Name::from(field.name());
+    let held = quantity.held.iter().map(|field| (name(field), false));
+    AmountFields {
+        object: quantity.object.as_ref().map(name),
+        measure: quantity.amount.as_ref().map(name),
+        free: match (&quantity.initial, &quantity.free) {
+            (Some(Initial::Field(initial)), Some(free)) => Some([initial, free].map(name)),
+            _ => None,
+        },
+        held: held.chain(quantity.returned.iter().map(|field| (name(field), true))).collect(),
     }
 }
 

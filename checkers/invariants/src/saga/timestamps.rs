@@ -33,13 +33,17 @@ impl ClockReading {
             _ => return None,
         };
         let time = whole * BILLION + billionths;
-        // The years from 2001 to 2286.
-        let is_date = |per_second: &i128| (1..10).contains(&(whole / per_second / BILLION));
-        Some(match [1, 1_000, 1_000_000, BILLION].into_iter().find(is_date) {
+        Some(match unix_ticks_per_second(whole) {
             Some(per_second) => ClockReading { time: time / per_second, is_absolute: true },
             None => ClockReading { time, is_absolute: false },
         })
     }
+}
+
+/// The unit in which a number is a Unix time in the years from 2001 to 2286, if there is one.
+pub(super) fn unix_ticks_per_second(number: i128) -> Option<i128> {
+    let is_date = |per_second: &i128| (1..10).contains(&(number / per_second / BILLION));
+    [1, 1_000, 1_000_000, BILLION].into_iter().find(is_date)
 }
 
 /// The whole part of a decimal number, and its fraction in billionths.
@@ -77,7 +81,7 @@ impl Timestamps {
 }
 
 /// Whether a note of the history is about a fault of clocks, in danso's words or in Jepsen's.
-fn has_clock_faults(history: &History) -> bool {
+pub(super) fn has_clock_faults(history: &History) -> bool {
     let words = ["clock", "bump", "strobe", "skew"];
     history.notes().any(|(_, _, note)| words.iter().any(|word| note.f.contains(word)))
 }

@@ -1,0 +1,120 @@
+//! Checks a saga that a [`SagaTable`] defines, from the rows in which services record its effects.
+//!
+//! **The evidence** is a run (`run.rs`) or files (`files.rs`). Both give a [`Log`]: a set of effects
+//! for each saga, and the outcomes that were reported. The order of rows means nothing, since a
+//! query need not sort them; only timestamps order effects (`clock.rs`).
+//!
+//! **What is decided.** An effect that is repeated, forbidden or misplaced is an anomaly at once. One
+//! that is missing is an anomaly only if the evidence would show it (`case.rs`, `Coverage`); otherwise
+//! the saga is still in progress, or the verdict is unknown. A compensation of a step that never
+//! happened is legal: a coordinator cannot know whether a step that timed out took effect.
+//!
+//! **Cost.** O(n·s) for n rows of sagas with s steps, and 150 bytes for each row.
+
+mod case;
+mod clock;
+mod explain;
+mod files;
+mod judge;
+mod log;
+mod order;
+mod quantities;
+mod rows;
+mod run;
+mod spans;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_checkers_common::known::{Fit, KnownOps};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
+
+use self::case::{Case, Coverage};
+use self::files::Files;
+use self::log::{Log, Place};
+use self::run::Run;
+use super::table::{SagaOutcome, SagaTable};
+use super::tally;
+
+pub use self::files::RecordedEffects;
+pub use self::spans::Span;
+
+const NAME: &str = "saga";
+
+impl SagaTable {
+    /// The checker of a history of `start`, `outcome`, `effects` and `state` operations.
+    pub fn checker(self) -> Box<dyn Checker> {
+        Box::new(TableChecker { table: self, files: None })
+    }
+
+    /// The sagas for which waiting can still change the verdict, given the last result of `effects`
+    /// for each service and the outcomes that are known.
+    pub fn unfinished(
+        &self,
+        reads: &[(Option<&str>, &Value)],
+        outcomes: &BTreeMap<String, SagaOutcome>,
+    ) -> BTreeSet<String> {
+        let mut log = Log::default();
+        for (service, result) in reads {
+            // Waiting does not make a result readable; the checker reports it.
+            if log.add_read(self, self.steps_of(*service), result, Place::default()).is_err() {
+                return BTreeSet::new();
+            }
+        }
+        for id in outcomes.keys() {
+            log.saga(id);
+        }
+        let effects = log.by_saga();
+        let unfinished = log.sagas.iter_enumerated().filter(|(at, saga)| {
+            let case = Case::new(self, &log, *at, effects.of(*at));
+            case.is_unfinished(outcomes.get(&*saga.id).copied())
+        });
+        unfinished.map(|(_, saga)| saga.id.to_string()).collect()
+    }
+}
+
+impl RecordedEffects {
+    /// The effects as a history, with one operation for each, and the checker that decides it.
+    ///
+    /// # Errors
+    /// If there are more effects than a history can hold.
+    pub fn finish(self) -> Result<(History, Box<dyn Checker>), danso_vocab::history::IllFormed> {
+        let (table, history, files) = self.into_parts()?;
+        Ok((history, Box::new(TableChecker { table, files: Some(files) })))
+    }
+}
+
+struct TableChecker {
+    table: SagaTable,
+    /// The evidence, if the history only illustrates it.
+    files: Option<Files>,
+}
+
+impl Checker for TableChecker {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn decides(&self) -> &'static str {
+        "every saga is completed or compensated as a whole, each step once and in order"
+    }
+
+    fn anomalies(&self) -> &'static [&'static str] {
+        tally::NAMES
+    }
+
+    fn check(&self, history: &History, limits: &Limits) -> Finding {
+        let decide = |evidence: &dyn Coverage| judge::decide(NAME, &self.table, evidence, limits);
+        if let Some(files) = &self.files {
+            return decide(files);
+        }
+        let known = KnownOps { names: &run::OPS, certain: &[], before: &[] };
+        let fit = |op: Op<'_>| if run::OPS.contains(&op.f()) { Fit::Known } else { Fit::other(op) };
+        known.check(history, fit, || match Run::read(history, &self.table) {
+            Ok(run) => decide(&run),
+            Err(why) => Finding::unknown(NAME, why),
+        })
+    }
+}

@@ -1,0 +1,193 @@
+//! [`Clock`]: whether timestamps prove that one effect came before another.
+//!
+//! They do if they differ by more than the skew of the clocks, and by at least the resolution of the
+//! coarser one: a service that writes whole seconds may have rounded them either way.
+
+use std::time::Duration;
+
+use danso_checkers_common::brief::brief;
+use danso_vocab::time::human;
+use danso_vocab::{Timestamp, Value};
+
+use crate::saga::table::{Action, SagaTable, decimal};
+use crate::saga::timestamps::unix_ticks_per_second;
+
+const SECOND: i128 = 1_000_000_000;
+const MILLISECOND: i128 = 1_000_000;
+/// JSON does not distinguish `3.0` from `3`. Among numbers with fractions, fewer whole seconds than
+/// these do not show that a service has a coarse clock.
+const MIN_WHOLE_SECONDS: u32 = 8;
+
+/// The first and the last moment at which an effect may have happened: in ns since 1970, or in
+/// billionths of the unit of a counter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Interval {
+    pub(super) start: i128,
+    pub(super) end: i128,
+}
+
+/// What is known about the timestamps of one step.
+#[derive(Clone, Copy, Default)]
+struct StepClock {
+    /// The finest resolution of any of them.
+    resolution: Option<i128>,
+    whole_seconds: u32,
+}
+
+/// The timestamps that were read, and how far they can be trusted.
+#[derive(Clone, Default)]
+pub(super) struct Clock {
+    steps: [StepClock; SagaTable::MAX_STEPS],
+    has_dates: bool,
+    has_counters: bool,
+    has_fractions: bool,
+    skew: i128,
+    /// Why they cannot be compared.
+    defect: Option<String>,
+}
+
+impl Clock {
+    /// Reads a timestamp of this step. `unit` is that of numbers, in ns, if it was declared.
+    pub(super) fn read(
+        &mut self,
+        value: &Value,
+        step: Option<usize>,
+        unit: Option<i128>,
+    ) -> Option<Interval> {
+        let mut ignored = StepClock::default();
+        let step = step.map_or(&mut ignored, |step| &mut self.steps[step]);
+        // Programs leave out zeros at the end of a fraction.
+        let resolution = |unit: i128, decimals: usize| match decimals {
+            0 => unit,
+            _ => (unit / 10_i128.pow(decimals.clamp(3, 9) as u32)).max(1),
+        };
+        let (time, resolution) = if let Some((number, decimals)) = decimal(value) {
+            self.has_fractions |= decimals > 0;
+            let unix = unix_ticks_per_second(number / SECOND).map(|ticks| SECOND / ticks);
+            step.whole_seconds += u32::from(value.int().is_some() && unit.or(unix) == Some(SECOND));
+            self.has_dates |= unit.or(unix).is_some();
+            self.has_counters |= unit.or(unix).is_none();
+            match unit.or(unix) {
+                Some(unit) => (number / (SECOND / unit), resolution(unit, decimals)),
+                None => (number, 1),
+            }
+        } else if let Some((time, decimals)) = value.str().and_then(date) {
+            self.has_dates = true;
+            (time, resolution(SECOND, decimals))
+        } else {
+            self.distrust(|| format!("{} is neither a number nor a date", brief(value)));
+            return None;
+        };
+        step.resolution = Some(step.resolution.map_or(resolution, |it| it.min(resolution)));
+        Some(Interval { start: time, end: time })
+    }
+
+    /// The time of a span. One that begins when another ends comes after it.
+    pub(super) fn span(&mut self, start: u64, end: u64) -> Option<Interval> {
+        self.has_dates = true;
+        let interval =
+            Interval { start: start.into(), end: end.saturating_sub(1).max(start).into() };
+        (start > 0 && end >= start).then_some(interval)
+    }
+
+    /// Keeps timestamps from ordering effects.
+    pub(super) fn distrust(&mut self, why: impl FnOnce() -> String) {
+        self.defect.get_or_insert_with(why);
+    }
+
+    /// Ends reading. Clocks may differ by `skew`.
+    pub(super) fn finish(&mut self, skew: Duration) {
+        self.skew = skew.as_nanos() as i128;
+        if self.has_dates && self.has_counters {
+            self.distrust(|| "only some of them are dates or Unix times; set effect.unit".into());
+        } else if self.has_counters && self.skew > 0 && !self.has_unit() {
+            self.distrust(|| "max-skew needs their unit; set effect.unit".into());
+        }
+        for step in &mut self.steps {
+            if self.has_fractions && (1..MIN_WHOLE_SECONDS).contains(&step.whole_seconds) {
+                step.resolution = step.resolution.min(Some(MILLISECOND));
+            }
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        !self.has_dates && !self.has_counters && self.defect.is_none()
+    }
+
+    pub(super) fn is_usable(&self) -> bool {
+        self.defect.is_none() && !self.is_empty()
+    }
+
+    /// Whether differences are in ns. Counters with fractions are taken to count seconds.
+    pub(super) fn has_unit(&self) -> bool {
+        self.defect.is_none() && (self.has_dates || self.has_fractions)
+    }
+
+    pub(super) fn skew(&self) -> i128 {
+        self.skew
+    }
+
+    /// Whether the first effect certainly came before the second.
+    pub(super) fn precedes(
+        &self,
+        a: (Action, Option<Interval>),
+        b: (Action, Option<Interval>),
+    ) -> bool {
+        let resolution = [a.0, b.0].map(|it| self.steps[it.step()].resolution.unwrap_or(1));
+        let gap = a.1.zip(b.1).filter(|_| self.defect.is_none()).map(|(a, b)| b.start - a.end);
+        gap.is_some_and(|gap| gap > self.skew && resolution.iter().all(|it| gap >= *it))
+    }
+
+    /// Why some effects have no known order.
+    pub(super) fn why_unordered(&self, table: &SagaTable) -> String {
+        match &self.defect {
+            _ if self.is_empty() => format!("the rows have no timestamps in `{}`", table.effect.at),
+            Some(why) => format!("timestamps were not used, since {why}"),
+            None if self.skew > 0 => {
+                format!(
+                    "their timestamps do not differ by more than max-skew = {}",
+                    length(self.skew)
+                )
+            }
+            None => "their timestamps are equal, too coarse or missing, or overlap".to_owned(),
+        }
+    }
+
+    /// A timestamp for people.
+    pub(super) fn show(&self, time: i128) -> String {
+        match u64::try_from(time) {
+            Ok(ns) if unix_ticks_per_second(time) == Some(SECOND) && self.has_dates => {
+                format!("{:.6}", Timestamp::from(std::time::UNIX_EPOCH + Duration::from_nanos(ns)))
+            }
+            _ => number(time),
+        }
+    }
+}
+
+/// A number of ns as a duration for people.
+pub(super) fn length(ns: i128) -> String {
+    human(Duration::from_nanos(u64::try_from(ns).unwrap_or(u64::MAX)))
+}
+
+/// A number in billionths, without needless zeros.
+pub(super) fn number(billionths: i128) -> String {
+    let (sign, size) = (if billionths < 0 { "-" } else { "" }, billionths.abs());
+    let text = format!("{sign}{}.{:09}", size / SECOND, size % SECOND);
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+/// A date in ns since 1970, and the number of its decimals.
+fn date(text: &str) -> Option<(i128, usize)> {
+    let text = text.trim();
+    let (mut time, mut rest) = Timestamp::read(text)?;
+    let read = &text[..text.len() - rest.len()];
+    // Go and SQL Server write a space before the offset; Go adds the name of the zone.
+    if rest.starts_with(" +") || rest.starts_with(" -") {
+        let joined = format!("{read}{}", rest.split_whitespace().next()?);
+        (time, rest) = (joined.parse().ok()?, "");
+    }
+    let fraction = read.split_once(['.', ',']).map_or("", |(_, fraction)| fraction);
+    let decimals = fraction.bytes().take_while(u8::is_ascii_digit).count();
+    let is_whole = matches!(rest, "" | " UTC" | " GMT" | " Z") || rest.starts_with('[');
+    is_whole.then_some((time.since_1970().as_nanos() as i128, decimals))
+}

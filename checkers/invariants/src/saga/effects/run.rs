@@ -1,0 +1,304 @@
+//! [`Run`]: the evidence in a history.
+//!
+//! | operation | key | argument | result |
+//! | --- | --- | --- | --- |
+//! | `start` | the saga | anything | an outcome; anything else if the saga continues |
+//! | `outcome` | the saga | | an outcome; nil if the application does not know the saga |
+//! | `effects` | | `{service}`, or nil | all rows of the service so far |
+//! | `state` | | `{service}`, or nil | the amounts that it holds |
+//!
+//! The last `effects` of each service counts. An effect is missing if that read began after the effect
+//! was due. The read before it shows which effects existed by then.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::event::note;
+use danso_vocab::time::human;
+use danso_vocab::{History, Op, OpId, Status, Time, Value};
+use rustc_hash::FxHashSet;
+
+use super::case::{Case, Coverage, Due, Gap, Proof};
+use super::log::{Claim, Log, Place, SagaIdx};
+use super::verdict::Remarks;
+use crate::saga::table::{Action, SagaOutcome, SagaTable, members, scalar, unwrapped};
+use crate::saga::timestamps::has_clock_faults;
+
+pub(super) const OPS: [&str; 4] = ["start", "effects", "outcome", "state"];
+/// The number of unknown outcomes that are listed.
+const MAX_WORDS: usize = 3;
+
+/// The reads of one service.
+#[derive(Default)]
+struct Service<'h> {
+    /// `the effects of hotel`
+    effects: String,
+    steps: u32,
+    /// Its last `effects`, and the last one that ended before that began.
+    last: Option<Op<'h>>,
+    previous: Option<Op<'h>>,
+    /// Whether both have the same number of effects.
+    is_stable: bool,
+    state: Option<(Op<'h>, Value)>,
+}
+
+pub(super) struct Run<'h> {
+    history: &'h History,
+    table: &'h SagaTable,
+    log: Log,
+    services: Vec<Service<'h>>,
+    /// The effects that the previous reads show.
+    seen_before: FxHashSet<(SagaIdx, Action)>,
+    /// When all sagas must have ended.
+    deadline: Time,
+    has_starts: bool,
+    remarks: Remarks,
+}
+
+impl<'h> Run<'h> {
+    /// # Errors
+    /// Why the history cannot be judged.
+    pub(super) fn read(history: &'h History, table: &'h SagaTable) -> Result<Run<'h>, String> {
+        let is_closing =
+            |it: &danso_vocab::Note| it.f == note::PHASE && it.value.str() == Some("closing");
+        let closing = history.notes().find_map(|(_, time, note)| is_closing(note).then_some(time));
+        let last_start = history.ops().filter(|op| op.f() == "start").map(Op::inv_time).max();
+        let mut run = Run {
+            history,
+            table,
+            log: Log::default(),
+            services: Vec::new(),
+            seen_before: FxHashSet::default(),
+            deadline: closing.or(last_start).unwrap_or_default() + table.recovery(),
+            has_starts: last_start.is_some(),
+            remarks: Remarks::default(),
+        };
+        for service in table.services() {
+            run.read_service(service)?;
+        }
+        run.read_outcomes()?;
+        let mut owners = run.log.effects.iter().map(|effect| &run.log.sagas[effect.saga]);
+        if let Some(first) = owners.clone().next().filter(|_| run.has_starts)
+            && !owners.any(|saga| saga.start.is_some())
+        {
+            return Err(format!(
+                "no effect belongs to a saga that was started: `{}` has ids such as {}; it must \
+                 have the key of `start`",
+                table.effect.saga,
+                brief(&first.id)
+            ));
+        }
+        let has_faults = has_clock_faults(history);
+        let is_exact = table.shared_clock && !has_faults;
+        if !is_exact && table.max_skew.is_none() && !run.log.clock.is_empty() {
+            let why = if has_faults {
+                "the run has clock faults"
+            } else {
+                "the nodes may have different clocks"
+            };
+            run.log.clock.distrust(|| format!("{why}; declare max-skew"));
+        }
+        run.log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
+        Ok(run)
+    }
+
+    fn read_service(&mut self, name: Option<&str>) -> Result<(), String> {
+        let is_ours = |op: &Op<'_>| {
+            let arg = op.arg();
+            op.is_ok() && arg.get("service").unwrap_or(&arg).str() == name
+        };
+        let reads =
+            |f: &'static str| self.history.ops().filter(move |op| op.f() == f).filter(is_ours);
+        let last = reads("effects").last();
+        let is_earlier = |op: &Op<'_>| last.is_some_and(|last| op.res_rank() < last.inv_rank());
+        let mut service = Service {
+            effects: name.map_or("the effects".to_owned(), |name| format!("the effects of {name}")),
+            steps: self.table.steps_of(name),
+            last,
+            previous: reads("effects").filter(is_earlier).last(),
+            is_stable: false,
+            state: reads("state").last().and_then(|op| Some((op, op.ret()?.into_owned()))),
+        };
+        let (mut previous, before) = (Log::default(), self.log.effects.len());
+        for (op, log) in [(last, &mut self.log), (service.previous, &mut previous)] {
+            let Some(op) = op else { continue };
+            let place = Place { op: op.id().0, ..Place::default() };
+            log.add_read(self.table, service.steps, &op.ret().unwrap_or_default(), place)
+                .map_err(|why| format!("cannot read {} in {}: {why}", service.effects, op.id()))?;
+        }
+        service.is_stable = previous.effects.len() == self.log.effects.len() - before;
+        for effect in previous.effects.iter().filter(|effect| effect.is_proven) {
+            let saga = self.log.find(&previous.sagas[effect.saga].id);
+            self.seen_before.extend(saga.map(|saga| (saga, effect.action)));
+        }
+        if last.is_none() {
+            self.remarks.doubts.push(format!("{} could not be read", service.effects));
+        }
+        self.services.push(service);
+        Ok(())
+    }
+
+    fn read_outcomes(&mut self) -> Result<(), String> {
+        let (mut not_refused, mut accepted) = (FxHashSet::default(), FxHashSet::default());
+        let (mut unknown_words, mut lost, mut is_answered) = (BTreeSet::new(), Vec::new(), false);
+        for op in self.history.ops().filter(|op| op.f() == "start" || op.f() == "outcome") {
+            let key = op.key().unwrap_or_default();
+            let id =
+                scalar(&key).ok_or_else(|| format!("`{}` has no saga as its key", brief(op)))?;
+            let (at, is_start) = (self.log.saga(&id), op.f() == "start");
+            let saga = &mut self.log.sagas[at];
+            if is_start {
+                saga.start.get_or_insert(op.id());
+                not_refused.extend((op.status() != Status::Fail).then_some(at));
+                accepted.extend(op.is_ok().then_some(at));
+            }
+            let Some(result) = op.ret().filter(|_| op.is_ok()) else { continue };
+            let word = SagaTable::outcome_word(&result).unwrap_or_default();
+            let outcome = self.table.outcomes.get(&word);
+            is_answered |= !is_start && outcome.is_some();
+            let is_nothing =
+                matches!(&*unwrapped(&result), Value::Nil | Value::List(_)) && word.is_empty();
+            match outcome {
+                Some(SagaOutcome::Committed) => {
+                    _ = saga.committed.get_or_insert_with(|| claim(&word, op.id()))
+                }
+                Some(SagaOutcome::Aborted) => {
+                    _ = saga.aborted.get_or_insert_with(|| claim(&word, op.id()))
+                }
+                _ if is_start => {}
+                Some(SagaOutcome::Open) => saga.open = Some(claim(&word, op.id())),
+                None if is_nothing || result.str() == Some("") => lost.push((at, op.id())),
+                None => _ = unknown_words.insert(format!("`{}`", brief(&*result))),
+            }
+        }
+        let with_effects: FxHashSet<SagaIdx> = self.log.effects.iter().map(|it| it.saga).collect();
+        for (at, op) in lost {
+            // If `outcome` knows no saga at all, it more likely asks in the wrong place.
+            if is_answered && accepted.contains(&at) && !with_effects.contains(&at) {
+                let open = &mut self.log.sagas[at].open;
+                if open.as_ref().is_none_or(|open| open.place.op() < op) {
+                    *open = Some(claim("unknown to the application, which had accepted it,", op));
+                }
+            }
+        }
+        for (at, saga) in self.log.sagas.iter_mut_enumerated() {
+            if let Some(start) = saga.start.filter(|_| !not_refused.contains(&at)) {
+                saga.aborted.get_or_insert_with(|| claim("", start));
+            }
+        }
+        if !unknown_words.is_empty() {
+            let words = joined(unknown_words.iter().take(MAX_WORDS), "and");
+            self.remarks
+                .doubts
+                .push(format!("`outcome` returned {words}, which `outcomes` does not define"));
+        }
+        Ok(())
+    }
+
+    fn service(&self, step: usize) -> &Service<'h> {
+        let found = self.services.iter().find(|it| members(it.steps).any(|own| own == step));
+        found.expect("every step has a service")
+    }
+
+    fn is_late(&self, read: Option<Op<'_>>) -> bool {
+        read.is_some_and(|read| read.inv_time() >= self.deadline)
+    }
+
+    fn ended_before(&self, place: Place, read: Op<'_>) -> bool {
+        self.history.op(place.op()).is_some_and(|op| op.res_rank() < read.inv_rank())
+    }
+}
+
+fn claim(word: &str, op: OpId) -> Box<Claim> {
+    Box::new(Claim { word: word.into(), place: Place { op: op.0, ..Place::default() }, time: None })
+}
+
+impl Coverage for Run<'_> {
+    fn log(&self) -> &Log {
+        &self.log
+    }
+
+    fn proves(&self, case: &Case<'_>, gap: Gap) -> Proof {
+        let service = self.service(gap.action.step());
+        // A service that was not read makes the verdict unknown anyway.
+        let Some(read) = service.last else { return Proof::TooEarly };
+        let is_ended = case.claim().is_some_and(|(_, claim)| self.ended_before(claim.place, read));
+        let is_due = match gap.due {
+            Due::Before(action) => case.first(action).is_some_and(|effect| {
+                let previous = self.service(action.step()).previous;
+                let is_seen = self.seen_before.contains(&(effect.saga, action));
+                self.ended_before(effect.place, read)
+                    || is_seen && previous.is_some_and(|op| op.res_rank() < read.inv_rank())
+            }),
+            Due::BeforeOutcome => is_ended,
+            Due::WithOutcome | Due::AfterRecovery => false,
+        };
+        let is_over = self.services.iter().all(|service| self.is_late(service.last));
+        if is_due || is_over || is_ended && self.is_late(service.last) {
+            return Proof::Yes;
+        }
+        let name = self.table.name(gap.action);
+        Proof::No(format!(
+            "{name} was missing when the effects were last read, but could still follow"
+        ))
+    }
+
+    fn proves_stuck(&self, _: &Case<'_>, open: &Claim) -> Proof {
+        match self.is_late(self.history.op(open.place.op())) {
+            true => Proof::Yes,
+            false => Proof::No(
+                "the last `outcome` shows no end, but the time for recovery was not over".into(),
+            ),
+        }
+    }
+
+    fn deadline(&self) -> String {
+        format!("{} after all faults had healed", human(self.table.recovery()))
+    }
+
+    fn has_starts(&self) -> bool {
+        self.has_starts
+    }
+
+    fn show(&self, place: Place) -> String {
+        match place.line {
+            0 => place.op().to_string(),
+            line => format!("row {line} of {}", place.op()),
+        }
+    }
+
+    fn state(&self, step: usize) -> Result<(&Value, OpId), String> {
+        let service = self.service(step);
+        let of = self.table.steps[step].service.as_ref().map(|name| format!(" of {name}"));
+        let unread = || format!("the state{} could not be read", of.unwrap_or_default());
+        let (op, state) = service.state.as_ref().ok_or_else(unread)?;
+        let is_between = service.previous.zip(service.last).is_some_and(|(before, after)| {
+            before.res_rank() < op.inv_rank() && op.res_rank() < after.inv_rank()
+        });
+        match is_between && service.is_stable {
+            true => Ok((state, op.id())),
+            false => Err(format!(
+                "{} may have changed while {} read the state",
+                service.effects,
+                op.id()
+            )),
+        }
+    }
+
+    fn remarks(&self) -> Remarks {
+        self.remarks.clone()
+    }
+
+    fn caveat(&self, _: &Case<'_>, gap: Option<Gap>) -> Option<String> {
+        let Some(gap) = gap else {
+            let skew = self.table.max_skew.filter(|_| self.log.clock.skew() > 0)?;
+            return Some(format!(
+                "this assumes that clocks differ by at most max-skew = {}",
+                human(skew)
+            ));
+        };
+        let (service, name) = (self.service(gap.action.step()), self.table.name(gap.action));
+        Some(format!("{} read {}, without {name}", service.last?.id(), service.effects))
+    }
+}

@@ -1,0 +1,258 @@
+//! [`SagaTable`]: a saga as the table `[saga]` of a test file defines it.
+
+mod field;
+mod parse;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use danso_vocab::Value;
+
+pub(super) use self::field::{Field, decimal, scalar, unwrapped};
+
+/// How long a saga may stay open if the table does not say.
+const DEFAULT_RECOVERY: Duration = Duration::from_secs(30);
+/// The fields of a result that may have the outcome; the first that exists is used.
+const OUTCOME_FIELDS: [&str; 3] = ["outcome", "status", "state"];
+
+/// Whether a step can be compensated once it is done (Richardson 2018, chapter 4; the words are
+/// older).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// It has a compensation.
+    Compensatable,
+    /// The point of no return: once it is done, the saga must complete.
+    Pivot,
+    /// It comes after the pivot, has no compensation and must eventually succeed.
+    Retriable,
+}
+
+/// What an application reports about a saga.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SagaOutcome {
+    /// It has completed.
+    Committed,
+    /// It was given up, and its steps are compensated.
+    Aborted,
+    /// It has not ended.
+    Open,
+}
+
+/// Why a table is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub struct TableError {
+    /// The keys and positions that lead to the invalid value.
+    pub path: Vec<String>,
+    /// What is wrong with it.
+    pub why: String,
+}
+
+impl fmt::Display for TableError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("saga")?;
+        for part in &self.path {
+            match part.parse::<usize>() {
+                Ok(position) => write!(out, "[{position}]")?,
+                Err(_) => write!(out, ".{part}")?,
+            }
+        }
+        write!(out, ": {}", self.why)
+    }
+}
+
+/// A kind of saga, and how its effects and outcomes are read. Sets of steps are bit masks.
+#[derive(Clone, Debug)]
+pub struct SagaTable {
+    pub(super) steps: Vec<TableStep>,
+    pub(super) outcomes: BTreeMap<String, SagaOutcome>,
+    pub(super) effect: EffectFields,
+    pub(super) conserved: Vec<Quantity>,
+    pub(super) recovery: Option<Duration>,
+    pub(super) max_skew: Option<Duration>,
+    /// Whether all timestamps of a run come from one clock.
+    pub(super) shared_clock: bool,
+    /// Whether the services also have effects that the run did not cause.
+    pub(super) shared_data: bool,
+    /// What clients put before the ids of sagas.
+    pub(super) key_prefix: String,
+}
+
+/// An entry of `steps`.
+#[derive(Clone, Debug)]
+pub(super) struct TableStep {
+    pub(super) name: String,
+    pub(super) undo: Option<String>,
+    pub(super) service: Option<String>,
+    /// The positions of the steps that it directly needs.
+    pub(super) after: Vec<usize>,
+    /// The steps that it needs, directly or not.
+    pub(super) needs: u32,
+    pub(super) kind: StepKind,
+    /// A committed saga may lack it.
+    pub(super) optional: bool,
+    /// Repeated rows of it are one effect.
+    pub(super) idempotent: bool,
+}
+
+/// A step, or its compensation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct Action {
+    pub(super) step: u8,
+    pub(super) is_undo: bool,
+}
+
+impl Action {
+    pub(super) fn forward(step: usize) -> Action {
+        Action { step: step as u8, is_undo: false }
+    }
+
+    pub(super) fn undo(step: usize) -> Action {
+        Action { step: step as u8, is_undo: true }
+    }
+
+    pub(super) fn step(self) -> usize {
+        self.step.into()
+    }
+
+    pub(super) fn mask(self) -> u32 {
+        1 << self.step
+    }
+}
+
+/// The fields of a row.
+#[derive(Clone, Debug)]
+pub(super) struct EffectFields {
+    pub(super) saga: Field,
+    pub(super) step: Field,
+    pub(super) at: Field,
+    pub(super) outcome: Field,
+    pub(super) id: Option<Field>,
+    /// The unit of timestamps that are numbers, in ns.
+    pub(super) unit: Option<i128>,
+    /// The values that a row must have to prove an effect.
+    pub(super) done: Vec<(Field, Vec<String>)>,
+}
+
+/// An entry of `conserved`.
+#[derive(Clone, Debug)]
+pub(super) struct Quantity {
+    pub(super) name: String,
+    /// The steps that take from the free amount, and those that add to it.
+    pub(super) take: u32,
+    pub(super) give: u32,
+    /// Fields of rows.
+    pub(super) amount: Option<Field>,
+    pub(super) object: Option<Field>,
+    /// Fields of states.
+    pub(super) initial: Option<Initial>,
+    pub(super) free: Option<Field>,
+    pub(super) held: Vec<Field>,
+    pub(super) returned: Vec<Field>,
+}
+
+/// The free amount before the first saga.
+#[derive(Clone, Debug)]
+pub(super) enum Initial {
+    /// In billionths.
+    Amount(i128),
+    Field(Field),
+}
+
+impl Quantity {
+    pub(super) fn steps(&self) -> u32 {
+        self.take | self.give
+    }
+
+    pub(super) fn needs_state(&self) -> bool {
+        self.free.is_some() || !self.held.is_empty()
+    }
+}
+
+impl SagaTable {
+    /// The maximum number of steps.
+    pub const MAX_STEPS: usize = 32;
+
+    /// The services, each once. `None` stands for the steps that name none.
+    pub fn services(&self) -> Vec<Option<&str>> {
+        self.services_of(u32::MAX)
+    }
+
+    /// The services whose state the conserved quantities need.
+    pub fn state_services(&self) -> Vec<Option<&str>> {
+        let with_state = self.conserved.iter().filter(|quantity| quantity.needs_state());
+        self.services_of(with_state.fold(0, |mask, quantity| mask | quantity.steps()))
+    }
+
+    /// How long a saga may stay open after all faults have healed.
+    pub fn recovery(&self) -> Duration {
+        self.recovery.unwrap_or(DEFAULT_RECOVERY)
+    }
+
+    /// The meaning of a result of `start` or `outcome`, if it has one.
+    pub fn outcome_of(&self, result: &Value) -> Option<SagaOutcome> {
+        self.outcomes.get(&Self::outcome_word(result)?).copied()
+    }
+
+    /// The word in a result that may be an outcome.
+    pub(super) fn outcome_word(result: &Value) -> Option<String> {
+        let result = unwrapped(result);
+        let named = OUTCOME_FIELDS.iter().find_map(|name| result.get(name));
+        let only = || result.map().filter(|map| map.len() == 1)?.values().next();
+        scalar(named.or_else(only).unwrap_or(&result)).map(Into::into)
+    }
+
+    pub(super) fn services_of(&self, steps: u32) -> Vec<Option<&str>> {
+        let mut services = Vec::new();
+        for step in members(steps & self.mask(|_| true)) {
+            let service = self.steps[step].service.as_deref();
+            if !services.contains(&service) {
+                services.push(service);
+            }
+        }
+        services
+    }
+
+    /// The steps with this property.
+    pub(super) fn mask(&self, has: impl Fn(&TableStep) -> bool) -> u32 {
+        self.steps.iter().enumerate().filter(|(_, s)| has(s)).fold(0, |mask, (i, _)| mask | 1 << i)
+    }
+
+    /// The steps of a service.
+    pub(super) fn steps_of(&self, service: Option<&str>) -> u32 {
+        self.mask(|step| step.service.as_deref() == service)
+    }
+
+    pub(super) fn action(&self, name: &str) -> Option<Action> {
+        self.steps.iter().enumerate().find_map(|(i, step)| match &step.undo {
+            Some(undo) if undo == name => Some(Action::undo(i)),
+            _ => (step.name == name).then(|| Action::forward(i)),
+        })
+    }
+
+    pub(super) fn name(&self, action: Action) -> &str {
+        let step = &self.steps[action.step()];
+        step.undo.as_ref().filter(|_| action.is_undo).unwrap_or(&step.name)
+    }
+
+    /// The table of the bundled saga.
+    pub(super) fn orders() -> SagaTable {
+        Self::from_toml(include_str!("orders.toml")).expect("a test reads the bundled table")
+    }
+
+    /// Reads `[saga]` from a text whose syntax is known to be valid.
+    pub(super) fn from_toml(text: &str) -> Result<SagaTable, TableError> {
+        let file = toml::from_str::<danso_vocab::codec::json::FromJson>(text);
+        let file = file.map_err(|error| TableError { path: Vec::new(), why: error.to_string() })?;
+        Self::parse(file.0.get("saga").and_then(Value::map).unwrap_or(&BTreeMap::new()))
+    }
+}
+
+/// The steps of a mask.
+pub(super) fn members(mut mask: u32) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let step = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
+        mask &= mask - 1;
+        Some(step)
+    })
+}
