@@ -33,6 +33,7 @@ mod inert;
 mod junit;
 mod label;
 mod link;
+mod node_names;
 mod page;
 mod plot;
 mod section;
@@ -48,6 +49,7 @@ use danso_vocab::{History, NodeId, Plan, Results, Time};
 pub use anomaly_count::{AnomalyCount, reason_with_count};
 pub use index::index;
 pub use junit::junit;
+pub use node_names::NodeNames;
 pub use page::html;
 pub use text::text;
 
@@ -66,7 +68,15 @@ pub struct Record<'a> {
     pub logs: &'a [NodeLog],
 }
 
+/// The note of a node that exited on its own and is restarted, as the engine writes it.
+const NODE_EXITED: &str = "node-exited";
+
 impl Record<'_> {
+    /// The names of its nodes.
+    fn names(&self) -> NodeNames {
+        NodeNames::new(self.plan)
+    }
+
     /// Whether a fault was injected although nothing could observe its effect.
     fn is_unchecked(&self, fault: &FaultReport) -> bool {
         let planned = self.plan.and_then(|plan| plan.schedule.injections.get(fault.id.0 as usize));

@@ -153,6 +153,7 @@ pub(crate) struct Backdrop {
     rows: Vec<usize>,
     phases: Vec<(f64, String)>,
     crashes: Vec<(f64, String)>,
+    names: crate::NodeNames,
 }
 
 impl Backdrop {
@@ -175,9 +176,9 @@ impl Backdrop {
             .filter_map(|(_, t, note)| Some((t.secs(), inert::brief(note.value.str()?, 16))))
             .collect();
         let crashes = notes(note::NODE_CRASHED)
-            .map(|(_, t, note)| (t.secs(), windows::nodes(&note.nodes)))
+            .map(|(_, t, note)| (t.secs(), windows::nodes(record, &note.nodes)))
             .collect();
-        Some(Backdrop { span: start..end, windows, rows, phases, crashes })
+        Some(Backdrop { span: start..end, windows, rows, phases, crashes, names: record.names() })
     }
 
     pub(crate) fn has_windows(&self) -> bool {

@@ -126,7 +126,8 @@ fn faults(record: &Record<'_>, out: &mut Lines) {
     let time = |t: Option<Time>, none: &str| t.map_or(none.to_owned(), |t| t.to_string());
     for (i, fault) in faults.iter().take(MAX_FAULTS).enumerate() {
         let kind = inert::clip(&fault.kind, 60);
-        let mut line = format!("{} {kind} {}", fault.id, nodes(&fault.nodes)).trim_end().to_owned();
+        let mut line =
+            format!("{} {kind} {}", fault.id, nodes(record, &fault.nodes)).trim_end().to_owned();
         match fault.start {
             None => line.push_str(", never injected"),
             Some(start) => {

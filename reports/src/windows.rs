@@ -3,7 +3,7 @@
 use danso_vocab::event::note;
 use danso_vocab::{FaultId, NodeId, Time};
 
-use crate::{Record, inert};
+use crate::{NodeNames, Record, inert};
 
 /// The period in which a fault was active.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,6 +11,7 @@ pub(crate) struct Window {
     pub(crate) id: FaultId,
     pub(crate) kind: String,
     pub(crate) nodes: Vec<NodeId>,
+    pub(crate) names: NodeNames,
     pub(crate) start: Time,
     /// The end of the run if it was never healed.
     pub(crate) stop: Time,
@@ -20,7 +21,7 @@ pub(crate) struct Window {
 impl Window {
     /// `F0 partition n1 n2`.
     pub(crate) fn label(&self) -> String {
-        format!("{} {}", self.short(), nodes(&self.nodes)).trim_end().to_owned()
+        format!("{} {}", self.short(), self.names.join(&self.nodes, " ")).trim_end().to_owned()
     }
 
     /// `F0 partition`.
@@ -29,9 +30,9 @@ impl Window {
     }
 }
 
-/// Nodes as a line: `n1 n2`.
-pub(crate) fn nodes(nodes: &[NodeId]) -> String {
-    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
+/// Nodes as a line: `n1 n2`, or `db/n1 web/n2`.
+pub(crate) fn nodes(record: &Record<'_>, nodes: &[NodeId]) -> String {
+    record.names().join(nodes, " ")
 }
 
 /// All windows of a record, by start. They come from the results; if these contain no faults (an
@@ -48,6 +49,7 @@ pub(crate) fn all(record: &Record<'_>) -> Vec<Window> {
                 id: fault.id,
                 kind: fault.kind.to_string(),
                 nodes: fault.nodes.clone(),
+                names: record.names(),
                 start,
                 stop: fault.stop.unwrap_or(end).max(start),
                 healed: fault.stop.is_some(),
@@ -90,6 +92,7 @@ fn from_notes(record: &Record<'_>, end: Time) -> Vec<Window> {
                 id,
                 kind: kind.to_owned(),
                 nodes: what.nodes.clone(),
+                names: record.names(),
                 start: time,
                 stop: end.max(time),
                 healed: false,

@@ -8,6 +8,7 @@ pub use crate::need::{Need, Packets, Unavailable};
 use crate::network::Backend;
 use crate::platform::Platform;
 use crate::remote::Hosts;
+use crate::roles::Roles;
 use crate::target::Target;
 
 /// The available capabilities, as far as they were requested.
@@ -21,6 +22,8 @@ pub struct Capabilities {
     pub hooks: Vec<&'static str>,
     /// See [`Target::failure_timeout`].
     pub failure_timeout: Option<Duration>,
+    /// The roles by which faults can select nodes.
+    pub roles: Roles,
     /// The machines the nodes run on, if they do not run on this one.
     hosts: Option<Arc<dyn Hosts>>,
     /// What injects faults in place of danso, if anything does.
@@ -40,6 +43,7 @@ impl Capabilities {
             processes,
             hooks,
             failure_timeout: None,
+            roles: Roles::default(),
             hosts: None,
             platform: None,
             clock: OnceLock::new(),
@@ -57,6 +61,7 @@ impl Capabilities {
             hosts: target.hosts(),
             platform: target.platform(),
             failure_timeout: target.failure_timeout(),
+            roles: Roles::new(target.roles()),
             ..capabilities
         }
     }

@@ -1,5 +1,7 @@
 //! [`Cluster`]: a running target.
 
+mod restart;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,6 +12,8 @@ use danso_vocab::NodeId;
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
+use self::restart::Restarts;
+pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
 use crate::access;
 use crate::clock::Clocks;
 use crate::disk::Disks;
@@ -18,6 +22,7 @@ use crate::network::{Network, Party};
 use crate::process::cgroup::Groups;
 use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
+use crate::roles::Roles;
 use crate::run_dir::RunDir;
 use crate::shaping::Shaper;
 use crate::target::{Fut, Member, StopPolicy, Target};
@@ -36,6 +41,8 @@ pub struct Cluster {
     pub target: Arc<dyn Target>,
     /// The members, in order.
     pub members: Vec<Member>,
+    /// Their roles.
+    pub roles: Roles,
     /// Their processes.
     pub processes: ProcessManager,
     /// Their network.
@@ -56,6 +63,7 @@ pub struct Cluster {
     pub(crate) shaper: Arc<Shaper>,
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
+    restarts: Mutex<Restarts>,
 }
 
 /// States in which several faults at once can hold a node.
@@ -83,6 +91,7 @@ impl Cluster {
         let shaped = network.clone();
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
+            roles: Roles::new(target.roles()),
             target,
             members,
             processes: ProcessManager::new(exe)?.elsewhere(network.remote()),
@@ -97,6 +106,7 @@ impl Cluster {
             shaper,
             holds: Mutex::default(),
             starts: Mutex::default(),
+            restarts: Mutex::default(),
         })
     }
 
@@ -188,7 +198,8 @@ impl Cluster {
                 .map_err(|e| format!("{}: {e}", resolv.display()))?;
             spec.resolv = Some(resolv);
         }
-        self.processes.start(node, spec, &logs).map_err(|e| format!("{node}: {e}"))?;
+        let started = self.processes.start(node, spec, &logs);
+        started.map_err(|e| format!("{}: {e}", self.roles.label(node)))?;
         Ok(true)
     }
 
@@ -198,7 +209,7 @@ impl Cluster {
         if let Some(port) = self.target.ports().first() {
             for to in self.members.iter().map(|m| m.id) {
                 let address = self.network.address(Party::Node(node), to, *port);
-                table += &format!("{} {to}\n", address.ip());
+                table += &format!("{} {}\n", address.ip(), self.roles.host_names(to).join(" "));
             }
         }
         let path = folder.join("hosts");
@@ -212,6 +223,7 @@ impl Cluster {
     /// If it terminates or is not ready in time: the last reason it gave.
     pub async fn ready(&self, node: NodeId, ready_timeout: Duration) -> Result<Duration, String> {
         let member = self.member(node)?;
+        let name = self.roles.label(node);
         let since = Instant::now();
         let mut last = None;
         loop {
@@ -224,16 +236,18 @@ impl Cluster {
                 Err(_) => {}
             }
             let ours = self.target.command(member)?.is_some();
-            if ours && self.processes.pid(node).is_none() {
+            let restarts = self.target.restart_delay(node).is_some();
+            if ours && !restarts && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
                 let words = stderr.lines().last().unwrap_or("no error message");
-                return Err(format!("{node} ended before it served: {words}"));
+                return Err(format!("{name} ended before it served: {words}"));
             }
             if since.elapsed() > ready_timeout {
                 let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));
                 let why: Vec<_> = last.into_iter().chain(silence).collect();
-                let why = why.join("; then ");
-                return Err(format!("{node} does not serve after {ready_timeout:?}: {why}"));
+                let mut why = why.join("; then ");
+                why.extend(self.describe_exits(node).map(|exits| format!("; {exits}")));
+                return Err(format!("{name} does not serve after {ready_timeout:?}: {why}"));
             }
             tokio::time::sleep(READY_POLL_INTERVAL).await;
         }
@@ -254,7 +268,8 @@ impl Cluster {
             return Ok(());
         };
         let lines = self.member(node)?.printed.last_lines();
-        error.extend(lines.iter().map(|line| format!("\n  {node} {line}")));
+        let name = self.roles.label(node);
+        error.extend(lines.iter().map(|line| format!("\n  {name} {line}")));
         Err(error)
     }
 
@@ -292,9 +307,9 @@ impl Cluster {
         self.leaders().await.unwrap_or_default()
     }
 
-    /// The last leader that was found.
-    pub fn last_leader(&self) -> Option<NodeId> {
-        self.leaders.last()
+    /// The last leader that was found among these nodes.
+    pub fn last_leader(&self, among: &[NodeId]) -> Option<NodeId> {
+        self.leaders.last(among)
     }
 
     /// Performs one of the target's hooks on `node`.
@@ -378,7 +393,11 @@ impl Cluster {
     /// Stops all processes with the target's stop signal; kills those that exceed its grace period.
     pub async fn down(&self) {
         self.processes.close();
+        lock(&self.restarts).closed = true;
         let stopping = self.members.iter().map(|m| async move {
+            // Waits for a restart in progress.
+            let starts = self.starts(m.id);
+            let _none = starts.read().await;
             let StopPolicy { signal, grace } = self.target.stop_policy(m.id);
             if let Err(error) = self.processes.stop(m.id, signal, grace).await {
                 tracing::warn!(%error, node = %m.id, "could not be stopped");

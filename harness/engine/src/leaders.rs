@@ -30,7 +30,8 @@ pub(crate) struct Leaders(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    last_leader: Option<NodeId>,
+    /// The nodes that have led, the most recent first.
+    led: Vec<NodeId>,
     /// The longest time that a leader has needed to answer.
     slowest: Option<Duration>,
     /// The last answer of each node that was asked.
@@ -87,16 +88,16 @@ impl Leaders {
         (pending.is_empty() || !leaders.is_empty()).then_some(leaders)
     }
 
-    /// Remembers the first of the current leaders.
+    /// Remembers the current leaders.
     pub(crate) fn remember(&self, leaders: &[NodeId]) {
-        if let Some(first) = leaders.first() {
-            lock(&self.0).last_leader = Some(*first);
-        }
+        let led = &mut lock(&self.0).led;
+        led.retain(|node| !leaders.contains(node));
+        led.splice(..0, leaders.iter().copied());
     }
 
-    /// The last leader that was found.
-    pub(crate) fn last(&self) -> Option<NodeId> {
-        lock(&self.0).last_leader
+    /// The last leader that was found among these nodes; of several at once, the first.
+    pub(crate) fn last(&self, among: &[NodeId]) -> Option<NodeId> {
+        lock(&self.0).led.iter().copied().find(|node| among.contains(node))
     }
 
     /// A warning, if nodes were probed and none ever said that it leads.
@@ -142,7 +143,9 @@ mod tests {
             assert_eq!(leaders.find(probes(&answers)).await, Some(vec![NodeId(2), NodeId(3)]));
             assert_eq!(begun.elapsed(), timeout);
         }
-        assert_eq!((leaders.last(), leaders.warning()), (Some(NodeId(2)), None));
+        let all = NodeId::all(4);
+        assert_eq!((leaders.last(&all), leaders.warning()), (Some(NodeId(2)), None));
+        assert_eq!((leaders.last(&all[2..]), leaders.last(&all[3..])), (Some(NodeId(3)), None));
         assert_eq!(leaders.find(probes(&[(60_000, Ok(())), (10, Err("no"))])).await, None);
         assert_eq!(leaders.find(probes(&[(10, Err("no"))])).await, Some(Vec::new()));
     }

@@ -11,6 +11,7 @@
 //! | [`clock`], [`disk`] | separate clocks and disks for nodes |
 //! | `tmp` | a private `/tmp`, `/dev/shm` and `/run` for each node |
 //! | [`names`] | the values of `{addr}` and other names in commands |
+//! | [`roles`] | which service each node is: its labels and host names |
 //! | `leaders` | asks the nodes which of them lead |
 //! | [`cluster`] | a running target: its members, processes and network |
 //! | `shaping` | combines the policies that faults apply to links |
@@ -59,6 +60,7 @@ pub mod recorder;
 pub mod redact;
 pub mod remote;
 mod resilience;
+pub mod roles;
 pub mod run;
 pub mod run_dir;
 pub mod schedule;

@@ -34,6 +34,7 @@ mod resources;
 mod restarts;
 mod select;
 mod snapshot;
+mod spare;
 mod storage;
 mod style;
 mod timing;
@@ -58,6 +59,8 @@ pub use self::auto::auto;
 pub use self::custom::fill_commands;
 pub use self::error::DrawError;
 pub use self::required::RequiredEffect;
+pub(crate) use self::spare::{chosen_primaries, spared};
+pub use self::spare::{spare, spared_by};
 pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};
 pub use self::timing::ARGS as TIMING;
@@ -199,7 +202,7 @@ impl Nemesis {
         rng: &mut Rng,
     ) -> Result<Fault, String> {
         let args = self.current_names(args);
-        let mut choices = Choices::planning(&args, context, rng);
+        let mut choices = Choices::planning(&args, context, rng)?;
         if let Some(default) = self.nodes {
             choices.select(default)?;
         }
@@ -398,7 +401,8 @@ pub fn draw(
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
-    let instead = instead.map(|node| select::node(node, context.nodes)).transpose();
+    let pool = select::Pool::new(context.nodes, &context.capabilities.roles);
+    let instead = instead.map(|name| pool.single(name)).transpose();
     let instead = instead.map_err(invalid)?;
     let mut injections = Vec::with_capacity(windows.len());
     for (start, lasts) in windows {

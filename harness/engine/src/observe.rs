@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use danso_vocab::event::note;
 use danso_vocab::{Event, NodeId, Note, Value};
+use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, NODE_EXITED};
 use crate::platform::{NodeChange, NodeObserver};
 use crate::process::{Listener, LogLine, NodeEvent, NodeEventKind};
 use crate::recorder::Recorder;
@@ -21,18 +22,30 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often clocks are read.
 const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Records the events of the nodes' processes, which run `elsewhere` or on this machine.
-pub(crate) fn nodes(elsewhere: bool, recorder: Arc<Recorder>) -> Listener {
+/// Records the events of the nodes' processes, and restarts nodes on the current runtime.
+pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener {
+    let elsewhere = cluster.network.remote().is_some();
+    // The cluster owns its listener.
+    let (cluster, runtime) = (Arc::downgrade(cluster), Handle::current());
     Box::new(move |NodeEvent { node, what }| {
+        let Some(cluster) = cluster.upgrade() else { return };
         let note = match what {
-            NodeEventKind::Up => Note::new(note::NODE_UP, ()),
+            NodeEventKind::Up => {
+                cluster.has_started(node);
+                Note::new(note::NODE_UP, ())
+            }
             NodeEventKind::Down(how) => Note::new(note::NODE_DOWN, how),
             NodeEventKind::Paused => Note::new(note::NODE_PAUSED, ()),
             NodeEventKind::Resumed => Note::new(note::NODE_RESUMED, ()),
             NodeEventKind::Died { status, stderr } => {
                 tracing::warn!(%node, status, "a node terminated without a fault");
-                let lost = elsewhere && status == remote::LOST;
-                let f = if lost { remote::NODE_LOST } else { note::NODE_CRASHED };
+                let f = if elsewhere && status == remote::LOST {
+                    remote::NODE_LOST
+                } else if cluster.restart_later(node, &status, &stderr, &runtime) {
+                    NODE_EXITED
+                } else {
+                    note::NODE_CRASHED
+                };
                 Note::new(
                     f,
                     Value::from_entries([("status", status.into()), ("stderr", stderr.into())]),

@@ -1,24 +1,23 @@
 //! Carries out a plan's injections, records their effects, and heals them: at the end of their
 //! window, or at once when the load ends.
 
+mod resolve;
+
 use std::sync::Arc;
-use std::time::Duration;
 
 use danso_vocab::event::note;
 use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Schedule, Start, Value};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until};
 
+use self::resolve::resolve_nodes;
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active};
 use crate::platform::Platform;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::undo::UndoLog;
-
-/// How often the leader is queried while none is found.
-const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The context of all injections.
 #[derive(Clone)]
@@ -49,7 +48,7 @@ pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
 /// Waits for the start of an injection, injects it, and heals it at the end of its window.
 async fn execute_one(injection: Injection, mut context: InjectionContext) {
     let over = context.over.clone();
-    let Some(log_source) = until(over.clone(), begin(&injection.start, &context)).await else {
+    let Some(log_source) = until(over.clone(), begin(&injection, &context)).await else {
         return;
     };
     let end = Instant::now() + injection.lasts;
@@ -85,18 +84,21 @@ async fn until<T>(mut over: watch::Receiver<bool>, work: impl Future<Output = T>
 }
 
 /// Waits for the start; returns the node whose log line triggered it, if it waits for one.
-async fn begin(start: &Start, context: &InjectionContext) -> Option<NodeId> {
-    match start {
+async fn begin(injection: &Injection, context: &InjectionContext) -> Option<NodeId> {
+    match &injection.start {
         Start::At(time) => {
             sleep_until(context.start + time.since_start()).await;
             None
         }
         Start::OnLog { from, text, delay } => {
             sleep_until(context.start + from.since_start()).await;
+            let fault = &injection.fault;
+            let ignored =
+                if fault.nodes == Nodes::Speaker { nemesis::spared(fault) } else { Vec::new() };
             let mut lines = context.cluster.processes.lines();
             loop {
                 match lines.recv().await {
-                    Ok(line) if line.text.contains(text) => {
+                    Ok(line) if line.text.contains(text) && !ignored.contains(&line.node) => {
                         if !delay.is_zero() {
                             sleep(*delay).await;
                         }
@@ -106,68 +108,6 @@ async fn begin(start: &Start, context: &InjectionContext) -> Option<NodeId> {
                     // No process will print anything any more: wait for the load to end.
                     Err(_) => std::future::pending().await,
                 }
-            }
-        }
-    }
-}
-
-/// Resolves the nodes that a fault affects, at the time it begins.
-async fn resolve_nodes(
-    fault: &Fault,
-    log_source: Option<NodeId>,
-    cluster: &Cluster,
-    end: Instant,
-) -> Result<Vec<NodeId>, String> {
-    let nodes = &fault.nodes;
-    match nodes {
-        // A stored plan may name nodes that are not members.
-        Nodes::These(nodes) => {
-            nodes.iter().try_for_each(|n| cluster.member(*n).map(drop))?;
-            Ok(nodes.clone())
-        }
-        Nodes::Speaker => log_source.map(|s| vec![s]).ok_or_else(|| {
-            "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\""
-                .to_owned()
-        }),
-        Nodes::Primaries | Nodes::Follower | Nodes::Followers | Nodes::Winner => {
-            let instead = nemesis::without_leader(fault);
-            // Most of the window is left for the fault itself.
-            let leader_deadline =
-                Instant::now() + end.saturating_duration_since(Instant::now()) / 4;
-            loop {
-                let primaries = match instead {
-                    // A node that is paused or cut off may take long to answer.
-                    Some(_) => {
-                        timeout_at(leader_deadline, cluster.primaries()).await.unwrap_or_default()
-                    }
-                    None => cluster.primaries().await,
-                };
-                if *nodes == Nodes::Winner
-                    && let Some(last_leader) = cluster.last_leader()
-                {
-                    return Ok(vec![last_leader]);
-                }
-                if let Some(first) = primaries.first() {
-                    let mut all = cluster.nodes();
-                    return Ok(match nodes {
-                        Nodes::Follower => vec![all[(first.index() + 1) % all.len()]],
-                        Nodes::Followers => {
-                            all.retain(|n| !primaries.contains(n));
-                            all
-                        }
-                        _ => primaries,
-                    });
-                }
-                if let Some(node) = instead
-                    && (cluster.last_leader().is_none() || Instant::now() >= leader_deadline)
-                {
-                    let last = cluster.last_leader().filter(|_| *nodes == Nodes::Primaries);
-                    return cluster.member(last.unwrap_or(node)).map(|member| vec![member.id]);
-                }
-                if Instant::now() >= end {
-                    return Err("no leader was found during the fault window".to_owned());
-                }
-                sleep(LEADER_POLL_INTERVAL).await;
             }
         }
     }
@@ -220,7 +160,8 @@ impl InjectionContext {
                 let note = Note::new(fault.kind.clone(), Value::Map(detail));
                 let note = note.nodes(active.nodes.clone()).fault(id);
                 self.recorder.record(&Event::Note(note));
-                let names: Vec<_> = active.nodes.iter().map(NodeId::to_string).collect();
+                let label = |node: &NodeId| self.cluster.roles.label(*node);
+                let names: Vec<_> = active.nodes.iter().map(label).collect();
                 let words = format!("{} {}", fault.label(), names.join(","));
                 tracing::info!("{id} {words}");
                 self.monitor.fault(id, Some(words));

@@ -90,6 +90,19 @@ pub trait Target: Send + Sync {
         Ok(Vec::new())
     }
 
+    /// The role of each node, in order, such as `db`; empty if all nodes are alike. Faults can
+    /// select nodes by it, and it is a host name of the node.
+    fn roles(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// After how long `node` is started again if it exits on its own. With `None`, it stays down
+    /// and its exit is an anomaly.
+    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
+        let _ = node;
+        None
+    }
+
     /// The order in which nodes start: a stage begins when all nodes of the previous one are ready.
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
         vec![nodes.to_vec()]

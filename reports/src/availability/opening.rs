@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use danso_vocab::{NodeId, Note, Value};
 
-use crate::inert;
 use crate::windows::Window;
+use crate::{NodeNames, inert};
 
 /// More nodes than this are counted, not listed.
 const MAX_LISTED_NODES: usize = 4;
@@ -37,7 +37,7 @@ pub(super) fn opening(window: &Window, note: Option<&Note>, members: &BTreeSet<N
     let one = window.nodes.len() == 1;
     let (was, whose) = if one { ("was", "its") } else { ("were", "their") };
     let partial = !window.nodes.is_empty() && members.iter().any(|n| !window.nodes.contains(n));
-    let nodes = list(&window.nodes);
+    let nodes = list(&window.nodes, &window.names);
     let cut = note.and_then(|note| note.value.get("cut"));
     let state = match &*window.kind {
         _ if window.nodes.is_empty() => None,
@@ -66,13 +66,12 @@ pub(super) fn opening(window: &Window, note: Option<&Note>, members: &BTreeSet<N
 }
 
 /// `n1`, `n1 and n2`, `n1, n2 and n3`, `7 nodes`.
-pub(super) fn list(nodes: &[NodeId]) -> String {
+pub(super) fn list(nodes: &[NodeId], names: &NodeNames) -> String {
     match nodes {
         [] => String::new(),
-        [one] => one.to_string(),
+        [one] => names.name(*one),
         [first @ .., last] if nodes.len() <= MAX_LISTED_NODES => {
-            let first: Vec<_> = first.iter().map(NodeId::to_string).collect();
-            format!("{} and {last}", first.join(", "))
+            format!("{} and {}", names.join(first, ", "), names.name(*last))
         }
         _ => format!("{} nodes", nodes.len()),
     }
@@ -111,7 +110,8 @@ mod tests {
         let nodes: Vec<NodeId> = nodes.iter().map(|id| NodeId(*id)).collect();
         let (start, stop) = (Time(0), Time(1));
         let id = FaultId(0);
-        let window = Window { id, kind: kind.to_owned(), nodes, start, stop, healed: true };
+        let names = NodeNames::default();
+        let window = Window { id, kind: kind.to_owned(), nodes, names, start, stop, healed: true };
         let links: Vec<Value> = cut.iter().map(|pair| Value::from(*pair)).collect();
         let note = Note::new(kind, Value::from_entries([("cut", Value::List(links))]));
         opening(&window, Some(&note), &NodeId::all(3).into_iter().collect()).words

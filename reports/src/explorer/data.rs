@@ -49,6 +49,9 @@ struct Data<'a> {
     density: String,
     faults: Vec<FaultData>,
     lanes: Vec<LaneData>,
+    /// The role of each node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    roles: Vec<String>,
     phases: Vec<(u64, String)>,
     anomalies: Vec<AnomalyData>,
 }
@@ -129,6 +132,7 @@ fn json_with_limit(record: &Record<'_>, max: usize) -> String {
             })
             .collect(),
         lanes: lanes.map(|(node, lane)| lane_data(node, &lane, origin)).collect(),
+        roles: record.names().roles().to_vec(),
         phases: lanes::phases(record).into_iter().map(|(t, word)| (from(t), word)).collect(),
         anomalies: anomalies(record),
     };

@@ -81,7 +81,7 @@ fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Tim
     for (_, time, what) in record.history.notes() {
         let state = match &*what.f {
             note::NODE_UP | note::NODE_RESUMED => NodeState::Up,
-            note::NODE_DOWN => NodeState::Down,
+            note::NODE_DOWN | crate::NODE_EXITED => NodeState::Down,
             note::NODE_CRASHED => NodeState::Crashed,
             note::NODE_PAUSED => NodeState::Paused,
             _ => continue,

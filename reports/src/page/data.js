@@ -2,6 +2,9 @@
 
 const page = JSON.parse(document.getElementById("danso-data").textContent);
 
+/** `hotel/n3`, or `n3` if the node has no role. */
+const nodeName = (id) => (page.roles?.[id - 1] ? `${page.roles[id - 1]}/n${id}` : `n${id}`);
+
 const OK = 0, FAIL = 1, INFO = 2;
 const OUTCOMES = ["ok", "fail", "info"];
 

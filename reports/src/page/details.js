@@ -9,7 +9,7 @@ function tipLines(i) {
   return [
     brief(line(i), 400),
     `from ${formatTime(ops.from[i], 6)} ${end}`,
-    ...(ops.node[i] ? [`sent to n${ops.node[i]}`] : []),
+    ...(ops.node[i] ? [`sent to ${nodeName(ops.node[i])}`] : []),
     ...(part ? [`anomaly ${part.number + 1}: ${page.anomalies[part.number].name}`] : []),
   ];
 }
@@ -73,7 +73,7 @@ function detailsPanel(timeline) {
           el("button", { type: "button", onclick: () => timeline.select(-1), title: "Esc", "aria-label": "Close" }, "✕"))),
       el("dl", { class: "pairs" },
         pair("process", only(`p${ops.process[i]}`, { process: String(ops.process[i]) })),
-        pair("node", ops.node[i] ? `n${ops.node[i]}` : null),
+        pair("node", ops.node[i] ? nodeName(ops.node[i]) : null),
         pair("operation", opNames[ops.f[i]]),
         pair("key", ops.key[i] ? only(long(valueText(ops.key[i])), { key: valueText(ops.key[i]) }) : null),
         pair("argument", isNil(ops.arg[i]) ? null : long(valueText(ops.arg[i]))),
@@ -118,7 +118,7 @@ function opsTable(timeline) {
   const row = (i) => el("tr", {},
     el("th", { scope: "row" }, el("a", { href: "#timeline", "data-op": ops.index[i] }, `#${ops.index[i]}`)),
     el("td", {}, `p${ops.process[i]}`),
-    el("td", {}, ops.node[i] ? `n${ops.node[i]}` : "–"),
+    el("td", {}, ops.node[i] ? nodeName(ops.node[i]) : "–"),
     el("td", { class: "value" }, brief(inert(label(i)), 80)),
     el("td", { class: "value" }, el("span", { class: `key ${OUTCOMES[ops.status[i]]}` }), brief(outcome(i), 120)),
     el("td", { class: "num" }, formatTime(ops.from[i], 6)),

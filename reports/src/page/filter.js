@@ -91,7 +91,7 @@ function filterForm(changed) {
     choice("f", "operation", opNames.map((f, i) => [i, f])),
     keys.length ? text("key", "key", "any", "danso-keys") : null,
     text("process", "process", "e.g. 4, 7-9"),
-    nodes.length ? choice("node", "node", nodes.map((node) => [node, `n${node}`])) : null,
+    nodes.length ? choice("node", "node", nodes.map((node) => [node, nodeName(node)])) : null,
     el("span", { class: "outcome-boxes", role: "group", "aria-label": "Outcomes" }, ...OUTCOMES.map(box)),
     known);
   const clear = () => {

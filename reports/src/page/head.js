@@ -19,7 +19,7 @@ const hasPhases = page.phases.length > 0;
 const headHeight = (hasPhases ? BAND : 0) + bands * BAND + nodeLanes.length * NODE + AXIS + 6;
 
 const faultLabel = (fault) =>
-  `${fault.id} ${fault.kind}${fault.nodes.length ? " " + fault.nodes.map((n) => `n${n}`).join(" ") : ""}`;
+  `${fault.id} ${fault.kind}${fault.nodes.length ? " " + fault.nodes.map(nodeName).join(" ") : ""}`;
 
 function paintHead(context, frame) {
   const { width, left, colours } = frame;
@@ -29,7 +29,7 @@ function paintHead(context, frame) {
   const name = (words, height) => {
     context.fillStyle = colours.soft;
     context.textAlign = "right";
-    context.fillText(words, left - 7, y + height - 4.5);
+    context.fillText(words, left - 7, y + height - 4.5, left - 9);
     context.textAlign = "left";
   };
   if (hasPhases) {
@@ -43,7 +43,7 @@ function paintHead(context, frame) {
     y += bands * BAND;
   }
   for (const lane of nodeLanes) {
-    name(`n${lane.node}`, NODE);
+    name(nodeName(lane.node), NODE);
     clipped(context, frame, () => nodeLane(context, frame, lane, y));
     y += NODE;
   }
@@ -177,5 +177,5 @@ function headTooltip(x, y, { from, to, left, width }) {
   const state = lane?.states.findLast(([a, b]) => has(a, b));
   if (!state) return undefined;
   const leads = lane.leads.some(([a, b]) => has(a, b)) ? ", leader" : "";
-  return [`n${lane.node} ${state[2]}${leads}`, `${formatTime(state[0])} to ${formatTime(state[1])}`, formatDuration(state[1] - state[0])];
+  return [`${nodeName(lane.node)} ${state[2]}${leads}`, `${formatTime(state[0])} to ${formatTime(state[1])}`, formatDuration(state[1] - state[0])];
 }

@@ -18,7 +18,7 @@ const naturalSortKey = (text) => text.replace(/\d+/g, (digits) => digits.padStar
 const NAMES = {
   process: (id) => `p${id}`,
   key: (id) => (id ? valueText(id) : "no key"),
-  node: (id) => (id ? `n${id}` : "no node"),
+  node: (id) => (id ? nodeName(id) : "no node"),
 };
 
 /** The distinct ids of a column in the order to show them. */

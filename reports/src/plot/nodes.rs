@@ -16,6 +16,9 @@ const BAR: i32 = 24;
 /// The maximum number of rows; with more there is no plot.
 const MAX_NODES: usize = 16;
 
+/// The most characters of a role's name that fit beside its row.
+const MAX_ROLE_CHARS: usize = 10;
+
 /// One row per node: the outcomes of its operations, stacked.
 pub(super) fn availability(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plot> {
     let shown: Vec<(NodeId, &Vec<Outcomes>)> =
@@ -28,7 +31,13 @@ pub(super) fn availability(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plo
         linear(area, backdrop, height, 0.0..1.0, 0, &|_| String::new())?;
         for (row, (id, outcomes)) in shown.iter().enumerate() {
             let top = backdrop.top() + ROW * row as i32 + (ROW - BAR) / 2;
-            let at = (LEFT as i32 - 34, top + BAR / 2);
+            let mut at = (LEFT as i32 - 34, top + BAR / 2);
+            // The margin is too narrow for both in one line.
+            if let Some(role) = backdrop.names.role(*id) {
+                let role = crate::inert::brief(role, MAX_ROLE_CHARS);
+                area.draw(&Text::new(role, (2, at.1 - 6), text_style(INK, 11.0)))?;
+                at = (2, at.1 + 6);
+            }
             area.draw(&Text::new(id.to_string(), at, text_style(INK, 12.0)))?;
             bars(area, backdrop, tally, outcomes, top)?;
         }

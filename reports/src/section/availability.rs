@@ -72,7 +72,7 @@ fn one(record: &Record<'_>, fault: &FaultAvailability) -> Markup {
     let table = html! {
         table {
             (head(&html! { th { "clients of" } }))
-            tbody { @for (node, group) in &fault.nodes { tr { th scope="row" { (node) } (cells(group)) } } }
+            tbody { @for (node, group) in &fault.nodes { tr { th scope="row" { (window.names.name(*node)) } (cells(group)) } } }
         }
     };
     html! {

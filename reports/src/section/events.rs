@@ -29,7 +29,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                         td .num { (time) }
                         th scope="row" { (inert::clip(&note.f, 60)) }
                         td { @if let Some(id) = note.fault { (id) } }
-                        td { (nodes(&note.nodes)) }
+                        td { (nodes(record, &note.nodes)) }
                         td .prose { @if !note.value.is_nil() { (inert::clip(&note.value, 240)) } }
                     }
                 }

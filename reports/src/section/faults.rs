@@ -77,7 +77,7 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
                 }
             }
             td { (inert::clip(&fault.kind, 60)) }
-            td { (nodes(&fault.nodes)) }
+            td { (nodes(record, &fault.nodes)) }
             td .num { (time(fault.start, "never".to_owned())) }
             td .num { (time(fault.stop, if fault.start.is_some() { "not healed" } else { "–" }.to_owned())) }
             td .num { (lasted.unwrap_or_else(|| "–".to_owned())) }
@@ -105,10 +105,10 @@ fn fault_arguments(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
         };
         record.history.notes().map(|(_, _, what)| what).find(own).map(|what| &what.value)
     };
-    let role = planned.and_then(|f| f.nodes.word().map(|_| f.nodes.to_string()));
+    let role = planned.and_then(|f| f.nodes.word().map(|_| record.names().selected(f, " ")));
     let args = planned.map(|f| &f.args).filter(|args| !args.is_nil()).or_else(noted);
     let parts: Vec<String> = role.into_iter().chain(args.map(arguments)).collect();
-    let parts = parts.join("; ");
+    let parts = record.names().annotate(&parts.join("; "), &|_| false);
     (!parts.is_empty()).then(|| inert::clip(parts, 240))
 }
 
@@ -131,7 +131,7 @@ fn arguments(args: &Value) -> String {
         format!("{} {}", inert::brief(name, 30), words(value)).trim_end().to_owned()
     };
     // Details that only the injection or the verdict needed add nothing to the observed effect.
-    let is_shown = |name: &str| ![note::TOOK, "effect"].contains(&name);
+    let is_shown = |name: &str| ![note::TOOK, "effect", "spare", "primary"].contains(&name);
     let entries = map.iter().filter(|(name, value)| !value.is_nil() && is_shown(name));
     entries.map(entry).collect::<Vec<_>>().join(", ")
 }
@@ -151,7 +151,7 @@ fn unreported(record: &Record<'_>) -> Option<Markup> {
                 @for window in &windows {
                     tr {
                         th scope="row" { (link::span(record, window.start, window.stop, window.short())) }
-                        td { (nodes(&window.nodes)) }
+                        td { (nodes(record, &window.nodes)) }
                         td .num { (window.start) }
                         td .num { @if window.healed { (window.stop) } @else { "not healed" } }
                     }

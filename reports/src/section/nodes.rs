@@ -14,7 +14,7 @@ use maud::{Markup, html};
 use crate::explorer::lanes::{self, Lane, NodeState};
 use crate::label::{number, percent};
 use crate::section::scroller;
-use crate::{Record, inert, link, windows};
+use crate::{NODE_EXITED, Record, inert, link, windows};
 
 /// The maximum number of lines about one node; the events have all.
 const MAX_EVENTS: usize = 40;
@@ -112,7 +112,7 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
                 tbody {
                     @for node in nodes {
                         tr {
-                            th scope="row" { (node.id) }
+                            th scope="row" { (record.names().name(node.id)) }
                             td { (status(node.last())) }
                             td .num { @if !node.lane.states.is_empty() { (share(node, node.spent(NodeState::Up))) } }
                             td .num { (duration_cell(node.spent(NodeState::Down) + node.spent(NodeState::Crashed))) }
@@ -154,7 +154,7 @@ fn status(state: Option<NodeState>) -> Markup {
 }
 
 fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
-    let Node { id, notes, .. } = node;
+    let (id, notes) = (record.names().name(node.id), &node.notes);
     let crashes = node.count(note::NODE_CRASHED);
     let mut ever_up = false;
     html! {
@@ -187,6 +187,10 @@ fn line(record: &Record<'_>, time: Time, what: &Note, ever_up: &mut bool) -> Mar
             Some(status) => format!("crashed: {}", inert::clip(status, 200)),
             None => "crashed".to_owned(),
         },
+        NODE_EXITED => {
+            let status = what.value.get("status").and_then(Value::str).unwrap_or_default();
+            format!("exited: {}", inert::clip(status, 200))
+        }
         note::HEAL => "healed".to_owned(),
         f => inert::clip(f, 60),
     };
@@ -199,7 +203,7 @@ fn line(record: &Record<'_>, time: Time, what: &Note, ever_up: &mut bool) -> Mar
             time { (link::span(record, from, time + around, time.to_string())) } " "
             @if let Some(id) = what.fault { b { (id) } " " }
             (words)
-            @if crashed && !stderr.is_empty() {
+            @if (crashed || what.f == NODE_EXITED) && !stderr.is_empty() {
                 pre .tail tabindex="0" { (inert::block(stderr, 4 << 10)) }
             }
         }

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::time::human;
-use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value};
+use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
 use crate::section::{pairs, scroller};
-use crate::windows::nodes;
-use crate::{Record, inert};
+use crate::{NodeNames, Record, inert};
 
 /// The maximum number of injections; the plan's file has all.
 const MAX_FAULTS: usize = 60;
@@ -107,11 +106,12 @@ fn schedule(plan: &Plan) -> Markup {
     if injections.is_empty() {
         return html! { p .none { "The plan schedules no faults." } };
     }
+    let names = NodeNames::new(Some(plan));
     let table = html! {
         table {
             thead { tr { th { "fault" } th { "kind" } th { "nodes" } th { "start" } th { "duration" } th { "details" } } }
             tbody {
-                @for injection in injections.iter().take(MAX_FAULTS) { (row(injection)) }
+                @for injection in injections.iter().take(MAX_FAULTS) { (row(injection, &names)) }
             }
         }
         @if injections.len() > MAX_FAULTS {
@@ -126,16 +126,13 @@ fn schedule(plan: &Plan) -> Markup {
     }
 }
 
-fn row(Injection { id, fault, start, lasts }: &Injection) -> Markup {
-    let Fault { kind, nodes: which, args } = fault;
+fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> Markup {
+    let Fault { kind, args, .. } = fault;
     html! {
         tr {
             th scope="row" { (id) }
             td { (inert::clip(kind, 40)) }
-            td { (match which {
-                Nodes::These(these) => nodes(these),
-                role => role.to_string(),
-            }) }
+            td { (names.selected(fault, " ")) }
             td { (match start {
                 Start::At(time) => time.to_string(),
                 Start::OnLog { from, text, delay } => {

@@ -148,6 +148,13 @@ pub(crate) fn build_with(
 ) -> Result<DeclaredTarget, ConfigError> {
     let (settings, prefix) = prefix(settings)?;
     let (dir, own) = split_settings(&settings);
+    if let Some(key) = ["restart", "restart-delay"].into_iter().find(|key| own.get(key).is_some()) {
+        let why = format!(
+            "danso does not start the nodes of this target, so it cannot restart them: remove \
+             `{key}`, and let Kubernetes or your service manager restart them"
+        );
+        return Err(ConfigError::new(why).at(key));
+    }
     let table: ExternalConfig = config::parse(&own)?;
     let mut addresses = Vec::new();
     for address in &table.addresses {

@@ -49,6 +49,8 @@ struct RoleSpec {
     ports: Vec<u16>,
     ready_timeout: Duration,
     stop: StopPolicy,
+    /// `None` if a node that exits stays down.
+    restart_delay: Option<Duration>,
     /// The user that runs the program.
     user: Option<String>,
     logs: Vec<Template>,
@@ -78,6 +80,8 @@ struct ProcessTarget {
     /// The ports of all roles.
     ports: Vec<u16>,
     order: StartOrder,
+    /// Whether the test file names roles.
+    has_roles: bool,
     recipes: Vec<RoleSpec>,
     setup: Vec<Template>,
     teardown: Vec<Template>,
@@ -189,6 +193,15 @@ impl Target for ProcessTarget {
         files
             .map(|(name, text)| Ok((node.conf.join(name), self.fill_for_node(text, node)?)))
             .collect()
+    }
+
+    fn roles(&self) -> Vec<String> {
+        let roles = self.names.roster.roles.iter().filter(|_| self.has_roles);
+        roles.flat_map(|(name, count)| vec![name.clone(); usize::from(*count)]).collect()
+    }
+
+    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
+        self.recipe(node).restart_delay
     }
 
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {

@@ -197,6 +197,14 @@ impl Target for Ssh {
         Ok(vec![(Self::script(node), script)])
     }
 
+    fn roles(&self) -> Vec<String> {
+        self.inner.roles()
+    }
+
+    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
+        self.inner.restart_delay(node)
+    }
+
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
         self.inner.stages(nodes)
     }

@@ -14,6 +14,8 @@ mod errors;
 pub(crate) mod expectation;
 mod faults;
 mod outcomes;
+mod restarts;
+mod roles;
 
 /// Combines findings and the run's own evidence. `interrupted` comes from outside the history,
 /// which may not have been able to record it.
@@ -24,12 +26,14 @@ pub(crate) fn judge(
     mut findings: Vec<Finding>,
     interrupted: Option<String>,
 ) -> Results {
-    let faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
+    let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
     outcomes::suspect_wrong_failures(history, &mut findings);
     findings.extend(faults::crashes(history, plan, &faults));
+    findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));
+    roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
     let mut decisive = findings.iter().filter(|f| f.verdict == verdict).map(|f| f.reason.as_str());
     let reason = match verdict {

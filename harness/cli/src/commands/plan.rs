@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
-use danso_vocab::{Nodes, Plan, Start, Value, codec};
+use danso_vocab::{Plan, Start, Value, codec};
 
 use crate::check::judge;
 use crate::commands::args::TestArgs;
@@ -75,6 +75,7 @@ fn described(plan: &Plan) -> Vec<String> {
 }
 
 fn schedule(plan: &Plan) -> Vec<String> {
+    let names = danso_reports::NodeNames::new(Some(plan));
     let line = |i: &danso_vocab::Injection| {
         let start = match &i.start {
             Start::At(time) => format!("at {time}"),
@@ -83,10 +84,8 @@ fn schedule(plan: &Plan) -> Vec<String> {
             }
         };
         let shape = i.fault.args.get("shape").map_or_else(String::new, |s| format!(" {s}"));
-        let nodes = match &i.fault.nodes {
-            Nodes::These(none) if none.is_empty() => String::new(),
-            nodes => format!(" {nodes}"),
-        };
+        let mut nodes = format!(" {}", names.selected(&i.fault, ","));
+        nodes.truncate(nodes.trim_end().len());
         format!("{} {}{shape}{nodes} {start} for {:?}", i.id, i.fault.label(), i.lasts)
     };
     plan.schedule.injections.iter().map(line).collect()

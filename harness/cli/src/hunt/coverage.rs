@@ -107,6 +107,7 @@ impl Events<'_> {
                 }
                 note::NODE_UP => "start of a node",
                 note::NODE_DOWN => "end of a node",
+                danso_engine::cluster::NODE_EXITED => "exit of a node",
                 note::NODE_CRASHED => "crash of a node",
                 _ => continue,
             };

@@ -94,7 +94,7 @@ impl HuntedSystem {
             free_rate: options.rate.is_none(),
             free_clients: options.processes.is_none(),
             free_time: options.time.is_none() && !from_file,
-            free_style: spec.schedule.is_empty(),
+            free_style: spec.schedule.keys().all(|key| key == "nodes" || key == "spare"),
             recovery: Duration::ZERO,
         };
         for spec in modes(&spec, options, from_file) {
@@ -245,7 +245,7 @@ impl HuntedSystem {
         &self,
         mode: usize,
         plan: Plan,
-        faults: Vec<Injection>,
+        mut faults: Vec<Injection>,
     ) -> anyhow::Result<Plan> {
         let Mode { spec, capabilities, .. } = &self.modes[mode];
         let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
@@ -255,6 +255,8 @@ impl HuntedSystem {
         style.exclusive.push(["membership".to_owned()].into());
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities, load: plan.load.time };
+        // They may come from the corpus of an earlier hunt, which spared other nodes.
+        nemesis::spare(&mut faults, &nemesis::spared_by(&style, &context).map_err(usage)?);
         let (schedule, left_out) = nemesis::arrange(faults, &style, &context);
         Ok(Plan { schedule: Schedule::new(schedule.injections), left_out, ..plan })
     }

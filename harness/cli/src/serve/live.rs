@@ -115,7 +115,7 @@ impl Follower {
         let fault = event.get("fault").and_then(Value::int);
         let state = match f {
             note::NODE_UP | note::NODE_RESUMED => Some("up"),
-            note::NODE_DOWN => Some("down"),
+            note::NODE_DOWN | danso_engine::cluster::NODE_EXITED => Some("down"),
             note::NODE_CRASHED => Some("crashed"),
             note::NODE_PAUSED => Some("paused"),
             _ => None,

@@ -61,7 +61,11 @@ pub enum ArgKind {
     Node,
     /// A node selector such as `"majority"`, or a list of nodes.
     Selector,
-    /// A list of lists of nodes.
+    /// The name of a node or a role, or a list of them.
+    Names,
+    /// One of these words, or as [`ArgKind::Names`].
+    WordOrNames(&'static [&'static str]),
+    /// A list of lists of nodes or roles.
     NodeLists,
     /// A boolean, or a list of lists of fault kinds.
     KindSets,
@@ -126,7 +130,9 @@ impl Arg {
     /// Its meaning, its words or an example, and its default, in one line.
     pub fn help(&self) -> String {
         let values = match self.kind {
-            ArgKind::Word(_) | ArgKind::Words(_) => format!("; {}", self.kind),
+            ArgKind::Word(_) | ArgKind::Words(_) | ArgKind::WordOrNames(_) => {
+                format!("; {}", self.kind)
+            }
             ArgKind::Boolean | ArgKind::Integer { .. } | ArgKind::Text => String::new(),
             ArgKind::Selector => ": a node selector".to_owned(),
             _ => format!(", as in {}", self.example),
@@ -159,8 +165,10 @@ impl fmt::Display for ArgKind {
             ArgKind::Text => out.write_str("a string"),
             ArgKind::Patterns => out.write_str("a glob pattern or a list of patterns"),
             ArgKind::Node => out.write_str("a node"),
-            ArgKind::Selector => out.write_str("a node selector or a list of nodes"),
-            ArgKind::NodeLists => out.write_str("a list of lists of nodes"),
+            ArgKind::Selector => out.write_str("a node selector, or a list of nodes or roles"),
+            ArgKind::Names => out.write_str("a node, a role or a list of them"),
+            ArgKind::WordOrNames(words) => write!(out, "{}, or nodes or roles", words.join(", ")),
+            ArgKind::NodeLists => out.write_str("a list of lists of nodes or roles"),
             ArgKind::KindSets => out.write_str("true, false or a list of lists of faults"),
             ArgKind::Weights => out.write_str("a table of faults and integers from 0 to 1000"),
         }

@@ -20,6 +20,8 @@ use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start
 use self::sequence::Sequence;
 use self::times::{Range, Times, between};
 use super::arrange::{Conflict, MIN_DRAWN_GAP, WITHOUT_LEADER, find_conflict, in_storm};
+use super::select::{SPARE, list};
+use super::spare::spared_by;
 use super::style::Style;
 use super::{DrawContext, DrawError, Impairs, Nemesis, quorum};
 use crate::need::Need;
@@ -46,12 +48,14 @@ pub fn auto(
     context: &DrawContext<'_>,
     rng: &mut Rng,
 ) -> Result<Schedule, DrawError> {
-    draw_schedule(kinds, style, context, rng).map_err(DrawError::Schedule)
+    let spared = spared_by(style, context)?;
+    draw_schedule(kinds, style, &spared, context, rng).map_err(DrawError::Schedule)
 }
 
 fn draw_schedule(
     kinds: &[&'static Nemesis],
     style: &Style,
+    spared: &[NodeId],
     context: &DrawContext<'_>,
     rng: &mut Rng,
 ) -> Result<Schedule, String> {
@@ -70,7 +74,8 @@ fn draw_schedule(
         let from = between(&mut rng, (context.load * 2 / 5, context.load * 3 / 5));
         (from, from + between(&mut rng, times.quiet))
     });
-    let drawing = Planner { kinds: &kinds, style: &style, times, quiet, context };
+    let nodes = context.nodes.iter().copied().filter(|node| !spared.contains(node)).collect();
+    let drawing = Planner { kinds: &kinds, style: &style, times, quiet, nodes, spared, context };
     let mut placed = Vec::new();
     if sequences && most > 1 && style.phases.is_none() {
         let last = drawing.ending(&mut rng.split("ending"))?;
@@ -132,6 +137,9 @@ struct Planner<'a> {
     times: Times,
     /// No fault is in force then.
     quiet: Option<Range>,
+    /// The nodes that faults may select, and the others.
+    nodes: Vec<NodeId>,
+    spared: &'a [NodeId],
     context: &'a DrawContext<'a>,
 }
 
@@ -154,7 +162,7 @@ impl Planner<'_> {
     /// leader; one of links affects all of them, since some may be idle, and the leader may be
     /// away.
     fn any(&self, nemesis: &'static Nemesis, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let mut draw = || nemesis.draw(&BTreeMap::new(), self.context, rng);
+        let mut draw = || self.draw(nemesis, &BTreeMap::new(), rng);
         let mut fault = draw()?;
         for _ in 0..MAX_REDRAWS {
             let impairs = nemesis.impairs(&fault);
@@ -191,14 +199,26 @@ impl Planner<'_> {
         args: &BTreeMap<String, Value>,
         rng: &mut Rng,
     ) -> Result<Fault, String> {
-        let mut fault = nemesis.draw(args, self.context, rng)?;
+        let mut fault = self.draw(nemesis, args, rng)?;
         if !matches!(fault.nodes, Nodes::These(_))
             && let Value::Map(args) = &mut fault.args
-            && let Some(node) = rng.pick(self.context.nodes)
+            && let Some(node) = rng.pick(&self.nodes)
         {
             args.insert(WITHOUT_LEADER.to_owned(), node.to_string().into());
         }
         Ok(fault)
+    }
+
+    /// Draws a fault that selects no spared node.
+    fn draw(
+        &self,
+        nemesis: &Nemesis,
+        args: &BTreeMap<String, Value>,
+        rng: &mut Rng,
+    ) -> Result<Fault, String> {
+        let mut args = args.clone();
+        args.insert(SPARE.to_owned(), list(self.spared));
+        nemesis.draw(&args, self.context, rng)
     }
 
     /// Puts faults that belong together at the first time from `from` on at which no other fault
@@ -267,11 +287,6 @@ fn begin(step: &Injection) -> Duration {
 /// How long a sequence lasts; `None` if it is empty.
 fn length(steps: &[Injection]) -> Option<Duration> {
     steps.iter().map(|step| begin(step) + step.lasts).max()
-}
-
-/// A list of nodes as an argument.
-fn list(nodes: &[NodeId]) -> Value {
-    Value::List(nodes.iter().map(|node| node.to_string().into()).collect())
 }
 
 /// Takes all items in turn, in a new random order each time.

@@ -46,7 +46,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
         // The same nodes each time: what they said before stays in force when others become
         // malicious.
         let tolerated = (args.members.len().saturating_sub(1) / 3).max(1);
-        args.nodes = Nodes::These(args.members.iter().rev().take(tolerated).copied().collect());
+        args.nodes = Nodes::These(args.pool.nodes().into_iter().rev().take(tolerated).collect());
     }
     let mode = args.word("mode", &MODES, |rng| MODES[rng.below(3) as usize])?;
     inject(move |cluster, nodes| begin(cluster, nodes, mode))

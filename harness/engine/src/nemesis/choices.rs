@@ -14,8 +14,9 @@ use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::DrawContext;
 use super::args::{Args, percent, time};
-use super::select::select;
+use super::select::{PRIMARY, Pool, SPARE, list, stored};
 use crate::network::{Link, Policy};
+use crate::roles::Roles;
 
 /// The links that a fault affects, of its nodes and all members.
 type LinksOf = Box<dyn Fn(&[NodeId], &[NodeId]) -> Vec<Link> + Send>;
@@ -26,6 +27,8 @@ pub(super) struct Choices<'a> {
     pub(super) args: Args<'a>,
     /// The members of the cluster.
     pub(super) members: &'a [NodeId],
+    /// The members that the fault may select.
+    pub(super) pool: Pool<'a>,
     /// The conditions of the run, if it is being planned.
     pub(super) planning: Option<&'a DrawContext<'a>>,
     /// The nodes that the fault affects.
@@ -42,10 +45,19 @@ impl<'a> Choices<'a> {
         args: &'a BTreeMap<String, Value>,
         context: &'a DrawContext<'a>,
         rng: &'a mut Rng,
-    ) -> Choices<'a> {
+    ) -> Result<Choices<'a>, String> {
         let nodes = Nodes::These(Vec::new());
         let (args, members, planning) = (Args(args), context.nodes, Some(context));
-        Choices { args, members, planning, nodes, rng, links: None, kept: BTreeMap::new() }
+        let mut pool = Pool::new(members, &context.capabilities.roles);
+        if let Some(names) = args.get(SPARE) {
+            let spared = pool.named(names).and_then(|nodes| pool.spare(&nodes));
+            spared.map_err(|why| format!("{SPARE}: {why}"))?;
+        }
+        let mut kept = BTreeMap::new();
+        if let Some(number) = args.number(PRIMARY, 1, 1_000)? {
+            kept.insert(PRIMARY.to_owned(), number.cast_signed().into());
+        }
+        Ok(Choices { args, members, pool, planning, nodes, rng, links: None, kept })
     }
 
     /// Reads the arguments of a planned fault that affects `nodes`.
@@ -56,9 +68,12 @@ impl<'a> Choices<'a> {
         rng: &'a mut Rng,
     ) -> Choices<'a> {
         let nodes = Nodes::These(nodes.to_vec());
+        let mut pool = Pool::new(members, Roles::NONE);
+        pool.spared = stored(args.get(SPARE));
         Choices {
             args: Args(args),
             members,
+            pool,
             planning: None,
             nodes,
             rng,
@@ -68,14 +83,20 @@ impl<'a> Choices<'a> {
     }
 
     /// The nodes and the complete arguments that were read.
-    pub(super) fn finish(self) -> (Nodes, BTreeMap<String, Value>) {
+    pub(super) fn finish(mut self) -> (Nodes, BTreeMap<String, Value>) {
+        if !self.pool.spared.is_empty() {
+            self.keep(SPARE, list(&self.pool.spared));
+        }
+        if let Some(number) = self.pool.primary {
+            self.kept.entry(PRIMARY.to_owned()).or_insert(number.cast_signed().into());
+        }
         (self.nodes, self.kept)
     }
 
     /// Selects the nodes that the argument `nodes` describes.
     pub(super) fn select(&mut self, default: &str) -> Result<(), String> {
         if self.planning.is_some() {
-            self.nodes = select(self.args.get("nodes"), default, self.members, self.rng)?;
+            self.nodes = self.pool.select(self.args.get("nodes"), default, self.rng)?;
         }
         Ok(())
     }

@@ -38,7 +38,7 @@ pub(super) static FLAP: Nemesis = Nemesis {
             if down.is_zero() || up.is_zero() {
                 return Err("down and up must be longer than 0".to_owned());
             }
-            let reach = LinkSelector::parse(args.args)?;
+            let reach = LinkSelector::parse(args)?;
             reach.keep(args);
             inject(async move |cluster, nodes: Vec<NodeId>| {
                 let links = reach.links(&nodes, &cluster.nodes());

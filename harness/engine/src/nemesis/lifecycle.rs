@@ -35,7 +35,7 @@ pub(super) async fn take_down(
     ended.into_iter().flatten().collect()
 }
 
-/// Ends a node; `None` if it did not run.
+/// Ends a node; `None` if it neither ran nor was about to be restarted.
 pub(super) async fn end(
     cluster: &Cluster,
     node: NodeId,
@@ -55,7 +55,9 @@ pub(super) async fn end(
         Ok(Some((pid, status))) => {
             Some(format!("{node} (pid {pid}) terminated: {}", process::words(status)))
         }
-        Ok(None) => None,
+        Ok(None) => {
+            cluster.awaits_restart(node).then(|| format!("{node} had exited and was kept down"))
+        }
         Err(error) => {
             tracing::warn!(%error, %node, "cannot be ended");
             None
@@ -87,30 +89,7 @@ pub(super) async fn bring_up(cluster: &Cluster, nodes: &[NodeId]) -> Result<(), 
 /// # Errors
 /// One line: why it cannot be started.
 pub(super) async fn start(cluster: &Cluster, node: NodeId, delay: Duration) -> Result<(), String> {
-    start_unless(cluster, node, delay, 0).await.map(drop)
-}
-
-/// Like [`start`], for a caller that holds the node down itself: the node is started unless more
-/// than `holds` faults keep it down. Returns whether it was started.
-///
-/// # Errors
-/// As [`start`].
-pub(super) async fn start_unless(
-    cluster: &Cluster,
-    node: NodeId,
-    delay: Duration,
-    holds: u32,
-) -> Result<bool, String> {
-    let starts = cluster.starts(node);
-    let _alone = starts.write().await;
-    if cluster.holds(node, Hold::Down) > holds || cluster.processes.pid(node).is_some() {
-        return Ok(false);
-    }
-    cluster.start_delayed(node, delay)?;
-    if cluster.is_held(node, Hold::Paused) {
-        cluster.processes.pause(node).await.map_err(|e| e.to_string())?;
-    }
-    Ok(true)
+    cluster.start_unless(node, delay, 0).await.map(drop)
 }
 
 /// Checks that `nodes`, which were taken down, do not run, so that their disks may be modified:
@@ -135,7 +114,7 @@ pub(super) async fn restart_crashed(
     let mut revived = Vec::new();
     for node in nodes {
         let ended = cluster.processes.pid(*node).is_none();
-        if ended && start_unless(cluster, *node, Duration::ZERO, 0).await? {
+        if ended && cluster.start_unless(*node, Duration::ZERO, 0).await? {
             revived.push(format!("{node} had terminated and was restarted"));
         }
     }

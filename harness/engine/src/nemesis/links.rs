@@ -9,6 +9,7 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, Inject, inject};
 use super::args::Args;
 use super::choices::Choices;
+use super::select::list;
 use super::{Arg, ArgKind, idle};
 use crate::cluster::Cluster;
 use crate::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
@@ -19,7 +20,7 @@ const DIRECTIONS: &[&str] = &["both", "in", "out"];
 
 /// The argument for the other ends.
 pub(super) const WITH: Arg =
-    Arg::new("with", ArgKind::Word(PARTIES), "the other ends of the links")
+    Arg::new("with", ArgKind::WordOrNames(PARTIES), "the other ends of the links")
         .default(r#""peers""#)
         .example(r#""clients""#);
 /// The argument for the direction.
@@ -32,41 +33,72 @@ pub(super) const DIRECTION: Arg = Arg::new(
 .example(r#""in""#);
 
 /// A choice of links around nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LinkSelector {
-    with: &'static str,
+    with: FarEnds,
     pub(super) direction: &'static str,
+    /// The nodes that the fault cannot select.
+    spared: Vec<NodeId>,
+}
+
+/// The other ends of the links.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum FarEnds {
+    /// One of [`PARTIES`].
+    Parties(&'static str),
+    Nodes(Vec<NodeId>),
 }
 
 impl LinkSelector {
     /// Reads the arguments.
-    pub(super) fn parse(args: Args<'_>) -> Result<LinkSelector, String> {
+    pub(super) fn parse(choices: &Choices<'_>) -> Result<LinkSelector, String> {
+        let args = choices.args;
+        let with = match (args.word("with", PARTIES), args.get("with")) {
+            (Err(not_a_word), Some(names)) => match choices.pool.named(names) {
+                Ok(nodes) if !nodes.is_empty() => FarEnds::Nodes(nodes),
+                Ok(_) => return Err(not_a_word),
+                Err(why) => return Err(format!("{not_a_word}, or nodes or roles: {why}")),
+            },
+            (word, _) => FarEnds::Parties(word?.unwrap_or("peers")),
+        };
+        let selects = args.get("nodes").or(args.get("shape")).is_some();
+        if matches!(with, FarEnds::Nodes(_)) && choices.planning.is_some() && !selects {
+            return Err("with names only one end of the links: add nodes, the other end".to_owned());
+        }
         Ok(LinkSelector {
-            with: args.word("with", PARTIES)?.unwrap_or("peers"),
+            with,
+            spared: choices.pool.spared.clone(),
             direction: args.word("direction", DIRECTIONS)?.unwrap_or("both"),
         })
     }
 
     /// All links, in both directions.
     pub(super) fn everything() -> LinkSelector {
-        LinkSelector { with: "all", direction: "both" }
+        LinkSelector { with: FarEnds::Parties("all"), direction: "both", spared: Vec::new() }
     }
 
     /// Keeps the choice in the plan.
-    pub(super) fn keep(self, args: &mut Choices<'_>) {
-        args.keep("with", self.with);
+    pub(super) fn keep(&self, args: &mut Choices<'_>) {
+        match &self.with {
+            FarEnds::Parties(word) => args.keep("with", *word),
+            FarEnds::Nodes(nodes) => args.keep("with", list(nodes)),
+        }
         args.keep("direction", self.direction);
     }
 
-    /// The links between `side` and all others it reaches. If `side` contains all nodes, the links
-    /// among them.
-    pub(super) fn links(self, side: &[NodeId], nodes: &[NodeId]) -> Vec<Link> {
-        let everyone = nodes.iter().all(|n| side.contains(n));
+    /// The links between `side` and all others it reaches. If `side` contains all nodes that are not
+    /// spared, also the links among them.
+    pub(super) fn links(&self, side: &[NodeId], nodes: &[NodeId]) -> Vec<Link> {
+        let everyone = nodes.iter().all(|n| side.contains(n) || self.spared.contains(n));
+        let is_far = |node: &NodeId| match &self.with {
+            FarEnds::Parties(word) => *word != "clients" && (everyone || !side.contains(node)),
+            FarEnds::Nodes(far) => far.contains(node),
+        };
         let mut links = Vec::new();
         for near in side {
-            let peers = nodes.iter().filter(|n| *n != near && (everyone || !side.contains(n)));
-            let peers = peers.map(|n| Party::Node(*n)).filter(|_| self.with != "clients");
-            let clients = (self.with != "peers").then_some(Party::Clients);
+            let peers = nodes.iter().filter(|n| *n != near && is_far(n)).map(|n| Party::Node(*n));
+            let clients = matches!(self.with, FarEnds::Parties("clients" | "all"));
+            let clients = clients.then_some(Party::Clients);
             for far in peers.chain(clients) {
                 if self.direction != "in" {
                     links.push(Link { from: Party::Node(*near), to: far });
@@ -100,9 +132,10 @@ pub(super) fn apply(args: &mut Choices<'_>, policy: Policy) -> Result<Inject, St
     if times.iter().any(|t| *t > MAX_DELAY) {
         return Err(format!("the longest possible delay is {MAX_DELAY:?}"));
     }
-    let reach = LinkSelector::parse(args.args)?;
+    let reach = LinkSelector::parse(args)?;
     reach.keep(args);
-    args.links = Some((Box::new(move |nodes, members| reach.links(nodes, members)), policy));
+    let same = reach.clone();
+    args.links = Some((Box::new(move |nodes, members| same.links(nodes, members)), policy));
     inject(async move |cluster, nodes: Vec<NodeId>| {
         let links = reach.links(&nodes, &cluster.nodes());
         let shaped = ShapedLinks::begin(cluster, links, policy)?;
@@ -179,7 +212,8 @@ mod tests {
 
     fn links(side: u16, with: &'static str, direction: &'static str) -> usize {
         let nodes = NodeId::all(3);
-        LinkSelector { with, direction }.links(&nodes[..usize::from(side)], &nodes).len()
+        let selector = LinkSelector { with: FarEnds::Parties(with), direction, spared: Vec::new() };
+        selector.links(&nodes[..usize::from(side)], &nodes).len()
     }
 
     #[test]

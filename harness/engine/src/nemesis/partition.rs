@@ -7,7 +7,7 @@ use danso_vocab::{NodeId, Nodes, Value};
 use super::active::{Active, Inject, inject};
 use super::choices::Choices;
 use super::links::{DIRECTION, LinkSelector, ShapedLinks, WITH, one_way, pairs_of};
-use super::select::{node, select};
+use super::select::Pool;
 use super::{Arg, ArgDefault, ArgKind, DrawContext, Impairs, Nemesis};
 use crate::need::Need;
 use crate::network::{Ability, Block, Link, Party, Policy};
@@ -37,7 +37,7 @@ pub(super) static PARTITION: Nemesis = Nemesis {
             Arg::new(
                 "nodes",
                 ArgKind::Selector,
-                "with shape one, one-way or bridge: the isolated nodes, or the bridge",
+                "with shape one, one-way or bridge: the isolated nodes, or the bridge; with other shapes: the roles to divide",
             )
             .computed("one")
             .example(r#""minority""#),
@@ -85,8 +85,9 @@ enum Cut {
     Links(Vec<Link>),
     /// The links around the nodes that are selected later.
     Around(LinkSelector),
-    /// The selected nodes connect two halves of the others, which cannot reach each other.
-    Bridged,
+    /// The selected nodes connect two halves of the others, which cannot reach each other. These
+    /// spared nodes belong to neither half.
+    Bridged(Vec<NodeId>),
 }
 
 impl Cut {
@@ -95,9 +96,9 @@ impl Cut {
         match self {
             Cut::Links(links) => links.clone(),
             Cut::Around(reach) => reach.links(nodes, members),
-            Cut::Bridged => {
+            Cut::Bridged(spared) => {
                 let others = members.iter().copied().filter(|n| !nodes.contains(n));
-                let others: Vec<_> = others.collect();
+                let others: Vec<_> = others.filter(|n| !spared.contains(n)).collect();
                 let (left, right) = others.split_at(others.len() / 2);
                 between(left, right)
             }
@@ -111,7 +112,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     match &cut {
         Cut::Links(links) => args.keep("cut", pairs_of(links)),
         Cut::Around(reach) => reach.keep(args),
-        Cut::Bridged => {}
+        Cut::Bridged(_) => {}
     }
     let block = match args.word("mode", MODES, |_| "drop")? {
         "reject" => Block::Reject,
@@ -151,10 +152,20 @@ fn plan<'a>(args: &mut Choices<'a>) -> Result<(&'a str, Cut), String> {
                 platform || c.capabilities.backend.can(Ability::OneWay)
             };
             let usual = if args.planning.is_some_and(can) { &usual[..] } else { &usual[..3] };
-            usual[args.rng.below(usual.len() as u64) as usize]
+            let left = args.pool.nodes().len();
+            match usual[args.rng.below(usual.len() as u64) as usize] {
+                "halves" if left < 2 => "one",
+                "majority" if left < 3 => "one",
+                "majorities-ring" if left < 3 && !args.pool.spared.is_empty() => "one",
+                shape => shape,
+            }
         }
     };
     let (nodes, cut) = draw_shape(shape, args)?;
+    let limited = !args.pool.spared.is_empty() || given.get("with").is_some();
+    if limited && matches!(&cut, Cut::Links(links) if links.is_empty()) {
+        return Err(format!("shape `{shape}` cuts no link between these nodes: select more"));
+    }
     args.nodes = nodes;
     Ok((shape, cut))
 }
@@ -163,30 +174,37 @@ fn plan<'a>(args: &mut Choices<'a>) -> Result<(&'a str, Cut), String> {
 fn planned<'a>(args: &Choices<'a>) -> Result<(&'a str, Cut), String> {
     let shape = args.args.get("shape").and_then(Value::str).unwrap_or("one");
     let cut = match args.args.get("cut") {
-        Some(cut) => Cut::Links(pairs(cut, args.members)?),
-        None if shape == "bridge" => Cut::Bridged,
-        None => Cut::Around(LinkSelector::parse(args.args)?),
+        Some(cut) => Cut::Links(pairs(cut, &args.pool)?),
+        None if shape == "bridge" => Cut::Bridged(args.pool.spared.clone()),
+        None => Cut::Around(LinkSelector::parse(args)?),
     };
     Ok((shape, cut))
 }
 
 fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), String> {
-    let (given, nodes, rng) = (args.args, args.members, &mut *args.rng);
-    let mut reach = LinkSelector::parse(given)?;
+    let (given, members) = (args.args, args.members);
+    let selects = matches!(shape, "one" | "one-way" | "bridge" | "groups" | "links");
+    // The other shapes divide all nodes, or those of the roles in `nodes`.
+    if let Some(nodes) = args.pool.of_roles(given.get("nodes")).filter(|_| !selects) {
+        args.pool.keep_only(&nodes)?;
+    }
+    let mut reach = LinkSelector::parse(args)?;
+    let (pool, rng) = (&mut args.pool, &mut *args.rng);
     if shape == "one-way" && given.get("direction").is_none() {
         reach.direction = ["in", "out"][rng.below(2) as usize];
     }
-    let mut order = nodes.to_vec();
+    let nodes = pool.nodes();
+    let mut order = nodes.clone();
     let half = nodes.len() / 2;
     let around = |who: Nodes| match &who {
         Nodes::These(side) => {
-            let links = reach.links(side, nodes);
+            let links = reach.links(side, members);
             (who, Cut::Links(links))
         }
         _ => (who, Cut::Around(reach)),
     };
     Ok(match shape {
-        "one" | "one-way" => around(select(given.get("nodes"), "one", nodes, rng)?),
+        "one" | "one-way" => around(pool.select(given.get("nodes"), "one", rng)?),
         "primaries" => around(Nodes::Primaries),
         "halves" => around(Nodes::These(nodes[..half].to_vec())),
         "random-halves" => {
@@ -195,19 +213,19 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
             order.sort();
             around(Nodes::These(order))
         }
-        "majority" => around(select(None, "minority", nodes, rng)?),
-        "minority-third" => around(select(None, "minority-third", nodes, rng)?),
+        "majority" => around(pool.select(None, "minority", rng)?),
+        "minority-third" => around(pool.select(None, "minority-third", rng)?),
         "majorities-ring" => {
             rng.shuffle(&mut order);
-            (Nodes::These(nodes.to_vec()), Cut::Links(ring(&order)))
+            (Nodes::These(nodes), Cut::Links(ring(&order)))
         }
         "bridge" => {
             if nodes.len() < 3 {
                 return Err("shape `bridge` needs at least 3 nodes".to_owned());
             }
-            let chosen = match select(given.get("nodes"), "one", nodes, rng)? {
+            let chosen = match pool.select(given.get("nodes"), "one", rng)? {
                 Nodes::These(chosen) => chosen,
-                later => return Ok((later, Cut::Bridged)),
+                later => return Ok((later, Cut::Bridged(pool.spared.clone()))),
             };
             let bridge = chosen[0];
             order.retain(|n| *n != bridge);
@@ -216,7 +234,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
             (Nodes::These(vec![bridge]), Cut::Links(between(left, right)))
         }
         "groups" => {
-            let groups = groups(given.get("groups"), nodes)?;
+            let groups = groups(given.get("groups"), pool)?;
             let mut links = Vec::new();
             for (i, left) in groups.iter().enumerate() {
                 for right in &groups[i + 1..] {
@@ -226,7 +244,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
             (Nodes::These(groups.concat()), Cut::Links(links))
         }
         "links" => {
-            let links = pairs(given.get("links").unwrap_or(&Value::Nil), nodes)?;
+            let links = pairs(given.get("links").unwrap_or(&Value::Nil), pool)?;
             if links.is_empty() {
                 return Err("links needs at least one link [\"n1\", \"n2\"]".to_owned());
             }
@@ -261,13 +279,12 @@ fn ring(order: &[NodeId]) -> Vec<Link> {
     links
 }
 
-fn groups(list: Option<&Value>, nodes: &[NodeId]) -> Result<Vec<Vec<NodeId>>, String> {
+fn groups(list: Option<&Value>, pool: &Pool<'_>) -> Result<Vec<Vec<NodeId>>, String> {
     let list = list.and_then(Value::list).unwrap_or_default();
     let mut groups = Vec::new();
     for group in list {
-        let members =
-            group.list().ok_or_else(|| format!("group {group} is not a list of nodes"))?;
-        groups.push(members.iter().map(|m| node(m, nodes)).collect::<Result<Vec<_>, _>>()?);
+        group.list().ok_or_else(|| format!("group {group} is not a list of nodes"))?;
+        groups.push(pool.named(group)?);
     }
     let mut seen = BTreeSet::new();
     match groups.concat().into_iter().find(|n| !seen.insert(*n)) {
@@ -277,22 +294,27 @@ fn groups(list: Option<&Value>, nodes: &[NodeId]) -> Result<Vec<Vec<NodeId>>, St
     }
 }
 
-/// Reads a list of directed links.
-fn pairs(list: &Value, nodes: &[NodeId]) -> Result<Vec<Link>, String> {
+/// Reads a list of directed links. A role stands for each of its nodes.
+fn pairs(list: &Value, pool: &Pool<'_>) -> Result<Vec<Link>, String> {
     let mut links = Vec::new();
     for link in list.list().unwrap_or_default() {
         let (a, b) = link.pair().ok_or_else(|| format!("{link} is not a link [\"n1\", \"n2\"]"))?;
-        links.push(Link { from: party(a, nodes)?, to: party(b, nodes)? });
+        let (senders, receivers) = (parties(a, pool)?, parties(b, pool)?);
+        let single = senders.len() == 1 && receivers.len() == 1;
+        for from in senders {
+            let others = receivers.iter().filter(|to| single || **to != from);
+            links.extend(others.map(|to| Link { from, to: *to }));
+        }
     }
     Ok(links)
 }
 
-/// An end of a link: a member, or the clients.
-fn party(value: &Value, nodes: &[NodeId]) -> Result<Party, String> {
+/// An end of a link: members, or the clients.
+fn parties(value: &Value, pool: &Pool<'_>) -> Result<Vec<Party>, String> {
     if value.str() == Some("clients") {
-        return Ok(Party::Clients);
+        return Ok(vec![Party::Clients]);
     }
-    node(value, nodes).map(Party::Node)
+    Ok(pool.named(value)?.into_iter().map(Party::Node).collect())
 }
 
 fn node_of(party: Party) -> Option<NodeId> {

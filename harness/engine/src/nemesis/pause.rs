@@ -29,6 +29,9 @@ async fn pause(cluster: Arc<Cluster>, nodes: Vec<NodeId>) -> Result<Active, Stri
                 let pids: Vec<_> = pids.iter().map(ToString::to_string).collect();
                 paused.push(format!("{node} (pid {}) paused", pids.join(", ")));
             }
+            Ok(None) if cluster.awaits_restart(*node) && !cluster.is_held(*node, Hold::Down) => {
+                paused.push(format!("{node} had exited and is paused when it restarts"));
+            }
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, %node, "cannot be paused"),
         }

@@ -11,9 +11,7 @@ use super::active::{Active, Effect, inject, none_failed};
 use super::args::{duration, time};
 use super::choices::Choices;
 use super::kill::GRACE;
-use super::lifecycle::{
-    HealSignal, Termination, bring_up, end, start, start_unless, take_down, task,
-};
+use super::lifecycle::{HealSignal, Termination, bring_up, end, start, take_down, task};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 
@@ -199,7 +197,7 @@ async fn kill_on_start(
         // Nodes that another fault keeps down too must not be started here.
         let mut ours = Vec::new();
         for node in &nodes {
-            match start_unless(&cluster, *node, Duration::ZERO, 1).await {
+            match cluster.start_unless(*node, Duration::ZERO, 1).await {
                 Ok(true) => ours.push(*node),
                 Ok(false) => {}
                 Err(error) => failed = Some(error),

@@ -32,6 +32,10 @@ pub struct Style {
     /// How long the system takes to replace a lost node, or to serve again after a restart. It
     /// replaces the failure timeout that the target reports.
     pub failover: Option<Duration>,
+    /// The only nodes or roles that faults select, as written.
+    pub(super) nodes: Option<Value>,
+    /// The nodes or roles that faults never select, as written.
+    pub(super) spare: Option<Value>,
     /// No two faults that remove nodes from the quorum affect the same node at once: a node that is
     /// down cannot be paused. Always set if danso chooses the times.
     pub(super) apart: bool,
@@ -104,6 +108,11 @@ pub const SETTINGS: &[Arg] = &[
     )
     .computed("as the target reports, or 500ms")
     .example(r#""5s""#),
+    Arg::new("nodes", ArgKind::Names, "the only nodes or roles that faults select")
+        .computed("all nodes")
+        .example(r#"["hotel", "car"]"#),
+    Arg::new("spare", ArgKind::Names, "the nodes or roles that faults never select")
+        .example(r#""db""#),
     Arg::new(
         "swarm",
         ArgKind::Boolean,
@@ -141,6 +150,8 @@ impl Style {
             lasts: range(args, "lasts")?,
             gap: range(args, "gap")?,
             failover: args.duration("failover")?,
+            nodes: args.get("nodes").cloned(),
+            spare: args.get("spare").cloned(),
             apart: false,
             swarm: args.flag("swarm")?,
         };

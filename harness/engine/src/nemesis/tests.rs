@@ -4,6 +4,7 @@ use danso_vocab::{Nodes, Start};
 
 mod declarations;
 mod platform;
+mod roles;
 
 fn args(entries: &[(&str, Value)]) -> BTreeMap<String, Value> {
     entries.iter().map(|(k, v)| ((*k).to_owned(), v.clone())).collect()

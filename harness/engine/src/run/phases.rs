@@ -8,6 +8,7 @@ use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, warning};
 use futures_util::future::join_all;
 
 use super::{Controller, RunError, RunStats};
+use crate::cluster::NOT_RECOVERED;
 use crate::collect::collect;
 use crate::target::Fut;
 use crate::{observe, redact, task};
@@ -21,8 +22,7 @@ impl Controller {
     /// Performs the whole run, and stops the cluster however it ends.
     pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<RunStats, RunError> {
         warnings.iter().for_each(|warning| self.note(warning.clone()));
-        let elsewhere = self.setup.network.remote().is_some();
-        let listener = observe::nodes(elsewhere, self.recorder.clone());
+        let listener = observe::nodes(&self.cluster, self.recorder.clone());
         self.cluster.processes.listen(Some(listener));
         let mut result = match self.set_up_remote().await {
             Ok(()) => self.phases().await,
@@ -161,22 +161,16 @@ impl Controller {
     /// Starts the nodes that are down and waits until all are ready. Faults are healed by now.
     async fn heal(&self) {
         self.phase("heal");
-        for node in self.cluster.nodes() {
-            if self.cluster.processes.pid(node).is_none()
-                && let Err(error) = self.cluster.start(node)
-            {
-                tracing::warn!(%node, error, "cannot be started again");
-            }
-        }
         let nodes = self.cluster.nodes();
-        let recovering = join_all(nodes.iter().map(|n| self.cluster.ready(*n, self.recovery(*n))));
+        let recovering =
+            join_all(nodes.iter().map(|n| self.cluster.recover(*n, self.recovery(*n))));
         let recovered = tokio::select! {
             recovered = recovering => recovered,
             () = self.setup.interrupt.wait() => return,
         };
         for (node, served) in nodes.into_iter().zip(recovered) {
             if let Err(reason) = served {
-                self.note(Note::new("not-recovered", reason).nodes([node]));
+                self.note(Note::new(NOT_RECOVERED, reason).nodes([node]));
             }
         }
     }

@@ -28,11 +28,11 @@ pub(super) fn render(record: &Record<'_>) -> Markup {
 }
 
 fn render_log(record: &Record<'_>, log: &NodeLog) -> Markup {
-    let name = inert::clip(&log.name, 60);
+    let name = format!("{} of {}", inert::clip(&log.name, 60), record.names().name(log.node));
     html! {
-        @if let Some(lines) = &log.around { (around(record, log, &name, lines)) }
+        @if let Some(lines) = &log.around { (around(record, &name, lines)) }
         details {
-            summary { (name) " of " (log.node) ", last lines" }
+            summary { (name) ", last lines" }
             @if log.tail.trim().is_empty() { p .none { "The log is empty." } }
             @else { pre .tail tabindex="0" { (inert::block(&log.tail, MAX_TAIL_BYTES)) } }
         }
@@ -46,13 +46,13 @@ fn is_unaligned(record: &Record<'_>) -> bool {
     has_periods && record.logs.iter().any(|log| log.around.is_none() && !log.tail.trim().is_empty())
 }
 
-fn around(record: &Record<'_>, log: &NodeLog, name: &str, lines: &[Stamped]) -> Markup {
+fn around(record: &Record<'_>, name: &str, lines: &[Stamped]) -> Markup {
     if lines.is_empty() {
-        return html! { p .none { (name) " of " (log.node) " has no lines around anomalies, faults and crashes." } };
+        return html! { p .none { (name) " has no lines around anomalies, faults and crashes." } };
     }
     html! {
         details {
-            summary { (name) " of " (log.node) " around anomalies, faults and crashes (" (lines.len().min(MAX_LINES)) @if lines.len() == 1 { " line)" } @else { " lines)" } }
+            summary { (name) " around anomalies, faults and crashes (" (lines.len().min(MAX_LINES)) @if lines.len() == 1 { " line)" } @else { " lines)" } }
             p .none { "Selected by the timestamps in the log, which come from the node's own clock." }
             ol .stamped {
                 @for Stamped { time, line } in lines.iter().take(MAX_LINES) {

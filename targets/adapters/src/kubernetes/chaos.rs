@@ -86,7 +86,7 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
                 ends.any(|end| end.str() == Some("clients"))
             };
             let why = "clients are not pods, and NetworkChaos is used only between pods";
-            if !matches!(word("with"), None | Some("peers")) {
+            if args.get("with").is_some_and(|with| with.str() != Some("peers")) {
                 return not("with", why);
             }
             if let Some(name) = ["links", "cut"].iter().find(clients) {

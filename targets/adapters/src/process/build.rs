@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 use std::sync::Arc;
+use std::time::Duration;
 
 use danso_engine::target::StopPolicy;
 use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
-use super::config::{ListNodes, ProcessConfig, RoleConfig, StopConfig};
+use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
 use super::{ProcessTarget, READY_TIMEOUT, RoleSpec};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
@@ -20,6 +21,9 @@ use crate::{ConfigError, DeclaredTarget, SEEDS, Settings, split_settings};
 
 /// The actions that faults request of nodes.
 const HOOKS: [&str; 6] = ["leave", "join", "equivocate", "replay", "withhold", "behave"];
+
+/// How long after its exit a node is started again, by default: `RestartSec` of systemd.
+const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// Creates the target from its settings. `client` determines the protocol of clients, and the role
 /// they use if it is only one.
@@ -105,6 +109,8 @@ fn describe(
         primary: table.primary.clone(),
         ready_timeout: table.ready_timeout,
         stop: table.stop.clone(),
+        restart: table.restart,
+        restart_delay: table.restart_delay,
         ..RoleConfig::default()
     };
     // An error in a common setting is reported at its own place, not at the first role's.
@@ -146,6 +152,7 @@ fn describe(
     Ok(ProcessTarget {
         ports,
         order: table.start,
+        has_roles: !table.role.is_empty(),
         setup: commands(table.setup.as_slice(), "setup")?,
         teardown: commands(table.teardown.as_slice(), "teardown")?,
         // Targets are built a few times and exist until the end.
@@ -199,7 +206,10 @@ fn recipe(
     };
     let ports = [&role.ports, &common.ports].into_iter().find(|ports| !ports.is_empty());
     let logs = if role.logs.is_empty() { &common.logs } else { &role.logs };
+    let restarts = role.restart.or(common.restart) == Some(Restart::Always);
+    let restart_delay = role.restart_delay.or(common.restart_delay).map_or(RESTART_DELAY, |t| t.0);
     Ok(RoleSpec {
+        restart_delay: restarts.then_some(restart_delay),
         command: command
             .iter()
             .enumerate()

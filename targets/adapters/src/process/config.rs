@@ -62,6 +62,14 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT", "grace": "5s" }]))]
     pub(super) stop: StopConfig,
+    /// What happens when a node exits on its own. With `no`, that is the anomaly `node-crashed`.
+    /// With `always`, danso starts it again, as systemd would.
+    #[schemars(extend("default" = "no", "examples" = ["always"]))]
+    pub(super) restart: Option<Restart>,
+    /// How long after its exit a node is started again. While it keeps exiting, the delay doubles up
+    /// to a second.
+    #[schemars(extend("default" = "100ms", "examples" = ["2s"]))]
+    pub(super) restart_delay: Option<Timeout>,
     /// Whether each node has its own `/tmp`, `/dev/shm` and `/run`.
     #[schemars(extend("default" = true, "examples" = [false]))]
     pub(super) private_tmp: Option<bool>,
@@ -104,7 +112,8 @@ pub(super) struct ProcessConfig {
 #[schemars(rename = "Role")]
 #[schemars(transform = config::READY_TIMEOUT.alias())]
 pub(super) struct RoleConfig {
-    /// The name of the role, as in `{role}` and `{store:1.addr}`.
+    /// The name of the role, as in `{role}`, `{store:1.addr}` and `nodes = "store"` of faults. It is
+    /// also a host name of these nodes.
     #[schemars(extend("examples" = ["store"]))]
     pub(super) name: String,
     /// The number of nodes with this role.
@@ -125,6 +134,12 @@ pub(super) struct RoleConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT" }]))]
     pub(super) stop: StopConfig,
+    /// Whether these nodes are started again when they exit on their own.
+    #[schemars(extend("examples" = ["always"]))]
+    pub(super) restart: Option<Restart>,
+    /// How long after their exit these nodes are started again.
+    #[schemars(extend("examples" = ["2s"]))]
+    pub(super) restart_delay: Option<Timeout>,
     /// The program of these nodes and its arguments.
     #[schemars(extend("examples" = [["./front", "--store={store:1.addr}"]]))]
     pub(super) command: Option<Vec<String>>,
@@ -160,6 +175,15 @@ pub(super) enum StartOrder {
     Together,
     OneByOne,
     ByRole,
+}
+
+/// Whether a node that exits on its own is started again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum Restart {
+    No,
+    Always,
 }
 
 /// A placeholder that expands to a text with an entry for each node.

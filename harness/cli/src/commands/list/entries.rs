@@ -193,6 +193,7 @@ fn checkers() -> anyhow::Result<Vec<Group>> {
     }
     let of_runs = [
         ("nodes", "no node terminated unexpectedly"),
+        ("restarts", "nodes with restart = \"always\" that exited stayed up again"),
         ("availability", "as many operations succeeded as the test file requires"),
         ("coverage", "the run tested something: operations succeeded, faults took effect"),
     ];

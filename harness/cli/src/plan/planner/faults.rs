@@ -39,6 +39,8 @@ pub(super) fn draw(
     let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
     let style = Style::parse(&spec.schedule, &known)
         .map_err(|e| spec.blame(Some(ErrorSubject::Schedule), &e.to_string()))?;
+    let spared = nemesis::spared_by(&style, &context)
+        .map_err(|e| spec.blame(Some(ErrorSubject::Schedule), &e.to_string()))?;
     let fits = |n: &Nemesis| nemesis::available(n, &Default::default(), &context);
     let mut rng = rng.split("faults");
     match &spec.faults {
@@ -79,8 +81,10 @@ pub(super) fn draw(
                     return Err(blame(no_such("fault", &request.kind, &known)));
                 }
                 let mut rng = rng.split(&i.to_string());
+                let request = request.clone().sparing(&spared);
                 injections.extend(
-                    nemesis::draw(request, &context, &mut rng).map_err(|e| blame(e.to_string()))?,
+                    nemesis::draw(&request, &context, &mut rng)
+                        .map_err(|e| blame(e.to_string()))?,
                 );
             }
             Ok(nemesis::arrange(injections, &style, &context))

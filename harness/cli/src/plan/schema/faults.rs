@@ -86,9 +86,12 @@ fn value(kind: ArgKind) -> Json {
         | ArgKind::Percent
         | ArgKind::Bandwidth
         | ArgKind::Node => text,
-        ArgKind::Durations | ArgKind::DurationRange | ArgKind::Patterns | ArgKind::Selector => {
-            one_or_list(&text)
-        }
+        ArgKind::Durations
+        | ArgKind::DurationRange
+        | ArgKind::Patterns
+        | ArgKind::Selector
+        | ArgKind::Names
+        | ArgKind::WordOrNames(_) => one_or_list(&text),
         ArgKind::Factor => json!({ "type": ["integer", "string"] }),
         ArgKind::NodeLists => list(&list(&text)),
         ArgKind::KindSets => json!({ "anyOf": [{ "type": "boolean" }, list(&list(&text))] }),

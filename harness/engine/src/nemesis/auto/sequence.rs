@@ -147,7 +147,7 @@ impl Planner<'_> {
     fn slow_links(&self, delay: &Nemesis, rng: &mut Rng) -> Result<Fault, String> {
         let by = format!("{}ms", rng.between(20, 60)).into();
         let args = [("nodes".to_owned(), "all".into()), ("by".to_owned(), by)].into();
-        delay.draw(&args, self.context, rng)
+        self.draw(delay, &args, rng)
     }
 
     fn isolate_impaired_leader(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
@@ -286,10 +286,7 @@ impl Planner<'_> {
     fn combines(&self) -> bool {
         let Style { at_once, exclusive, keep_quorum, lasts, .. } = self.style;
         let two = at_once.is_none_or(|most| most > 1);
-        two && exclusive.is_empty()
-            && !keep_quorum
-            && lasts.is_none()
-            && self.context.nodes.len() > 2
+        two && exclusive.is_empty() && !keep_quorum && lasts.is_none() && self.nodes.len() > 2
     }
 
     /// A single fault of one of these kinds.
@@ -313,7 +310,7 @@ impl Planner<'_> {
     }
 
     fn shuffled(&self, rng: &mut Rng) -> Vec<NodeId> {
-        let mut nodes = self.context.nodes.to_vec();
+        let mut nodes = self.nodes.clone();
         rng.shuffle(&mut nodes);
         nodes
     }

@@ -53,7 +53,7 @@ fn examples_words_and_bounds_are_accepted_and_other_values_rejected() {
     for (nemesis, arg) in all_args() {
         let (mut valid, mut invalid) = (vec![parse(arg.example)], vec![parse("{}")]);
         match arg.kind {
-            ArgKind::Word(words) | ArgKind::Words(words) => {
+            ArgKind::Word(words) | ArgKind::Words(words) | ArgKind::WordOrNames(words) => {
                 valid.extend(words.iter().map(|word| Value::from(*word)));
                 invalid.push("other".into());
             }

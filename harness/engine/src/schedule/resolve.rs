@@ -1,0 +1,84 @@
+//! Resolves the nodes that a fault affects, at the time it begins.
+
+use std::time::Duration;
+
+use danso_vocab::{Fault, NodeId, Nodes};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::cluster::Cluster;
+use crate::nemesis;
+
+/// How often the leader is queried while none is found.
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The nodes of a fault whose window lasts until `end`.
+pub(super) async fn resolve_nodes(
+    fault: &Fault,
+    log_source: Option<NodeId>,
+    cluster: &Cluster,
+    end: Instant,
+) -> Result<Vec<NodeId>, String> {
+    match &fault.nodes {
+        // A stored plan may name nodes that are not members.
+        Nodes::These(nodes) => {
+            nodes.iter().try_for_each(|n| cluster.member(*n).map(drop))?;
+            Ok(nodes.clone())
+        }
+        Nodes::Speaker => log_source.map(|s| vec![s]).ok_or_else(|| {
+            "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\""
+                .to_owned()
+        }),
+        Nodes::Primaries | Nodes::Follower | Nodes::Followers | Nodes::Winner => {
+            by_leaders(fault, cluster, end).await
+        }
+    }
+}
+
+/// The nodes of a selector that depends on which nodes lead.
+async fn by_leaders(fault: &Fault, cluster: &Cluster, end: Instant) -> Result<Vec<NodeId>, String> {
+    let (nodes, spared) = (&fault.nodes, nemesis::spared(fault));
+    let mut pool = cluster.nodes();
+    pool.retain(|node| !spared.contains(node));
+    let first_of_pool = *pool.first().ok_or("all nodes are spared")?;
+    // The nodes that may count as leaders. Followers may follow a spared node of their role.
+    let mut leading = pool.clone();
+    if matches!(nodes, Nodes::Follower | Nodes::Followers) {
+        let role = |node: &NodeId| cluster.roles.of(*node);
+        leading.extend(spared.iter().filter(|node| pool.iter().any(|n| role(n) == role(node))));
+    }
+    let instead = nemesis::without_leader(fault);
+    let instead = instead.map(|node| if spared.contains(&node) { first_of_pool } else { node });
+    // Most of the window is left for the fault itself.
+    let leader_deadline = Instant::now() + end.saturating_duration_since(Instant::now()) / 4;
+    loop {
+        let mut primaries = match instead {
+            // A node that is paused or cut off may take long to answer.
+            Some(_) => timeout_at(leader_deadline, cluster.primaries()).await.unwrap_or_default(),
+            None => cluster.primaries().await,
+        };
+        primaries.retain(|node| leading.contains(node));
+        let last_leader = cluster.last_leader(&leading);
+        if let (Nodes::Winner, Some(last_leader)) = (nodes, last_leader) {
+            return Ok(vec![last_leader]);
+        }
+        if let Some(first) = primaries.first() {
+            return Ok(match nodes {
+                Nodes::Follower => {
+                    vec![pool.into_iter().find(|node| node > first).unwrap_or(first_of_pool)]
+                }
+                Nodes::Followers => pool.into_iter().filter(|n| !primaries.contains(n)).collect(),
+                _ => nemesis::chosen_primaries(fault, primaries),
+            });
+        }
+        if let Some(node) = instead
+            && (last_leader.is_none() || Instant::now() >= leader_deadline)
+        {
+            let last = last_leader.filter(|_| *nodes == Nodes::Primaries);
+            return cluster.member(last.unwrap_or(node)).map(|member| vec![member.id]);
+        }
+        if Instant::now() >= end {
+            return Err("no leader was found during the fault window".to_owned());
+        }
+        sleep(LEADER_POLL_INTERVAL).await;
+    }
+}

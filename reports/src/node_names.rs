@@ -1,0 +1,128 @@
+//! [`NodeNames`]: nodes as users know them, `hotel/n3`.
+
+use danso_vocab::{Fault, NodeId, Nodes, Plan, Value};
+
+use crate::inert;
+
+/// The most characters of a role's name that are shown.
+const MAX_ROLE_CHARS: usize = 40;
+/// The most nodes of a target with roles.
+const MAX_NODES: usize = 100;
+
+/// The role of each node, in order; empty if the target has no roles.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NodeNames(Vec<String>);
+
+impl NodeNames {
+    /// The names in a run with this plan.
+    pub fn new(plan: Option<&Plan>) -> NodeNames {
+        let roles = plan.and_then(|plan| plan.target.options.get("role")?.list());
+        let nodes = roles.unwrap_or_default().iter().flat_map(|role| {
+            let name = role.get("name").and_then(Value::str).unwrap_or_default();
+            let count = role.get("nodes").and_then(|count| usize::try_from(count.int()?).ok());
+            std::iter::repeat_n(inert::clip(name, MAX_ROLE_CHARS), count.unwrap_or_default())
+        });
+        NodeNames(nodes.take(MAX_NODES).collect())
+    }
+
+    /// The role of each node, in order.
+    pub(crate) fn roles(&self) -> &[String] {
+        &self.0
+    }
+
+    pub(crate) fn role(&self, node: NodeId) -> Option<&str> {
+        self.0.get(usize::from(node.0).checked_sub(1)?).map(String::as_str)
+    }
+
+    /// `hotel/n3`, or `n3` if it has no role.
+    pub fn name(&self, node: NodeId) -> String {
+        self.role(node).map_or_else(|| node.to_string(), |role| format!("{role}/{node}"))
+    }
+
+    /// The names of these nodes.
+    pub fn join(&self, nodes: &[NodeId], separator: &str) -> String {
+        nodes.iter().map(|node| self.name(*node)).collect::<Vec<_>>().join(separator)
+    }
+
+    /// The nodes that a planned fault selects: `web/n2,web/n3`, `the current leaders of db`.
+    pub fn selected(&self, fault: &Fault, separator: &str) -> String {
+        let words = match &fault.nodes {
+            Nodes::These(nodes) => return self.join(nodes, separator),
+            Nodes::Primaries if fault.args.get("primary").is_some() => {
+                "one of the current leaders".to_owned()
+            }
+            later => later.to_string(),
+        };
+        let spared = fault.args.get("spare").and_then(Value::list).unwrap_or_default().iter();
+        let spared: Vec<NodeId> = spared.filter_map(|node| node.str()?.parse().ok()).collect();
+        if spared.is_empty() {
+            return words;
+        }
+        let left = (1..).map(NodeId).zip(&self.0).filter(|(node, _)| !spared.contains(node));
+        let mut roles: Vec<&str> = left.map(|(_, role)| role.as_str()).collect();
+        roles.dedup();
+        let whole = |node: &NodeId| self.role(*node).is_some_and(|role| !roles.contains(&role));
+        match spared.iter().all(whole) {
+            true => format!("{words} among {}", roles.join(", ")),
+            false => format!("{words} except {}", self.join(&spared, separator)),
+        }
+    }
+
+    /// A sentence of danso in which each `n3` has its role. Quoted text, parts of paths and words
+    /// for which `is_data` is true stay as they are.
+    pub fn annotate(&self, text: &str, is_data: &dyn Fn(&str) -> bool) -> String {
+        let in_word = |c: char| c.is_alphanumeric() || "-_/\\=@".contains(c);
+        let (mut out, mut rest, mut quote) = (String::new(), text, None);
+        while let Some(first) = rest.chars().next() {
+            let end = rest.find(|c| !in_word(c)).unwrap_or(rest.len()).max(first.len_utf8());
+            let (word, after) = rest.split_at(end);
+            // As in a host name or an address.
+            let continues = after.strip_prefix(['.', ':']).is_some_and(|s| s.starts_with(in_word));
+            match word.parse::<NodeId>().ok().and_then(|node| self.role(node)) {
+                Some(role) if quote.is_none() && !continues && !is_data(word) => {
+                    out.extend([role, "/"]);
+                }
+                _ if quote == Some(first) => quote = None,
+                _ if quote.is_none() && "`\"".contains(first) => quote = Some(first),
+                _ => {}
+            }
+            out.push_str(word);
+            rest = after;
+        }
+        out
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names() -> NodeNames {
+        NodeNames(["db", "db", "web"].map(str::to_owned).into())
+    }
+
+    #[test]
+    fn only_names_of_nodes_get_their_role() {
+        let annotated = |text| names().annotate(text, &|word| word == "n2");
+        assert_eq!(
+            annotated("n1 (pid 7), n3: é n4, n2 → n3."),
+            "db/n1 (pid 7), web/n3: é n4, n2 → web/n3."
+        );
+        for text in ["db/n1 nodes/n3/data n1-a n1:80 n1.log xn1", "`n1 \"a\" n1` \"n3\"", ""] {
+            assert_eq!(annotated(text), text);
+        }
+        assert_eq!(annotated("`n1` n1"), "`n1` db/n1");
+    }
+
+    #[test]
+    fn late_selectors_name_their_roles() {
+        let selected = |spare: &[&str]| {
+            let spare = Value::List(spare.iter().map(|node| (*node).into()).collect());
+            let args = Value::from_entries([("spare", spare)]);
+            names().selected(&Fault { kind: "kill".into(), nodes: Nodes::Primaries, args }, ",")
+        };
+        assert_eq!(selected(&[]), "the current leaders");
+        assert_eq!(selected(&["n3"]), "the current leaders among db");
+        assert_eq!(selected(&["n1", "n3"]), "the current leaders except db/n1,web/n3");
+    }
+}
