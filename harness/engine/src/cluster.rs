@@ -17,6 +17,7 @@ pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
 use crate::access;
 use crate::clock::Clocks;
 use crate::disk::Disks;
+use crate::inspect::assertions::Assertions;
 use crate::leaders::{self, Leaders};
 use crate::network::{Network, Party};
 use crate::process::cgroup::Groups;
@@ -57,6 +58,8 @@ pub struct Cluster {
     pub groups: Option<Groups>,
     /// Their temporary folders, if these are private.
     pub(crate) tmp: Option<Arc<PrivateTmp>>,
+    /// The assertions of their programs, if the run reads them.
+    pub(crate) assertions: Option<Arc<Assertions>>,
     pub(crate) leaders: Leaders,
     pub(crate) run_dir: RunDir,
     /// The policies that faults apply to links.
@@ -101,6 +104,7 @@ impl Cluster {
             lowered_limits: LoweredLimits::default(),
             groups: None,
             tmp: None,
+            assertions: None,
             leaders: Leaders::default(),
             run_dir,
             shaper,
@@ -179,6 +183,12 @@ impl Cluster {
         let mut spec = LaunchSpec::new(command, data);
         spec.name = node.to_string();
         spec.delay = delay;
+        if let Some(assertions) =
+            self.assertions.as_ref().filter(|_| self.network.remote().is_none())
+        {
+            let equipped = assertions.equip(node, &logs, spec.user, &mut spec.env);
+            equipped.map_err(|e| format!("{node}: its file of assertions: {e}"))?;
+        }
         spec.limits = self.lowered_limits.for_node(node);
         spec.cgroups = self.groups.as_ref().map(|g| g.for_node(node)).unwrap_or_default();
         spec.network = self.network.namespace(node);

@@ -22,15 +22,8 @@ pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
         return;
     }
     for member in &cluster.members {
-        let (data, seen) = (&member.data, cluster.data(member.id));
         for pattern in cluster.target.logs(member) {
-            // Processes outside the node may see its data under another path.
-            let path = match (Path::new(&pattern).strip_prefix(data), &cluster.tmp) {
-                (Ok(rest), _) => seen.join(rest),
-                (Err(_), Some(tmp)) => tmp.seen(member.id, Path::new(&pattern)),
-                (Err(_), None) => pattern.into(),
-            };
-            let pattern = path.to_string_lossy().into_owned();
+            let pattern = local_pattern(cluster, member, &pattern);
             let found = match glob::glob(&pattern) {
                 Ok(found) => found.flatten().filter(|path| path.is_file()),
                 Err(error) => {
@@ -45,6 +38,16 @@ pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
             }
         }
     }
+}
+
+/// A pattern of files of a node on this machine, with the paths that processes outside the node see.
+pub(crate) fn local_pattern(cluster: &Cluster, member: &Member, pattern: &str) -> String {
+    let path = match (Path::new(pattern).strip_prefix(&member.data), &cluster.tmp) {
+        (Ok(rest), _) => cluster.data(member.id).join(rest),
+        (Err(_), Some(tmp)) => tmp.seen(member.id, Path::new(pattern)),
+        (Err(_), None) => pattern.into(),
+    };
+    path.to_string_lossy().into_owned()
 }
 
 /// Copies the log files of a node on another machine.

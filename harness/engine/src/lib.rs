@@ -26,6 +26,7 @@
 //! | `interpreter` | workers that drive clients from generators |
 //! | [`deadline`] | the timeout of the current operation, for clients |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
+//! | [`inspect`] | the user's checks, and the logs and assertions of nodes |
 //! | [`mod@run`] | all phases of a run, in order |
 //! | [`task`] | starts tasks and threads |
 //! | [`run_dir`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
@@ -41,6 +42,7 @@ pub mod disk;
 #[doc(hidden)]
 pub mod fuzz;
 mod helper;
+pub mod inspect;
 pub mod internal;
 mod interpreter;
 mod leaders;

@@ -15,6 +15,7 @@ pub struct Monitor {
     fail: AtomicU64,
     info: AtomicU64,
     phase: Mutex<String>,
+    detail: Mutex<Option<String>>,
     active: Mutex<BTreeMap<FaultId, String>>,
 }
 
@@ -28,9 +29,19 @@ impl Monitor {
         }
     }
 
-    /// The current phase: `starting`, `load`, `heal`, `closing`, `end` or `stopping`.
+    /// The current phase: `starting`, `load`, `heal`, `closing`, `end`, `checks` or `stopping`.
     pub fn phase(&self) -> String {
         lock(&self.phase).clone()
+    }
+
+    /// What the current phase is waiting for, if that is known.
+    pub fn detail(&self) -> Option<String> {
+        lock(&self.detail).clone()
+    }
+
+    /// Sets [`Monitor::detail`] until the next phase begins.
+    pub fn set_detail(&self, detail: Option<String>) {
+        *lock(&self.detail) = detail;
     }
 
     /// The faults active now, in words.
@@ -49,6 +60,7 @@ impl Monitor {
 
     pub(crate) fn enter(&self, phase: &str) {
         phase.clone_into(&mut lock(&self.phase));
+        self.set_detail(None);
     }
 
     pub(crate) fn fault(&self, id: FaultId, words: Option<String>) {

@@ -4,8 +4,10 @@
 //! | --- | --- |
 //! | `phases` | the order of the phases; starting, healing and stopping the cluster |
 //! | `workers` | the load and the closing operations |
+//! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `remote` | what a run creates and removes on other machines |
 
+mod inspect;
 mod phases;
 mod remote;
 mod workers;
@@ -20,6 +22,8 @@ use danso_vocab::event::note;
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
 
 use crate::cluster::Cluster;
+use crate::inspect::Inspection;
+use crate::inspect::assertions::Assertions;
 use crate::network::{Network, Party};
 use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
@@ -29,7 +33,7 @@ use crate::target::{Connect, Member, Printed, Target};
 use crate::task;
 use crate::undo::UndoLog;
 
-/// How long the closing operations may take beyond their own timeouts.
+/// The usual [`Setup::closing_timeout`].
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the generator of a worker.
@@ -51,6 +55,10 @@ pub struct Setup {
     pub load: Generators,
     /// What workers do after all faults are healed.
     pub closing: Generators,
+    /// How long the closing operations may take beyond their own timeouts.
+    pub closing_timeout: Duration,
+    /// The checks, and what to look for in the logs and assertions of nodes.
+    pub inspection: Arc<Inspection>,
     /// Operations without side effects.
     pub reads: BTreeSet<&'static str>,
     /// How to end it early.
@@ -132,6 +140,9 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
     let warnings = cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
+    if setup.inspection.assertions {
+        cluster.assertions.insert(Assertions::new(recorder.clone())).follow().map_err(internal)?;
+    }
     let cluster = Arc::new(cluster);
     let control = setup.network.runtime(Party::Control);
     let retry_policy =

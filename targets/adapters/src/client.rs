@@ -14,6 +14,7 @@ pub(crate) mod nats;
 mod op;
 #[cfg(feature = "postgres")]
 mod postgres;
+pub(crate) mod query;
 #[cfg(feature = "redis")]
 pub(crate) mod redis;
 mod router;

@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | [`KINDS`] | kinds of targets a test file can describe: `[target]` |
 //! | [`client`] | client protocols: `[client]` |
+//! | [`check`] | commands and queries that run after healing: `[[check]]` |
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
 //! | `template` | `{ip}`, `{key|base64}`: placeholders and their values |
 //! | `pipeline` | `json | at /value | int`: the meaning of a response |
@@ -16,6 +17,7 @@
 //! `client` is its `[client]`, `dir` the folder of the file. A [`ConfigError`] names the setting it
 //! belongs to.
 
+pub mod check;
 pub mod client;
 mod cluster_view;
 mod config;

@@ -190,7 +190,8 @@ impl Target for Ssh {
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
         let (on_host, remote) = self.on_host(node)?;
-        let Some(command) = self.remote_command(&on_host)? else { return Ok(Vec::new()) };
+        let Some(mut command) = self.remote_command(&on_host)? else { return Ok(Vec::new()) };
+        command.env.extend(danso_engine::inspect::remote_sdk_output(&on_host));
         let files = self.inner.files(&on_host)?.into_iter();
         let files: Vec<_> = files.map(|(p, t)| (p.to_string_lossy().into_owned(), t)).collect();
         let script = script::node(&remote.folder(node.id), &command, &files);

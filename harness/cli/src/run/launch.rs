@@ -162,6 +162,8 @@ impl Launch<'_> {
             connect: connect.clone(),
             load,
             closing,
+            closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
+            inspection: Arc::default(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),
             observer: None,

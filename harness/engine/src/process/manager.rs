@@ -59,6 +59,10 @@ impl Running {
     }
 }
 
+/// Wraps an output of a node, `stdout` or `stderr`, to see all that is read from it.
+type OutputTap = Box<dyn Fn(NodeId, &str, Pipe) -> Pipe + Send + Sync>;
+type Pipe = Box<dyn io::Read + Send>;
+
 /// Starts, watches, pauses and kills the processes of a run.
 pub struct ProcessManager {
     exe: PathBuf,
@@ -69,6 +73,7 @@ pub struct ProcessManager {
     running: Mutex<BTreeMap<NodeId, Running>>,
     events: NodeEvents,
     lines: broadcast::Sender<LogLine>,
+    tap: Mutex<Option<OutputTap>>,
 }
 
 impl ProcessManager {
@@ -86,6 +91,7 @@ impl ProcessManager {
             running: Mutex::default(),
             events: NodeEvents::default(),
             lines: broadcast::Sender::new(1024),
+            tap: Mutex::default(),
         })
     }
 
@@ -140,6 +146,12 @@ impl ProcessManager {
     /// Called before all nodes are stopped for good: their end is not reported as an event.
     pub(crate) fn close(&self) {
         self.events.close();
+    }
+
+    /// Passes the outputs of all later starts through `tap`, which misses nothing, unlike a slow
+    /// subscriber of [`ProcessManager::lines`].
+    pub(crate) fn tap(&self, tap: OutputTap) {
+        *lock(&self.tap) = Some(tap);
     }
 
     /// Subscribes to everything nodes print from now on.
@@ -218,7 +230,10 @@ impl ProcessManager {
         let out = child.stdout.take().map(|p| Box::new(p) as Box<dyn io::Read + Send>);
         let outputs = [("stderr", err, stderr.clone()), ("stdout", out, Tail::default())];
         for (name, pipe, tail) in outputs {
-            let Some(pipe) = pipe else { continue };
+            let Some(mut pipe) = pipe else { continue };
+            if let Some(tap) = &*lock(&self.tap) {
+                pipe = tap(node, name, pipe);
+            }
             let file = Mutex::new(LogFile::open(&logs.join(format!("{name}.log")))?);
             let lines = self.lines.clone();
             pumps.push(task::spawn_thread(format!("{node}-{name}"), move || {

@@ -24,6 +24,7 @@ impl Controller {
         warnings.iter().for_each(|warning| self.note(warning.clone()));
         let listener = observe::nodes(&self.cluster, self.recorder.clone());
         self.cluster.processes.listen(Some(listener));
+        let log_watch = self.watch_logs();
         let mut result = match self.set_up_remote().await {
             Ok(()) => self.phases().await,
             Err(error) => Err(RunError::Start(error)),
@@ -43,6 +44,7 @@ impl Controller {
             warnings.push(warning);
         }
         self.cluster.down().await;
+        self.finish_inspection(log_watch).await;
         collect(&self.cluster, &self.setup.run_dir).await;
         let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {
             let path = self.setup.run_dir.node(node);
@@ -95,6 +97,7 @@ impl Controller {
             self.note(Note::new(note::INTERRUPTED, reason.as_str()));
         }
         self.phase("end");
+        let interrupted = interrupted.or(self.run_checks().await);
         let isolation = match self.cluster.processes.isolation() {
             _ if self.setup.network.remote().is_some() => "a mark, on their machines".to_owned(),
             _ if self.setup.target.platform().is_some() => "the platform that runs them".to_owned(),

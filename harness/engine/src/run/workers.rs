@@ -9,7 +9,7 @@ use futures_util::future::select_all;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::{CLOSING_TIMEOUT, Controller, Generators, RunError};
+use super::{Controller, Generators, RunError};
 use crate::interpreter::{Pace, Worker, WorkerContext};
 use crate::network::Party;
 use crate::schedule::{self, InjectionContext};
@@ -129,7 +129,7 @@ impl Controller {
         tokio::pin!(working);
         tokio::select! {
             done = &mut working => return done.map(drop),
-            () = tokio::time::sleep(CLOSING_TIMEOUT) => {}
+            () = tokio::time::sleep(self.setup.closing_timeout) => {}
             () = self.setup.interrupt.wait() => {}
         }
         end.send_replace(true);

@@ -98,6 +98,8 @@ impl Run<'_> {
             exe: env!("CARGO_BIN_EXE_danso-internal").into(),
             load: Box::new(move |_| Box::new(Calls(f, count))),
             closing: Box::new(move |_| Box::new(Calls(last, closing))),
+            closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
+            inspection: Arc::default(),
             reads: ["peek"].into_iter().collect(),
             interrupt: Interrupt::default(),
             observer: None,

@@ -32,6 +32,7 @@ use schemars::JsonSchema;
 use self::connection::{Connection, Error};
 use self::warnings::Remains;
 use super::ClientKind;
+use super::query::DatabaseKind;
 use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
 use crate::template::plain;
 
@@ -47,6 +48,10 @@ pub(super) const KIND: ClientKind = ClientKind {
     build: sql::protocol::<MySql>,
     schema: sql::SqlConfig::json_schema,
 };
+
+/// The same database for checks.
+pub(super) const DATABASE: DatabaseKind =
+    DatabaseKind { name: KIND.name, port: 3306, open: sql::row_source::<MySql> };
 
 /// Errors that prove that a request had no effect.
 const DEFINITE: &[u16] = &[1213, 1205, 1020, 1047, 1290, 1792, 1836, 1054, 1064, 1146];

@@ -46,6 +46,7 @@ use self::cell::{Cell, Parameter};
 use self::metered::Metered;
 use self::pool::Pool;
 use super::ClientKind;
+use super::query::DatabaseKind;
 use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
 use crate::template::plain;
 use crate::tls::{Connector, Stream};
@@ -61,6 +62,10 @@ pub(super) const KIND: ClientKind = ClientKind {
     build: sql::protocol::<Postgres>,
     schema: sql::SqlConfig::json_schema,
 };
+
+/// The same database for checks.
+pub(super) const DATABASE: DatabaseKind =
+    DatabaseKind { name: KIND.name, port: 5432, open: sql::row_source::<Postgres> };
 
 /// Statements that have no effect when they fail, by their first keyword.
 const ATOMIC_STATEMENTS: &[&str] = &[

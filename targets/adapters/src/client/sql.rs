@@ -25,6 +25,7 @@
 //! | `keyword` | the kind of a statement |
 //! | `writes` | whether a single statement may have changed something |
 //! | `login` | the choice of the node, and the settings and tables that a session starts with |
+//! | `rows` | single queries, for checks |
 //! | `worker` | a client, and the outcomes of its operations |
 //!
 //! The definite errors of each database are in a table in its own module.
@@ -36,6 +37,7 @@ mod login;
 #[cfg(test)]
 #[cfg(all(feature = "mysql", feature = "postgres"))]
 mod outcomes;
+mod rows;
 mod session;
 #[cfg(test)]
 #[cfg(all(feature = "mysql", feature = "postgres"))]
@@ -54,6 +56,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
 use self::login::{Routing, Shared};
+pub(super) use self::rows::row_source;
 pub(super) use self::session::{Database, Login, Session, SqlError};
 pub(super) use self::statement::SqlResponse;
 use self::statement::{SqlOp, SqlOpConfig};

@@ -1,0 +1,119 @@
+//! The names in the command or query of a check, and the nodes that they refer to.
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+
+use danso_engine::names::fill;
+use danso_engine::target::{Member, Target};
+use danso_vocab::Value;
+
+use crate::config::no_such;
+use crate::template::Template;
+use crate::{ConfigError, Settings, names, secret};
+
+/// A command or query. Braces that are not around a name of the target belong to it, as those of
+/// `awk '{print}'` do.
+pub(super) struct CheckText {
+    text: String,
+    dir: PathBuf,
+}
+
+impl CheckText {
+    /// # Errors
+    /// If it is empty, or refers to a node or an environment variable that does not exist.
+    pub(super) fn new(text: &str, dir: &Path, settings: &Settings) -> Result<Self, ConfigError> {
+        if text.trim().is_empty() {
+            return Err(ConfigError::new("it is empty, so it would check nothing"));
+        }
+        fill_or_fail(text, |name| match name.split('|').next()? {
+            node if is_of_node(node) => names::known_to_client(settings, node).err().map(Err),
+            _ => variable(name),
+        })?;
+        Ok(CheckText { text: text.to_owned(), dir: dir.to_owned() })
+    }
+
+    /// The text with its names filled in for `node`. It may contain secrets.
+    ///
+    /// # Errors
+    /// If a name of a node has no value.
+    pub(super) fn fill(&self, target: &dyn Target, node: &Member) -> Result<String, String> {
+        fill_or_fail(&self.text, |name| {
+            let dir = || (name == "dir").then(|| self.dir.to_string_lossy().into_owned());
+            let missing = || is_of_node(name).then(|| Err(format!("there is no `{{{name}}}`")));
+            variable(name)
+                .or_else(|| target.placeholder(name, node).or_else(dir).map(Ok))
+                .or_else(missing)
+        })
+    }
+}
+
+/// Fills in the names that have a value; fails at the first whose value is an error.
+fn fill_or_fail(
+    text: &str,
+    value: impl Fn(&str) -> Option<Result<String, String>>,
+) -> Result<String, String> {
+    let failed = RefCell::new(None);
+    let keep = |error| {
+        failed.borrow_mut().get_or_insert(error);
+    };
+    let filled = fill(text, |name| value(name)?.map_err(keep).ok());
+    failed.into_inner().map_or(Ok(filled), Err)
+}
+
+/// Whether a name has the form of `db:1.ip`.
+fn is_of_node(name: &str) -> bool {
+    let is_word = |word: &str| {
+        word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-:|".contains(c))
+    };
+    let parts = name.split_once(':').and_then(|(role, rest)| Some((role, rest.split_once('.')?)));
+    parts.is_some_and(|(role, (n, of))| is_word(role) && n.parse::<u16>().is_ok() && is_word(of))
+}
+
+/// The value of `env:NAME`, with or without filters, which is a secret from now on.
+fn variable(name: &str) -> Option<Result<String, String>> {
+    name.starts_with("env:").then(|| {
+        let template = Template::new(&format!("{{{name}}}"), &|_| Ok(()))?;
+        secret::register_all(&template)?;
+        template.fill(None, &|name| secret::variable(name).unwrap_or(Ok(Value::Nil)))
+    })
+}
+
+/// The nodes that a check is about: those of a role, or all.
+pub(super) struct Place(Option<String>);
+
+impl Place {
+    /// # Errors
+    /// If the target has no such role.
+    pub(super) fn new(role: Option<String>, settings: &Settings) -> Result<Place, ConfigError> {
+        let roles = settings.get("role").and_then(Value::list).unwrap_or_default();
+        let roles: Vec<_> = roles.iter().filter_map(|role| role.get("name")?.str()).collect();
+        match role.as_deref() {
+            Some(_) if roles.is_empty() => {
+                Err(ConfigError::new("the target has no roles: remove `role`"))
+            }
+            Some(role) if !roles.contains(&role) => Err(no_such("role", role, &roles).into()),
+            _ => Ok(Place(role)),
+        }
+    }
+
+    /// This place if it is a role, and otherwise the other one.
+    pub(super) fn or(self, other: Place) -> Place {
+        Place(self.0.or(other.0))
+    }
+
+    /// Its nodes; at least one.
+    ///
+    /// # Errors
+    /// If it has none.
+    pub(super) fn nodes<'a>(
+        &self,
+        target: &dyn Target,
+        all: &'a [Member],
+    ) -> Result<Vec<&'a Member>, String> {
+        let is_here =
+            |node: &&Member| self.0.is_none() || target.placeholder("role", node) == self.0;
+        let nodes: Vec<_> = all.iter().filter(is_here).collect();
+        if nodes.is_empty() { Err("its role has no node".to_owned()) } else { Ok(nodes) }
+    }
+}
