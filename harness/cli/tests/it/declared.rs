@@ -2,6 +2,7 @@
 //! documented.
 
 mod roles;
+mod services;
 mod tmp;
 mod warnings;
 

@@ -1,5 +1,7 @@
 //! Builds a target that the test file describes, and verifies that its client supports the workload.
 
+mod routes;
+
 use std::collections::BTreeMap;
 
 use danso_adapters::{TargetKind, WorkloadAlias};
@@ -76,6 +78,9 @@ pub(super) fn resolve(
             let why = format!("{entry} is missing, which the workload {name} uses");
             return Err(spec.blame(Some(about), &why));
         }
+    }
+    if own.connect.is_none() {
+        routes::validate(spec, &options, workload, &params)?;
     }
     let (target, nodes) = (built.target, built.nodes);
     Ok(ResolvedTest { target, nodes, options, workload, params, network: kind.network })

@@ -99,7 +99,7 @@ fn roles_have_their_own_settings_and_lists_the_folders_of_their_nodes() {
     assert_eq!(of(1, "resolv"), "nameserver 127.0.0.1\n", "libevent rejects an empty file");
     let slow = ["--set", "target.role.1.patience=1ms", "--set", "target.role.1.ready=log never"];
     let said = danso(dir.path(), &[&["run", "t.toml"][..], &slow].concat());
-    said.exits(255).says("n2 does not serve after 1ms");
+    said.exits(255).says("web/n2 does not serve after 1ms");
 }
 
 #[test]
@@ -147,9 +147,9 @@ fn commands_of_faults_have_names_and_keep_their_braces_and_folder() {
     let elsewhere = tempfile::tempdir().unwrap();
     let (at, file) = (elsewhere.path(), dir.path().join("t.toml"));
     let file = file.to_str().unwrap();
-    danso(at, &["plan", file]).exits(0).says("F0 migrate n3");
+    danso(at, &["plan", file]).exits(0).says("F0 migrate web/n3");
     let said = danso(at, &["run", file]);
-    said.exits(0).says("F0 migrate n3");
+    said.exits(0).says("F0 migrate web/n3");
     assert!(!said.out.contains("1 of 1 faults took effect"), "{}", said.out);
     let run = latest(at);
     let address = |node| {

@@ -1,0 +1,47 @@
+//! Checks `[client.ops]` against the workload where the client cannot: that its operations exist,
+//! and that the roles to which calls go do.
+
+use std::collections::BTreeMap;
+
+use danso_adapters::client::check_role;
+use danso_vocab::{Params, Rng, Step, Value, WorkerInfo, Workload};
+
+use crate::plan::spec::{ErrorSubject, Spec, no_such};
+
+/// How many steps of the workload are tried.
+const SAMPLED_STEPS: usize = 200;
+
+/// Fails if an operation of the client is unknown, or a call of the workload would go to an unknown
+/// role.
+pub(super) fn validate(
+    spec: &Spec,
+    options: &BTreeMap<String, Value>,
+    workload: &Workload,
+    params: &BTreeMap<String, Value>,
+) -> anyhow::Result<()> {
+    let ops = options.get("client").and_then(|client| client.get("ops")?.map());
+    let Some(ops) = ops else { return Ok(()) };
+    let known: Vec<_> = workload.ops.iter().map(|op| op.f).collect();
+    if let Some(odd) = ops.keys().find(|f| !known.contains(&f.as_str())) {
+        let path = ErrorSubject::Setting(["client", "ops", odd].map(str::to_owned).into());
+        return Err(spec.blame(Some(path), &no_such("operation", odd, &known)));
+    }
+    if !ops.values().any(|op| op.get("role").or(op.get("client")).is_some()) {
+        return Ok(());
+    }
+    let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
+    // Invalid parameters are reported later.
+    let params = Params::complete(workload.params, params).ok();
+    let Some(mut load) = params.and_then(|params| (workload.generator)(&params, info).ok()) else {
+        return Ok(());
+    };
+    let mut rng = Rng::new(0);
+    for _ in 0..SAMPLED_STEPS {
+        if let Step::Invoke(call) = load.next(&mut rng) {
+            let checked = check_role(options, &call);
+            checked
+                .map_err(|error| spec.blame(Some(ErrorSubject::Setting(error.at)), &error.why))?;
+        }
+    }
+    Ok(())
+}
