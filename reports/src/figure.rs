@@ -10,15 +10,15 @@ pub(crate) mod lattice;
 mod layered;
 mod orders;
 
-use danso_vocab::Figure;
+use danso_vocab::{Anomaly, Figure};
 use maud::Markup;
 
 use crate::Record;
 
-/// The figure of the anomaly with this number; `None` if it is empty.
-pub(crate) fn render(record: &Record<'_>, figure: &Figure, number: usize) -> Option<Markup> {
-    match figure {
-        Figure::Orders(orders) => orders::render(record, orders),
+/// The figure of the anomaly with this number; `None` if it has none.
+pub(crate) fn render(record: &Record<'_>, anomaly: &Anomaly, number: usize) -> Option<Markup> {
+    match anomaly.figure.as_ref()? {
+        Figure::Orders(orders) => orders::render(record, orders, &anomaly.ops),
         Figure::Graph(graph) => graph::render(record, graph, number),
     }
 }

@@ -43,6 +43,7 @@ mod object;
 mod object_checker;
 pub mod polynomial;
 mod search;
+mod standalone;
 mod unwritten;
 mod violation;
 mod witness;
@@ -58,7 +59,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
-use danso_vocab::{Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
 
 pub use crate::verify::RemovalRules;
 use object::erased::{BoxedModel, ErasedModel};
@@ -121,6 +122,18 @@ pub trait Linearizability: Checker {
     /// Which operations must stay together in the object that the operations `about` touch; only in
     /// its beginning, if it can be `cut` after them.
     fn removal_rules(&self, history: &History, about: &[OpId], cut: bool) -> RemovalRules;
+
+    /// The rows of few operations that show an anomaly as a history of their own, which ends with
+    /// the completion of the anomaly's first operation. `None` if [`RemovalRules`] suffice.
+    fn standalone(
+        &self,
+        history: &History,
+        anomaly: &Anomaly,
+        limits: &Limits,
+    ) -> Option<Vec<u32>> {
+        let _ = (history, anomaly, limits);
+        None
+    }
 }
 
 impl<M: Model> Linearizability for Linearizable<M> {
@@ -130,6 +143,15 @@ impl<M: Model> Linearizability for Linearizable<M> {
 
     fn removal_rules(&self, history: &History, about: &[OpId], cut: bool) -> RemovalRules {
         self.decider.removal_rules(history, about, cut)
+    }
+
+    fn standalone(
+        &self,
+        history: &History,
+        anomaly: &Anomaly,
+        limits: &Limits,
+    ) -> Option<Vec<u32>> {
+        self.decider.standalone(history, anomaly, limits)
     }
 }
 

@@ -14,6 +14,10 @@
 //! removed until no single one can be (`minimize`): the result is 1-minimal, as in delta debugging
 //! (Zeller and Hildebrandt 2002).
 //!
+//! If the rules keep every change, since the model gives no hints, the checker chooses the part
+//! ([`Linearizability::standalone`]): the same operation is impossible in it, and the model expects
+//! the same of it.
+//!
 //! **The result.** At the end every operation is removed once more, alone. Either the rest is valid
 //! then, or it is not a witness: [`Shrunk::each`] has the result for each operation.
 
@@ -78,7 +82,49 @@ pub fn shrink(
     limits: &Limits,
 ) -> Result<Shrunk, Refusal> {
     let rules = |anomaly: &Anomaly, cut| checker.removal_rules(history, &anomaly.ops, cut);
-    smallest(history, checker, limits, Rules { of: &rules, sound: true })
+    let finding = refuted(history, checker, limits)?;
+    let parts = finding.anomalies.iter().filter_map(|it| standalone(history, checker, limits, it));
+    match parts.min_by_key(|shrunk| shrunk.rows.len()) {
+        Some(shrunk) => Ok(shrunk),
+        None => smallest(history, checker, limits, &finding, Rules { of: &rules, sound: true }),
+    }
+}
+
+/// The part that the checker chooses for an anomaly, if it shows the same anomaly.
+fn standalone(
+    history: &History,
+    checker: &dyn Linearizability,
+    limits: &Limits,
+    anomaly: &Anomaly,
+) -> Option<Shrunk> {
+    let rows = checker.standalone(history, anomaly, limits)?;
+    let blamed = history.op(*anomaly.ops.first()?)?;
+    let upto = blamed.res_rank();
+    let limits = Limits { progress: Progress::default(), ..limits.clone() };
+    let part = restrict(history, &rows, upto)?;
+    let found = checker.check(&part.history, &limits).anomalies;
+    let mut found = found.iter().map(|found| part.original(found));
+    let same = found.find(|it| it.name == anomaly.name && it.ops.first() == Some(&blamed.id()))?;
+    let without = |row: &u32| {
+        let fewer: Vec<u32> = rows.iter().copied().filter(|other| other != row).collect();
+        let finding = restrict(history, &fewer, upto).map(|it| checker.check(&it.history, &limits));
+        match finding {
+            _ if fewer.is_empty() => Without::Valid,
+            None => Without::Unknown(NOT_A_HISTORY.to_owned()),
+            Some(Finding { verdict: Verdict::Valid, .. }) => Without::Valid,
+            Some(Finding { verdict: Verdict::Invalid, .. }) => Without::Unfounded,
+            Some(Finding { reason, .. }) => Without::Unknown(reason),
+        }
+    };
+    let many = rows.len() > MAX_RECHECKED_OPS;
+    let is_checked = |id: OpId| !many || anomaly.ops.contains(&id);
+    let ids = rows.iter().map(|row| (history.row(*row as usize).id(), row));
+    let each =
+        ids.map(|(id, row)| (id, if is_checked(id) { without(row) } else { Without::Unfounded }));
+    let each: Vec<_> = if limits.stop.is_tripped() { Vec::new() } else { each.collect() };
+    let tried = 1 + each.iter().filter(|(id, _)| is_checked(*id)).count() as u64;
+    let of = history.ops().filter(|op| op.key_id() == blamed.key_id()).count();
+    Some(Shrunk { rows, upto, anomaly: same, of, each, tried })
 }
 
 /// The smallest witness found for any of the reported anomalies, for a checker without removal rules.
@@ -91,7 +137,8 @@ pub fn shrink_any(
     limits: &Limits,
 ) -> Result<Shrunk, Refusal> {
     let rules = |_: &Anomaly, _| RemovalRules::none(history);
-    smallest(history, checker, limits, Rules { of: &rules, sound: false })
+    let finding = refuted(history, checker, limits)?;
+    smallest(history, checker, limits, &finding, Rules { of: &rules, sound: false })
 }
 
 /// The rules for shrinking.
@@ -103,18 +150,23 @@ struct Rules<'a> {
     sound: bool,
 }
 
+/// The finding for a history that is not valid.
+fn refuted(history: &History, checker: &dyn Checker, limits: &Limits) -> Result<Finding, Refusal> {
+    let finding = checker.check(history, limits);
+    match finding.verdict {
+        Verdict::Valid => Err(Refusal::Valid),
+        Verdict::Unknown => Err(Refusal::Unknown(finding.reason)),
+        Verdict::Invalid => Ok(finding),
+    }
+}
+
 fn smallest(
     history: &History,
     checker: &dyn Checker,
     limits: &Limits,
+    finding: &Finding,
     rules: Rules<'_>,
 ) -> Result<Shrunk, Refusal> {
-    let finding = checker.check(history, limits);
-    match finding.verdict {
-        Verdict::Valid => return Err(Refusal::Valid),
-        Verdict::Unknown => return Err(Refusal::Unknown(finding.reason)),
-        Verdict::Invalid => {}
-    }
     let shrunk = finding.anomalies.iter().filter_map(|anomaly| {
         // Later events may be part of the anomaly: a value that was read before it was written.
         let cuts: &[bool] = if rules.sound { &[true, false] } else { &[false] };
@@ -144,6 +196,9 @@ fn smallest(
 
 /// The number of operations beyond which required ones are not removed to check the result.
 const MAX_RECHECKED_OPS: usize = 64;
+
+/// Why a part has no verdict if [`restrict`] cannot build it.
+const NOT_A_HISTORY: &str = "it is not a history on its own";
 
 /// The search for one anomaly.
 struct Search<'a> {
@@ -254,7 +309,7 @@ impl Search<'_> {
             return Without::Valid;
         }
         let Some((_, finding)) = self.found(fewer) else {
-            return Without::Unknown("it is not a history on its own".to_owned());
+            return Without::Unknown(NOT_A_HISTORY.to_owned());
         };
         match finding.verdict {
             Verdict::Valid => Without::Valid,

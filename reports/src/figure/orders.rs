@@ -15,21 +15,21 @@ const TRAILING_STEPS: usize = 9;
 /// The maximum number of states named in the sentence.
 const MAX_STATES: usize = 8;
 
-pub(super) fn render(record: &Record<'_>, orders: &[Order]) -> Option<Markup> {
+pub(super) fn render(record: &Record<'_>, orders: &[Order], ops: &[OpId]) -> Option<Markup> {
     if orders.is_empty() {
         return None;
     }
-    let common = common_prefix(orders);
+    let (common, later) = (common_prefix(orders), begin_later(orders, ops));
     let rest = orders.get(EXPANDED_ORDERS..orders.len().min(MAX_ORDERS)).unwrap_or_default();
     Some(html! {
         figure .orders {
             h4 { "Attempted linearizations" }
-            p { (states(record, orders)) }
-            @for order in orders.iter().take(EXPANDED_ORDERS) { (row(record, order, common)) }
+            p { (states(record, orders, later)) }
+            @for order in orders.iter().take(EXPANDED_ORDERS) { (row(record, order, common, later)) }
             @if !rest.is_empty() {
                 details {
                     summary { (rest.len()) " more orders" }
-                    @for order in rest { (row(record, order, common)) }
+                    @for order in rest { (row(record, order, common, later)) }
                 }
             }
             @if orders.len() > MAX_ORDERS {
@@ -43,6 +43,14 @@ pub(super) fn render(record: &Record<'_>, orders: &[Order]) -> Option<Markup> {
     })
 }
 
+/// Whether the orders begin in a later state than the initial one. The first step of each is then
+/// the last of the earlier operations, and the only one that is not among those of the anomaly.
+fn begin_later(orders: &[Order], ops: &[OpId]) -> bool {
+    let is_listed = |step: &OrderStep| ops.contains(&step.op);
+    let mut steps = orders.iter().map(|order| order.steps.split_first());
+    steps.all(|it| it.is_some_and(|(first, rest)| !is_listed(first) && rest.iter().all(is_listed)))
+}
+
 /// The length of the common prefix of all orders.
 fn common_prefix(orders: &[Order]) -> usize {
     let Some((first, rest)) = orders.split_first() else { return 0 };
@@ -54,7 +62,7 @@ fn common_prefix(orders: &[Order]) -> usize {
 }
 
 /// The states in which the orders end: all that were still possible before the stuck point.
-fn states(record: &Record<'_>, orders: &[Order]) -> Markup {
+fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
     let mut states: Vec<&str> = Vec::new();
     for order in orders {
         if !states.contains(&order.state.as_str()) {
@@ -67,7 +75,8 @@ fn states(record: &Record<'_>, orders: &[Order]) -> Markup {
     html! {
         @if same { "Operation " (link::op(record, refused, refused.to_string())) " had to come next" }
         @else { "Another operation had to come next" }
-        @if states.len() == 1 { ". The only state possible then was " }
+        @if later { ". These orders end in the state" @if states.len() > 1 { "s" } " " }
+        @else if states.len() == 1 { ". The only state possible then was " }
         @else { ". The " (states.len()) " states possible then were " }
         @for (i, state) in states.iter().take(MAX_STATES).enumerate() {
             @if i > 0 { ", " }
@@ -78,12 +87,16 @@ fn states(record: &Record<'_>, orders: &[Order]) -> Markup {
     }
 }
 
-fn row(record: &Record<'_>, order: &Order, common: usize) -> Markup {
+fn row(record: &Record<'_>, order: &Order, common: usize, later: bool) -> Markup {
     let shown = choose(order.steps.len(), common);
     html! {
         ol .order {
             @for (at, what) in shown {
                 @match what {
+                    RowItem::OrderStep if later && at == 0 => li .gap {
+                        "earlier operations"
+                        span .state { (inert::clip(&order.steps[0].state, 60)) }
+                    },
                     RowItem::OrderStep => (chip(record, &order.steps[at])),
                     RowItem::Gap(n) => li .gap { "… " (n) " more" },
                 }

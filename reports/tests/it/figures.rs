@@ -195,6 +195,23 @@ fn a_stuck_search_shows_orders_and_states() {
 }
 
 #[test]
+fn orders_may_begin_in_the_state_that_earlier_operations_leave() {
+    let mut sample = sample::invalid();
+    let ids: Vec<OpId> = sample.history.ops().map(|op| op.id()).take(3).collect();
+    let step = |op, state: &str| OrderStep { op, state: state.to_owned() };
+    let steps = vec![step(ids[0], "sum=398"), step(ids[1], "sum=400")];
+    let order = Order { steps, refused: ids[2], state: "sum=400".to_owned() };
+    let anomaly = &mut sample.results.findings[0].anomalies[0];
+    (anomaly.ops, anomaly.figure) = (vec![ids[2], ids[1]], Some(Figure::Orders(vec![order])));
+    let page = markup::read(&sample.html());
+    assert_eq!(count(&page, "li", "gap"), 1);
+    for words in ["earlier operations", "sum=398", "These orders end in the state sum=400"] {
+        assert!(page.text.contains(words), "{words}");
+    }
+    assert!(!markup::read(&drawn().html()).text.contains("These orders end"));
+}
+
+#[test]
 fn no_figure_is_invented() {
     let page = markup::read(&sample::invalid().html());
     assert_eq!(count(&page, "figure", "reasons") + count(&page, "figure", "orders"), 0);

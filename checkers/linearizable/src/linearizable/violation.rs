@@ -6,17 +6,21 @@
 //! 2. If there is none, cut the history at the first response that makes it impossible, and look at
 //!    the operation that responds there in the same way.
 //! 3. Otherwise remove operations as long as that provably keeps the verdict ([`minimize`]). Some
-//!    patterns match only what is left then.
+//!    patterns match only what is left then. If the model gives no hints about what can be removed,
+//!    or too much is left, `counterexample.rs` continues instead.
 //! 4. Refute the rest once more with the plain search, and show the orders it tried (`orders.rs`).
 //!
 //! The operations of an anomaly are not linearizable on their own: with their results and times,
-//! and without all others.
+//! and without all others. Only those of `counterexample.rs` may begin in a later state, which the
+//! anomaly then names.
 
 mod case;
 mod containers;
+pub(super) mod counterexample;
 mod counters;
 mod cycle;
 mod elements;
+mod expected;
 mod kinds;
 mod locks;
 mod numbers;
@@ -39,9 +43,14 @@ use super::object::erased::ErasedModel;
 use super::object::{Access, Item, Object};
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
+use counterexample::Failure;
+use expected::Expected;
 use orders::Orders;
 use pattern::Pattern;
 use prober::{Prober, until};
+
+/// The name of a violation that matches no pattern.
+pub(super) const NON_LINEARIZABLE: &str = "non-linearizable";
 
 /// The size beyond which a core is not refuted again and its orders are not shown: the plain search
 /// might never end.
@@ -140,10 +149,23 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     if let Some(violation) = guess.and_then(|stuck| known(prober, &stuck)) {
         return Some(violation);
     }
+    let is_opaque = !whole.chosen && counterexample::is_opaque(whole.model, object);
+    if let Some(stuck) = guess.filter(|_| is_opaque)
+        && let Some(anomaly) = counterexample::of_guess(prober, stuck)
+    {
+        return Some(Violation { anomaly, at: object.op(&stuck).res_rank() });
+    }
     let prefix = prober.shortest_bad_prefix(guess.map_or(0, |stuck| stuck.res));
     let stuck = *prefix.iter().filter(|item| item.is_required()).max_by_key(|item| item.res)?;
     if let Some(violation) = known(prober, &stuck) {
         return Some(violation);
+    }
+    let at = object.op(&stuck).res_rank();
+    if is_opaque {
+        match counterexample::anomaly(prober, &prefix, stuck, NON_LINEARIZABLE) {
+            Err(Failure::NoPath) => {}
+            found => return found.ok().map(|anomaly| Violation { anomaly, at }),
+        }
     }
     let mut core = minimal(prober, prefix.clone(), stuck.row, &[]);
     if whole.is_set() && object.register {
@@ -161,18 +183,39 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
             item.row == stuck.row || item.res < stuck.inv && here || object.class(item).observer
         });
     let orders = Orders::new(object, &mut prober.machine, &core, None);
-    let pattern = match kinds::find_in(&whole, object, &core, &stuck) {
+    let mut pattern = match kinds::find_in(&whole, object, &core, &stuck) {
         Some(pattern) => Pattern { explain: Vec::new(), ..pattern },
         None => match object.access(&stuck) {
             Some(Access::Misses(_)) => Pattern::new("wrong-refusal", vec![stuck.row], None),
-            _ => Pattern::new("non-linearizable", vec![stuck.row], None),
+            _ => Pattern::new(NON_LINEARIZABLE, vec![stuck.row], None),
         },
     };
+    let is_general = pattern.because.is_none() && !object.register;
+    if is_general && !is_opaque && !whole.chosen && core.len() > counterexample::MAX_OPS {
+        match counterexample::anomaly(prober, &prefix, stuck, pattern.name) {
+            Err(Failure::NoPath) => {}
+            found => return found.ok().map(|anomaly| Violation { anomaly, at }),
+        }
+    }
     let blamed = core.iter().find(|item| item.row == pattern.rows[0]).copied().unwrap_or(stuck);
     let states = orders.states_before(blamed.row).filter(|_| settled);
-    let because = || unexplained(object, &core, &blamed, states);
+    let mut expected = is_general.then(|| expectation(prober, &orders, &blamed)).flatten();
+    // The sentences of models with patterns stay short.
+    if kinds::has_patterns(whole.model) {
+        pattern.hint = pattern.hint.or(expected.take());
+    }
+    let expected = expected.map_or_else(String::new, |expected| format!("; {expected}"));
+    let because = || unexplained(object, &core, &blamed, states) + &expected;
     let anomaly = anomaly(object, &orders, &core, pattern, because);
-    Some(Violation { anomaly, at: object.op(&stuck).res_rank() })
+    Some(Violation { anomaly, at })
+}
+
+/// What the model expects of an operation at the end of the longest order that it ends.
+fn expectation(prober: &Prober<'_>, orders: &Orders, item: &Item) -> Option<String> {
+    let state = orders.last_state_before(item.row)?;
+    let expected = Expected::new(prober.object, item, state, &prober.machine).text()?;
+    let state = brief(prober.machine.describe(state));
+    Some(format!("in the state {state} the model expects {expected}"))
 }
 
 /// Explains a known anomaly that `stuck` completes. `None` if there is none, or it cannot be

@@ -30,7 +30,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @if let Some(span) = in_timeline(&ops) { (span) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read
             // after it.
-            @let drawn = anomaly.figure.as_ref().and_then(|f| figure::render(record, f, number));
+            @let drawn = figure::render(record, anomaly, number);
             @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
             @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }

@@ -97,6 +97,10 @@ impl<M: Model + 'static> Model for BoxedModel<M> {
         self.0.by_process()
     }
 
+    fn allowed_results(&self, state: &State, f: &str, arg: &Value) -> Option<Vec<Value>> {
+        self.0.allowed_results(state.downcast::<M>()?, f, arg)
+    }
+
     fn describe(&self, state: &State) -> String {
         state.downcast::<M>().map_or_else(String::new, |state| self.0.describe(state))
     }

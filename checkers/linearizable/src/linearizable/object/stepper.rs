@@ -3,8 +3,8 @@
 use std::hash::{Hash, Hasher};
 
 use danso_checkers_common::index_types;
-use danso_vocab::Model;
 use danso_vocab::history::Interner;
+use danso_vocab::{Model, Ret, Value};
 use index_vec::IndexSlice;
 
 use super::{ClassIdx, OpClass};
@@ -23,6 +23,12 @@ impl StateIdx {
 pub(crate) trait Stepper: Send {
     /// The state after an operation of `class` in `state`, if that is possible.
     fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx>;
+
+    /// All results that an operation of `class` may have in `state`, if the model lists them.
+    fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>>;
+
+    /// Whether an operation of `class`, which is impossible in `state`, could return `result` there.
+    fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool;
 
     /// The state as text.
     fn describe(&self, state: StateIdx) -> String;
@@ -59,6 +65,23 @@ impl<M: Model> Stepper for ModelStepper<'_, M> {
             self.heap += heap_bytes(self.states.get(next));
         }
         Some(StateIdx::from_raw(next))
+    }
+
+    fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>> {
+        let class = &self.classes[class];
+        self.model.allowed_results(self.states.get(state.raw()), class.f, &class.arg)
+    }
+
+    fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool {
+        let class = &self.classes[class];
+        let step = |state: &M::State, ret| self.model.step(state, class.f, &class.arg, ret);
+        // A model that has failed continues in a state that accepts both results.
+        let has_failed = |next: &M::State| {
+            [class.ret(), Ret::Saw(result)]
+                .iter()
+                .all(|ret| step(next, *ret).as_ref() == Some(next))
+        };
+        step(self.states.get(state.raw()), Ret::Saw(result)).is_some_and(|next| !has_failed(&next))
     }
 
     fn describe(&self, state: StateIdx) -> String {

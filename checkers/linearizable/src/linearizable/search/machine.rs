@@ -2,6 +2,7 @@
 //! the search never touches a value.
 
 use danso_checkers_common::index::OptionIdx;
+use danso_vocab::Value;
 use index_vec::IndexSlice;
 use rustc_hash::FxHashMap;
 
@@ -65,6 +66,16 @@ impl<'a> StateMachine<'a> {
         }
         let key = u64::from(state.raw()) << 32 | u64::from(class.raw());
         *self.cache.entry(key).or_insert_with(|| self.stepper.step(state, class).into())
+    }
+
+    /// As [`Stepper::allowed_results`].
+    pub(crate) fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>> {
+        self.stepper.allowed_results(state, class)
+    }
+
+    /// As [`Stepper::allows`].
+    pub(crate) fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool {
+        self.stepper.allows(state, class, result)
     }
 
     /// The state as text.

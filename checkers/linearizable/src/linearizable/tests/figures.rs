@@ -36,10 +36,15 @@ pub(super) fn hold<M: Model + Clone + 'static>(
     };
     assert!(!orders.is_empty(), "nothing to draw: {anomaly:#?}");
     let op = |id: OpId| history.op(id).unwrap();
+    let (start, is_named) = oracle::start(model, history, anomaly);
     for order in orders {
-        let mut state = model.init();
+        let mut state = start.clone();
         let mut done = Vec::new();
-        for taken in &order.steps {
+        if is_named {
+            assert_eq!(order.steps[0].state, model.describe(&state), "{order:#?}");
+            assert!(!anomaly.ops.contains(&order.steps[0].op), "{order:#?}");
+        }
+        for taken in &order.steps[usize::from(is_named)..] {
             let next = op(taken.op);
             assert!(!done.contains(&taken.op), "twice: {order:#?}");
             assert!(anomaly.ops.contains(&taken.op), "a stranger: {order:#?}");

@@ -70,7 +70,8 @@ pub(super) fn touch(op: Op<'_>) -> (Option<Value>, Option<Value>) {
     }
 }
 
-/// The operations of an anomaly belong to its key and are not linearizable on their own.
+/// The operations of an anomaly belong to its key and are not linearizable on their own, from the
+/// state in which it begins.
 fn convinces<M: Model + Clone + 'static>(model: &M, history: &History, anomaly: &Anomaly) {
     let ops: Vec<Op<'_>> = anomaly
         .ops
@@ -78,7 +79,7 @@ fn convinces<M: Model + Clone + 'static>(model: &M, history: &History, anomaly: 
         .map(|id| history.op(*id).unwrap_or_else(|| panic!("{id} of {anomaly:?} does not exist")))
         .collect();
     assert!(ops.iter().all(|op| op.key().as_deref() == anomaly.key.as_ref()), "{anomaly:?}");
-    let alone = oracle::object(model, &ops);
+    let alone = oracle::from(model, &ops, oracle::start(model, history, anomaly).0);
     assert!(!alone, "{anomaly:#?} is linearizable on its own\n{}", show(history));
 }
 

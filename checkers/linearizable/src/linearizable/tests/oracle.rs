@@ -1,7 +1,7 @@
 //! An obviously correct and slow checker: it tries every order.
 
 use super::super::object::argument;
-use danso_vocab::{History, Model, Op, Ret, Status};
+use danso_vocab::{Anomaly, History, Model, Op, Ret, Status};
 use rustc_hash::FxHashSet;
 
 /// Whether every object of `history` is linearizable.
@@ -34,6 +34,31 @@ pub(in crate::linearizable) fn upto<M: Model + Clone + 'static>(
 ) -> bool {
     assert!(ops.len() <= 64, "that would take for ever");
     extend(model, (ops, end), 0, model.init(), &mut FxHashSet::default())
+}
+
+/// Whether these operations are linearizable from this state.
+pub(super) fn from<M: Model + Clone + 'static>(model: &M, ops: &[Op<'_>], state: M::State) -> bool {
+    extend(model, (ops, History::NEVER), 0, state, &mut FxHashSet::default())
+}
+
+/// The state in which the orders of an anomaly begin, and whether the anomaly names it. Some order
+/// of the operations of its object must reach it.
+pub(super) fn start<M: Model + Clone + 'static>(
+    model: &M,
+    history: &History,
+    anomaly: &Anomaly,
+) -> (M::State, bool) {
+    let line = anomaly.explain.first();
+    let Some(named) =
+        line.and_then(|it| it.strip_prefix("the earlier operations can leave the state "))
+    else {
+        return (model.init(), false);
+    };
+    let of_key = |op: &Op<'_>| op.key().as_deref() == anomaly.key.as_ref();
+    let (ops, mut seen) = (history.ops().filter(of_key).collect::<Vec<_>>(), FxHashSet::default());
+    assert!(!extend(model, (&ops, History::NEVER), 0, model.init(), &mut seen));
+    let state = seen.into_iter().map(|(_, state)| state).find(|it| model.describe(it) == named);
+    (state.unwrap_or_else(|| panic!("no order leaves {named}")), true)
 }
 
 /// Whether a linearization of the operations in the set `done` that leads to `state` extends to one

@@ -116,6 +116,9 @@ const KINDS: &[Kind] = &[
         "{} although {} had finished {}before it began and had {}, and no order of these {} operations explains both",
         |s, p| ended(s.op(p[1]), s.op(p[0])),
     ),
+    // The tests of `violation/counterexample.rs` compare these with brute force.
+    ("{}, but the model expects {}", |s, p| s.op(p[0]).is_ok()),
+    ("{}, which the model does not allow{}", |s, p| s.op(p[0]).is_ok()),
     ("no order with {} explains {}", |_, _| true),
     ("no order of {} explains {}: by then the state could only be {}", |s, p| s.is_settled(p[1])),
     ("no order of {} explains {}", |_, _| true),

@@ -1,5 +1,6 @@
 //! Which known anomalies each kind of object can have.
 
+use super::super::object::erased::ErasedModel;
 use super::super::object::{Item, Object};
 use super::case::PatternCase;
 use super::pattern::Pattern;
@@ -18,6 +19,11 @@ const PATTERNS: &[(&[&str], FindPattern)] = &[
     (&["mutex", "fenced-mutex", "owner-aware-mutex", "reentrant-mutex"], locks::lock),
     (&["rw-lock", "semaphore"], locks::lock),
 ];
+
+/// Whether a model has patterns of its own.
+pub(super) fn has_patterns(model: &ErasedModel) -> bool {
+    PATTERNS.iter().any(|(models, _)| models.contains(&model.name()))
+}
 
 /// The pattern that the operation `x` completes, if any.
 pub(super) fn find(

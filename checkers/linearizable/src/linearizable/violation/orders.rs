@@ -27,6 +27,9 @@ pub(super) struct Orders {
     ops: FxHashMap<OpId, String>,
     /// The states that are shown, as text.
     states: FxHashMap<StateIdx, String>,
+    /// The last change before the orders, and the state that it leaves, unless that is the initial
+    /// one.
+    earlier: Option<OrderStep>,
 }
 
 /// An order that cannot be continued.
@@ -58,12 +61,23 @@ impl Orders {
         items: &[Item],
         only: Option<Row>,
     ) -> Orders {
+        Orders::starting_in(StateIdx::INITIAL, object, machine, items, only)
+    }
+
+    /// As [`Orders::new`], from any state.
+    pub(super) fn starting_in(
+        start: StateIdx,
+        object: &Object<'_>,
+        machine: &mut StateMachine<'_>,
+        items: &[Item],
+        only: Option<Row>,
+    ) -> Orders {
         if items.len() > 32 {
             return Orders::default();
         }
         let (seen, found) = (FxHashSet::default(), Vec::new());
         let mut walk = OrderSearch { object, machine, items, steps: 0, seen, found };
-        walk.extend(0, StateIdx::INITIAL, &mut Vec::new());
+        walk.extend(0, start, &mut Vec::new());
         let mut found = walk.found;
         found.retain(|stuck| only.is_none_or(|row| stuck.row == row));
         found.sort_by_key(|stuck| std::cmp::Reverse(stuck.steps.len()));
@@ -80,7 +94,17 @@ impl Orders {
         for state in all {
             states.entry(state).or_insert_with(|| brief(machine.describe(state)));
         }
-        Orders { found, ops, states }
+        Orders { found, ops, states, earlier: None }
+    }
+
+    /// Begins each order of the figure with the operation that left its first state.
+    pub(super) fn follow(&mut self, op: Option<OpId>, state: String) {
+        self.earlier = op.map(|op| OrderStep { op, state });
+    }
+
+    /// The state at the end of the longest order in which the operation of this row was refused.
+    pub(super) fn last_state_before(&self, row: Row) -> Option<StateIdx> {
+        self.found.iter().find(|stuck| stuck.row == row).map(|stuck| stuck.state)
     }
 
     fn op(&self, id: OpId) -> &str {
@@ -146,7 +170,7 @@ impl Orders {
             state: self.state(*state).into(),
         };
         let order = |stuck: &DeadEnd| Order {
-            steps: stuck.steps.iter().map(step).collect(),
+            steps: self.earlier.iter().cloned().chain(stuck.steps.iter().map(step)).collect(),
             refused: stuck.refused,
             state: self.state(stuck.state).to_owned(),
         };

@@ -10,6 +10,9 @@ use super::RecordedObject;
 /// The number of configurations that all searches for one explanation may visit, at least.
 const MIN_STATES: u64 = 1_000_000;
 
+/// The number of further configurations for each operation of a linearization.
+const STATES_PER_OP: u64 = 100;
+
 /// The number of configurations that a search of a few operations without reductions may visit.
 const MAX_PLAIN_STATES: u64 = 200_000;
 
@@ -29,6 +32,8 @@ pub(in crate::linearizable) struct Prober<'p> {
     pub(super) budget: Budget,
     /// The number of configurations that may still be visited.
     left: u64,
+    /// That number at the beginning.
+    pub(super) allowance: u64,
 }
 
 impl<'p> Prober<'p> {
@@ -38,12 +43,13 @@ impl<'p> Prober<'p> {
         budget: Budget,
     ) -> Self {
         let machine = StateMachine::new(whole.model, &object.classes);
-        Prober { whole, object, machine, budget, left: MIN_STATES }
+        Prober { whole, object, machine, budget, left: MIN_STATES, allowance: MIN_STATES }
     }
 
     /// Continues with the states of the search that refuted the object, and a few times its cost.
     pub(crate) fn after(self, machine: StateMachine<'p>, visited: u64) -> Self {
-        Prober { machine, left: visited.saturating_mul(10).saturating_add(MIN_STATES), ..self }
+        let left = visited.saturating_mul(10).saturating_add(MIN_STATES);
+        Prober { machine, left, allowance: left, ..self }
     }
 
     /// Whether these items are certainly not linearizable.
@@ -55,6 +61,18 @@ impl<'p> Prober<'p> {
         // Preparing a search costs as well.
         self.left = self.left.saturating_sub(visited.max(items.len() as u64));
         outcome == SearchOutcome::Refuted
+    }
+
+    /// A linearization of these items, if one is found. Earlier searches do not reduce its budget.
+    pub(super) fn linearization(&mut self, items: &[Item]) -> Option<Vec<Item>> {
+        let states = self.allowance + STATES_PER_OP * items.len() as u64;
+        let SearchOutcome::Linearizable(order) =
+            self.search(items, Reductions::ALL, states, u64::MAX).0
+        else {
+            return None;
+        };
+        let items = reduce(self.object, items, Reductions::ALL);
+        Some(order.iter().map(|at| items[at.index()]).collect())
     }
 
     /// Whether the search without any reduction refutes these items; `None` if it takes too long.
@@ -127,7 +145,7 @@ impl<'p> Prober<'p> {
 
 /// The items invoked before `end`; of those that respond after it, the observers are left out,
 /// since they constrain nothing, and the others may not have taken effect.
-pub(super) fn until(items: &[Item], end: u64) -> Vec<Item> {
+pub(in crate::linearizable) fn until(items: &[Item], end: u64) -> Vec<Item> {
     let cut = |item: &Item| Item { res: if item.res > end { NEVER } else { item.res }, ..*item };
     items.iter().filter(|item| item.inv < end).map(cut).collect()
 }

@@ -1,0 +1,120 @@
+//! The sentence, the lines and the figure of a counterexample.
+
+use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::{Anomaly, Value};
+use rustc_hash::FxHashSet;
+
+use super::super::super::object::Item;
+use super::super::super::object::stepper::StateIdx;
+use super::super::expected::{Expected, alternatives};
+use super::super::orders::Orders;
+use super::super::words::{answered, who, whose};
+use super::{Example, Finder, PROOF_WORK};
+
+/// The number of other states whose results are named.
+const MAX_OTHER_STATES: usize = 4;
+
+/// The number of operations of unknown outcome that are tried as explanations, and that are named.
+const MAX_TRIED_UNKNOWN: usize = 16;
+const MAX_NAMED_UNKNOWN: usize = 3;
+
+impl Finder<'_, '_> {
+    /// The anomaly that an example shows.
+    pub(super) fn anomaly(&mut self, example: &Example, name: &'static str) -> Anomaly {
+        let (object, items) = (self.object, self.items(&example.listed));
+        let start = self.path.states[example.from];
+        let mut orders = Orders::starting_in(start, object, self.effort.machine, &items, None);
+        let mut explain = Vec::new();
+        if start != StateIdx::INITIAL {
+            let state = brief(self.effort.machine.describe(start));
+            explain.push(format!("the earlier operations can leave the state {state}"));
+            let last = (0..example.from).rfind(|at| self.path.changes(*at));
+            orders.follow(last.map(|at| object.op(&self.path.items[at]).id()), state);
+        }
+        explain.extend(orders.lines());
+        explain.extend(self.excluded(example, &items));
+        explain.extend(match self.prefix.len() - items.len() {
+            0 => None,
+            1 => Some("the one other operation until then does not explain it".to_owned()),
+            n => Some(format!("no order of the {n} other operations until then explains it")),
+        });
+        let others = items.iter().rev().filter(|item| item.row != self.x.row);
+        Anomaly {
+            name: name.into(),
+            key: object.key.clone(),
+            ops: [&self.x].into_iter().chain(others).map(|item| object.op(item).id()).collect(),
+            because: self.sentence(example),
+            explain,
+            figure: orders.figure(),
+        }
+    }
+
+    /// What *x* returned, what the model expects, and in which state.
+    fn sentence(&mut self, example: &Example) -> String {
+        let (object, x, last) = (self.object, &self.x, self.path.last_state());
+        let states = self.path.replay(example.from, &example.listed, self.effort.machine);
+        let states = states.unwrap_or_else(|| vec![last]);
+        let changed = states.windows(2).rposition(|pair| pair[0] != pair[1]);
+        let changed = changed.map(|nth| (self.path.items[example.listed[nth]], states[nth + 1]));
+        let state = changed.map_or(last, |(_, state)| state);
+        let is_recorded = state == last || self.last_states.contains(&state);
+        let state = brief(self.effort.machine.describe(state));
+        let did = format!("{} {}", who(object, x), answered(object, x));
+        let wrong = match self.expected.text() {
+            Some(expected) => format!("{did}, but the model expects {expected}"),
+            None => format!("{did}, which the model does not allow"),
+        };
+        let others = self.other_results();
+        let Some((item, _)) = changed else {
+            return format!("{wrong} in the state {state}{others}");
+        };
+        let (by, outcome) = (whose(object, &item), &object.class(&item).ret);
+        let why = match (outcome, is_recorded && !object.partial) {
+            (None, true) => format!("{by}, if it took effect, leaves"),
+            (Some(Value::Nil), true) => format!("{by} leaves"),
+            (Some(ret), true) => format!("{by} returned {} and leaves", brief(ret)),
+            (None | Some(Value::Nil), false) => format!("after {by}, the listed operations leave"),
+            (Some(ret), false) => {
+                format!("{by} returned {}, and the listed operations leave", brief(ret))
+            }
+        };
+        format!("{wrong}: {why} the state {state}{others}")
+    }
+
+    /// The results that are expected at the end of other orders, as the end of a sentence.
+    fn other_results(&self) -> String {
+        let (machine, last) = (&*self.effort.machine, self.path.last_state());
+        let differs = |state: &&StateIdx| {
+            **state != last && !self.expected.holds_in(**state, self.x.class, machine)
+        };
+        let states = self.last_states.iter().take(16 * MAX_OTHER_STATES).filter(differs);
+        let states: Vec<&StateIdx> = states.take(MAX_OTHER_STATES + 1).collect();
+        let expected = |state: &&StateIdx| Expected::new(self.object, &self.x, **state, machine);
+        let named = states.iter().take(MAX_OTHER_STATES);
+        let mut results: Vec<Value> = named.map(expected).flat_map(|it| it.results).collect();
+        results.retain(|result| !self.expected.results.contains(result));
+        results.sort();
+        results.dedup();
+        let such_as = if states.len() > MAX_OTHER_STATES { "results such as " } else { "" };
+        match results.is_empty() {
+            true => String::new(),
+            false => format!("; other orders allow {such_as}{}", alternatives(&results)),
+        }
+    }
+
+    /// A line about the operations of unknown outcome that a reader would take for the explanation.
+    fn excluded(&mut self, example: &Example, items: &[Item]) -> Option<String> {
+        let (object, prefix, mut classes) = (self.object, self.prefix, FxHashSet::default());
+        let is_listed = |item: &Item| items.iter().any(|listed| listed.row == item.row);
+        let unknown = prefix.iter().rev().filter(|it| !object.op(it).is_ok() && !is_listed(it));
+        let unknown = unknown.filter(|item| classes.insert(item.class)).take(MAX_TRIED_UNKNOWN);
+        self.effort.allow(PROOF_WORK);
+        let explains = |item: &&Item| {
+            self.have_no_order(example.from, &[items, &[**item]].concat()) == Ok(false)
+        };
+        let named = unknown.filter(explains).take(MAX_NAMED_UNKNOWN);
+        let named: Vec<String> = named.map(|item| whose(object, item)).collect();
+        let rest = "of unknown outcome, would explain it, but not together with the other results";
+        (!named.is_empty()).then(|| format!("{}, {rest}", joined(named, "or")))
+    }
+}
