@@ -166,7 +166,12 @@ impl Clock {
 
 /// A number of ns as a duration for people.
 pub(super) fn length(ns: i128) -> String {
-    human(Duration::from_nanos(u64::try_from(ns).unwrap_or(u64::MAX)))
+    duration(Duration::from_nanos(u64::try_from(ns).unwrap_or(u64::MAX)))
+}
+
+/// A duration for people, without a fraction of zeros.
+pub(super) fn duration(time: Duration) -> String {
+    human(time).replace(".000 ", " ").replace(".0 ", " ")
 }
 
 /// A number in billionths, without needless zeros.

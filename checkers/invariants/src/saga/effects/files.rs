@@ -13,11 +13,10 @@ use std::time::Duration;
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::history::{HistoryBuilder, IllFormed};
-use danso_vocab::time::human;
 use danso_vocab::{History, OpId, Outcome, Process, Time, Value};
 
 use super::case::{Case, Coverage, Due, Gap, Proof};
-use super::clock::Interval;
+use super::clock::{Interval, duration};
 use super::log::{self, Claim, Log, Place, SagaIdx};
 use super::spans::{Span, Spans};
 use super::verdict::{Remarks, counted};
@@ -86,14 +85,15 @@ impl RecordedEffects {
         self.file = File { name: name.to_owned(), ..File::default() };
     }
 
-    /// The names of the columns that have the step and the outcome. A header has one of them.
-    pub fn columns(&self) -> [String; 2] {
-        [&self.table.effect.step, &self.table.effect.outcome].map(|field| field.name())
+    /// The names of the columns with the step, the outcome, the saga and the timestamp.
+    pub fn columns(&self) -> [String; 4] {
+        let fields = &self.table.effect;
+        [&fields.step, &fields.outcome, &fields.saga, &fields.at].map(|field| field.name())
     }
 
     fn place(&self, line: usize) -> Place {
         let file = self.names.len().saturating_sub(1) as u32;
-        Place { op: 0, file, line: u32::try_from(line).unwrap_or(u32::MAX) }
+        Place { file, line: u32::try_from(line).unwrap_or(u32::MAX), ..Place::default() }
     }
 
     /// Adds a row, which begins in this line.
@@ -196,6 +196,7 @@ impl RecordedEffects {
     pub(super) fn into_parts(self) -> Result<(SagaTable, History, Files), IllFormed> {
         let RecordedEffects { table, mut log, mut remarks, mut outcomes, .. } = self;
         let doubts = remarks.doubts.len();
+        let span_ids = self.spans.ids();
         outcomes.extend(self.spans.finish(&mut log, &mut remarks));
         // A span without a saga may be any effect that is missing.
         let incomplete = if remarks.doubts.len() > doubts { u32::MAX } else { self.incomplete };
@@ -238,6 +239,7 @@ impl RecordedEffects {
             extent: extent.filter(|_| log.clock.is_usable()),
             log,
             names: self.names,
+            span_ids,
             ends,
             with_rows,
             may_end_early: self.may_end_early,
@@ -299,6 +301,7 @@ fn illustrate(
 pub(super) struct Files {
     log: Log,
     names: Vec<String>,
+    span_ids: Vec<String>,
     recovery: Duration,
     /// The first and the last timestamp, if they can be used.
     extent: Option<Interval>,
@@ -395,7 +398,7 @@ impl Coverage for Files {
     }
 
     fn deadline(&self) -> String {
-        format!("{} after its last row", human(self.recovery))
+        format!("{} after its last row", duration(self.recovery))
     }
 
     fn has_starts(&self) -> bool {
@@ -404,7 +407,10 @@ impl Coverage for Files {
 
     fn show(&self, place: Place) -> String {
         let name = self.names.get(place.file as usize).map_or("", String::as_str);
-        format!("{name}:{}", place.line)
+        match place.span.checked_sub(1).and_then(|at| self.span_ids.get(at as usize)) {
+            Some(id) => format!("span {} in {name}:{}", brief(id), place.line),
+            None => format!("{name}:{}", place.line),
+        }
     }
 
     fn state(&self, _: usize) -> Result<(&Value, OpId), String> {

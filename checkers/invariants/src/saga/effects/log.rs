@@ -36,6 +36,8 @@ pub(super) struct Place {
     pub(super) file: u32,
     /// Its line in that file, or its row in the result of that operation; from 1.
     pub(super) line: u32,
+    /// The number of its span, if it is one; from 1.
+    pub(super) span: u32,
 }
 
 impl Place {

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::event::note;
-use danso_vocab::time::human;
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
 use rustc_hash::FxHashSet;
 
 use super::case::{Case, Coverage, Due, Gap, Proof};
+use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
 use super::verdict::Remarks;
 use crate::saga::table::{Action, SagaOutcome, SagaTable, members, scalar, unwrapped};
@@ -254,7 +254,7 @@ impl Coverage for Run<'_> {
     }
 
     fn deadline(&self) -> String {
-        format!("{} after all faults had healed", human(self.table.recovery()))
+        format!("{} after all faults had healed", duration(self.table.recovery()))
     }
 
     fn has_starts(&self) -> bool {
@@ -295,7 +295,7 @@ impl Coverage for Run<'_> {
             let skew = self.table.max_skew.filter(|_| self.log.clock.skew() > 0)?;
             return Some(format!(
                 "this assumes that clocks differ by at most max-skew = {}",
-                human(skew)
+                duration(skew)
             ));
         };
         let (service, name) = (self.service(gap.action.step()), self.table.name(gap.action));

@@ -100,6 +100,7 @@ impl Spans {
             self.duplicates += 1;
             return None;
         }
+        let place = Place { span: self.pending.len() as u32 + 1, ..place };
         let saga = fields.saga.text(row).map(|id| log.saga(&id));
         let trace = &mut self.traces[trace];
         trace.has_several |= saga.zip(trace.saga).is_some_and(|(a, b)| a != b);
@@ -129,6 +130,11 @@ impl Spans {
         }
         self.nodes.insert(key, Node { parent: span.parent, saga, action });
         Some((action?, time))
+    }
+
+    /// The ids of the spans that places refer to.
+    pub(super) fn ids(&self) -> Vec<String> {
+        self.pending.iter().map(|span| span.key.1.clone()).collect()
     }
 
     /// A span and its ancestors.
