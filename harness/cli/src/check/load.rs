@@ -1,5 +1,6 @@
 //! Loads histories and run folders.
 
+pub(crate) mod effects;
 mod jepsen_store;
 mod limits;
 mod log_time;

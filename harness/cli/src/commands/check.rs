@@ -2,11 +2,12 @@
 
 mod elle;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
-use danso_vocab::{History, Op, Results, codec};
+use danso_vocab::{History, Op, Results, Value, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
@@ -22,6 +23,20 @@ use crate::common::error::usage;
 use crate::common::{shell, text};
 use crate::terminal::{self, say, say_on_stderr, summary};
 
+/// The options that are about histories of operations, or that `[saga]` replaces.
+const NOT_FOR_SAGAS: [&str; 10] = [
+    "model",
+    "params",
+    "initial",
+    "consistency",
+    "certificate",
+    "rename",
+    "fields",
+    "order",
+    "independent",
+    "strict_fail",
+];
+
 #[derive(Args, Clone)]
 pub(crate) struct CheckArgs {
     /// Histories in any known format, run folders, or store folders of Jepsen or Maelstrom; `-` is
@@ -30,6 +45,10 @@ pub(crate) struct CheckArgs {
     histories: Vec<PathBuf>,
     #[command(flatten)]
     select: ModelArgs,
+    /// Check recorded effects (CSV, JSON lines, OTLP JSON) against the table [saga] of this file
+    /// (see `danso help sagas`).
+    #[arg(long, value_name = "FILE.toml", conflicts_with_all = NOT_FOR_SAGAS)]
+    saga: Option<String>,
     #[command(flatten)]
     read: ReadArgs,
     /// The algorithm. `auto` uses a polynomial procedure if one applies, otherwise the search.
@@ -78,6 +97,7 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     if args.certificate.is_some() && selected.as_ref().is_some_and(SelectedChecker::is_program) {
         return Err(certificate::not_for_programs());
     }
+    let saga = args.saga.as_deref().map(load::effects::read_table).transpose()?;
     let many = histories.len() > 1;
     if args.certificate.is_some() && many {
         return Err(usage("--certificate takes one history"));
@@ -89,7 +109,8 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     let mut documents = Vec::new();
     for path in histories {
         let name = path.display().to_string();
-        let (exit, document) = match check_one(path, more, args, &budget, selected.clone()) {
+        let checked = check_one(path, more, args, &budget, selected.clone(), saga.as_ref());
+        let (exit, document) = match checked {
             Ok((exit, results)) if many && args.json => {
                 let mut document: serde_json::Value =
                     serde_json::from_slice(&codec::results::write(&results))?;
@@ -140,9 +161,17 @@ fn check_one(
     args: &CheckArgs,
     budget: &Budget,
     mut selected: Option<SelectedChecker>,
+    saga: Option<&BTreeMap<String, Value>>,
 ) -> anyhow::Result<(Exit, Results)> {
     let budget = &budget.started();
-    let mut loaded = load::load_within(path, &args.read.options(more), budget)?;
+    let options = args.read.options(more);
+    let (mut loaded, saga) = match saga {
+        Some(keys) => {
+            let (loaded, checker) = load::effects::load(path, &options, keys, budget)?;
+            (loaded, vec![checker])
+        }
+        None => (load::load_within(path, &options, budget)?, Vec::new()),
+    };
     let is_open = selected.as_ref().is_some_and(SelectedChecker::lacks_initial);
     if let Some(selected) = &mut selected {
         let notice = selected.apply_default_initial(loaded.format, &loaded.history);
@@ -181,6 +210,10 @@ fn check_one(
     let verdict = |results: &Results| results.verdict;
     let (results, took) = timed(|| match loaded.results_if_unread() {
         Some(results) => Ok(results),
+        None if !saga.is_empty() => {
+            let (findings, _) = checkers::check(&loaded.history, &saga, budget);
+            Ok(judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None))
+        }
         None => order::decide(&mut loaded, budget, verdict, decide),
     });
     let mut results = results?;

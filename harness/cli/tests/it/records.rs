@@ -1,5 +1,6 @@
 //! `danso check` on histories with one record per operation, as applications log them.
 
+mod effects;
 mod fields;
 mod limits;
 

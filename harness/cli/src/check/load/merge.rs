@@ -21,6 +21,16 @@ const COMPRESSIONS: [&str; 3] = ["gz", "zst", "zstd"];
 /// # Errors
 /// If one cannot be read, or they are not compatible: file, line, column and the fix.
 pub(super) fn read(paths: &[PathBuf], options: &ReadOptions) -> anyhow::Result<history::Loaded> {
+    let (files, notices) = files(paths)?;
+    let inputs = files.iter().map(|path| LazyFile { path, file: None });
+    let mut loaded = read_merged(inputs, options)
+        .map_err(|MergeError { input, error, .. }| usage(place(&files[input], &error)))?;
+    loaded.notices.extend(notices);
+    Ok(loaded)
+}
+
+/// These files and those in these folders, and notices about files that were left out.
+pub(super) fn files(paths: &[PathBuf]) -> anyhow::Result<(Vec<PathBuf>, Vec<String>)> {
     let (mut files, mut notices) = (Vec::new(), Vec::new());
     for path in paths {
         if path.is_dir() {
@@ -31,11 +41,7 @@ pub(super) fn read(paths: &[PathBuf], options: &ReadOptions) -> anyhow::Result<h
             files.push(path.clone());
         }
     }
-    let inputs = files.iter().map(|path| LazyFile { path, file: None });
-    let mut loaded = read_merged(inputs, options)
-        .map_err(|MergeError { input, error, .. }| usage(place(&files[input], &error)))?;
-    loaded.notices.extend(notices);
-    Ok(loaded)
+    Ok((files, notices))
 }
 
 /// The name of several files in messages.

@@ -1,0 +1,131 @@
+//! `--saga`: reads the recorded effects of sagas from CSV, JSON and OpenTelemetry traces.
+
+mod csv;
+mod json;
+mod otlp;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use danso_checkers::saga::{RecordedEffects, SagaTable};
+use danso_vocab::codec::ReadError;
+use danso_vocab::codec::history::{self, Decoded, TimeUnit};
+use danso_vocab::{Checker, History, Stop, Value};
+
+use super::limits::{self, Input};
+use super::{LoadOptions, Loaded, from_file, from_history, load_within, merge, place};
+use crate::check::budget::Budget;
+use crate::common::error::usage;
+
+/// The number of bytes that suffices to detect a format.
+const DETECTION_BYTES: usize = 64 << 10;
+/// The parameters of a run's saga that describe the run, and not the saga.
+const RUN_PARAMS: [&str; 3] = ["shared-clock", "shared-data", "key-prefix"];
+
+/// How a file ended.
+#[derive(Clone, Copy, Default)]
+struct End {
+    /// It is one JSON document, so nothing is missing.
+    is_document: bool,
+    /// Its last line, if that is incomplete.
+    torn: Option<usize>,
+}
+
+/// Loads files of effects, a history of a saga or its run folder, with the checker for the saga that
+/// these keys of `[saga]` define.
+///
+/// # Errors
+/// If a file cannot be read: its name, the line and the fix.
+pub(crate) fn load(
+    path: &Path,
+    options: &LoadOptions,
+    keys: &BTreeMap<String, Value>,
+    budget: &Budget,
+) -> anyhow::Result<(Loaded, Box<dyn Checker>)> {
+    let mut keys = keys.clone();
+    if let Some(unit) = options.read.time_unit {
+        let mut effect = keys.get("effect").and_then(Value::map).cloned().unwrap_or_default();
+        effect.insert("unit".to_owned(), unit_name(unit).into());
+        keys.insert("effect".to_owned(), Value::Map(effect));
+    }
+    if path.is_dir() && !options.merge {
+        let loaded = load_within(path, options, budget)?;
+        let params = loaded.plan.iter().flat_map(|plan| &plan.workload.params);
+        let of_run = params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str()));
+        keys.extend(of_run.map(|(name, value)| (name.clone(), value.clone())));
+        return Ok((loaded, table(&keys)?.checker()));
+    }
+    let (paths, table) = ([&[path.to_owned()], options.more.as_slice()].concat(), table(&keys)?);
+    match limits::within(budget, |stop| read_files(&paths, &table, stop))? {
+        Ok(read) => Ok(read),
+        Err(limit) => {
+            let empty = from_history(merge::name(&paths), History::default());
+            Ok((Loaded { unread: Some(limit), ..empty }, table.checker()))
+        }
+    }
+}
+
+/// The keys of the table `[saga]` in a TOML file.
+pub(crate) fn read_table(path: &str) -> anyhow::Result<BTreeMap<String, Value>> {
+    let failed = |why: String| usage(format!("{path}: {why}"));
+    let text = std::fs::read_to_string(path).map_err(|e| failed(e.to_string()))?;
+    let file: danso_vocab::codec::json::FromJson =
+        toml::from_str(&text).map_err(|e| failed(e.to_string()))?;
+    let keys = file.0.get("saga").and_then(Value::map).cloned().unwrap_or_default();
+    SagaTable::parse(&keys).map_err(|e| failed(e.to_string()))?;
+    Ok(keys)
+}
+
+fn table(keys: &BTreeMap<String, Value>) -> anyhow::Result<SagaTable> {
+    SagaTable::parse(keys).map_err(|error| usage(error.to_string()))
+}
+
+fn unit_name(unit: TimeUnit) -> &'static str {
+    match unit {
+        TimeUnit::Seconds => "s",
+        TimeUnit::Millis => "ms",
+        TimeUnit::Micros => "us",
+        TimeUnit::Nanos => "ns",
+    }
+}
+
+fn read_files(
+    paths: &[PathBuf],
+    table: &SagaTable,
+    stop: &Stop,
+) -> anyhow::Result<(Loaded, Box<dyn Checker>)> {
+    let (name, (mut files, notices)) = (merge::name(paths), merge::files(paths)?);
+    // A file that is named twice would repeat all its effects.
+    let mut seen = std::collections::BTreeSet::new();
+    files.retain(|path| seen.insert(path.canonicalize().unwrap_or_else(|_| path.clone())));
+    let mut effects = RecordedEffects::new(table.clone());
+    for path in &files {
+        let failed = |error: ReadError| usage(place(path, &error));
+        let input =
+            Input::open(path, stop).map_err(|e| usage(format!("{}: {e}", path.display())))?;
+        let mut input = Decoded::open(input, stop).map_err(failed)?;
+        let start = input.peek(DETECTION_BYTES).map_err(failed)?.trim_ascii_start();
+        if files.len() == 1 && is_history(start) {
+            let loaded = history::read(input, &history::Options::default()).map_err(failed)?;
+            return Ok((from_file(name, loaded), table.clone().checker()));
+        }
+        let is_json = matches!(start.first(), Some(b'{' | b'['));
+        effects.begin_file(&path.display().to_string());
+        let end = match is_json {
+            true => json::read(&mut input, &mut effects),
+            false => csv::read(&mut input, &mut effects),
+        };
+        let End { is_document, torn } = end.map_err(failed)?;
+        let ended = effects.end_file(is_document, torn);
+        ended.map_err(|(line, message)| failed(ReadError { line, column: 1, message }))?;
+    }
+    let (history, checker) = effects.finish().map_err(|error| usage(format!("{name}: {error}")))?;
+    Ok((Loaded { notices, ..from_history(name, history) }, checker))
+}
+
+/// Whether a file begins with an event of a history, and not with a row.
+fn is_history(start: &[u8]) -> bool {
+    let line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let event = danso_vocab::codec::json::from_slice(line).unwrap_or_default();
+    ["process", "type", "f"].iter().all(|field| event.get(field).is_some())
+}
