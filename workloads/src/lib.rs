@@ -5,6 +5,7 @@
 //! To add one, write a module with a constant of type [`Workload`] and list it here; the tests
 //! below check that it follows the rules.
 
+mod aliases;
 pub mod append;
 pub mod bank;
 pub mod batch;
@@ -41,6 +42,7 @@ mod txns;
 pub mod unique_ids;
 pub mod write_skew;
 
+pub use aliases::standard_name;
 use danso_vocab::Workload;
 pub use mix::mix_without;
 

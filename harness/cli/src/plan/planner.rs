@@ -13,8 +13,8 @@ use danso_engine::nemesis;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
-use danso_workloads::WORKLOADS;
 use danso_workloads::custom::TableError;
+use danso_workloads::{WORKLOADS, standard_name};
 
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
@@ -92,13 +92,19 @@ fn blame_param(spec: &Spec, workload: &Workload, error: &ParamError) -> anyhow::
             let has_levels =
                 |w: &&&Workload| w.params.iter().any(|param| param.name == CONSISTENCY_PARAM);
             let others: Vec<_> = WORKLOADS.iter().filter(has_levels).map(|w| w.name).collect();
-            (name, format!("it has no consistency levels; {} have them", others.join(", ")))
+            (
+                name.as_str(),
+                format!("it has no consistency levels; {} have them", others.join(", ")),
+            )
         }
         ParamError::NoSuch { name, .. } => {
-            let known: Vec<_> = workload.params.iter().map(|p| p.name).collect();
-            (name, no_such("parameter", name, &known))
+            let known = workload.params.iter().map(|p| standard_name(workload.name, p.name));
+            (name.as_str(), no_such("parameter", name, &known.collect::<Vec<_>>()))
         }
-        ParamError::Bad { name, .. } => (name, error.to_string()),
+        ParamError::Bad { name, got, want } => {
+            let (name, got, want) = (spec.given_name(workload, name), got.clone(), want.clone());
+            (name, ParamError::Bad { name: name.to_owned(), got, want }.to_string())
+        }
     };
     spec.blame_params(&TableError::new(format!("{}: {why}", workload.name)).at(name))
 }
@@ -127,6 +133,7 @@ pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Resu
     if is_custom(workload, own) {
         params = custom::resolve_model(spec, params)?;
     }
+    spec.store_names(workload, &mut params)?;
     let params =
         Params::complete(workload.params, &params).map_err(|e| blame_param(spec, workload, &e))?;
     let info = danso_vocab::WorkerInfo { worker: 0, workers: spec.processes, nodes: count };

@@ -166,7 +166,10 @@ fn without_faults(plan: &Plan) -> TestFile {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
         some.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
-    file.params = given(&plan.workload.params);
+    let standard =
+        |name: &str| danso_workloads::standard_name(&plan.workload.name, name).to_owned();
+    let params = given(&plan.workload.params).into_iter();
+    file.params = params.map(|(name, value)| (standard(&name), value)).collect();
     let load = &plan.load;
     let mut put = |name: &str, value: Value| file.load.insert(name.to_owned(), value);
     put("processes", Value::Int(i64::from(load.workers())));

@@ -7,7 +7,7 @@ use danso_checkers::CHECKERS;
 use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{Params, Verdict, Workload};
-use danso_workloads::WORKLOADS;
+use danso_workloads::{WORKLOADS, standard_name};
 use serde::Deserialize;
 
 use super::entry::{CheckerSummary, Entry, Expected, Named, Preset, Setting};
@@ -142,12 +142,16 @@ fn workload(workload: &Workload) -> Entry {
         about: checker.decides(),
         anomalies: checker.anomalies().to_vec(),
     });
+    let settings = workload
+        .params
+        .iter()
+        .map(|param| Setting { name: standard_name(workload.name, param.name), ..param.into() });
     let operations = workload.ops.iter().map(|op| Named { name: op.f, about: op.about.to_owned() });
     Entry {
         targets: Some(targets),
         checkers: checkers.collect(),
         operations: operations.collect(),
-        params: workload.params.iter().map(Setting::from).collect(),
+        params: settings.collect(),
         ..Entry::new("workload", workload.name, workload.about)
     }
 }

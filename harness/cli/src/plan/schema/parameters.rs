@@ -3,8 +3,8 @@
 use danso_adapters::{KINDS, WorkloadAlias, workload_aliases};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::codec::json::AsJson;
-use danso_vocab::{ParamSpec, Value};
-use danso_workloads::WORKLOADS;
+use danso_vocab::{ParamSpec, Value, Workload};
+use danso_workloads::{WORKLOADS, standard_name};
 use schemars::SchemaGenerator;
 use serde_json::{Map, Value as Json, json};
 
@@ -37,7 +37,7 @@ pub(super) fn by_workload(generator: &mut SchemaGenerator) -> Vec<Json> {
     let rules = WORKLOADS.iter().map(|workload| {
         let name = workload.name;
         let about = format!("Finds {}.", workload.about);
-        let params = table(&about, properties(workload.params), &[]);
+        let params = table(&about, with_standard_names(workload), &[]);
         let params = titled(&format!("Workload `{name}`"), params);
         let params = define(generator, &(upper_camel_case(name) + "Params"), params);
         // An alias takes precedence over a workload of the same name.
@@ -87,6 +87,22 @@ fn bundled_target(generator: &mut SchemaGenerator, target: &TargetSpec) -> Json 
     let schema = table(&sentence(target.about), keys, &["kind"]);
     let schema = titled(&format!("Bundled target `{}`", target.name), schema);
     define(generator, &format!("{name}Bundled"), schema)
+}
+
+/// The parameters of a workload by their standard names, and by their former ones.
+fn with_standard_names(workload: &Workload) -> Map<String, Json> {
+    let mut keys = Map::new();
+    for (stored, mut key) in properties(workload.params) {
+        let standard = standard_name(workload.name, &stored);
+        if standard != stored {
+            keys.insert(standard.to_owned(), key.clone());
+            key["description"] = format!("The former name of `{standard}`.").into();
+            key["deprecated"] = true.into();
+            key.as_object_mut().and_then(|key| key.remove("default"));
+        }
+        keys.insert(stored, key);
+    }
+    keys
 }
 
 pub(super) fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
