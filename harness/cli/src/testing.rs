@@ -54,11 +54,21 @@ impl Test {
     /// a test file or an `Arc` of your own; the workload a name or your own.
     pub fn new(target: impl Into<Subject>, workload: impl Into<Load>) -> Test {
         let (subject, load) = (target.into(), workload.into());
-        let workload = Some(load.name.to_owned());
-        let options = TestOptions { test: subject.name, workload, ..TestOptions::default() };
-        let own = Overrides { target: subject.own, workload: load.own, connect: None };
+        let mut test = Test::from_file(subject.name);
+        test.options.workload = Some(load.name.to_owned());
+        test.own = Overrides { target: subject.own, workload: load.own, connect: None };
+        test
+    }
+
+    /// The test in this file, with the workload that the file names or describes.
+    pub fn from_file(file: impl AsRef<Path>) -> Test {
+        let test = file.as_ref().to_string_lossy().into_owned();
         let out = binary::built_in().unwrap_or_default().join("danso-runs");
-        Test { options, own, out }
+        Test {
+            options: TestOptions { test, ..TestOptions::default() },
+            own: Overrides::default(),
+            out,
+        }
     }
 
     /// Your own clients in place of the target's. A test file then needs no `[client]`. `connect`

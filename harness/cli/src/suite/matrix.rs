@@ -167,7 +167,8 @@ impl EntryExpander<'_> {
     /// Fails if a name in a matrix is unknown: that is a mistake, not an impossible combination.
     fn known(&self, workloads: &[Option<String>], faults: &[Option<String>]) -> anyhow::Result<()> {
         let several = !self.entry.workloads.is_empty();
-        for workload in workloads.iter().flatten().filter(|_| several) {
+        let bundled = workloads.iter().flatten().filter(|name| lookup::table_of(name).is_none());
+        for workload in bundled.filter(|_| several) {
             lookup::workload(workload).map_err(|e| self.blame("workloads", &e.to_string()))?;
         }
         for target in self.entry.targets.iter().filter(|t| !is_test_file(t)) {

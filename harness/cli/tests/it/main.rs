@@ -8,6 +8,7 @@ mod ci;
 mod clients;
 mod compare;
 mod consistency;
+mod custom;
 mod declared;
 mod docs;
 mod earlier;

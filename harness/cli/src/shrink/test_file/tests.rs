@@ -30,6 +30,17 @@ fn what_is_written_draws_to_the_same_plan() {
             ["[target]", "verdict = \"valid\"", "seed = 7"],
             "timeout",
         ),
+        (
+            "seed = 7\n[target]\nkind = \"raft-kv\"\n[workload]\nmodel = \"register\"\nkeys = 3\n\
+             [workload.ops]\nread = { reads = true }\n\
+             write = { value = { unique = true, again = 0.25 } }\n",
+            [
+                "\n[workload]\nkeys = 3\nmodel = \"register\"\n",
+                "\n[workload.ops]\nread = { reads = true }\n",
+                "again = \"0.25\"",
+            ],
+            "custom",
+        ),
     ] {
         let test = match test.contains("sync-every") {
             true => test.replace("\noptions = { sync-every = 7 }", ""),
