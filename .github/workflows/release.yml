@@ -37,13 +37,14 @@ jobs:
         run: ci/package
       - name: Run the main job from each package
         run: |
-          tar xzf dist/danso-*.tar.gz -C "$RUNNER_TEMP"
-          "$RUNNER_TEMP"/danso-*/danso run raft-kv --time 10s
+          tar xzf dist/danso-*.tar.gz --strip-components=1 -C "$RUNNER_TEMP"
+          "$RUNNER_TEMP/danso" run raft-kv --time 10s
           sudo apt-get install -y ./dist/danso_*.deb
           danso run raft-kv --time 10s
           python3 -m venv "$RUNNER_TEMP/venv"
           "$RUNNER_TEMP/venv/bin/pip" install dist/danso-*.whl
           "$RUNNER_TEMP/venv/bin/danso" run raft-kv --time 10s
+          "$RUNNER_TEMP/venv/bin/python" -c 'import danso; danso.run("raft-kv", time=10).assert_valid()'
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ matrix.runner }}

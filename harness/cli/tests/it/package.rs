@@ -33,11 +33,30 @@ fn installs(packages: &Path, install: &str, danso: &str) {
 }
 
 /// Builds the packages in a folder below `dir`, and returns that.
-fn packaged(dir: &Path) -> PathBuf {
+fn packaged(dir: &Path, binary: &str) -> PathBuf {
     let package = project().join("ci/package");
-    let pack = format!("{} --binary {DANSO} --out packages", package.display());
+    let pack = format!("{} --binary {binary} --out packages", package.display());
     shell(dir, &format!("{pack} && cd packages && sha256sum -c SHA256SUMS")).exits(0);
     dir.join("packages")
+}
+
+/// Whether packages can be built and installed here.
+pub(crate) fn has_installers() -> bool {
+    shell(&project(), "hash cc strip dpkg-deb curl && python3 -c 'import pip, venv'").code
+        == Some(0)
+}
+
+/// What [`has_installers`] needs.
+pub(crate) const INSTALLERS: &str = "cc, binutils, dpkg, curl, python3 and pip: install them";
+
+/// Packages of a small program that executes the binary under test; compressing that takes seconds.
+pub(crate) fn forwarding_packages(dir: &Path) -> PathBuf {
+    let source = format!(
+        "#include <unistd.h>\nint main(int n, char **words) {{ return execv({DANSO:?}, words); }}"
+    );
+    std::fs::write(dir.join("forward.c"), source).unwrap();
+    shell(dir, "cc forward.c -o forward").exits(0);
+    packaged(dir, "forward")
 }
 
 #[test]
@@ -45,7 +64,7 @@ fn every_package_has_a_stripped_binary_completions_and_man_pages() {
     let has_tools = shell(&project(), "hash python3 strip readelf ar").code == Some(0);
     require!(has_tools, "python3 and binutils: install them");
     let dir = tempfile::tempdir().unwrap();
-    let packages = packaged(dir.path());
+    let packages = packaged(dir.path(), DANSO);
     let unpack = "mkdir tar deb
         tar xzf danso-*.tar.gz --strip-components=1 -C tar
         ar p danso_*.deb data.tar.gz | tar xz -C deb
@@ -76,7 +95,7 @@ fn every_package_installs_into_an_empty_root_and_runs() {
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    let packages = packaged(dir.path());
+    let packages = packaged(dir.path(), DANSO);
     let unpack = "tar xzf danso-*.tar.gz --strip-components=1 -C $ROOT";
     installs(&packages, unpack, "/danso");
     let dpkg = "mkdir -p $ROOT/var/lib/dpkg && touch $ROOT/var/lib/dpkg/status

@@ -1,0 +1,1 @@
+../../cli/src/check/program/driver.py

@@ -1,0 +1,13 @@
+"""Errors that prevent a verdict."""
+
+
+class Error(Exception):
+    """There is no verdict, for example because the system under test did not start."""
+
+
+class UsageError(Error):
+    """An argument, the test file or the history is invalid."""
+
+
+class ModelError(Error):
+    """The model raised an exception, did not return, or is not deterministic."""
