@@ -1,20 +1,19 @@
-# danso in a container: `docker build -f ci/templates/Dockerfile -t danso .` in a checkout, then
+# danso and Python in a container. DANSO_PACKAGE is the URL of a wheel or .deb of danso, or its
+# path in the build context:
 #
+#     docker build --build-arg DANSO_PACKAGE=dist/danso_0.1.0_amd64.deb -f ci/templates/Dockerfile -t danso .
 #     docker run --rm danso
-#     docker run --rm -v "$PWD:/work" danso suite ci/suites/smoke.toml
+#     docker run --rm -v "$PWD:/work" danso run my-app.toml
 #
-# An ordinary user in an unprivileged container may make no network of its own: danso puts proxies
-# between the nodes. For every fault there is:
+# An ordinary user in an unprivileged container cannot create networks, so danso puts proxies
+# between the nodes. With privileges all faults are available:
 #
 #     docker run --rm --privileged --user root danso run raft-kv
-FROM rust:1-bookworm AS build
-WORKDIR /src
-COPY . .
-RUN cargo build --release --locked --package danso --bin danso
-
-FROM debian:bookworm-slim
+FROM python:3-slim-trixie
+ARG DANSO_PACKAGE
+ADD ${DANSO_PACKAGE:?} /tmp/package/
+RUN if [ -f /tmp/package/*.deb ]; then dpkg --install /tmp/package/*.deb; else python3 -m pip install --no-index /tmp/package/*.whl; fi
 RUN useradd --create-home --uid 1000 danso && mkdir /work && chown danso /work
-COPY --from=build /src/target/release/danso /usr/local/bin/danso
 USER danso
 WORKDIR /work
 ENTRYPOINT ["danso"]

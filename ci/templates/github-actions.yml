@@ -1,8 +1,8 @@
-# danso on GitHub Actions: copy it to .github/workflows/danso.yml.
+# danso on GitHub Actions; `danso new ci github` writes this file to .github/workflows/danso.yml.
 #
-# Runners are machines of their own and let you be root, so every fault can be had. Failures show
-# as annotations and in the step's summary; junit.xml, the reports and the histories are kept as an
-# artifact.
+# Set the repository variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path
+# in the repository. Failures appear as annotations and in the step's summary; junit.xml, the
+# reports and the histories are kept as an artifact.
 name: danso
 
 on:
@@ -16,12 +16,12 @@ permissions:
   contents: read
 
 env:
-  # What is run, and for how long each night.
-  SUITE: ci/suites/smoke.toml
-  NIGHTLY: ci/suites/smoke.toml
+  DANSO_PACKAGE: ${{ vars.DANSO_PACKAGE }}
+  # A suite file. Empty: every .toml file in the repository that has a [target] table.
+  SUITE: ""
+  # The suite of the nightly run, if it is another one, and the duration of that run.
+  NIGHTLY: ""
   BUDGET: 30m
-  # Where danso comes from, unless this is its own repository.
-  DANSO_GIT: ${{ vars.DANSO_GIT }}
 
 jobs:
   danso:
@@ -29,31 +29,45 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/cache@v4
-        with:
-          path: ~/.cargo/bin/danso
-          key: danso-${{ runner.os }}-${{ vars.DANSO_GIT }}-${{ hashFiles('Cargo.lock') }}
+      # Install or build your application here, for example with actions/setup-python.
       - name: Install danso
         run: |
-          if command -v danso; then exit 0; fi
-          if [ -d harness/cli ]; then
-            cargo install --locked --path harness/cli
-          else
-            cargo install --locked --git "$DANSO_GIT" danso
+          package=${DANSO_PACKAGE:?set this variable to the URL or path of a wheel or .deb of danso}
+          folder=$RUNNER_TEMP/danso
+          if [[ $package == *://* ]]; then
+            package=$folder/$(basename "${package%%\?*}")
+            curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
           fi
-      - name: What can be injected here
-        run: sudo "$(command -v danso)" doctor
-      - name: Run the suite
+          case $package in
+            *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
+            *.deb) dpkg-deb --extract "$package" "$folder" ;;
+            *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
+          esac
+          echo "$folder/usr/bin" >> "$GITHUB_PATH"
+      - name: Find the tests
+        run: |
+          if [ -z "$SUITE" ]; then
+            grep -rl --include='*.toml' --exclude-dir='danso-runs' --exclude-dir='danso-suites' --exclude-dir='danso-hunts' '^[^#[:alnum:]]*\[target\]' |
+              sort | sed 's/.*/[[test]]\nfile = "&"/' > danso-all.toml
+            [ -s danso-all.toml ] || { echo "no .toml file has a [target] table; set SUITE" >&2; exit 1; }
+          fi
+      # Root can inject every fault. sudo resets PATH, in which setup actions put their programs.
+      - name: Show the available faults
+        run: sudo --preserve-env env "PATH=$PATH" danso doctor
+      - name: Run the tests
         if: github.event_name != 'schedule'
         run: |
-          sudo --preserve-env=GITHUB_ACTIONS,GITHUB_STEP_SUMMARY "$(command -v danso)" suite "$SUITE" --junit junit.xml --retries 2
-      - name: Spend the night's budget
+          sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
+            danso suite "${SUITE:-danso-all.toml}" --junit junit.xml --retries 2
+      - name: Run the tests with new seeds
         if: github.event_name == 'schedule'
         run: |
-          sudo --preserve-env=GITHUB_ACTIONS,GITHUB_STEP_SUMMARY "$(command -v danso)" suite "$NIGHTLY" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
-      - name: Hand the files over
+          sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
+            danso suite "${NIGHTLY:-${SUITE:-danso-all.toml}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
+      - name: Make the results readable
         if: always()
-        run: sudo chown -R "$(id -u):$(id -g)" danso-suites junit.xml
+        run: |
+          if [ -d danso-suites ]; then sudo chown -R "$(id -u):$(id -g)" danso-suites; fi
       - uses: actions/upload-artifact@v4
         if: always()
         with:

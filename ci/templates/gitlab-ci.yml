@@ -1,35 +1,46 @@
-# danso on GitLab CI: include it, or copy it to .gitlab-ci.yml.
+# danso on GitLab CI; `danso new ci gitlab` writes this file to .gitlab-ci.yml. You can also
+# include it in a pipeline.
 #
-# A runner's container may make no network of its own, so danso falls back to proxies between the
-# nodes: `danso doctor` in the log says which faults are left. With `privileged = true` in the
-# runner's configuration all of them are there.
+# Set the CI/CD variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path in
+# the repository.
+#
+# An unprivileged container cannot create networks, so danso puts proxies between the nodes;
+# `danso doctor` in the log lists the available faults. With `privileged = true` in the runner's
+# configuration all faults are available.
 variables:
-  # What is run, and for how long by schedules.
-  SUITE: ci/suites/smoke.toml
-  NIGHTLY: ci/suites/smoke.toml
+  # A suite file. Empty: every .toml file in the repository that has a [target] table.
+  SUITE: ""
+  # The suite of scheduled pipelines, if it is another one, and their duration.
+  NIGHTLY: ""
   BUDGET: 30m
-  # Where danso comes from, unless this is its own repository.
-  DANSO_GIT: ""
-  CARGO_HOME: $CI_PROJECT_DIR/.cargo
 
 .danso:
-  image: rust:1-bookworm
+  # Any image that can run your application and has bash, curl, and pip or dpkg.
+  image: python:3-trixie
   stage: test
-  cache:
-    key: danso
-    paths:
-      - .cargo/bin
   before_script:
-    - export PATH="$CARGO_HOME/bin:$PATH"
     - |
-      if command -v danso; then
-        :
-      elif [ -d harness/cli ]; then
-        cargo install --locked --path harness/cli
-      else
-        cargo install --locked --git "$DANSO_GIT" danso
+      package=${DANSO_PACKAGE:?set this variable to the URL or path of a wheel or .deb of danso}
+      folder=$(mktemp -d)
+      if [[ $package == *://* ]]; then
+        package=$folder/$(basename "${package%%\?*}")
+        curl --fail --silent --show-error --location --retry 3 --output "$package" "$DANSO_PACKAGE"
+      fi
+      case $package in
+        *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
+        *.deb) dpkg-deb --extract "$package" "$folder" ;;
+        *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
+      esac
+      chmod 755 "$folder"
+      export PATH="$folder/usr/bin:$PATH"
+    - |
+      if [ -z "$SUITE" ]; then
+        { grep -rl --include='*.toml' --exclude-dir='danso-runs' --exclude-dir='danso-suites' --exclude-dir='danso-hunts' '^[^#[:alnum:]]*\[target\]' || true; } |
+          sort | sed 's/.*/[[test]]\nfile = "&"/' > danso-all.toml
+        [ -s danso-all.toml ] || { echo "no .toml file has a [target] table; set SUITE" >&2; exit 1; }
       fi
     - danso doctor
+    # Install or build your application here.
   artifacts:
     when: always
     paths:
@@ -42,11 +53,11 @@ danso:
   rules:
     - if: $CI_PIPELINE_SOURCE != "schedule"
   script:
-    - danso suite "$SUITE" --junit junit.xml --retries 2
+    - danso suite "${SUITE:-danso-all.toml}" --junit junit.xml --retries 2
 
 danso-nightly:
   extends: .danso
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   script:
-    - danso suite "$NIGHTLY" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
+    - danso suite "${NIGHTLY:-${SUITE:-danso-all.toml}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"

@@ -129,15 +129,15 @@ pub(crate) enum Command {
         #[command(subcommand)]
         command: MaelstromCommand,
     },
-    /// Create a working test file for your own system, or a workload in Rust, for you to edit.
+    /// Create a working test of an application or a system, a workload in Rust, or a CI pipeline.
     #[command(
-        after_help = "Examples:\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel"
+        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new ci github"
     )]
     New {
         /// What to write.
         #[arg(value_enum)]
         what: Template,
-        /// Its name. Writes NAME.toml or NAME.rs and never overwrites a file.
+        /// Its name, as in NAME.toml or NAME.rs. No file is ever overwritten.
         name: String,
         /// Copy this test of a real system with its scripts (see `danso list targets`).
         #[arg(long, value_name = "SYSTEM")]

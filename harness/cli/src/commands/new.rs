@@ -3,7 +3,7 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
@@ -15,17 +15,44 @@ use crate::plan::spec::no_such;
 const TARGET: &str = include_str!("new/target.toml");
 const WORKLOAD: &str = include_str!("new/workload.rs");
 const STORE: &str = include_str!("../../../../docs/examples/kv.py");
+const APP_TEST: &str = include_str!("new/app/test.toml");
+const APP_MODEL: &str = include_str!("new/app/booking_model.py");
+const APP: &str = include_str!("new/app/booking_app.py");
+const CRATE_MANIFEST: &str = include_str!("new/crate/manifest.toml");
+const CRATE_TEST: &str = include_str!("new/crate/test.rs");
+const CRATE_TEST_FILE: &str = include_str!("new/crate/test.toml");
+const CRATE_SERVER: &str = include_str!("new/crate/sum_server.py");
+const GITHUB: &str = include_str!("../../../../ci/templates/github-actions.yml");
+const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
 
 /// What `new` writes.
 #[derive(Clone, Copy, ValueEnum)]
 pub(crate) enum Template {
-    /// A test file for your own system.
+    /// A test file with operations of its own, a model in Python, and a small application.
+    App,
+    /// A test file for your own system, with a built-in workload.
     Target,
-    /// A workload and its model, in Rust.
+    /// A workload and its model in Rust, and a crate for it if there is none.
     Workload,
+    /// A pipeline that runs your test files; the name is github or gitlab.
+    Ci,
 }
 
-/// Writes a test file or a workload, or copies the test of a system.
+/// A file to write.
+struct NewFile {
+    path: String,
+    text: String,
+    /// What it is, for the user.
+    about: &'static str,
+}
+
+impl NewFile {
+    fn new(path: impl Into<String>, text: impl Into<String>, about: &'static str) -> NewFile {
+        NewFile { path: path.into(), text: text.into(), about }
+    }
+}
+
+/// Writes the files of a template, or copies the test of a system.
 ///
 /// # Errors
 /// If the name is invalid, or one of its files exists already.
@@ -51,25 +78,131 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
             }
             println!("next: danso plan {file}; danso run {file}");
         }
-        (Template::Workload, Some(_)) => {
+        (_, Some(_)) => {
             return Err(usage(
                 "--from copies the test of a system: danso new target NAME --from …",
             ));
         }
-        (Template::Workload, None) => {
-            let name = name.replace('-', "_");
-            let file = format!("{name}.rs");
-            let text = WORKLOAD.replace("SUMS", &name.to_uppercase());
-            let text = text.replace("\"sums\"", &format!("\"{}\"", name.replace('_', "-")));
-            write(&file, text.as_bytes(), 0o644)?;
-            println!("{file}: a workload with its model; see danso help writing-workloads");
-            println!(
-                "to build it, depend on danso by the path of a checkout; the first build compiles \
-                 danso, about ten minutes of processor time"
-            );
-        }
+        (Template::App, None) => app(name)?,
+        (Template::Workload, None) => workload(name)?,
+        (Template::Ci, None) => pipeline(name)?,
     }
     Ok(Exit::Valid)
+}
+
+fn app(name: &str) -> anyhow::Result<()> {
+    let stem = name.replace('-', "_");
+    let test = fill(APP_TEST, &[("NAME", name), ("STEM", &stem)]);
+    write_all(&[
+        NewFile::new(format!("{name}.toml"), test, "the test: operations, faults and requests"),
+        NewFile::new(format!("{stem}_model.py"), APP_MODEL, "the model: the correct results"),
+        NewFile::new(format!("{stem}_app.py"), APP, "a small service, to replace with yours"),
+    ])?;
+    println!("next: danso run {name}.toml");
+    Ok(())
+}
+
+fn workload(name: &str) -> anyhow::Result<()> {
+    let (stem, name) = (name.replace('-', "_"), name.replace('_', "-"));
+    // The library is that of the checkout in which this binary was built, if that still exists.
+    let built_in = env!("CARGO_MANIFEST_DIR");
+    let has_source = Path::new(built_in).join("Cargo.toml").is_file();
+    let source = if has_source { built_in } else { "../danso/harness/cli" };
+    let source = serde_json::to_string(source)?;
+    let (constant, quoted) = (stem.to_uppercase(), format!("\"{name}\""));
+    let values = [
+        ("NAME", name.as_str()),
+        ("STEM", stem.as_str()),
+        ("SUMS", constant.as_str()),
+        ("\"sums\"", quoted.as_str()),
+        ("SOURCE", source.as_str()),
+    ];
+    let file =
+        |path: &str, text, about| NewFile::new(fill(path, &values), fill(text, &values), about);
+    let about = "a workload with its model; see danso help writing-workloads";
+    let mut files = vec![file("STEM.rs", WORKLOAD, about)];
+    let manifest = manifest()?;
+    if manifest.is_none() {
+        files.extend([
+            file("Cargo.toml", CRATE_MANIFEST, "a crate for it"),
+            file("tests/STEM.rs", CRATE_TEST, "the test that runs it"),
+            file("tests/STEM.toml", CRATE_TEST_FILE, "how to start and reach the system"),
+            file("tests/STEM_server.py", CRATE_SERVER, "a small server, to replace with yours"),
+        ]);
+    }
+    write_all(&files)?;
+    if !has_source {
+        println!("the path of the dependency danso must be harness/cli in a checkout of danso");
+    }
+    match manifest {
+        Some(manifest) => println!(
+            "next: make sure that {} has danso = {{ path = {source} }} in [dev-dependencies]",
+            manifest.display()
+        ),
+        None => println!("next: cargo test"),
+    }
+    println!("the first build compiles danso, which takes several minutes");
+    Ok(())
+}
+
+/// The manifest in the current folder, or that of a crate that contains this folder.
+fn manifest() -> anyhow::Result<Option<PathBuf>> {
+    if Path::new("Cargo.toml").exists() {
+        return Ok(Some("Cargo.toml".into()));
+    }
+    let is_crate = |manifest: &PathBuf| {
+        std::fs::read_to_string(manifest).is_ok_and(|text| text.contains("[package]"))
+    };
+    Ok(std::env::current_dir()?.ancestors().map(|folder| folder.join("Cargo.toml")).find(is_crate))
+}
+
+fn pipeline(service: &str) -> anyhow::Result<()> {
+    let (path, text) = match service {
+        "github" => (".github/workflows/danso.yml", GITHUB),
+        // The project's own pipeline stays, and can include this one.
+        "gitlab" if Path::new(".gitlab-ci.yml").exists() => (".gitlab/danso.yml", GITLAB),
+        "gitlab" => (".gitlab-ci.yml", GITLAB),
+        _ => return Err(usage(format!("unknown CI service `{service}`: write github or gitlab"))),
+    };
+    if Path::new(path).exists() {
+        return Err(usage(format!("{path} exists already: remove it to write a new one")));
+    }
+    write_all(&[NewFile::new(path, text, "runs every test file in this repository")])?;
+    if path.starts_with(".gitlab/") {
+        println!("add `include: {path}` to .gitlab-ci.yml");
+    }
+    println!("next: set the CI variable DANSO_PACKAGE to the URL or path of danso's wheel or .deb");
+    Ok(())
+}
+
+/// Replaces the markers of a template in one pass, since a value may contain a marker.
+fn fill(template: &str, values: &[(&str, &str)]) -> String {
+    let found =
+        values.iter().filter_map(|&(marker, value)| Some((template.find(marker)?, marker, value)));
+    match found.min() {
+        Some((at, marker, value)) => {
+            format!("{}{value}{}", &template[..at], fill(&template[at + marker.len()..], values))
+        }
+        None => template.to_owned(),
+    }
+}
+
+/// Writes files that belong together; none of them if one exists already.
+fn write_all(files: &[NewFile]) -> anyhow::Result<()> {
+    if let Some(file) = files.iter().find(|file| Path::new(&file.path).symlink_metadata().is_ok()) {
+        return Err(usage(format!("{} exists already: choose another name", file.path)));
+    }
+    for NewFile { path, text, about } in files {
+        create_parent(Path::new(path))?;
+        write(path, text.as_bytes(), 0o644)?;
+        println!("{path}: {about}");
+    }
+    Ok(())
+}
+
+fn create_parent(path: &Path) -> anyhow::Result<()> {
+    let Some(folder) = path.parent() else { return Ok(()) };
+    std::fs::create_dir_all(folder).map_err(|e| usage(format!("{}: {e}", folder.display())))
 }
 
 /// Copies the test of a system with its scripts. Copies of other tests may share these.
@@ -95,10 +228,7 @@ fn copy(system: &str, name: &str) -> anyhow::Result<()> {
             Ok(there) if there == contents => println!("{shown}: exists already"),
             Ok(_) => println!("{shown}: exists already, differs and was left alone"),
             Err(_) => {
-                if let Some(folder) = path.parent() {
-                    std::fs::create_dir_all(folder)
-                        .map_err(|e| usage(format!("{}: {e}", folder.display())))?;
-                }
+                create_parent(path)?;
                 write(&path.to_string_lossy(), contents, mode)?;
                 println!("{shown}: used by it");
             }

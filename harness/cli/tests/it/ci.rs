@@ -2,12 +2,13 @@
 //! faults can be injected where.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use danso_testing::skip;
+use danso_testing::{require, skip};
 use yaml_rust2::{Yaml, YamlLoader};
 
-use crate::harness::{DANSO, Ran, danso, project, shell, turn};
+use crate::harness::{Ran, danso, project, shell, turn};
+use crate::package::{INSTALLERS, forwarding_packages, has_installers};
 use crate::privileges::{confined, unprivileged};
 
 fn template(name: &str) -> String {
@@ -20,26 +21,93 @@ fn yaml(name: &str) -> Yaml {
     documents.remove(0)
 }
 
-/// A checkout with a suite that takes a second, in which a template's lines are run. Installation
-/// is left out: the binary under test exists already.
-fn checkout() -> tempfile::TempDir {
-    let dir = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(dir.path().join("ci/suites")).unwrap();
-    let suite = "name = \"smoke\"\n[[test]]\ntarget = \"noop\"\ntime = \"300ms\"\n";
-    std::fs::write(dir.path().join("ci/suites/smoke.toml"), suite).unwrap();
-    dir
+/// A user's repository with the files of `danso new app`, and a machine without danso on which its
+/// jobs run.
+struct Runner {
+    dir: tempfile::TempDir,
+    packages: PathBuf,
 }
 
-/// Runs lines as a CI runner does.
-fn run(dir: &Path, lines: &str) -> Ran {
-    let bin = Path::new(DANSO).parent().unwrap().display();
-    // Root needs no sudo, and may not have it; the environment is preserved anyway.
-    let prelude = format!(
-        "PATH={bin}:$PATH SUITE=ci/suites/smoke.toml NIGHTLY=ci/suites/smoke.toml BUDGET=12s\n\
-         sudo() {{ while [[ $1 == --* ]]; do shift; done; \"$@\"; }}\n\
-         cargo() {{ echo 'nothing is to be built' >&2; return 1; }}\n"
-    );
-    shell(dir, &format!("{prelude}{lines}"))
+/// What a job finds. As on GitHub, `sudo` replaces `PATH` and drops other variables unless asked to
+/// keep them, and an earlier step has put a program that the application needs into `PATH`.
+const MACHINE: &str = r#"
+export RUNNER_TEMP=$PWD/../tmp TMPDIR=$PWD/../tmp GITHUB_PATH=$PWD/../path
+while read -r folder; do PATH=$folder:$PATH; done < "$GITHUB_PATH"
+sudo() {
+    local reset=-i
+    if [ "$1" = --preserve-env ]; then reset=; shift; fi
+    env $reset PATH=/usr/bin:/bin "$@"
+}
+cargo() { echo 'nothing is to be built' >&2; return 1; }
+"#;
+
+impl Runner {
+    /// With `short`, the test has no faults, and so is valid on a machine of any speed.
+    fn new(short: bool) -> Runner {
+        let dir = tempfile::tempdir().unwrap();
+        let packages = forwarding_packages(dir.path());
+        let setup = r#"mkdir repository tmp tools
+            ln -s "$(python3 -c 'import sys; print(sys.executable)')" tools/python-of-the-job
+            echo "$PWD/tools" > path
+            cd repository
+            $DANSO new app shop
+            sed -i 's/"python3"/"python-of-the-job"/' shop.toml"#;
+        shell(dir.path(), setup).exits(0);
+        if short {
+            let shorten =
+                r#"sed -i '/^faults/d; s/"10s"/"2s"/; s/timeout = "2s"/timeout = "20s"/'"#;
+            shell(dir.path(), &format!("{shorten} repository/shop.toml")).exits(0);
+        }
+        Runner { dir, packages }
+    }
+
+    fn repository(&self) -> PathBuf {
+        self.dir.path().join("repository")
+    }
+
+    /// The path of the package with this extension.
+    fn package(&self, extension: &str) -> String {
+        let pattern = format!("{}/*.{extension}", self.packages.display());
+        glob::glob(&pattern).unwrap().next().unwrap().unwrap().display().to_string()
+    }
+
+    /// Runs lines with the variables of a template, and the one that the user sets.
+    fn run(&self, variables: &Yaml, package: &str, lines: &str) -> Ran {
+        let mut script = String::new();
+        for (name, value) in variables.as_hash().unwrap() {
+            script += &format!("export {}='{}'\n", name.as_str().unwrap(), value.as_str().unwrap());
+        }
+        script += &format!("export DANSO_PACKAGE='{package}' BUDGET=40s\n{MACHINE}{lines}");
+        shell(&self.repository(), &script)
+    }
+
+    /// Runs the steps of the GitHub workflow until one fails, and returns the last.
+    fn github(&self, package: &str, night: bool) -> Ran {
+        let workflow = yaml("github-actions.yml");
+        let mut last: Option<Ran> = None;
+        for step in workflow["jobs"]["danso"]["steps"].as_vec().unwrap() {
+            let Some(lines) = step["run"].as_str() else { continue };
+            let run = || self.run(&workflow["env"], package, lines);
+            match step["if"].as_str() {
+                Some("always()") => _ = run().exits(0),
+                Some(when) if when.contains("== 'schedule'") != night => {}
+                _ if last.as_ref().is_some_and(|ran| ran.code != Some(0)) => {}
+                _ => last = Some(run()),
+            }
+        }
+        last.unwrap()
+    }
+
+    /// Runs the `before_script` of the GitLab pipeline, and then these lines.
+    fn gitlab(&self, package: &str, script: &str) -> Ran {
+        let pipeline = yaml("gitlab-ci.yml");
+        let before = lines(&pipeline[".danso"]["before_script"]);
+        self.run(&pipeline["variables"], package, &format!("set -o pipefail\n{before}{script}"))
+    }
+}
+
+fn lines(list: &Yaml) -> String {
+    list.as_vec().unwrap().iter().map(|line| format!("{}\n", line.as_str().unwrap())).collect()
 }
 
 /// Fails unless the artifacts exist.
@@ -52,6 +120,7 @@ fn kept(dir: &Path, paths: &[&str]) {
 
 #[test]
 fn the_github_workflow_works_as_it_is() {
+    require!(has_installers(), "{INSTALLERS}");
     let workflow = yaml("github-actions.yml");
     let job = &workflow["jobs"]["danso"];
     assert!(job["runs-on"].as_str().unwrap().starts_with("ubuntu-"));
@@ -63,22 +132,35 @@ fn the_github_workflow_works_as_it_is() {
         assert!(uses.is_some() != run.is_some(), "{step:?}");
         assert!(uses.is_none_or(|uses| uses.starts_with("actions/") && uses.contains("@v")));
     }
+    assert_eq!(workflow["env"]["DANSO_PACKAGE"].as_str(), Some("${{ vars.DANSO_PACKAGE }}"));
     let _turn = turn();
-    for night in [false, true] {
-        let dir = checkout();
-        for step in steps {
-            let at_night = step["if"].as_str().map(|when| when.contains("== 'schedule'"));
-            let skipped = step["if"].as_str().is_some_and(|when| when.contains("event_name"))
-                && at_night != Some(night);
-            if let Some(lines) = step["run"].as_str().filter(|_| !skipped) {
-                run(dir.path(), lines).exits(0);
-            }
-        }
-        let upload = steps.last().unwrap();
-        assert_eq!(upload["if"].as_str(), Some("always()"), "what failed is kept, too");
-        let paths: Vec<&str> = upload["with"]["path"].as_str().unwrap().lines().collect();
-        kept(dir.path(), &paths);
-    }
+    let runner = Runner::new(true);
+    runner.github("", false).exits(1).says("DANSO_PACKAGE: set this variable");
+    runner.github("danso.tar.gz", false).exits(1).says("a .whl or .deb");
+    let url = format!("file://{}?signature=1", runner.package("whl"));
+    runner.github(&url, false).exits(0).says("shop");
+    let upload = steps.last().unwrap();
+    assert_eq!(upload["if"].as_str(), Some("always()"), "what failed is kept, too");
+    let paths: Vec<&str> = upload["with"]["path"].as_str().unwrap().lines().collect();
+    kept(&runner.repository(), &paths);
+
+    // A repository without tests must not pass.
+    std::fs::remove_file(runner.repository().join("shop.toml")).unwrap();
+    let deb = runner.package("deb");
+    runner.github(&deb, false).exits(1).says("no .toml file has a [target] table");
+    runner.gitlab(&deb, "").exits(1).says("no .toml file has a [target] table");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_github_workflow_runs_at_night_and_fails_on_a_bug() {
+    require!(has_installers(), "{INSTALLERS}");
+    let _turn = turn();
+    let runner = Runner::new(false);
+    let deb = runner.package("deb");
+    runner.github(&deb, true).exits(0);
+    shell(&runner.repository(), r#"sed -i 's/BUG = "none"/BUG = "race"/' shop.toml"#).exits(0);
+    runner.github(&deb, false).exits(1);
 }
 
 /// The steps of the release that need neither GitHub nor a release build work on real packages.
@@ -108,45 +190,55 @@ fn the_release_workflow_checks_and_collects_packages() {
 #[test]
 #[ignore = "nightly"]
 fn the_gitlab_pipeline_works_as_it_is() {
+    require!(has_installers(), "{INSTALLERS}");
     let pipeline = yaml("gitlab-ci.yml");
     let usual = &pipeline[".danso"];
-    let lines = |list: &Yaml| -> String {
-        list.as_vec().unwrap().iter().map(|l| format!("{}\n", l.as_str().unwrap())).collect()
-    };
     let _turn = turn();
-    for job in ["danso", "danso-nightly"] {
+    for (job, extension) in [("danso", "whl"), ("danso-nightly", "deb")] {
         assert_eq!(pipeline[job]["extends"].as_str(), Some(".danso"));
-        let dir = checkout();
-        let before = lines(&usual["before_script"]);
-        let script = lines(&pipeline[job]["script"]);
-        run(dir.path(), &format!("CARGO_HOME=$PWD/.cargo\n{before}{script}")).exits(0);
+        let runner = Runner::new(true);
+        runner.gitlab(&runner.package(extension), &lines(&pipeline[job]["script"])).exits(0);
         let artifacts = &usual["artifacts"];
         assert_eq!(artifacts["when"].as_str(), Some("always"), "what failed is kept, too");
         let mut paths: Vec<&str> =
             artifacts["paths"].as_vec().unwrap().iter().map(|p| p.as_str().unwrap()).collect();
         paths.push(artifacts["reports"]["junit"].as_str().unwrap());
-        kept(dir.path(), &paths);
+        kept(&runner.repository(), &paths);
     }
 }
 
 #[test]
 fn the_container_runs_without_privileges() {
+    require!(has_installers(), "{INSTALLERS}");
     let text = template("Dockerfile");
     let lines: Vec<(&str, &str)> = text
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
         .map(|line| line.split_once(' ').unwrap())
         .collect();
-    let known = ["FROM", "WORKDIR", "COPY", "RUN", "USER", "ENTRYPOINT", "CMD"];
+    let known = ["FROM", "ARG", "ADD", "WORKDIR", "RUN", "USER", "ENTRYPOINT", "CMD"];
     assert!(lines.iter().all(|(word, _)| known.contains(word)), "{lines:?}");
     let of = |word: &str| lines.iter().rfind(|(w, _)| *w == word).unwrap().1;
-    assert_eq!(lines.iter().filter(|(word, _)| *word == "FROM").count(), 2, "built apart");
     assert_ne!(of("USER"), "root");
     assert_eq!(of("ENTRYPOINT"), "[\"danso\"]");
-    // The copied file is the one that was built.
-    let (binary, folder) = ("--from=build /src/target/release/danso", "--locked");
-    assert!(of("COPY").starts_with(binary), "{}", of("COPY"));
-    assert!(text.contains(folder) && text.contains("AS build"));
+    // Either package is installed from the folder to which it is added.
+    assert_eq!(of("ARG"), "DANSO_PACKAGE");
+    let folder = of("ADD").strip_prefix("${DANSO_PACKAGE:?} ").unwrap();
+    let install = lines.iter().find(|(_, line)| line.contains(folder) && line.contains("install"));
+    let install = install.unwrap().1.replace(folder, "added/");
+    let dir = tempfile::tempdir().unwrap();
+    let packages = forwarding_packages(dir.path());
+    for extension in ["whl", "deb"] {
+        let script = format!(
+            "rm -rf added root; mkdir added; cp {}/*.{extension} added
+            dpkg() {{ dpkg-deb --extract \"$2\" root; }}
+            export PIP_TARGET=root/usr
+            {install}
+            root/usr/bin/danso --version",
+            packages.display()
+        );
+        shell(dir.path(), &script).exits(0).says(concat!("danso ", env!("CARGO_PKG_VERSION")));
+    }
     // The closest approximation of an unprivileged container: no capability, no user namespaces.
     let words: Vec<String> = serde_json::from_str(of("CMD")).unwrap();
     let _turn = turn();
@@ -223,4 +315,21 @@ fn the_table_of_privileges_is_what_doctor_says() {
         }
     }
     assert!(answers.iter().flatten().count() >= 1);
+}
+
+#[test]
+fn new_ci_writes_the_templates() {
+    let dir = tempfile::tempdir().unwrap();
+    let new = |service| danso(dir.path(), &["new", "ci", service]);
+    let written = |path| std::fs::read_to_string(dir.path().join(path)).unwrap();
+    new("github").exits(0).says("DANSO_PACKAGE");
+    assert_eq!(written(".github/workflows/danso.yml"), template("github-actions.yml"));
+    new("github").exits(254).says("exists already");
+    new("gitlab").exits(0);
+    assert_eq!(written(".gitlab-ci.yml"), template("gitlab-ci.yml"));
+    std::fs::write(dir.path().join(".gitlab-ci.yml"), "mine").unwrap();
+    new("gitlab").exits(0).says("include: .gitlab/danso.yml");
+    assert_eq!(written(".gitlab-ci.yml"), "mine");
+    assert_eq!(written(".gitlab/danso.yml"), template("gitlab-ci.yml"));
+    new("jenkins").exits(254).says("write github or gitlab");
 }

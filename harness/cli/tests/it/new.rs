@@ -1,9 +1,11 @@
 //! `danso new`: the files it writes work.
 
+use std::time::Duration;
+
 use danso::prelude::*;
 use danso::vocab::{Event, History, Time};
 
-use crate::harness::{danso, turn};
+use crate::harness::{danso, shell, turn};
 
 #[allow(unreachable_pub, reason = "whoever it is written for may want it public")]
 #[path = "../../src/commands/new/workload.rs"]
@@ -88,4 +90,51 @@ fn a_new_workload_finds_a_lost_addition() {
     };
     assert_eq!(verdict([add.clone(), right.clone()].concat()), Verdict::Valid);
     assert_eq!(verdict([add, right, wrong].concat()), Verdict::Invalid);
+}
+
+#[test]
+fn a_new_workload_gets_a_crate_if_there_is_none() {
+    let dir = tempfile::tempdir().unwrap();
+    let read = |file| std::fs::read_to_string(dir.path().join(file)).unwrap();
+    danso(dir.path(), &["new", "workload", "my-sums"]).exits(0).says("next: cargo test");
+    let metadata = shell(dir.path(), "cargo metadata --offline --no-deps --format-version 1");
+    metadata.exits(0).says("tests/my_sums.rs").says(env!("CARGO_MANIFEST_DIR"));
+    let test = read("tests/my_sums.rs");
+    assert!(test.contains("/tests/my_sums.toml") && test.contains("&workload::MY_SUMS"), "{test}");
+
+    // What that test does, without compiling danso again, and without faults.
+    let _turn = turn();
+    let file = dir.path().join("tests/my_sums.toml");
+    let test = Test::new(file.to_str().unwrap(), &workload::SUMS).out(dir.path().join("runs"));
+    let test = test.faults("none").time(Duration::from_secs(1)).set("load.timeout", "20s");
+    test.run().unwrap().assert_valid();
+
+    let manifest = read("Cargo.toml");
+    for folder in [dir.path(), &dir.path().join("tests")] {
+        danso(folder, &["new", "workload", "other"]).exits(0).says("[dev-dependencies]");
+        assert!(folder.join("other.rs").exists() && !folder.join("tests/other.toml").exists());
+    }
+    assert_eq!(read("Cargo.toml"), manifest);
+}
+
+#[test]
+fn a_new_app_never_overwrites_a_file() {
+    let dir = tempfile::tempdir().unwrap();
+    danso(dir.path(), &["new", "app", "my-STEM"]).exits(0).says("next: danso run my-STEM.toml");
+    danso(dir.path(), &["plan", "my-STEM.toml"]).exits(0).says("my_STEM_app.py");
+    std::fs::write(dir.path().join("shop_app.py"), "mine").unwrap();
+    danso(dir.path(), &["new", "app", "shop"]).exits(254).says("shop_app.py exists already");
+    assert!(!dir.path().join("shop.toml").exists(), "none of the files is written");
+    assert_eq!(std::fs::read_to_string(dir.path().join("shop_app.py")).unwrap(), "mine");
+}
+
+/// The tests of the CI templates run this application without faults.
+#[test]
+#[ignore = "nightly"]
+fn a_new_app_is_valid_and_its_race_is_found() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    danso(dir.path(), &["new", "app", "shop"]).exits(0);
+    danso(dir.path(), &["run", "shop.toml"]).exits(0).says("faults took effect");
+    danso(dir.path(), &["run", "shop.toml", "--set", "target.env.BUG=race"]).exits(1);
 }
