@@ -58,9 +58,10 @@ fn shortened(command: &str) -> String {
 #[test]
 fn every_command_shown_works() {
     let mut documents = vec![project().join("README.md")];
-    // `docs/systems` and pages about other machines have tests of their own.
-    let elsewhere =
-        |path: &Path| ["ssh.md", "kubernetes.md"].iter().any(|page| path.ends_with(page));
+    // `docs/systems`, the tutorial and pages about other machines have tests of their own.
+    let elsewhere = |path: &Path| {
+        ["ssh.md", "kubernetes.md", "tutorial.md"].iter().any(|page| path.ends_with(page))
+    };
     documents.extend(pages("docs").into_iter().filter(|page| !elsewhere(page)));
     std::thread::scope(|scope| {
         for document in &documents {

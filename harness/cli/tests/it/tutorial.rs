@@ -1,0 +1,83 @@
+//! `docs/tutorial.md`: its commands work in an empty folder, and print what it quotes.
+
+use std::path::Path;
+
+use crate::docs::expected;
+use crate::harness::{DANSO, Ran, latest, project, quick, results, shell, turn};
+
+/// The language and the text of each code block of a page.
+pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
+    page.split("\n```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')).collect()
+}
+
+#[test]
+fn the_bug_of_the_tutorial_is_found_shrunk_and_fixed() {
+    if !quick() {
+        follow(true);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_whole_tutorial_works_as_it_is_written() {
+    follow(false);
+}
+
+/// Runs the commands. `short` leaves out faults and the commands that repeat a run many times.
+fn follow(short: bool) {
+    let page = std::fs::read_to_string(project().join("docs/tutorial.md")).unwrap();
+    let bin = Path::new(DANSO).parent().unwrap().display();
+    let dir = tempfile::tempdir().unwrap();
+    let _turn = turn();
+    let (mut last, mut quotes): (Option<Ran>, _) = (None, 0);
+    for (language, text) in blocks(&page) {
+        if language == "text" {
+            if let Some(ran) = last.take() {
+                assert_quoted(text, &ran);
+                quotes += 1;
+            }
+            continue;
+        }
+        assert_eq!(language, "sh");
+        last = None;
+        let is_long =
+            ["--schedule", "repeated-deposit.toml"].iter().any(|word| text.contains(word));
+        if short && is_long {
+            continue;
+        }
+        let command = match text.strip_prefix("danso run ").filter(|_| short) {
+            Some(rest) => {
+                format!("danso run --faults none --time 2s --set load.timeout=30s {rest}")
+            }
+            None => text.to_owned(),
+        };
+        let ran = shell(dir.path(), &format!("PATH={bin}:$PATH\n{command}"));
+        if ran.code == Some(2) && expected(text) == [0] && text.starts_with("danso run ") {
+            // A busy machine may process too few requests to test anything during some fault.
+            let findings = results(&latest(dir.path()))["checkers"].clone();
+            for finding in findings.as_array().unwrap() {
+                assert!(
+                    finding["name"] == "coverage" || finding["verdict"] == "valid",
+                    "{finding}"
+                );
+            }
+            continue;
+        }
+        ran.exits_with_any(&expected(text));
+        last = Some(ran);
+    }
+    assert!(quotes >= 3, "only {quotes} outputs were compared");
+}
+
+/// Operations, numbers and paths differ between runs, so this compares the labels at the beginning
+/// of lines, and the verdict and the name of the anomaly.
+fn assert_quoted(quote: &str, ran: &Ran) {
+    for line in quote.lines().filter(|line| line.starts_with(char::is_alphabetic)) {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let stable = &words[..if ["verdict", "anomaly"].contains(&words[0]) { 2 } else { 1 }];
+        let mut printed = ran.out.lines().chain(ran.err.lines());
+        let is_printed =
+            printed.any(|line| line.split_whitespace().collect::<Vec<_>>().starts_with(stable));
+        assert!(is_printed, "`{line}` is not in\n{}\n{}", ran.out, ran.err);
+    }
+}
