@@ -25,7 +25,7 @@ use shapes::containers::Kind;
 use shapes::contended::{self, Shape};
 use shapes::transactions::{self, Load, Notation};
 use shapes::turns::Size;
-use shapes::{containers, counter, lock, log, register, text};
+use shapes::{containers, counter, lock, log, programs, register, text};
 
 fn main() {
     allocator::keep_freed_memory();
@@ -48,6 +48,7 @@ fn main() {
     transactions(&table);
     isolation(&table);
     weak_levels(&table);
+    models(&table);
     whole(&table, 1, Duration::from_millis(350), 300);
     if full {
         whole(&table, 10, Duration::from_secs(5), 1000);
@@ -401,6 +402,42 @@ fn weak_levels(table: &Table) {
         let (tenth, spent) = (run(TXNS / 10), run(TXNS));
         table.time(&name, spent, Duration::from_millis(wanted), &growth(spent, tenth));
     }
+}
+
+/// Models in Python, with the start of danso and of Python. The model in Rust runs in this process.
+fn models(table: &Table) {
+    let seats = "Python model: 100,000 ops on seats, 3 × the model in Rust";
+    let payments = "Python model: payments with idempotency keys, one new step";
+    if !table.wants(seats) && !table.wants(payments) {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("history.jsonl");
+    std::fs::write(dir.path().join("models.py"), programs::CLASSES).unwrap();
+    let in_python = |class: &str| {
+        let mut danso = Command::new(env!("CARGO_BIN_EXE_danso"));
+        danso.args(["check", "history.jsonl", "--json", "--model", &format!("models.py:{class}")]);
+        let output = danso.current_dir(dir.path()).output().unwrap();
+        let results: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(results["verdict"], "valid", "{results}");
+        results["checkers"][0]["stats"]["model-steps"].as_u64().unwrap() as u32
+    };
+
+    std::fs::write(&file, programs::seats(100_000)).unwrap();
+    let (rust, verdict) = best(5, || {
+        let history =
+            read(std::fs::File::open(&file).unwrap(), &Options::default()).unwrap().history;
+        let threads = std::thread::available_parallelism().map_or(1, usize::from);
+        let limits = Limits { threads, ..Limits::default() };
+        danso_checkers::linearizable(programs::Seat).check(&history, &limits).verdict
+    });
+    let (python, steps) = best(5, || in_python("Seat"));
+    table.time(seats, python, 3 * rust, &format!("{steps} steps; Rust: {verdict} in {rust:.1?}"));
+
+    std::fs::write(&file, programs::payments(20_000)).unwrap();
+    let (spent, steps) = best(3, || in_python("Wallet"));
+    let more = format!("{steps} steps in {spent:.1?}");
+    table.time(payments, spent / steps, Duration::from_micros(100), &more);
 }
 
 /// The whole process: start, read, check, print.

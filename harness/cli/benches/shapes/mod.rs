@@ -5,6 +5,7 @@ pub(crate) mod contended;
 pub(crate) mod counter;
 pub(crate) mod lock;
 pub(crate) mod log;
+pub(crate) mod programs;
 pub(crate) mod register;
 pub(crate) mod text;
 pub(crate) mod transactions;

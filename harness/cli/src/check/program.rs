@@ -21,8 +21,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
 use danso_vocab::{
-    Checker, Finding, History, Limits, Model, OpId, Params, Ret, Rng, Status, Step, Stop, Value,
-    Verdict, WorkerInfo, Workload,
+    Anomaly, Checker, Finding, History, Limits, Model, OpId, Params, Ret, Rng, Status, Step, Stop,
+    Value, Verdict, WorkerInfo, Workload,
 };
 
 use self::decide::{Decision, NAME};
@@ -256,6 +256,21 @@ impl Checker for ProgramChecker {
 impl Linearizability for ProgramChecker {
     fn decide_by(&mut self, algorithm: Algorithm) {
         self.algorithm = algorithm;
+    }
+
+    fn standalone(
+        &self,
+        history: &History,
+        anomaly: &Anomaly,
+        limits: &Limits,
+    ) -> Option<Vec<u32>> {
+        // There is a name once the program has been started.
+        let (name, algorithm) = (*self.connection.name.get()?, self.algorithm);
+        let rows = self.with_session(|shared| {
+            lock(shared).session.limit(&limits.stop, limits.memory);
+            Ok(Decision { shared, name, algorithm, limits }.standalone(history, anomaly))
+        });
+        rows.ok().flatten()
     }
 
     fn removal_rules(&self, history: &History, about: &[OpId], cut: bool) -> RemovalRules {

@@ -26,6 +26,7 @@ mod library;
 mod live;
 mod maelstrom;
 mod mistakes;
+mod models;
 mod new;
 mod observed;
 mod package;

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use danso_checkers::linearizable;
-use danso_checkers::linearizable::Algorithm;
+use danso_checkers::linearizable::{Algorithm, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::{Finding, History, Limits, Op, Status, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Verdict};
 
 use super::guesses;
 use super::session::Failure;
@@ -49,19 +49,19 @@ impl Decision<'_> {
                 true => self.without_guesses(history)?,
                 false => self.by_key(history, &plain, &guessed, &chosen)?,
             };
-            // Otherwise the program has named another operation that needs its result.
+            // Otherwise the program has revealed something that changes the passes.
             if let Some(finding) = finding {
                 return Ok(finding);
             }
         }
     }
 
-    /// `None` if guesses turn out to be necessary.
+    /// `None` if the check must begin again.
     fn without_guesses(&self, history: &History) -> Result<Option<Finding>, Failure> {
         let unknown = history.counts().into_iter().filter(|(_, counts)| counts.info > 0);
         let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect());
         let passed = self.both_ways(history, &guesses)?;
-        Ok(Some(passed.finding).filter(|_| !passed.notes.needs_guesses))
+        Ok(Some(passed.finding).filter(|_| !passed.notes.must_restart))
     }
 
     fn by_key(
@@ -134,7 +134,7 @@ impl Decision<'_> {
     fn both_ways(&self, history: &History, guesses: &Guesses) -> Result<Passed, Failure> {
         let Passed { finding, mut notes } = self.pass(history, Bias::Lenient, guesses)?;
         let is_certain = match finding.verdict {
-            _ if notes.needs_guesses => true,
+            _ if notes.must_restart => true,
             Verdict::Invalid => notes.thrown.is_none(),
             Verdict::Valid | Verdict::Unknown if notes.thrown.is_some() => {
                 return Err(self.thrown(&notes));
@@ -147,9 +147,9 @@ impl Decision<'_> {
         }
         let mut strict = self.pass(history, Bias::Strict, guesses)?;
         notes.compared.append(&mut strict.notes.compared);
-        notes.needs_guesses = strict.notes.needs_guesses;
+        notes.must_restart = strict.notes.must_restart;
         let finding = match (finding.verdict, &notes.doubt) {
-            _ if notes.needs_guesses => finding,
+            _ if notes.must_restart => finding,
             // An explanation tries orders that the history excludes, and a model may throw there.
             // That is harmless only if it changes the verdict of no key.
             (Verdict::Invalid, _) => {
@@ -172,12 +172,40 @@ impl Decision<'_> {
         Ok(Passed { finding, notes })
     }
 
-    fn pass(&self, history: &History, bias: Bias, guesses: &Guesses) -> Result<Passed, Failure> {
+    /// As [`Linearizability::standalone`]. The caller checks these rows again, so doubts do not matter.
+    pub(super) fn standalone(&self, history: &History, anomaly: &Anomaly) -> Option<Vec<u32>> {
+        let key = history.op(*anomaly.ops.first()?)?.key_id();
+        let rows: Vec<u32> =
+            history.ops().filter(|op| op.key_id() == key).map(|op| op.row() as u32).collect();
+        let part = restrict(history, &rows, History::NEVER)?.history;
+        let chosen = lock(self.shared).session.needing_results();
+        let guesses = match part.ops().any(|op| needs_guess(op, &chosen)) {
+            true => Guesses::These(guesses::all(&part, &chosen)),
+            false => Guesses::Unprepared(BTreeSet::new()),
+        };
+        let (checker, limits) = self.checker(Bias::Lenient, &guesses);
+        let rows = checker.standalone(history, anomaly, &limits);
+        lock(self.shared).notes = Notes::default();
+        rows
+    }
+
+    /// The checker of one pass, and its limits.
+    fn checker(&self, bias: Bias, guesses: &Guesses) -> (Box<dyn Linearizability>, Limits) {
         let stop = self.limits.stop.child();
         let limits = Limits { stop: stop.clone(), ..self.limits.clone() };
+        let reads = match guesses {
+            Guesses::Unprepared(_) => lock(self.shared).session.reads(),
+            Guesses::These(_) => Vec::new(),
+        };
         let (shared, guesses) = (self.shared.clone(), guesses.clone());
-        let mut checker = linearizable(Steps { shared, name: self.name, bias, guesses, stop });
+        let mut checker =
+            linearizable(Steps { shared, name: self.name, bias, guesses, reads, stop });
         checker.decide_by(self.algorithm);
+        (checker, limits)
+    }
+
+    fn pass(&self, history: &History, bias: Bias, guesses: &Guesses) -> Result<Passed, Failure> {
+        let (checker, limits) = self.checker(bias, guesses);
         let finding = checker.check(history, &limits);
         let Shared { session, notes } = &mut *lock(self.shared);
         let notes = std::mem::take(notes);

@@ -1,16 +1,18 @@
 """Serves the steps of a model, a plain class, over the protocol of docs/models.md.
 
-States are numbered. Each is stored as bytes, from which every step gets a new object, and has a key that is equal
+States are numbered. Each has a stored form, from which every step gets a new object, and a key that is equal
 for equal values. Modules that few models need are imported late, because every check waits for this program to start.
 """
 
 from __future__ import annotations
 
+import gc
 import json
 import marshal
 import os
 import sys
 from collections import OrderedDict, deque
+from itertools import chain, combinations
 from types import BuiltinFunctionType, CodeType, FunctionType, GeneratorType, MethodType, ModuleType
 
 TYPE_CHECKING = False
@@ -19,9 +21,20 @@ if TYPE_CHECKING:
     from typing import Any, BinaryIO, NoReturn
 
 SCALARS = frozenset([type(None), bool, int, float, str, bytes])
-CONTAINERS = (list, dict, set, deque)
+CONTAINERS = (dict, list, set, deque)
+# The sets of types whose values are equal only if their types are, unlike `True`, `1` and `1.0`; numbered.
+EXACT = {
+    kinds: number
+    for number, kinds in enumerate(frozenset(kinds) for size in range(5) for kinds in combinations(SCALARS, size))
+    if len(kinds & {bool, int, float}) < 2
+}
 # The last version of `marshal` whose output depends only on values, not on which objects are identical.
 BY_VALUE = 2
+# The functions and methods that a read may call, and the instructions that it must not have. The arguments 13 to 25 of
+# `BINARY_OP` are `+=` and its relatives.
+HARMLESS = "get keys values items count index copy len sum min max sorted any all list set tuple dict str int".split()
+CHANGING = ("STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE", "STORE_GLOBAL", "DELETE_", "INPLACE_")
+STANDARD_WRAPPERS = ("/dataclasses.py", "/reprlib.py")
 MAX_OUTCOMES = 10_000
 MAX_COMPARED = 500
 MAX_FRAMES = 8
@@ -82,6 +95,8 @@ class Placeholder:
         self._refuse()
 
     def _refuse(self, *_: object) -> NoReturn:
+        if not self._uses.active:
+            raise TypeError("not supported by a placeholder")
         self._uses.undecided = Undecided("the model needs the value of a placeholder")
         raise self._uses.undecided
 
@@ -175,17 +190,33 @@ def ordered_names(model: type) -> set[str] | None:
         is_aggregate = call.func.id in ("len", "sum", "min", "max", "sorted", "set", "frozenset", "any", "all")
         return is_aggregate and len(call.args) == 1 and not call.keywords
 
+    def reachable(tree: ast.AST) -> dict[ast.AST, ast.AST]:
+        """The parent of each node, except inside the classes that the rest does not name."""
+        parents, pending = {}, [tree]
+        classes: list[ast.AST] = []
+        names = {base.__name__ for base in model.__mro__}
+        while pending:
+            node = pending.pop()
+            names.add(getattr(node, "id", None) or getattr(node, "attr", ""))
+            for child in ast.iter_child_nodes(node):
+                parents[child] = node
+                (classes if isinstance(child, ast.ClassDef) else pending).append(child)
+            if not pending:
+                pending = [node for node in classes if vars(node)["name"] in names]
+                classes = [node for node in classes if node not in pending]
+        return parents
+
     ordered = set()
     for path in {code.co_filename for code in code_objects(model)}:
         # `dataclass` generates methods without a file.
-        if path == "<string>" and "__dataclass_fields__" in dir(model) or path.endswith("/reprlib.py"):
+        if path == "<string>" and "__dataclass_fields__" in dir(model) or path.endswith(STANDARD_WRAPPERS):
             continue
         try:
             with open(path, "rb") as file:
                 tree = ast.parse(file.read())
         except (OSError, SyntaxError):
             return None
-        parents = {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
+        parents = reachable(tree)
         for node in parents:
             word = getattr(node, "id", None) or getattr(node, "attr", None)
             if word in ("vars", "getattr", "__dict__", "asdict", "astuple"):
@@ -195,13 +226,26 @@ def ordered_names(model: type) -> set[str] | None:
     return ordered
 
 
+def copy_flat(attributes: dict[str, Any], nested: tuple[str, ...]) -> dict[str, Any]:
+    copy = attributes.copy()
+    for name, value in attributes.items():
+        if type(value) in CONTAINERS:
+            copy[name] = value.copy()
+    for name in nested:
+        outer = copy[name]
+        for key, inner in outer.items() if type(outer) is dict else enumerate(outer):
+            outer[key] = inner.copy()
+    return copy
+
+
 class States:
     """The distinct states of a model, by number."""
 
     def __init__(self, model: type, uses: Uses) -> None:
         self.model, self.uses = model, uses
-        self.numbers: dict[bytes, int] = {}
-        self.stored: list[bytes] = []
+        self.numbers: dict[object, int] = {}
+        # Pickles, or the arguments of `copy_flat`.
+        self.stored: list[Any] = []
         # Classes and functions are stored by reference, since a name may not lead to them.
         self.references: dict[int, object] = {}
         self.unordered: dict[str, bool] = {}
@@ -212,59 +256,68 @@ class States:
 
     def number(self, state: object) -> int:
         try:
-            key = stored = self.flat(state)
+            key, nested = self.flat_key(state)
         except (TypeError, ValueError):
-            key, stored = b"!" + marshal.dumps(self.key(state, {}, True), BY_VALUE), b""
-        number = self.numbers.setdefault(key, len(self.stored))
-        if number == len(self.stored):
-            try:
-                self.stored.append(stored or self.pickling()[0](state))
-            except BaseException:
-                del self.numbers[key]
-                raise
-        return number
+            key = marshal.dumps(self.key(state, {}, True), BY_VALUE)
+            if key not in self.numbers:
+                self.stored.append(self.pickling()[0](state))
+            return self.numbers.setdefault(key, len(self.stored) - 1)
+        while (number := self.numbers.get(key)) is not None:
+            if self.stored[number][0] == state.__dict__:
+                return number
+            # Two hashes collide.
+            key = (key,)
+        self.stored.append((copy_flat(state.__dict__, nested), nested))
+        return self.numbers.setdefault(key, len(self.stored) - 1)
 
     def restore(self, number: int) -> object:
         stored = self.stored[number]
-        if stored[0] == 0x80:  # The first byte of a pickle.
+        if type(stored) is bytes:
             return self.pickling()[1](stored)
-        attributes, converted = marshal.loads(stored)
-        for name, is_set, limit in converted:
-            attributes[name] = set(attributes[name]) if is_set else deque(attributes[name], limit)
         state: object = object.__new__(self.model)
-        state.__dict__.update(attributes)
+        state.__dict__.update(copy_flat(*stored))
         return state
 
-    def flat(self, state: object) -> bytes:
-        """The key, and also the stored form, of a state whose containers have only immutable built-in elements.
+    def flat_key(self, state: object) -> tuple[object, tuple[str, ...]]:
+        """The key of a flat state, and its attributes that contain dicts or lists. No element is visited in Python.
 
-        Raises TypeError or ValueError for other states. No element is visited in Python.
+        A state is flat if it has only built-in values, at most two levels of containers, and none of them twice.
+        States with equal keys are equal if `==` says so. Raises TypeError or ValueError for other states.
         """
         if not self.is_plain:
             raise TypeError
-        attributes, converted, containers = state.__dict__.copy(), [], []
-        for name, value in attributes.items():
+        key: list[object] = []
+        containers: list[int] = []
+        nested: tuple[str, ...] = ()
+        for name, value in state.__dict__.items():
             kind = type(value)
             if kind in SCALARS:
+                key += name, kind, value
                 continue
-            if kind in CONTAINERS:
-                if id(value) in containers:
-                    raise TypeError
-                containers.append(id(value))
-            if kind is dict:
-                hash(tuple(value.values()))
-                if self.is_unordered(name):
-                    attributes[name] = dict(sorted(value.items()))
-            elif kind is set:
-                attributes[name] = sorted(value)
-                converted.append((name, True, None))
-            elif kind is deque:
-                hash(tuple(value))
-                attributes[name] = list(value)
-                converted.append((name, False, value.maxlen))
-            else:
-                hash(tuple(value) if kind is list else value)
-        return marshal.dumps((attributes, converted), BY_VALUE)
+            if kind not in CONTAINERS:
+                key += name, hash(value), marshal.dumps(value, BY_VALUE)
+                continue
+            containers.append(id(value))
+            is_dict = kind is dict
+            items, entries = (value.values(), value.items()) if is_dict else (value, value)
+            is_unordered = self.is_unordered(name) if is_dict else kind is set
+            kinds = frozenset(map(type, items))
+            exact = EXACT.get(kinds), EXACT.get(frozenset(map(type, value))) if is_dict else 0
+            key += name, kind, value.maxlen if kind is deque else None
+            if None not in exact:
+                key += exact
+                key.append(hash(frozenset(entries)) if is_unordered else (*value, *items) if is_dict else tuple(value))
+                continue
+            if kind is not deque and len(kinds) == 1 and (dict in kinds or list in kinds):
+                containers += map(id, items)
+                nested += (name,)
+                items = chain.from_iterable(map(dict.values, items) if dict in kinds else items)
+            # Of the values that `marshal` accepts, exactly the immutable ones have a hash.
+            hash(tuple(items))
+            key.append(marshal.dumps(sorted(entries) if is_unordered else list(entries), BY_VALUE))
+        if len(containers) > 1 and len(set(containers)) < len(containers):
+            raise TypeError
+        return tuple(key), nested
 
     def is_unordered(self, name: str) -> bool:
         if name not in self.unordered:
@@ -288,7 +341,8 @@ class States:
             return ("function", id(value.__code__), self.key(cells, {}))
         if isinstance(value, (type, BuiltinFunctionType, ModuleType)):
             return ("reference", id(self.references.setdefault(id(value), value)))
-        if value.__hash__ is None or type(value).__hash__ is object.__hash__:
+        hashing: object = kind.__hash__
+        if hashing is None or hashing is object.__hash__:
             if id(value) in seen:
                 return ("again", seen[id(value)][0])
             seen[id(value)] = (len(seen), value)
@@ -416,6 +470,29 @@ def operations(model: type) -> list[str]:
     """The public methods that are written in Python."""
     names = [name for name in dir(model) if not name.startswith("_")]
     return [name for name in names if isinstance(unwrap(getattr(model, name, None)), FunctionType)]
+
+
+def reads(state: object) -> list[str]:
+    """The methods that evidently change nothing. There are none if a method may have several outcomes."""
+    from opcode import opname
+
+    def is_harmless(code: CodeType) -> bool:
+        steps = [(opname[code.co_code[at]], code.co_code[at + 1]) for at in range(0, len(code.co_code), 2)]
+        return (
+            all(name in attributes or name in HARMLESS for name in code.co_names)
+            and not any(name.startswith(CHANGING) or name == "BINARY_OP" and 13 <= kind <= 25 for name, kind in steps)
+            and all(is_harmless(inner) for inner in code.co_consts if isinstance(inner, CodeType))
+        )  # fmt: skip
+
+    attributes = getattr(state, "__dict__", {})
+    methods = {name: getattr(type(state), name) for name in operations(type(state))}
+    codes = {name: getattr(method, "__code__", None) for name, method in methods.items()}
+    # 0x20 marks a generator. Other types than these may change when they are read, as `defaultdict` does.
+    if any(not code or code.co_flags & 0x20 or "choose" in code.co_varnames for code in codes.values()):
+        return []
+    if any(type(value) not in (*SCALARS, *CONTAINERS, tuple) for value in attributes.values()):
+        return []
+    return [name for name, code in codes.items() if code and not code.co_freevars and is_harmless(code)]
 
 
 class Choices:
@@ -566,9 +643,10 @@ def keys_in(values: Iterable[object], seen: set[int]) -> list[object]:
 def describe(state: object) -> str:
     if type(state).__str__ is not object.__str__ or not hasattr(state, "__dict__"):
         return str(state)
-    if type(state).__repr__ is not object.__repr__:
+    if type(state).__repr__ is not object.__repr__ and not hasattr(state, "__dataclass_fields__"):
         return repr(state)
-    return ", ".join(f"{name}={value!r}" for name, value in vars(state).items()) or "empty"
+    plain = {name: dict(value) if isinstance(value, dict) else value for name, value in vars(state).items()}
+    return ", ".join(f"{name}={value!r}" for name, value in plain.items()) or "empty"
 
 
 def failure(error: BaseException) -> str:
@@ -594,6 +672,7 @@ def serve(model: type, questions: BinaryIO, answers: BinaryIO) -> None:
         answers.flush()
         return
     greeting = {"model": model.__name__, "operations": operations(model), "describes": True}
+    greeting["reads"] = reads(driver.states.restore(0))
     answers.write(json.dumps(greeting).encode() + b"\n")
     answers.flush()
     decode, uses = json.JSONDecoder().raw_decode, driver.uses
@@ -637,6 +716,8 @@ def main() -> None:
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)
     sys.stdout = sys.stderr
+    # Stored states are never garbage, and would be searched again and again.
+    gc.set_threshold(100_000)
     try:
         model = load(sys.argv[1], sys.argv[2])
     except BaseException as error:

@@ -28,6 +28,8 @@ pub(super) enum Line {
 pub(super) struct Greeting {
     pub(super) name: String,
     pub(super) operations: Option<Vec<String>>,
+    /// The operations that never change a state.
+    pub(super) reads: Vec<String>,
     /// Whether it answers a question that has only a state with that state as text.
     pub(super) describes: bool,
 }
@@ -182,8 +184,9 @@ pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
     if let Some(name) = take("model") {
         let operations = take("operations").and_then(list);
         let operations = operations.map(|names| names.into_iter().map(text).collect());
+        let reads = take("reads").and_then(list).into_iter().flatten().map(text).collect();
         let describes = take("describes") == Some(true.into());
-        return Ok(Line::Greeting(Greeting { name: text(name), operations, describes }));
+        return Ok(Line::Greeting(Greeting { name: text(name), operations, reads, describes }));
     }
     match take("shown") {
         Some(shown) if fields.is_empty() => Ok(Line::Shown(text(shown))),

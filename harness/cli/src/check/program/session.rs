@@ -197,6 +197,16 @@ impl Session {
         })
     }
 
+    /// The operations that the program has declared never to change a state.
+    pub(super) fn reads(&self) -> Vec<String> {
+        self.greeting.as_ref().map(|greeting| greeting.reads.clone()).unwrap_or_default()
+    }
+
+    /// Withdraws that declaration.
+    pub(super) fn forget_reads(&mut self) {
+        self.greeting.iter_mut().for_each(|greeting| greeting.reads.clear());
+    }
+
     /// The number of an operation with this argument.
     pub(super) fn call(&mut self, f: &str, arg: &Value) -> Call {
         Call { f: self.names.id(f), value: self.value(arg) }

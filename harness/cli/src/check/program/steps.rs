@@ -49,8 +49,8 @@ pub(super) struct Notes {
     pub(super) doubt: Option<Doubt>,
     /// The values that placeholders were compared with.
     pub(super) compared: BTreeSet<Value>,
-    /// The pass was stopped because it needs guesses.
-    pub(super) needs_guesses: bool,
+    /// The pass was stopped because it needs guesses, or because its reads are not reads.
+    pub(super) must_restart: bool,
 }
 
 /// A program's session, and the notes of the current pass.
@@ -105,6 +105,8 @@ pub(super) struct Steps {
     pub(super) name: &'static str,
     pub(super) bias: Bias,
     pub(super) guesses: Guesses,
+    /// The operations that leave the set of states as it is.
+    pub(super) reads: Vec<String>,
     /// Ends the pass.
     pub(super) stop: Stop,
 }
@@ -198,7 +200,7 @@ impl Transition<'_> {
             Guesses::Unprepared(unknown) => {
                 // Otherwise this step is not in the history: an explanation tries it.
                 if unknown.contains(self.f) {
-                    self.shared.notes.needs_guesses = true;
+                    self.shared.notes.must_restart = true;
                     self.steps.stop.trip();
                 }
                 self.is_open = true;
@@ -276,7 +278,7 @@ impl Model for Steps {
             }
             transition.follow(*branch, ret);
         }
-        let Transition { mut next, is_open, .. } = transition;
+        let Transition { mut next, is_open, shared, .. } = transition;
         if is_open && self.bias == Bias::Lenient {
             return Some(Possible::Anything);
         }
@@ -288,11 +290,23 @@ impl Model for Steps {
         }
         next.sort_unstable();
         next.dedup();
+        // Of several states, a read may exclude some.
+        if !self.reads.is_empty()
+            && (next.len() > 1 || self.is_read(f) && !next.is_empty() && next != branches)
+        {
+            shared.session.forget_reads();
+            shared.notes.must_restart = true;
+            self.stop.trip();
+        }
         match next.as_slice() {
             [] => None,
             [only] => Some(Possible::One(*only)),
             _ => Some(Possible::Several(next.into())),
         }
+    }
+
+    fn is_read(&self, f: &str) -> bool {
+        self.reads.iter().any(|read| read == f)
     }
 
     /// The program reports an operation that it lacks when it is asked about it.
