@@ -12,6 +12,7 @@ pub(crate) mod levels;
 pub(crate) mod nodes;
 pub(crate) mod plots;
 pub(crate) mod reproduce;
+pub(crate) mod system;
 
 use maud::{Markup, html};
 
@@ -30,6 +31,7 @@ pub(crate) struct Section {
 /// All sections except the banner, which starts every page.
 pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "anomalies", title: "Anomalies", render: anomalies::render },
+    Section { id: "system", title: "Checks, logs and assertions", render: system::render },
     Section { id: "levels", title: "Consistency levels", render: levels::render },
     Section { id: "reproduce", title: "Reproduce", render: reproduce::render },
     Section { id: "timeline", title: "Timeline", render: explorer::render },

@@ -8,6 +8,7 @@ use danso_vocab::{Time, warning};
 use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
 use crate::section::levels::sentences;
+use crate::section::system::never_held;
 use crate::windows::nodes;
 use crate::{Record, inert};
 
@@ -16,6 +17,7 @@ const MAX_ANOMALIES: usize = 5;
 const MAX_LINES: usize = 12;
 const MAX_OPS: usize = 12;
 const MAX_FAULTS: usize = 40;
+const MAX_ASSERTIONS: usize = 20;
 const MAX_WARNINGS: usize = 10;
 
 /// A short summary without colours: anomalies, counts, faults; at the end, where users look first,
@@ -43,6 +45,13 @@ pub fn text(record: &Record<'_>) -> String {
     }
     counts(record, &mut out);
     faults(record, &mut out);
+    let never_held = never_held(record.history);
+    for (i, message) in never_held.iter().take(MAX_ASSERTIONS).enumerate() {
+        out.field(if i == 0 { "never held" } else { "" }, inert::clip(message, 240));
+    }
+    if never_held.len() > MAX_ASSERTIONS {
+        out.continuation(format!("… and {} more", never_held.len() - MAX_ASSERTIONS));
+    }
     for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
         out.field("warning", inert::clip(warning, 1200));
     }

@@ -13,6 +13,7 @@ mod novelty;
 mod outcome;
 mod runner;
 mod search;
+mod sometimes;
 mod store;
 mod system;
 mod template;

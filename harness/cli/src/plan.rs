@@ -1,6 +1,7 @@
 //! The first stage: from a test file and options to a [`Plan`]. Nothing is started here.
 
 pub(crate) mod embedded;
+pub(crate) mod inspection;
 pub(crate) mod lookup;
 pub(crate) mod model_program;
 pub(crate) mod options;

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use danso_engine::inspect::{Check, CheckAction};
 use danso_vocab::Value;
+use danso_vocab::time::parse_duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -58,6 +59,12 @@ pub struct CheckConfig {
 pub fn name(table: &Value, position: usize) -> String {
     let given = table.get("name").and_then(Value::str);
     given.map_or_else(|| format!("check {}", position + 1), str::to_owned)
+}
+
+/// How long a check of a plan may take.
+pub fn timeout(table: &Value) -> Duration {
+    let given = table.get("timeout").and_then(Value::str).and_then(|t| parse_duration(t).ok());
+    given.unwrap_or(DEFAULT_TIMEOUT)
 }
 
 /// Builds the checks of a test. `settings` are the options of its target, with `dir`.

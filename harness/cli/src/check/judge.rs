@@ -16,6 +16,7 @@ mod faults;
 mod outcomes;
 mod restarts;
 mod roles;
+pub(crate) mod system;
 
 /// Combines findings and the run's own evidence. `interrupted` comes from outside the history,
 /// which may not have been able to record it.
@@ -29,6 +30,8 @@ pub(crate) fn judge(
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
     outcomes::suspect_wrong_failures(history, &mut findings);
+    findings.extend(plan.and_then(|plan| system::unchecked(plan, &findings)));
+    findings.extend(plan.into_iter().flat_map(|plan| system::findings(history, plan)));
     findings.extend(faults::crashes(history, plan, &faults));
     findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
@@ -60,7 +63,10 @@ pub(crate) fn advice(results: &Results) -> Option<&'static str> {
     if results.verdict != Verdict::Unknown {
         return None;
     }
-    let of_the_run = |f: &Finding| f.checker == coverage::NAME && f.verdict == Verdict::Unknown;
+    let of_the_run = |f: &Finding| {
+        let is_named = f.checker == coverage::NAME || system::NAMES.contains(&&*f.checker);
+        is_named && f.verdict == Verdict::Unknown
+    };
     let is_run = results.seed.is_some();
     Some(match (results.findings.iter().any(of_the_run), is_run) {
         (true, true) => "unknown is not valid: fix the causes listed above and run again",

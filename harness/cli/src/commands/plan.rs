@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
+use danso_engine::inspect::InspectionRequest;
 use danso_vocab::{Plan, Start, Value, codec};
 
 use crate::check::judge;
@@ -35,7 +36,7 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
         for line in described(&plan) {
             say!("  {line}");
         }
-        for line in schedule(&plan) {
+        for line in inspection(&plan).into_iter().chain(schedule(&plan)) {
             say!("  {line}");
         }
         for reason in &plan.left_out {
@@ -55,7 +56,7 @@ fn described(plan: &Plan) -> Vec<String> {
         let shown = map.iter().filter(|(name, _)| !without.contains(&name.as_str()));
         shown.map(|(name, value)| format!("{name} = {}", as_toml(value))).collect()
     };
-    lines.extend(settings(&plan.target.options, &["client", "dir"]));
+    lines.extend(settings(&plan.target.options, &["client", "dir", InspectionRequest::OPTION]));
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();
     lines.extend(settings(&client, &["ops"]).into_iter().map(|line| format!("client.{line}")));
@@ -72,6 +73,16 @@ fn described(plan: &Plan) -> Vec<String> {
         }
     }
     lines
+}
+
+/// The checks, and what the test looks for in logs and assertions.
+fn inspection(plan: &Plan) -> Vec<String> {
+    let InspectionRequest { checks, logs_lack, assertions, .. } =
+        InspectionRequest::from_options(&plan.target.options);
+    let checks = checks.iter().map(|check| format!("check = {}", as_toml(check)));
+    let logs = Some(logs_lack).filter(|patterns| !patterns.is_empty());
+    let logs = logs.map(|patterns| format!("expect.logs-lack = {}", as_toml(&patterns.into())));
+    checks.chain(logs).chain(assertions.then(|| "expect.assertions = true".to_owned())).collect()
 }
 
 fn schedule(plan: &Plan) -> Vec<String> {

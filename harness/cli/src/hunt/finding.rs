@@ -9,6 +9,7 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;
+use crate::check::judge::system;
 use crate::run::child;
 
 /// How often the original plan and each smaller one are run, and the smallest one at the end.
@@ -30,6 +31,9 @@ pub(super) fn identities(results: &Results) -> BTreeSet<String> {
 }
 
 fn identity(anomaly: &Anomaly) -> String {
+    if let Some(subject) = system::subject(anomaly) {
+        return format!("{}: {subject}", anomaly.name);
+    }
     if anomaly.name != "node-crashed" {
         return anomaly.name.to_string();
     }

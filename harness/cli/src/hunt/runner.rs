@@ -16,6 +16,7 @@ use super::finding::{self, Reproducer, free_file};
 use super::jobs::JobLimiter;
 use super::outcome::{self, ModeTallies};
 use super::search::PlanSearch;
+use super::sometimes::Sometimes;
 use super::store::CorpusStore;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, tests_folder};
@@ -63,6 +64,7 @@ pub(super) fn run(
         begun: 0,
         took: Duration::ZERO,
         modes: ModeTallies::default(),
+        sometimes: Sometimes::default(),
         known: BTreeMap::new(),
         to_shrink: VecDeque::new(),
         has_warned: false,
@@ -163,6 +165,7 @@ struct HuntState<'a> {
     /// How long the last one took.
     took: Duration,
     modes: ModeTallies,
+    sometimes: Sometimes,
     /// The anomalies by identity: their places in `hunt.found`.
     known: BTreeMap<String, usize>,
     /// Anomalies without a small test yet.
@@ -220,10 +223,11 @@ impl HuntState<'_> {
         }
         self.took = trial.ended.took;
         let Trial { plan, ended, seen } = trial;
-        let Some(TrialResult { verdict, reason, observed }) = seen else {
+        let Some(TrialResult { verdict, reason, observed, sometimes }) = seen else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         self.modes.count(&plan.name, verdict, &reason);
+        self.sometimes.add(sometimes);
         match verdict {
             Verdict::Valid => self.hunt.lifetimes.valid += 1,
             Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
@@ -361,6 +365,11 @@ impl HuntState<'_> {
         let interrupted = interrupt.raised();
         (self.hunt.verdict, self.hunt.reason) =
             outcome::verdict(&self.hunt, &self.modes, interrupted.as_deref());
+        if self.hunt.verdict == Verdict::Valid
+            && let Some(why) = self.sometimes.never_held()
+        {
+            (self.hunt.verdict, self.hunt.reason) = (Verdict::Unknown, why);
+        }
         self.write()?;
         Ok(self.hunt)
     }

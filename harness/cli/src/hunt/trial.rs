@@ -9,10 +9,12 @@ use danso_vocab::{Finding, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
 use super::search::Proposal;
+use super::sometimes::Sometimes;
 use crate::check::judge;
 use crate::check::load;
 use crate::check::load::Loaded;
 use crate::check::load::read_log;
+use crate::plan::inspection;
 use crate::plan::parts::stored_workload;
 use crate::run::child;
 use crate::run::child::ChildSpec;
@@ -34,6 +36,7 @@ pub(super) struct TrialResult {
     /// One sentence: the reason.
     pub(super) reason: String,
     pub(super) observed: Coverage,
+    pub(super) sometimes: Sometimes,
 }
 
 /// Runs a cluster for one run; `out` is a folder for it alone.
@@ -46,7 +49,8 @@ pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
     child::write_plan(&plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout = Some(plan.load.time * 3 + MAX_OVERHEAD);
+    let timeout =
+        Some((plan.load.time * 3 + MAX_OVERHEAD).saturating_add(inspection::max_time(&plan)));
     let ended = child::run(&ChildSpec { args: &args, out, timeout }, interrupt)?;
     let seen = match (&ended.results, &ended.folder) {
         (Some(results), Some(folder)) => Some(seen(folder, results)?),
@@ -69,7 +73,8 @@ fn seen(folder: &Path, results: &Results) -> anyhow::Result<TrialResult> {
         true => (Verdict::Valid, results.reason.clone()),
         false => (results.verdict, results.reason.clone()),
     };
-    Ok(TrialResult { verdict, reason, observed })
+    let sometimes = Sometimes::from_history(&loaded.history)?;
+    Ok(TrialResult { verdict, reason, observed, sometimes })
 }
 
 /// Whether a run is valid if it is not expected to inject the faults that had no effect. A test asks

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use danso_engine::inspect::InspectionRequest;
 use danso_engine::target::Target;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::plan::TargetPlan;
@@ -66,13 +67,14 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 /// # Errors
 /// If there is no such target, or its options are invalid.
 pub(crate) fn build_target(plan: &TargetPlan) -> Result<Arc<dyn Target>, LookupError> {
+    let mut settings = plan.options.clone();
+    settings.remove(InspectionRequest::OPTION);
     let Some(kind) = danso_adapters::find(&plan.name) else {
-        return (target(&plan.name)?.build)(&plan.options).map_err(invalid_options);
+        return (target(&plan.name)?.build)(&settings).map_err(invalid_options);
     };
     if let Some(dir) = plan.options.get("dir").and_then(Value::str) {
         embedded::restore(Path::new(dir))?;
     }
-    let mut settings = plan.options.clone();
     let seeds = plan.seeds.iter().map(|seed| Value::Int(seed.cast_signed())).collect();
     settings.insert(danso_adapters::SEEDS.to_owned(), Value::List(seeds));
     let declared = (kind.build)(&settings, Some(plan.nodes()));

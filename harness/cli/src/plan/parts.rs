@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use danso_engine::inspect::Inspection;
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;
@@ -11,6 +12,7 @@ use danso_vocab::{ParamError, Params, Plan, Workload};
 use danso_workloads::custom::{self, Definition};
 
 use crate::common::error::usage;
+use crate::plan::inspection;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
 
@@ -49,6 +51,7 @@ pub(crate) struct Parts {
     pub(crate) target: Arc<dyn Target>,
     pub(crate) workload: &'static Workload,
     pub(crate) params: Params,
+    pub(crate) inspection: Arc<Inspection>,
     /// The factory of clients, if it is not the target.
     pub(crate) connect: Option<Connect>,
     /// The workload, if `[workload]` describes it.
@@ -77,11 +80,13 @@ impl Parts {
             Some(workload) => (workload, Params::stored(plan.workload.params.clone())),
             None => stored_workload(plan)?,
         };
+        let inspection = inspection::build(&plan.target, &*target);
+        let inspection = Arc::new(inspection.map_err(|error| usage(error.to_string()))?);
         let invalid = |e: ParamError| usage(format!("{}: {e}", workload.name));
         validate_params(workload, &params, plan).map_err(invalid)?;
         let is_custom = own.workload.is_none() && workload.name == custom::NAME;
         let custom = is_custom.then(|| Definition::parse(params.all())).transpose()?;
-        Ok(Parts { target, workload, params, connect: own.connect.clone(), custom })
+        Ok(Parts { target, workload, params, inspection, connect: own.connect.clone(), custom })
     }
 
     /// The generators of one run: those of the load, and those of the closing phase.

@@ -16,6 +16,7 @@ use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::custom::TableError;
 use danso_workloads::{WORKLOADS, standard_name};
 
+use crate::plan::inspection;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
 
@@ -166,14 +167,15 @@ pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Resu
     if let Some(rate) = spec.fault_ok_rate {
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }
+    let seeds = nodes.iter().map(|n| rng.split(&format!("node-{n}")).seed()).collect();
+    let mut target_plan = TargetPlan { name: spec.target.clone(), options, seeds };
+    spec.inspection_request().store(&mut target_plan.options);
+    inspection::build(&target_plan, &*target)
+        .map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
     Ok(Plan {
         name: spec.name.clone(),
         seed,
-        target: TargetPlan {
-            name: spec.target.clone(),
-            options,
-            seeds: nodes.iter().map(|n| rng.split(&format!("node-{n}")).seed()).collect(),
-        },
+        target: target_plan,
         workload: WorkloadPlan { name: workload.name.to_owned(), params: params.all().clone() },
         load: LoadPlan {
             rate: spec.rate,

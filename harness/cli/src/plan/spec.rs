@@ -2,6 +2,7 @@
 //! Errors name file, line, column and the most similar valid name.
 
 mod file;
+mod inspection;
 mod mode;
 pub(crate) mod places;
 mod set;
@@ -15,6 +16,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_adapters::ConfigError;
+use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
 use danso_vocab::time::parse_duration;
@@ -57,6 +59,8 @@ pub(crate) struct Spec {
     pub(crate) min_ops: u64,
     /// The share of operations that must succeed during each fault.
     pub(crate) fault_ok_rate: Option<f64>,
+    /// The checks, and what to look for in logs and assertions.
+    inspection: InspectionRequest,
     /// The positions of settings in the test file, to report errors at the right line.
     places: Option<Places>,
     /// The position in the file of each requested fault.
@@ -156,6 +160,7 @@ impl Spec {
             ok_rate: 0.8,
             min_ops: 1,
             fault_ok_rate: None,
+            inspection: InspectionRequest::default(),
             places: None,
             requested: Vec::new(),
             chosen: None,
@@ -168,6 +173,7 @@ impl Spec {
         for set in &options.set {
             self.set(set)?;
         }
+        self.take_target_assertions();
         for param in &options.params {
             self.set_param(param)?;
         }

@@ -163,7 +163,7 @@ impl Launch<'_> {
             load,
             closing,
             closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
-            inspection: Arc::default(),
+            inspection: self.parts.inspection.clone(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),
             observer: None,

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use danso_engine::inspect::InspectionRequest;
 use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
@@ -372,7 +373,9 @@ fn write_test(
             let file = options.test.with_extension("json");
             child::write_plan(small, &file)?;
             observer.message(&format!("note: no test file: {why:#}"));
-            if let Some(dir) = small.target.options.get("dir").and_then(Value::str) {
+            let of_checks = InspectionRequest::from_options(&small.target.options).dir;
+            let dir = small.target.options.get("dir").and_then(Value::str);
+            if let Some(dir) = dir.or(of_checks.as_deref()) {
                 observer.message(&format!(
                     "note: its paths begin at {dir}: a test file in there could say it (--test)"
                 ));

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
@@ -28,6 +29,7 @@ struct TestFile {
     target: BTreeMap<String, Value>,
     client: BTreeMap<String, Value>,
     faults: Vec<(String, BTreeMap<String, Value>)>,
+    checks: Vec<Value>,
     expect: BTreeMap<String, Value>,
     /// Separate, since values have no fractions.
     ok_rate: Option<f64>,
@@ -182,6 +184,12 @@ fn without_faults(plan: &Plan) -> TestFile {
         put("client", resilience(&load.resilience));
     }
     let mut options = given(&plan.target.options);
+    let InspectionRequest { checks, logs_lack, assertions, .. } =
+        InspectionRequest::from_options(&options);
+    options.remove(InspectionRequest::OPTION);
+    file.checks = checks;
+    file.expect.extend((!logs_lack.is_empty()).then(|| ("logs-lack".to_owned(), logs_lack.into())));
+    file.expect.extend(assertions.then(|| ("assertions".to_owned(), true.into())));
     file.target.insert("kind".to_owned(), plan.target.name.as_str().into());
     file.target.insert("nodes".to_owned(), Value::Int(i64::from(plan.target.nodes())));
     if danso_adapters::find(&plan.target.name).is_some() {
@@ -339,6 +347,9 @@ fn text(file: &TestFile) -> String {
             as_toml(&kind.as_str().into()),
             as_toml(&Value::Map(args.clone()))
         );
+    }
+    for check in file.checks.iter().filter_map(Value::map) {
+        put_table(&mut text, "[check]", check);
     }
     put_table(&mut text, "expect", &file.expect);
     if let Some(rate) = file.ok_rate {

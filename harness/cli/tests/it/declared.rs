@@ -1,6 +1,7 @@
 //! Systems described in a test file: every key of the kinds `process` and `external` works as
 //! documented.
 
+mod checks;
 mod roles;
 mod services;
 mod tmp;

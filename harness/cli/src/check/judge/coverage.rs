@@ -7,10 +7,11 @@ use danso_engine::nemesis;
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
+use danso_workloads::custom;
 
 use super::errors::quoted;
 use super::faults::in_force;
-use super::{asked_for, effects};
+use super::{asked_for, effects, system};
 
 /// The name of the finding.
 pub(super) const NAME: &str = "coverage";
@@ -87,7 +88,11 @@ fn never_succeeded(history: &History, plan: &Plan, ops: &[OpSpec]) -> Vec<String
     let failed = ops.iter().filter(asked).filter(|op| count(op.f).ok == 0);
     let words = failed.map(|op| {
         let errors = quoted(history.ops().filter(|o| o.f() == op.f));
-        format!("no {} ever succeeded, of {} tried{errors}", op.f, count(op.f).total())
+        let tried = count(op.f).total();
+        // The description of such an operation says what it needs.
+        let explains = tried == 0 && plan.workload.name == custom::NAME && !op.about.is_empty();
+        let why = if explains { format!(": {}", op.about) } else { String::new() };
+        format!("no {} ever succeeded, of {tried} tried{errors}{why}", op.f)
     });
     words.collect()
 }
@@ -123,21 +128,28 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
     let closing = || history.ops().filter(|op| op.inv_time() >= from);
     let total = closing().count();
     if total == 0 {
-        return Some("there are no closing operations".to_owned());
+        if plan.workload.name != custom::NAME || !system::judges_results(plan) {
+            return Some("there are no closing operations".to_owned());
+        }
+        return not_recovered(history).map(|why| format!("after healing, {why}"));
     }
     let ok = closing().filter(|op| op.is_ok()).count();
     let least = plan.expect.ok_rate;
     if ok as f64 / total as f64 >= least || answered(history, plan, from) {
         return None;
     }
-    let not_recovered = history.notes().filter(|(_, _, n)| n.f == "not-recovered");
-    let nodes = not_recovered.filter_map(|(_, _, n)| n.value.str()).next();
-    let nodes = nodes.map_or_else(String::new, |why| format!("; {why}"));
+    let nodes = not_recovered(history).map_or_else(String::new, |why| format!("; {why}"));
     Some(format!(
         "after healing only {ok} of {total} operations succeeded, less than expect.ok-rate = \
          {least}{}{nodes}",
         quoted(closing()),
     ))
+}
+
+/// Why a node was not ready after healing, if one was not.
+fn not_recovered(history: &History) -> Option<&str> {
+    let notes = history.notes().filter(|(_, _, n)| n.f == danso_engine::cluster::NOT_RECOVERED);
+    notes.filter_map(|(_, _, n)| n.value.str()).next()
 }
 
 /// Whether every closing operation finally succeeded, however often it was tried. Only applies if

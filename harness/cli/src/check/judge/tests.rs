@@ -16,7 +16,7 @@ use super::*;
 const OPS: &[OpSpec] =
     &[OpSpec { f: "read", about: "", reads: true }, OpSpec { f: "write", about: "", reads: false }];
 
-fn plan(starts: Vec<Start>) -> Plan {
+pub(super) fn plan(starts: Vec<Start>) -> Plan {
     let fault = Fault {
         kind: "kill".into(),
         nodes: Nodes::These(vec![NodeId(1)]),
@@ -53,7 +53,7 @@ fn plan(starts: Vec<Start>) -> Plan {
 }
 
 /// A run without problems: one write, one read, closing reads.
-fn good() -> Vec<Event> {
+pub(super) fn good() -> Vec<Event> {
     let op = |f: &'static str| {
         let process = Process(0);
         [
@@ -72,7 +72,7 @@ fn good() -> Vec<Event> {
     events
 }
 
-fn judged(events: Vec<Event>, plan: &Plan) -> Results {
+pub(super) fn judged(events: Vec<Event>, plan: &Plan) -> Results {
     let timed = events.into_iter().enumerate().map(|(i, e)| (Time(i as u64 + 1), e));
     let history = History::from_events(timed).unwrap();
     judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)

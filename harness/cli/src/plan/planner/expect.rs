@@ -7,6 +7,7 @@ use danso_checkers::{CHECKERS, isolation};
 use danso_vocab::plan::Expect;
 use danso_vocab::{Checker, Params, Verdict, Workload};
 
+use crate::plan::inspection;
 use crate::plan::spec::no_such;
 
 /// The anomaly of a node that terminated unexpectedly.
@@ -28,7 +29,7 @@ pub(super) fn resolve(
     let checkers = (workload.checkers)(params);
     let of_runs = [CRASHED, UNAVAILABLE];
     let usual = checkers.iter().flat_map(|checker| checker.anomalies()).copied();
-    let usual: Vec<&str> = usual.chain(of_runs).collect();
+    let usual: Vec<&str> = usual.chain(of_runs).chain(inspection::ANOMALIES).collect();
     let is_possible = |name: &str| {
         usual.contains(&name) || checkers.iter().any(|checker| can_report(&**checker, name))
     };

@@ -59,6 +59,7 @@ impl Spec {
         spec.describe(target, file.client.take())?;
         // Without any, no fault is injected.
         spec.faults = Faults::Requests(Vec::new());
+        spec.take_target_assertions();
         spec.take(file)?;
         Ok(spec)
     }
@@ -85,7 +86,8 @@ impl Spec {
     }
 
     /// Applies everything except `[target]` and `[client]`.
-    fn take(&mut self, file: TestFile) -> anyhow::Result<()> {
+    fn take(&mut self, mut file: TestFile) -> anyhow::Result<()> {
+        self.take_inspection(&mut file)?;
         self.name = file.name.unwrap_or_else(|| std::mem::take(&mut self.name));
         self.seed = file.seed.or(self.seed);
         if let Some(network) = file.network {

@@ -135,6 +135,13 @@ impl Spec {
                     _ => format!("write fault.N.args.NAME, where N is from 0 to {}", count - 1),
                 }));
             }
+            ["check", within @ ..] if !within.is_empty() => {
+                let mut checks = Value::List(std::mem::take(&mut self.inspection.checks));
+                let put = value().and_then(|value| put(&mut checks, within, value).map_err(&wrong));
+                self.inspection.checks = checks.list().unwrap_or_default().to_vec();
+                put?;
+                self.given(&words, typed);
+            }
             // Names of anomalies can be given in the same notation as those of faults.
             ["expect", "anomaly"] if parsed.is_err() => {
                 self.anomalies = text.split(',').map(|name| name.trim().to_owned()).collect();

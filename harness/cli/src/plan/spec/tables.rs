@@ -64,6 +64,13 @@ pub(crate) struct TestFile {
     #[schemars(with = "serde_json::Value", default, example = &"partition,kill")]
     #[schemars(extend("default" = "none"))]
     pub(super) faults: Option<ChosenFaults>,
+    /// Commands and SQL queries that run after healing. Each is a table `[[check]]`.
+    #[schemars(with = "Option<Vec<danso_adapters::check::CheckConfig>>")]
+    #[schemars(example = json!([{ "name": "no orphans", "run": "./orphans.sh", "want": "" }]))]
+    pub(super) check: Option<Vec<toml::Table>>,
+    /// The same as `expect.assertions`.
+    #[schemars(example = true)]
+    pub(super) assertions: Option<bool>,
     /// The expected result, and what a run must achieve to be `valid`.
     #[serde(default)]
     #[schemars(example = json!({ "verdict": "invalid" }))]
@@ -167,8 +174,8 @@ pub(super) struct FaultTable {
     pub(super) args: toml::Table,
 }
 
-/// `verdict` and `anomaly` decide whether the test passes in a suite. A run that does not meet the
-/// other keys is `unknown`.
+/// `verdict` and `anomaly` decide whether the test passes in a suite. `logs-lack` and `assertions`
+/// find anomalies. A run that does not meet the other keys is `unknown`.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Expect", title = "`[expect]`")]
@@ -190,6 +197,23 @@ pub(super) struct ExpectTable {
     /// The least number of operations that must succeed.
     #[schemars(example = 100, extend("default" = 1))]
     pub(super) min_ops: Option<u64>,
+    /// Regular expressions. A line in the output or the log files of a node that matches one is the
+    /// anomaly `log-matched`.
+    #[schemars(example = json!(["panicked", "DATA RACE"]))]
+    pub(super) logs_lack: Option<Patterns>,
+    /// Whether to read the assertions that nodes report through the Antithesis SDK. A false `always`
+    /// is the anomaly `assertion-violated`.
+    #[schemars(example = true, extend("default" = false))]
+    pub(super) assertions: Option<bool>,
+}
+
+/// A pattern, or a list of them.
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "logs-lack needs a pattern or a list of patterns")]
+#[schemars(inline)]
+pub(super) enum Patterns {
+    One(String),
+    More(Vec<String>),
 }
 
 /// A name, or a list of them.

@@ -11,6 +11,7 @@ use super::own_keys;
 const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
     ("Your own workload", &["/properties/workload"]),
+    ("Checks", &["/properties/check"]),
     ("Targets", &["/properties/target"]),
     ("Clients", &["/properties/client"]),
     ("Faults", &["/properties/schedule", "/definitions/CommonArgs", "/properties/fault"]),

@@ -1,0 +1,82 @@
+//! The findings on what the system itself knows: its checks, its logs and its assertions. They come
+//! from the notes of the history alone. What the plan asks for and the history lacks is `unknown`.
+
+mod assertions;
+mod checks;
+mod logs;
+#[cfg(test)]
+mod tests;
+
+use danso_engine::inspect::InspectionRequest;
+use danso_engine::inspect::notes::DamagedNote;
+use danso_vocab::{Anomaly, Finding, History, Plan};
+use danso_workloads::custom;
+
+use crate::plan::inspection::ANOMALIES;
+
+/// The names of the findings.
+pub(super) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
+/// The maximum number of names in a list.
+const MAX_LISTED: usize = 8;
+
+/// One finding for each kind of inspection that the plan asks for.
+pub(super) fn findings(history: &History, plan: &Plan) -> Vec<Finding> {
+    let request = InspectionRequest::from_options(&plan.target.options);
+    let judged = [
+        (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks)),
+        (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
+        request.assertions.then(|| assertions::judge(history)),
+    ];
+    let finding = |(judged, name): (Option<Result<Finding, DamagedNote>>, &'static str)| {
+        Some(judged?.unwrap_or_else(|damaged| Finding::unknown(name, damaged.to_string())))
+    };
+    judged.into_iter().zip(NAMES).filter_map(finding).collect()
+}
+
+/// `unknown` if no checker has made `findings`, and no check or assertion takes their place.
+pub(super) fn unchecked(plan: &Plan, findings: &[Finding]) -> Option<Finding> {
+    let why = "nothing checks the results: add `model` to [workload], or a [[check]]";
+    let is_unchecked = plan.workload.name == custom::NAME && findings.is_empty();
+    (is_unchecked && !judges_results(plan)).then(|| Finding::unknown(checks::NAME, why))
+}
+
+/// Whether checks or assertions judge what the operations did.
+pub(super) fn judges_results(plan: &Plan) -> bool {
+    let request = InspectionRequest::from_options(&plan.target.options);
+    !request.checks.is_empty() || request.assertions
+}
+
+/// The check, pattern or assertion that an anomaly of these findings is about.
+pub(crate) fn subject(anomaly: &Anomaly) -> Option<&str> {
+    // Each of their sentences quotes it first.
+    anomaly.because.split('`').nth(1).filter(|_| ANOMALIES.contains(&&*anomaly.name))
+}
+
+fn anomaly(name: &'static str, because: String, explain: Vec<String>) -> Anomaly {
+    Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
+}
+
+/// The finding for these anomalies, reasons for `unknown`, and facts.
+fn finding(
+    name: &'static str,
+    anomalies: Vec<Anomaly>,
+    gaps: Vec<String>,
+    facts: Vec<String>,
+) -> Finding {
+    if !anomalies.is_empty() {
+        let mut finding = Finding::invalid(name, anomalies);
+        finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
+        return finding;
+    }
+    match gaps.is_empty() {
+        true => Finding::valid(name, facts.join("; ")),
+        false => Finding::unknown(name, gaps.join("; ")),
+    }
+}
+
+/// Names in quotes, separated by commas.
+pub(crate) fn listed(names: &[String]) -> String {
+    let mut words: Vec<_> = names.iter().take(MAX_LISTED).map(|name| format!("`{name}`")).collect();
+    words.extend((names.len() > MAX_LISTED).then(|| format!("{} more", names.len() - MAX_LISTED)));
+    words.join(", ")
+}

@@ -1,0 +1,45 @@
+//! The finding on the `[[check]]`s of a run.
+
+use danso_engine::inspect::notes::{CheckResult, DamagedNote, Recorded};
+use danso_vocab::{Finding, History, Value};
+
+use super::{anomaly, finding, listed};
+use crate::plan::inspection::CHECK_VIOLATED;
+
+pub(super) const NAME: &str = "checks";
+
+pub(super) fn judge(history: &History, tables: &[Value]) -> Result<Finding, DamagedNote> {
+    let results = CheckResult::all(history)?;
+    let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
+    for (position, table) in tables.iter().enumerate() {
+        let name = danso_adapters::check::name(table, position);
+        let Some((_, node, result)) = results.iter().find(|(.., r)| r.check == position) else {
+            gaps.push(format!("the check `{name}` never ran"));
+            continue;
+        };
+        let CheckResult { holds, why, output, errors, .. } = result;
+        match holds {
+            Some(true) => held.push(name),
+            None => gaps.push(format!("the check `{name}` could not run: {why}")),
+            Some(false) => {
+                let on = node.map(|node| format!(" on {node}")).unwrap_or_default();
+                let source = ["run", "sql"].into_iter().find_map(|key| {
+                    let words: Vec<_> = table.get(key)?.str()?.split_whitespace().collect();
+                    Some(format!("{key}: {}", words.join(" ")))
+                });
+                let label = if node.is_some() { "row" } else { "stdout" };
+                let output = output.iter().map(|line| format!("{label}: {line}"));
+                let errors = errors.iter().map(|line| format!("stderr: {line}"));
+                let explain = source.into_iter().chain(output).chain(errors).collect();
+                let because = format!("the check `{name}` is violated{on}: {why}");
+                anomalies.push(anomaly(CHECK_VIOLATED, because, explain));
+            }
+        }
+    }
+    let fact = match held.len() {
+        1 => format!("the check {} holds", listed(&held)),
+        _ => format!("the checks {} hold", listed(&held)),
+    };
+    let finding = finding(NAME, anomalies, gaps, vec![fact]);
+    Ok(finding.stat("checks", tables.len() as u64).stat("held", held.len() as u64))
+}

@@ -1,0 +1,53 @@
+//! The checks, log patterns and assertions of a test: from its file to its plan, and from its plan
+//! to the [`Inspection`] of a run.
+
+use std::time::Duration;
+
+use danso_adapters::ConfigError;
+use danso_engine::inspect::{Inspection, InspectionRequest, LogPattern};
+use danso_engine::target::Target;
+use danso_vocab::plan::TargetPlan;
+use danso_vocab::{Plan, Value};
+
+/// The anomaly of a violated `[[check]]`.
+pub(crate) const CHECK_VIOLATED: &str = "check-violated";
+/// The anomaly of a line that matches `expect.logs-lack`.
+pub(crate) const LOG_MATCHED: &str = "log-matched";
+/// The anomaly of a false `always` or a reached `unreachable`.
+pub(crate) const ASSERTION_VIOLATED: &str = "assertion-violated";
+/// All of them.
+pub(crate) const ANOMALIES: [&str; 3] = [CHECK_VIOLATED, LOG_MATCHED, ASSERTION_VIOLATED];
+
+/// How long the checks of a plan may take together.
+pub(crate) fn max_time(plan: &Plan) -> Duration {
+    let checks = InspectionRequest::from_options(&plan.target.options).checks;
+    checks.iter().map(danso_adapters::check::timeout).fold(Duration::ZERO, Duration::saturating_add)
+}
+
+/// What a run of this target inspects.
+///
+/// # Errors
+/// If a setting is invalid, or does not fit the target.
+pub(crate) fn build(plan: &TargetPlan, target: &dyn Target) -> Result<Inspection, ConfigError> {
+    let request = InspectionRequest::from_options(&plan.options);
+    let unfit = |why: &str, key: &str| Err(ConfigError::new(why).at(key).at("expect"));
+    if !request.logs_lack.is_empty() && !target.starts() && target.platform().is_none() {
+        let why = "danso does not see the logs of a system that is already running: search them \
+                   in a [[check]]";
+        return unfit(why, "logs-lack");
+    }
+    if request.assertions && !target.starts() {
+        let why = "danso reads assertions only of nodes that it starts: use a target of kind \
+                   process or ssh, or read the file of the SDK in a [[check]]";
+        return unfit(why, "assertions");
+    }
+    let pattern = |(i, text): (usize, &String)| {
+        let at = |why| ConfigError::new(why).at(&i.to_string()).at("logs-lack").at("expect");
+        LogPattern::new(text).map_err(at)
+    };
+    let logs_lack = request.logs_lack.iter().enumerate().map(pattern).collect::<Result<_, _>>()?;
+    let mut settings = plan.options.clone();
+    settings.extend(request.dir.map(|dir| ("dir".to_owned(), Value::Str(dir))));
+    let checks = danso_adapters::check::build(&request.checks, &settings, plan.nodes())?;
+    Ok(Inspection { checks, logs_lack, assertions: request.assertions })
+}
