@@ -18,7 +18,7 @@
 //!
 //! **Invariant.** The listed operations have no order from the state in which the example begins,
 //! and have one without *x*. Within the limits, none of them can be omitted without losing that or
-//! the proof; only an operation that supplied the result of *x* is listed in addition.
+//! the proof; only the origin of the result of *x* is listed in addition ([`origin`]).
 //!
 //! **Cost.** One search for the linearization and one pass over the history; the rest is bounded
 //! by constants. At a limit the counterexample is *x* with a state, and the search is its proof.
@@ -64,7 +64,7 @@ const MAX_CHECKPOINTS: u64 = 64;
 /// for each operation that a pass over the history covers.
 const PROOF_WORK: u64 = 2_000_000;
 const EXAMPLE_WORK: u64 = 4_000;
-const SHRINK_WORK: u64 = 100_000;
+const SHRINK_WORK: u64 = 50_000;
 const WORK_PER_OP: u64 = 200;
 
 /// The number of states that optional operations may add. Independent ones double it each.
@@ -157,10 +157,10 @@ struct Finder<'f, 'p> {
     path: Path,
     /// The results of *x* at the end of the path.
     expected: Expected,
-    /// The operation of the path since which *x* is impossible; without one, the operation that
-    /// supplied its result.
+    /// The operation of the path since which *x* is impossible.
     cause: Option<usize>,
-    source: Option<usize>,
+    /// See [`origin`].
+    origin: Vec<usize>,
     /// Frontiers of the recorded history, in order; none if they could not be computed.
     checkpoints: Vec<Frontier>,
     /// The states that are possible when *x* completes, if they are known exactly.
@@ -181,7 +181,7 @@ impl<'f, 'p> Finder<'f, 'p> {
             events: Events::new(prefix),
             pass_work: 2 * prober.allowance + WORK_PER_OP * prefix.len() as u64,
             expected: Expected::new(object, &x, path.last_state(), &prober.machine),
-            source: source(object, &path, &x).filter(|_| cause.is_none()),
+            origin: origin(object, &path, &x, cause, &mut prober.machine),
             cause,
             path,
             effort: Effort::new(&mut prober.machine, &prober.budget),
@@ -233,7 +233,7 @@ impl<'f, 'p> Finder<'f, 'p> {
             {
                 best = example;
             }
-            let fixed = union(&proof.kept, self.source);
+            let fixed = union(&proof.kept, self.origin.clone());
             let alone = self.example(0, &fixed, proof.cut, EXAMPLE_WORK);
             let alone = Some(alone).filter(|example| example.len() <= MAX_OPS);
             let listed = alone.as_ref().map_or(&proof.kept, |example| &example.listed);
@@ -327,8 +327,9 @@ impl<'f, 'p> Finder<'f, 'p> {
     /// An example without those operations of its proof that its other operations replace.
     fn minimized(&mut self, example: Example, proof: &Proof) -> Example {
         self.effort.allow(PROOF_WORK);
-        let source = self.source.filter(|at| example.listed.contains(at));
-        let listed = fewest(&example.listed, source.as_slice(), |some| {
+        let mut origin = self.origin.clone();
+        origin.retain(|at| example.listed.contains(at));
+        let listed = fewest(&example.listed, &origin, |some| {
             Ok(self.leads_to_x(example.from, some) && self.proves(&proof.start, some)?)
         });
         Example { listed, ..example }
@@ -390,13 +391,24 @@ impl<'f, 'p> Finder<'f, 'p> {
         if self.path.states[example.from] == StateIdx::INITIAL {
             return Some(example);
         }
-        let fixed = union(&example.listed, self.source);
-        let sliced = self.example(0, &fixed, example.cut.min(self.x.inv), SHRINK_WORK);
-        if self.stays_impossible(&sliced) && self.is_refuted(&sliced) {
-            return Some(sliced);
+        let fixed = union(&example.listed, self.origin.clone());
+        let cut = example.cut.min(self.x.inv);
+        let sliced = Some(self.example(0, &fixed, cut, SHRINK_WORK));
+        let sliced =
+            sliced.filter(|sliced| self.stays_impossible(sliced) && self.is_refuted(sliced));
+        if sliced.as_ref().is_some_and(|sliced| sliced.len() <= FEW_OPS) {
+            return sliced;
+        }
+        // The example is a proof from its first state, by whichever operations that is reached.
+        self.effort.allow(SHRINK_WORK);
+        let before = self.path.shortcut(example.from, &mut self.effort).ok();
+        let short = before.map(|it| Example { from: 0, listed: union(&example.listed, it), cut });
+        let short = short.filter(|short| self.is_refuted(short));
+        if let Some(shorter) = sliced.into_iter().chain(short).min_by_key(Example::len) {
+            return Some(shorter);
         }
         let listed = self.path.without_loops(0, &fixed, self.effort.machine);
-        let exact = Example { listed, ..sliced };
+        let exact = Example { from: 0, listed, cut };
         if self.is_refuted(&exact) {
             return Some(exact);
         }
@@ -428,11 +440,26 @@ fn is_alike(
     machine.step(state, x.class).is_none() && expected.holds_in(state, x.class, machine)
 }
 
-/// The last change whose argument is the result of `x`. Without it, an element that left a queue
-/// too early would seem never to have been added.
-fn source(object: &Object<'_>, path: &Path, x: &Item) -> Option<usize> {
+/// The operations that show where the result of `x` came from, unless it is possible initially: the
+/// one that made it possible and the `cause`, or else the last change whose argument is the result.
+/// Without them, a booking that was cancelled twice would seem never to have been made.
+fn origin(
+    object: &Object<'_>,
+    path: &Path,
+    x: &Item,
+    cause: Option<usize>,
+    machine: &mut StateMachine<'_>,
+) -> Vec<usize> {
+    let mut is_impossible = |before: usize| machine.step(path.states[before], x.class).is_none();
+    if !is_impossible(0) {
+        return Vec::new();
+    }
+    let latest = |end: usize| (0..end).rev().filter(move |at| path.changes(*at)).take(MAX_CHANGES);
+    if let Some(cause) = cause {
+        return union(&[cause], latest(cause).find(|at| is_impossible(*at)));
+    }
     let is_value = |ret: &&Value| !matches!(ret, Value::Nil | Value::Bool(_));
-    let result = object.class(x).ret.as_ref().filter(is_value)?;
-    let mut latest = (0..path.len()).rev().filter(|at| path.changes(*at)).take(MAX_CHANGES);
-    latest.find(|at| object.class(&path.items[*at]).arg == *result)
+    let result = object.class(x).ret.as_ref().filter(is_value);
+    let supplies = |at: &usize| Some(&object.class(&path.items[*at]).arg) == result;
+    latest(path.len()).find(supplies).into_iter().collect()
 }

@@ -2,6 +2,9 @@
 //!
 //! Operations are named by their positions in it.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
 
 use super::super::super::object::stepper::StateIdx;
@@ -128,6 +131,34 @@ impl Path {
             Ok(done.map(|done| least = done).is_some())
         });
         least
+    }
+
+    /// The fewest of the operations before `end` that lead from the initial state to the same state
+    /// as all of them: a shortest path, by dynamic programming over the operations outside loops.
+    pub(super) fn shortcut(
+        &self,
+        end: usize,
+        effort: &mut Effort<'_, '_>,
+    ) -> Result<Vec<usize>, Exhausted> {
+        let before =
+            Path { items: self.items[..end].to_vec(), states: self.states[..=end].to_vec() };
+        let mut shortest = BTreeMap::from([(StateIdx::INITIAL, Vec::<usize>::new())]);
+        for at in before.without_loops(0, &[], effort.machine) {
+            let mut reached = Vec::new();
+            for (state, some) in &shortest {
+                effort.spend(1 + some.len() / 16)?;
+                let Some(next) = effort.machine.step(*state, self.items[at].class) else {
+                    continue;
+                };
+                if shortest.get(&next).is_none_or(|known| known.len() > some.len()) {
+                    reached.push((next, union(some, [at])));
+                }
+            }
+            // Of several ways to one state, the shortest is inserted last.
+            reached.sort_by_key(|(_, some)| Reverse(some.len()));
+            shortest.extend(reached);
+        }
+        shortest.remove(&self.states[end]).ok_or(Exhausted)
     }
 
     /// Those of these operations that are `fixed` or change the state if they run in order, and the

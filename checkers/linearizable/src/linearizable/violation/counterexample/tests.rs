@@ -58,6 +58,21 @@ fn a_seat_that_is_held_twice_needs_two_operations() {
 }
 
 #[test]
+fn a_booking_that_is_cancelled_twice_is_listed() {
+    let first = [done("hold", 1, "held"), done("cancel", 1, "cancel")];
+    let second = [done("hold", 0, "held"), done("cancel", 1, "cancel")];
+    let history = in_turn(bookings().chain(first).chain(second));
+    assert_eq!(ids(&anomaly(SEAT, &history)), [66, 62, 60]);
+}
+
+#[test]
+fn a_shrunk_history_reaches_the_first_state_directly() {
+    let adds = [20, 30, 40, 50, 60, 70, 7, -270, 100].map(|by| done("add", by, ()));
+    let history = in_turn(adds.into_iter().chain([done("read", (), 7)]));
+    assert_eq!(shrunk(SUM, &history), [6, 8, 9]);
+}
+
+#[test]
 fn a_result_that_never_occurs_is_not_invented() {
     let history = in_turn([done("hold", 0, "held"), done("hold", 1, "held")]);
     let because = anomaly(Plain { lists: false, ..SEAT }, &history).because;

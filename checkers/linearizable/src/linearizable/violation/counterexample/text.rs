@@ -66,14 +66,19 @@ impl Finder<'_, '_> {
         };
         let others = self.other_results();
         let Some((item, _)) = changed else {
-            return format!("{wrong} in the state {state}{others}");
+            return format!("{wrong}: the state is {state}{others}");
         };
         let (by, outcome) = (whose(object, &item), &object.class(&item).ret);
+        let overlaps = item.res > x.inv && outcome.is_some();
+        let by = if overlaps { format!("concurrently, {by}") } else { by };
         let why = match (outcome, is_recorded && !object.partial) {
             (None, true) => format!("{by}, if it took effect, leaves"),
             (Some(Value::Nil), true) => format!("{by} leaves"),
             (Some(ret), true) => format!("{by} returned {} and leaves", brief(ret)),
-            (None | Some(Value::Nil), false) => format!("after {by}, the listed operations leave"),
+            (None, false) => format!("{by} may have taken effect, and the listed operations leave"),
+            (Some(Value::Nil), false) => {
+                format!("{by} took effect, and the listed operations leave")
+            }
             (Some(ret), false) => {
                 format!("{by} returned {}, and the listed operations leave", brief(ret))
             }

@@ -100,7 +100,7 @@ impl<'c> Case<'c> {
     }
 
     /// Returns whether the listed operations are a proof from the first of them on.
-    fn check(&self, source: Option<usize>, sentence: &str) -> Result<bool, &'static str> {
+    fn check(&self, origin: &[usize], sentence: &str) -> Result<bool, &'static str> {
         let Example { listed, cut, .. } = &self.example;
         let ensure = |so: bool, why_not| if so { Ok(()) } else { Err(why_not) };
         ensure(self.proves(listed, *cut), "not a proof")?;
@@ -109,7 +109,7 @@ impl<'c> Case<'c> {
         ensure(has_order(self.model, &self.start(), &ops), "wrong even without x")?;
         ops.push(self.x.clone());
         ensure(!has_order(self.model, &self.start(), &ops), "linearizable")?;
-        for gone in listed.iter().filter(|at| Some(**at) != source).filter(|_| self.model.lists) {
+        for gone in listed.iter().filter(|at| !origin.contains(at)).filter(|_| self.model.lists) {
             let fewer: Vec<usize> = listed.iter().copied().filter(|at| at != gone).collect();
             ensure(!self.leads_to_x(&fewer) || !self.proves(&fewer, *cut), "not minimal")?;
         }
@@ -119,13 +119,14 @@ impl<'c> Case<'c> {
         let mut others = others.split(", ").filter(|result| !result.is_empty());
         ensure(others.all(|result| self.would_explain(result)), "no order allows that")?;
         let (sentence, state) = sentence.rsplit_once(" the state ").ok_or("no state")?;
+        let state = state.trim_start_matches("is ");
         let listed_state = self.after(self.start(), listed.iter().copied()).unwrap();
         let last = self.after(Vec::new(), 0..self.path.len()).unwrap();
         ensure([listed_state, last].iter().any(|it| format!("{it:?}") == state), "another state")?;
         match sentence.split_once("expects ") {
             Some((_, rest)) => {
                 let rest = rest.trim_start_matches("another result, such as ");
-                let result = rest.split(": ").next().unwrap().trim_end_matches(" in");
+                let result = rest.split(": ").next().unwrap().trim_end_matches(':');
                 ensure(self.would_explain(result), "another result is expected")?;
             }
             None => ensure(!self.model.lists, "no expected result")?,
@@ -159,7 +160,7 @@ fn check_counterexample(model: &Plain, history: &History) -> bool {
     };
     let (all, path) = (prefix.iter().map(plan), finder.path.items.iter().map(plan));
     let case = Case { model, all: all.collect(), path: path.collect(), x: plan(&x), example };
-    let checked = case.check(finder.source, &anomaly.because);
+    let checked = case.check(&finder.origin, &anomaly.because);
     checked
         .unwrap_or_else(|why| panic!("{why}: {:?} {anomaly:#?}\n{}", case.example, show(history)))
 }
