@@ -33,6 +33,7 @@ pub mod queue;
 pub mod register;
 mod replicas;
 mod rounds;
+pub mod saga;
 pub mod saga_orders;
 pub mod set;
 pub mod shop;

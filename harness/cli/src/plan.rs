@@ -7,6 +7,7 @@ pub(crate) mod model_program;
 pub(crate) mod options;
 pub(crate) mod parts;
 pub(crate) mod planner;
+pub(crate) mod saga;
 pub(crate) mod schema;
 pub(crate) mod spec;
 

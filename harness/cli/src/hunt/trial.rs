@@ -16,6 +16,7 @@ use crate::check::load::Loaded;
 use crate::check::load::read_log;
 use crate::plan::inspection;
 use crate::plan::parts::stored_workload;
+use crate::plan::saga;
 use crate::run::child;
 use crate::run::child::ChildSpec;
 
@@ -49,8 +50,10 @@ pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
     child::write_plan(&plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout =
-        Some((plan.load.time * 3 + MAX_OVERHEAD).saturating_add(inspection::max_time(&plan)));
+    let timeout = Some(
+        (plan.load.time * 3 + MAX_OVERHEAD + saga::extra_closing_time(&plan))
+            .saturating_add(inspection::max_time(&plan)),
+    );
     let ended = child::run(&ChildSpec { args: &args, out, timeout }, interrupt)?;
     let seen = match (&ended.results, &ended.folder) {
         (Some(results), Some(folder)) => Some(seen(folder, results)?),

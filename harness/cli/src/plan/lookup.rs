@@ -10,8 +10,8 @@ use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::plan::TargetPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{OpSpec, Value, Workload};
-use danso_workloads::WORKLOADS;
 use danso_workloads::custom::{self, Definition, TableError};
+use danso_workloads::{WORKLOADS, saga};
 
 use super::embedded::{self, UnpackError};
 use crate::common::manual::pages;
@@ -90,7 +90,7 @@ fn invalid_options(error: impl ToString) -> LookupError {
 pub(crate) fn table_of(name: &str) -> Option<&'static str> {
     match name {
         custom::NAME => Some("workload"),
-        "saga" => Some("saga"),
+        saga::NAME => Some("saga"),
         _ => None,
     }
 }
@@ -105,6 +105,7 @@ pub(crate) fn workload_with(
 ) -> Result<&'static Workload, LookupError> {
     match name {
         custom::NAME => Ok(with_alphabet(&Definition::parse(params)?)),
+        saga::NAME => Ok(saga::workload(params)?),
         _ => workload(name),
     }
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use danso_engine::inspect::Inspection;
+use danso_engine::progress::Monitor;
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;
@@ -15,6 +16,7 @@ use crate::common::error::usage;
 use crate::plan::inspection;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
+use crate::plan::saga;
 
 /// The workload and parameters that a plan's history is checked with. They do not depend on the
 /// machine that recorded it.
@@ -30,7 +32,7 @@ pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload,
              its history with --model (danso list models)"
         )),
     })?;
-    Ok((workload, Params::stored(params.clone())))
+    Ok((workload, Params::stored(saga::params(plan))))
 }
 
 /// Tries the parameters, which only generators validate.
@@ -56,6 +58,8 @@ pub(crate) struct Parts {
     pub(crate) connect: Option<Connect>,
     /// The workload, if `[workload]` describes it.
     custom: Option<Definition>,
+    /// Whether `[saga]` describes the workload.
+    is_saga: bool,
 }
 
 impl Parts {
@@ -86,11 +90,16 @@ impl Parts {
         validate_params(workload, &params, plan).map_err(invalid)?;
         let is_custom = own.workload.is_none() && workload.name == custom::NAME;
         let custom = is_custom.then(|| Definition::parse(params.all())).transpose()?;
-        Ok(Parts { target, workload, params, inspection, connect: own.connect.clone(), custom })
+        let is_saga = own.workload.is_none() && workload.name == danso_workloads::saga::NAME;
+        let connect = own.connect.clone();
+        Ok(Parts { target, workload, params, inspection, connect, custom, is_saga })
     }
 
     /// The generators of one run: those of the load, and those of the closing phase.
-    pub(crate) fn generators(&self) -> (Generators, Generators) {
+    pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> (Generators, Generators) {
+        if self.is_saga {
+            return saga::generators(&self.params, monitor.clone());
+        }
         if let Some(definition) = &self.custom {
             let run = custom::Run::new(definition.clone());
             let same = run.clone();

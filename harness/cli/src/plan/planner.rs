@@ -5,6 +5,7 @@ mod custom;
 mod declared;
 pub(crate) mod expect;
 mod faults;
+mod saga;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,7 +56,7 @@ fn choose_workload(
     let name = spec.workload.as_deref().or(usual).ok_or_else(|| {
         let known: Vec<_> = WORKLOADS.iter().map(|w| w.name).collect();
         about_workload(format!(
-            "workload is missing: one of {}, or a table [workload] with your own operations",
+            "workload is missing: one of {}, or a table [workload] or [saga] with your own",
             known.join(", ")
         ))
     })?;
@@ -123,6 +124,10 @@ pub(crate) fn draw(spec: &Spec, seed: u64) -> anyhow::Result<Plan> {
 /// # Errors
 /// As [`draw`].
 pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> {
+    let is_saga =
+        own.workload.is_none() && spec.workload.as_deref() == Some(danso_workloads::saga::NAME);
+    let completed = is_saga.then(|| saga::complete(spec)).transpose()?;
+    let spec = completed.as_ref().unwrap_or(spec);
     let rng = Rng::new(seed);
     let kind = danso_adapters::find(&spec.target).filter(|_| spec.declared);
     let resolved = match (&own.target, kind) {
@@ -131,6 +136,9 @@ pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Resu
         (None, None) => bundled::resolve(spec, own)?,
     };
     let ResolvedTest { target, nodes: count, options, workload, mut params, network } = resolved;
+    if is_saga {
+        saga::validate_roles(spec)?;
+    }
     if is_custom(workload, own) {
         params = custom::resolve_model(spec, params)?;
     }

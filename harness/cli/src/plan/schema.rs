@@ -6,6 +6,7 @@
 
 mod faults;
 mod parameters;
+mod saga;
 mod workload;
 
 use schemars::generate::SchemaSettings;
@@ -26,6 +27,7 @@ pub(crate) fn test_file() -> Schema {
         ("target", json!({ "oneOf": targets })),
         ("client", danso_adapters::schema::client(generator).into()),
         ("workload", workload::workload(generator)),
+        ("saga", json!({ "allOf": [generator.subschema_for::<saga::Saga>()] })),
         ("schedule", faults::schedule(generator)),
         ("fault", json!({ "items": faults::scheduled(generator) })),
         ("faults", faults::chosen()),

@@ -5,6 +5,7 @@ mod file;
 mod inspection;
 mod mode;
 pub(crate) mod places;
+pub(crate) mod saga;
 mod set;
 pub(crate) mod tables;
 pub(crate) mod text;

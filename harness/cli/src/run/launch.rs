@@ -153,7 +153,7 @@ impl Launch<'_> {
     ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
-        let (load, closing) = self.parts.generators();
+        let (load, closing) = self.parts.generators(&monitor);
         let setup = Setup {
             target: target.clone(),
             network,
@@ -162,7 +162,7 @@ impl Launch<'_> {
             connect: connect.clone(),
             load,
             closing,
-            closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
+            closing_timeout: crate::plan::saga::closing_timeout(self.plan),
             inspection: self.parts.inspection.clone(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),

@@ -11,6 +11,7 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Plan, Results};
 
 use crate::common::observer::{Activity, Observer};
+use crate::plan::saga;
 use crate::run::child::{self, ChildResult, ChildSpec};
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
@@ -73,7 +74,9 @@ impl Repeat<'_> {
             let spec = ChildSpec {
                 args: &args,
                 out: &self.out.join(number.to_string()),
-                timeout: Some(self.plan.load.time * 2 + MAX_OVERHEAD),
+                timeout: Some(
+                    self.plan.load.time * 2 + MAX_OVERHEAD + saga::extra_closing_time(self.plan),
+                ),
             };
             let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };
             count.fetch_add(1, Ordering::Relaxed);

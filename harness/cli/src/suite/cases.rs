@@ -21,6 +21,8 @@ pub(super) struct TestCase {
     pub(super) seed: u64,
     pub(super) args: TestOptions,
     pub(super) expected: String,
+    /// How much longer than usual its closing phase may take.
+    pub(super) extra_closing_time: Duration,
     /// Its timeout, if the file gives one.
     pub(super) timeout: Option<Duration>,
     /// The budget, if it is a hunt and not a run.

@@ -84,8 +84,9 @@ fn running(monitor: &Monitor, elapsed: Duration, last: &mut (Duration, u64)) -> 
     let active = monitor.active();
     let faults =
         if active.is_empty() { String::new() } else { format!("  ! {}", active.join(", ")) };
+    let detail = monitor.detail().map(|detail| format!("  {detail}")).unwrap_or_default();
     format!(
-        "{:>5.1} s  {:<8}  {rate:>6.0} ops/s  {} ok  {} fail  {} info{faults}",
+        "{:>5.1} s  {:<8}  {rate:>6.0} ops/s  {} ok  {} fail  {} info{faults}{detail}",
         elapsed.as_secs_f64(),
         monitor.phase(),
         counts.ok,

@@ -156,7 +156,7 @@ fn not_recovered(history: &History) -> Option<&str> {
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
 fn answered(history: &History, plan: &Plan, from: Time) -> bool {
     let Some(end) = phase(history, "end") else { return false };
-    if end - from >= danso_engine::run::CLOSING_TIMEOUT {
+    if end - from >= crate::plan::saga::closing_timeout(plan) {
         return false;
     }
     let workers = plan.load.workers().max(1);

@@ -97,6 +97,7 @@ impl Spec {
             self.ipv6 = ipv6(ip).map_err(|e| self.blame(Some(setting(&["ip"])), &e))?;
         }
         self.take_workload(file.workload, &file.params)?;
+        self.take_saga(file.saga)?;
         let schedule = values(&file.schedule).map_err(|m| self.mistaken(m, &["schedule"]))?;
         self.take_faults(file.fault, file.faults)?;
         self.schedule.extend(schedule);

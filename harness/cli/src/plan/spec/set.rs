@@ -75,6 +75,7 @@ impl Spec {
                 put.map_err(wrong)?;
                 self.given(&words, typed);
             }
+            ["saga", _, ..] => return Err(wrong("the test has no table [saga]".to_owned())),
             ["workload", _, ..] => {
                 let why = "the test has no table [workload]; a bundled workload has params.NAME";
                 return Err(wrong(why.to_owned()));
@@ -163,6 +164,9 @@ impl Spec {
         }
         if self.workload.as_deref() == Some(custom::NAME) && is(custom::WORKLOAD.params) {
             return (name != "params").then(|| format!("workload.{name}"));
+        }
+        if self.workload_table() == Some("saga") && is(danso_workloads::saga::PARAMS) {
+            return Some(format!("saga.{name}"));
         }
         let is_param = WORKLOADS.iter().any(|workload| is(workload.params));
         is_param.then(|| format!("params.{name}"))

@@ -37,6 +37,10 @@ pub(crate) struct TestFile {
     #[serde(default)]
     #[schemars(with = "AnyTable", example = json!({ "keys": 4 }))]
     pub(super) params: toml::Table,
+    /// A saga of your own, in place of `workload`.
+    #[schemars(with = "Option<serde_json::Value>")]
+    #[schemars(example = json!({ "steps": [{ "do": "book", "undo": "cancel" }] }))]
+    pub(super) saga: Option<toml::Table>,
     /// How many operations the clients perform, and for how long.
     #[serde(default)]
     #[schemars(example = json!({ "time": "1m", "rate": 200 }))]

@@ -12,6 +12,7 @@ const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
     ("Your own workload", &["/properties/workload"]),
     ("Checks", &["/properties/check"]),
+    ("Your own saga", &["/properties/saga"]),
     ("Targets", &["/properties/target"]),
     ("Clients", &["/properties/client"]),
     ("Faults", &["/properties/schedule", "/definitions/CommonArgs", "/properties/fault"]),

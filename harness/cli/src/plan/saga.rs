@@ -1,0 +1,71 @@
+//! What a plan with a `[saga]` needs besides its workload: whether its timestamps can be compared,
+//! a clock for its closing phase, and the time that this phase may take.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use danso_checkers::saga::SagaTable;
+use danso_engine::progress::Monitor;
+use danso_engine::run::{CLOSING_TIMEOUT, Generators};
+use danso_vocab::{Params, Plan, Value};
+use danso_workloads::saga::{Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
+
+/// The kind of target whose nodes all run on this machine.
+const LOCAL_KIND: &str = "process";
+/// The kinds of targets that run before the test, and keep their data.
+const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
+/// The kind of fault that changes clocks.
+const CLOCK_FAULT: &str = "clock";
+/// How many calls may time out in the last round of the closing phase.
+const MAX_TIMEOUTS: u32 = 20;
+
+/// The parameters of a plan's workload. Those of a saga say whether all its services read one
+/// clock, and whether they have other data. That is derived here, because `hunt` and `shrink` change the faults of a plan.
+pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
+    let mut params = plan.workload.params.clone();
+    if plan.workload.name == NAME {
+        let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
+        let is_shared = plan.target.name == LOCAL_KIND && faults.all(|f| f.kind != CLOCK_FAULT);
+        params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
+        params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
+    }
+    params
+}
+
+/// How much longer than for other workloads the closing phase of this plan may take.
+pub(crate) fn extra_closing_time(plan: &Plan) -> Duration {
+    let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&plan.workload.params).ok());
+    table.flatten().map_or(Duration::ZERO, |table| {
+        let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);
+        table.recovery().saturating_add(last_round).saturating_add(2 * CLOSING_TIMEOUT)
+    })
+}
+
+/// How long the closing phase of this plan may take.
+pub(crate) fn closing_timeout(plan: &Plan) -> Duration {
+    CLOSING_TIMEOUT.saturating_add(extra_closing_time(plan))
+}
+
+/// The generators of the load and of the closing phase of one run. The parameters are valid.
+pub(crate) fn generators(params: &Params, monitor: Arc<Monitor>) -> (Generators, Generators) {
+    let environment = Box::new(RunEnvironment { since: Instant::now(), monitor });
+    let load = SagaRun::new(params, environment).expect("settings were tried when planning");
+    let closing = load.clone();
+    (Box::new(move |info| load.load(info)), Box::new(move |info| closing.closing(info)))
+}
+
+struct RunEnvironment {
+    since: Instant,
+    monitor: Arc<Monitor>,
+}
+
+impl Environment for RunEnvironment {
+    fn now(&self) -> Duration {
+        self.since.elapsed()
+    }
+
+    fn waiting(&self, reason: String) {
+        self.monitor.set_detail(Some(reason));
+    }
+}
