@@ -38,6 +38,7 @@ mod released;
 mod replay;
 mod reports;
 mod runs;
+mod saga_runs;
 mod schema;
 mod serve;
 mod shrink;

@@ -93,6 +93,14 @@ fn rabbitmq() {
 
 #[test]
 #[ignore = "nightly"]
+fn temporal() {
+    if crate::saga_runs::has_temporal() {
+        works("temporal", &[]);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
 fn nats() {
     works("nats", &["nats-server"]);
 }

@@ -1,0 +1,129 @@
+//! Runs of a user's own `[saga]`: the example of `docs/examples/saga`, and the bundled test of
+//! Temporal.
+
+use std::path::Path;
+
+use danso_testing::lock::Lock;
+use serde_json::Value;
+
+use crate::harness::{Ran, danso, latest, project, quick, results, shell, turn};
+
+/// A folder with a copy of the example, with these replacements in its test file.
+fn example(changes: &[(&str, &str)]) -> tempfile::TempDir {
+    let (from, dir) = (project().join("docs/examples/saga"), tempfile::tempdir().unwrap());
+    std::fs::copy(from.join("app.py"), dir.path().join("app.py")).unwrap();
+    let mut text = std::fs::read_to_string(from.join("trip.toml")).unwrap();
+    for (old, new) in changes {
+        assert!(text.contains(old), "{old}");
+        text = text.replacen(old, new, 1);
+    }
+    std::fs::write(dir.path().join("trip.toml"), text).unwrap();
+    dir
+}
+
+fn run(dir: &Path, test: &str, sets: &[&str]) -> Ran {
+    let sets = sets.iter().flat_map(|set| ["--set", set]);
+    danso(dir, &["run", test, "--seed", "1"].into_iter().chain(sets).collect::<Vec<_>>())
+}
+
+/// The names of the anomalies of the last run.
+fn anomalies(dir: &Path) -> Vec<String> {
+    let results = results(&latest(dir));
+    let all = results["checkers"].as_array().unwrap().iter();
+    let all = all.filter_map(|checker| checker["anomalies"].as_array()).flatten();
+    all.map(|anomaly| anomaly["name"].as_str().unwrap().to_owned()).collect()
+}
+
+const OUTCOME: &str =
+    r#"outcome = { send = "GET /trips/{key}", ok = { 200 = "json", 404 = "nil" } }"#;
+const EFFECTS: &str = r#"send = "GET /steps", ok = { 200 = "json" }"#;
+/// Every trip is cancelled after two bookings.
+const NO_CARS: &str = "saga.start.sold_out=car";
+
+#[test]
+fn a_wrong_order_is_found_and_its_healthy_twin_is_valid() {
+    if quick() {
+        return;
+    }
+    let (dir, _turn) = (example(&[]), turn());
+    let dir = dir.path();
+    run(dir, "trip.toml", &[NO_CARS]).exits(0);
+    run(dir, "trip.toml", &[NO_CARS, "target.env.BUG=wrong-order"]).exits(1).says("cancel_hotel");
+    assert!(anomalies(dir).iter().all(|name| name == "wrong-compensation-order"));
+    danso(dir, &["check", "danso-runs/latest"]).exits(1).says("wrong-compensation-order");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn effects_come_from_a_command_and_outcome_is_optional() {
+    let query = "import json, sqlite3, sys; db = sqlite3.connect(sys.argv[1]); \
+                 db.row_factory = sqlite3.Row; \
+                 [print(json.dumps(dict(row))) for row in db.execute('SELECT * FROM steps')]";
+    let command = format!(
+        r#"run = ["python3", "-c", "{query}", "{{data}}/db.sqlite"], ok = "lines | each json""#
+    );
+    let (dir, _turn) = (example(&[(OUTCOME, ""), (EFFECTS, &command)]), turn());
+    run(dir.path(), "trip.toml", &[]).exits(0);
+    run(dir.path(), "trip.toml", &[NO_CARS, "target.env.BUG=forget"]).exits(1).says("book_hotel");
+}
+
+#[test]
+fn mistakes_name_their_line_and_the_fix() {
+    for (old, new, place, fix) in [
+        ("recovery =", "recovry =", "7:", "did you mean `recovery`?"),
+        ("\"1m\"", "60", "7:12", "recovery"),
+        ("undo = \"cancel_car\"", "after = [\"book_hotl\"]", "11:", "book_hotel"),
+        ("{ one-of = [\"\", \"hotel\", \"car\"] }", "{ int = [3] }", "4:", "int"),
+        ("service = \"car\"", "service = \"cars\"", "32:", "`car`"),
+        ("outcome =", "outcom =", "31:", "did you mean `outcome`?"),
+        ("effects =", "# effects =", "29:", "has no `effects`"),
+        ("{key|json}", "1", "30:", "add {key}"),
+        ("load =", "workload = \"set\"\nload =", "4:", "remove `workload`"),
+    ] {
+        let dir = example(&[(old, new)]);
+        let ran = danso(dir.path(), &["plan", "trip.toml"]);
+        ran.exits(254).says(&format!("trip.toml:{place}")).says(fix);
+    }
+    let ran = run(example(&[]).path(), "trip.toml", &["saga.steps.1.kind=pivto"]);
+    ran.exits(254).says("--set saga.steps.1.kind").says("pivot");
+}
+
+#[test]
+fn the_plan_has_the_table_and_whether_the_client_has_outcome() {
+    for (changes, asks) in [(&[][..], true), (&[(OUTCOME, "")], false)] {
+        let args = ["plan", "trip.toml", "--json", "--set", "saga.recovery=5m"];
+        let plan = danso(example(changes).path(), &args).exits(0).out.clone();
+        let workload = &serde_json::from_str::<Value>(&plan).unwrap()["workload"];
+        assert_eq!(workload["name"], "saga");
+        assert_eq!(workload["params"]["recovery"], "5m");
+        assert_eq!(workload["params"]["ask-outcome"], asks);
+    }
+}
+
+/// Whether Temporal and its SDK are installed. If not, the test is skipped.
+pub(crate) fn has_temporal() -> bool {
+    let installed = shell(&project(), "targets/external/temporal/start true").code == Some(0);
+    if !installed {
+        danso_testing::skip("Temporal: ci/external/install temporal");
+    }
+    installed
+}
+
+#[test]
+#[ignore = "nightly"]
+fn each_mistake_of_a_temporal_saga_has_its_anomaly() {
+    if !has_temporal() {
+        return;
+    }
+    let (_system, _turn) = (Lock::acquire("system"), turn());
+    for (bug, anomaly) in [
+        ("late-compensation", "missing-compensation"),
+        ("not-idempotent", "double-effect"),
+        ("wrong-order", "wrong-compensation-order"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        run(dir.path(), "temporal-saga", &[&format!("target.env.BUG={bug}")]).exits(1);
+        let found = anomalies(dir.path());
+        assert!(found.iter().any(|name| name == anomaly), "{bug}: {found:?}");
+    }
+}
