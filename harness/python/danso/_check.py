@@ -16,7 +16,7 @@ from typing import Any
 
 from . import _process
 from ._errors import Error, ModelError, UsageError
-from ._model import ModelServer
+from ._model import SOCKET, ModelServer
 from ._recorder import Recorder, never_succeeded
 from ._result import Result, from_results, model_failed, notes_in
 from ._values import to_json
@@ -74,7 +74,9 @@ def check(
     try:
         results = exited.results()
     except Error as error:
-        raise type(error)(f"{error}{stack}\nhistory    {history}") from None
+        # danso knows only the socket of a class that could not be instantiated.
+        message = str(error).replace(SOCKET, model.__name__, 1) if isinstance(model, type) else error
+        raise type(error)(f"{message}{stack}\nhistory    {history}") from None
     if model_failed(results):
         raise ModelError(f"{results['reason']}{stack}\nhistory    {history}")
 

@@ -15,6 +15,7 @@ from typing import BinaryIO, cast
 
 from . import _driver
 
+SOCKET = "model.sock"
 # The path of a Unix socket has at most 107 bytes; the temporary folder and the socket's name take 30 of them.
 MAX_TMPDIR = 70
 
@@ -30,7 +31,7 @@ class ModelServer:
         with contextlib.ExitStack() as cleanup:
             parent = None if len(os.fsencode(tempfile.gettempdir())) <= MAX_TMPDIR else "/tmp"
             folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="danso-", dir=parent))
-            self.path = os.path.join(folder, "model.sock")
+            self.path = os.path.join(folder, SOCKET)
             self._listener = cleanup.enter_context(socket.socket(socket.AF_UNIX))
             # The test may have set a default timeout.
             self._listener.settimeout(None)

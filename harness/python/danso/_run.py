@@ -56,6 +56,7 @@ def run(
     results = exited.results()
     if model_failed(results):
         raise ModelError(f"{results['reason']}\nhistory    {results['folder']}")
+    results["reproduce"] = results["reproduce"].replace(" --json", "", 1)
     return from_results(results, Path(results["folder"]), notes_in(exited.stderr))
 
 

@@ -37,7 +37,7 @@ class CheckTest(TestCase):
                 self.assertIn(part, text)
         result.assert_finds(anomaly.name)
         self.assertRaisesRegex(AssertionError, "expected lost-write", result.assert_finds, "lost-write")
-        again = result.reproduce.replace("danso", str(danso.binary()), 1)
+        again = f". {sys.prefix}/bin/activate; {result.reproduce}"
         self.assertEqual(subprocess.run(again, shell=True, capture_output=True).returncode, 1)
 
     def test_unknown_passes_no_assertion(self):
@@ -113,6 +113,7 @@ class CheckTest(TestCase):
         history = recorded(*BOOKED_TWICE)
         for message, call in [
             ("did you mean `register`", lambda: danso.check(history, "regster")),
+            ("the model Operation cannot be loaded", lambda: danso.check(history, danso.Operation)),
             ("pass a class", lambda: danso.check(history, Seat())),
             ("record 1 is 'op'", lambda: danso.check({"op": "read"}, "register")),
             ("record 2: <object", lambda: danso.check([{}, {"op": object()}], "register")),

@@ -5,6 +5,10 @@ use std::path::Path;
 use crate::docs::expected;
 use crate::harness::{DANSO, Ran, latest, project, quick, results, shell, turn};
 
+/// Every client begins with the same deposit, so one operation of each shows the bug.
+const SHORT: &str = "--faults none --time 2s --set load.timeout=30s --set workload.keys=1 \
+    --set workload.ops.deposit.value.id=1 --set workload.ops.balance.weight=0";
+
 /// The language and the text of each code block of a page.
 pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
     page.split("\n```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')).collect()
@@ -46,9 +50,7 @@ fn follow(short: bool) {
             continue;
         }
         let command = match text.strip_prefix("danso run ").filter(|_| short) {
-            Some(rest) => {
-                format!("danso run --faults none --time 2s --set load.timeout=30s {rest}")
-            }
+            Some(rest) => format!("danso run {SHORT} {rest}"),
             None => text.to_owned(),
         };
         let ran = shell(dir.path(), &format!("PATH={bin}:$PATH\n{command}"));
