@@ -230,10 +230,38 @@ fn text(value: Value) -> String {
     if let Value::Str(text) = value { text } else { value.to_string() }
 }
 
-/// Writes a state as JSON in one form for equal values.
+/// An argument or a result as JSON.
+///
+/// A history has `9.99` and `"9.99"` as the same text. As text a price would silently compare and
+/// multiply wrongly, so it becomes a number, provided that it is the shortest form of a float.
+pub(super) fn argument(value: &Value) -> String {
+    fn with_fractions(value: &Value) -> Value {
+        match value {
+            Value::Str(text)
+                if text.contains('.')
+                    && text.parse::<f64>().is_ok_and(|it| it.to_string() == *text) =>
+            {
+                Value::from_entries([(NUMBER, value.clone())])
+            }
+            Value::List(items) => Value::List(items.iter().map(with_fractions).collect()),
+            Value::Map(entries) => {
+                Value::Map(entries.iter().map(|(k, v)| (k.clone(), with_fractions(v))).collect())
+            }
+            other => other.clone(),
+        }
+    }
+
+    let mut json = String::new();
+    write(&with_fractions(value), &mut json);
+    json
+}
+
+/// Writes JSON in one form for equal values.
 fn write(value: &Value, out: &mut String) {
     match (value, value.get(NUMBER)) {
-        (_, Some(Value::Str(number))) => out.push_str(number),
+        (_, Some(Value::Str(number))) if codec::json::number(number).is_some() => {
+            out.push_str(number)
+        }
         (Value::List(items), _) => {
             out.push('[');
             for (at, item) in items.iter().enumerate() {
@@ -298,6 +326,15 @@ mod tests {
         let state =
             outcome(r#""result": 0, "state": {"b": [1.50, "1.5"], "a": 18446744073709551616}"#);
         assert_eq!(state.state.unwrap(), r#"{"a":18446744073709551616,"b":[1.5,"1.5"]}"#);
+    }
+
+    #[test]
+    fn fractions_are_sent_as_numbers_unless_digits_would_change() {
+        let value = codec::json::from_str(
+            r#"[{"1.5": 9.990}, "1.10", "1.2.3", "7", 0.12345678901234567890123]"#,
+        );
+        let sent = r#"[{"1.5":9.99},"1.10","1.2.3","7","0.12345678901234567890123"]"#;
+        assert_eq!(argument(&value.unwrap()), sent);
     }
 
     #[test]

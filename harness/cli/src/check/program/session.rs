@@ -218,7 +218,7 @@ impl Session {
             return *id;
         }
         self.value_ids.insert(value.clone(), self.values.len() as u32);
-        self.values.push(codec::json::to_string(value));
+        self.values.push(protocol::argument(value));
         self.values.len() as u32 - 1
     }
 

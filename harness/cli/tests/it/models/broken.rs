@@ -17,7 +17,7 @@ fn a_broken_step_is_unknown_and_explained() {
         ("clock", &["the model Broken is not pure: clock()"]),
         ("share", &["it changes Broken.shared"]),
         ("opaque", &["has no JSON form"]),
-        ("trow -> ?", &["needs a method `trow`", "did you mean `throw`?"]),
+        ("throws -> ?", &["needs a method `throws`", "did you mean `throw`?"]),
     ] {
         let ran = check("Broken", &[step, "add 2"]);
         says.iter().for_each(|text| _ = ran.exits(2).says(text));

@@ -143,10 +143,10 @@ class Shapes:
         self.accounts = defaultdict(lambda: Account())
         self.current = None
 
-    def pay_in(self, account, amount="1"):
+    def pay_in(self, account, amount=1):
         print("paying", account)
         self.current = self.accounts[account]
-        self.current.balance += Decimal(amount)
+        self.current.balance += Decimal(str(amount * 1.0))
         return self.current.balance
 
     def again(self):
