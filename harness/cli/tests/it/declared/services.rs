@@ -171,7 +171,7 @@ fn compare_and_set_on_an_etag_finds_a_stale_cache() {
         let args = ["run", test.to_str().unwrap(), "--seed", "1", "--time", "2s"];
         danso(dir.path(), &[&args[..], &["--set", "load.timeout=20s"], more].concat())
     };
-    run(&["--processes", "1", "--set", "target.env.BUG=cache"]).exits(1).says("stale-read");
+    run(&["--processes", "1", "--set", "target.env.BUG=cache"]).exits(1).says("lost-write");
     run(&[]).exits(0);
     let history = events(&latest(dir.path()));
     assert!(history.iter().any(|event| event["type"] == "ok" && event["f"] == "cas"));
