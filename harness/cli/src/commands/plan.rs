@@ -1,11 +1,11 @@
 //! `danso plan`: what a run would do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use clap::Args;
 use danso_engine::inspect::InspectionRequest;
-use danso_vocab::{Plan, Start, Value, codec};
+use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::check::judge;
 use crate::commands::args::TestArgs;
@@ -85,6 +85,18 @@ fn inspection(plan: &Plan) -> Vec<String> {
     checks.chain(logs).chain(assertions.then(|| "expect.assertions = true".to_owned())).collect()
 }
 
+/// The nodes at the other ends of a fault's links, unless these are all the others.
+fn far_ends(fault: &Fault, members: u16) -> Vec<NodeId> {
+    let list = |name| fault.args.get(name).and_then(Value::list).unwrap_or_default();
+    let node = |name: &Value| name.str()?.parse::<NodeId>().ok();
+    let Nodes::These(near) = &fault.nodes else {
+        return list("with").iter().filter_map(node).collect();
+    };
+    let ends = list("cut").iter().filter_map(Value::list).flatten().chain(list("with"));
+    let far: BTreeSet<_> = ends.filter_map(node).filter(|end| !near.contains(end)).collect();
+    if far.len() + near.len() < usize::from(members) { Vec::from_iter(far) } else { Vec::new() }
+}
+
 fn schedule(plan: &Plan) -> Vec<String> {
     let names = danso_reports::NodeNames::new(Some(plan));
     let line = |i: &danso_vocab::Injection| {
@@ -97,6 +109,9 @@ fn schedule(plan: &Plan) -> Vec<String> {
         let shape = i.fault.args.get("shape").map_or_else(String::new, |s| format!(" {s}"));
         let mut nodes = format!(" {}", names.selected(&i.fault, ","));
         nodes.truncate(nodes.trim_end().len());
+        if let far @ [_, ..] = &far_ends(&i.fault, plan.target.nodes())[..] {
+            nodes += &format!(" with {}", names.join(far, ","));
+        }
         format!("{} {}{shape}{nodes} {start} for {:?}", i.id, i.fault.label(), i.lasts)
     };
     plan.schedule.injections.iter().map(line).collect()

@@ -236,7 +236,7 @@ fn print(
         "{}{on}: {left} of {of} operations show it ({tried} parts checked in {took:.2?})",
         anomaly.name
     );
-    for line in small.lines() {
+    for line in small.lines(&danso_reports::NodeNames::new(loaded.plan.as_ref())) {
         say!("  {line}");
     }
     say!("{}", anomaly.because);

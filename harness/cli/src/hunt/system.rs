@@ -311,6 +311,33 @@ mod tests {
     }
 
     #[test]
+    fn every_schedule_spares_what_the_test_spares() {
+        let test =
+            concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/services/services.toml");
+        let (test, faults) = (test.to_owned(), Some("kill,pause".to_owned()));
+        let free = TestOptions { test, faults, ..TestOptions::default() };
+        let sparing = TestOptions { set: vec!["schedule.spare=db".to_owned()], ..free.clone() };
+        let [free, system] = [free, sparing].map(|options| HuntedSystem::new(&options).unwrap());
+        assert!(system.free_style);
+        for seed in 0..10 {
+            let mut rng = Rng::new(seed);
+            let drawn = system.draw(0, false, &rng).unwrap();
+            let outage = system.without_leader(0, 0, &drawn, &mut rng).unwrap().unwrap();
+            let foreign = free.draw(0, true, &rng).unwrap().schedule.injections;
+            let derived = system.with_faults(0, drawn.clone(), foreign).unwrap();
+            assert!(
+                !drawn.schedule.injections.is_empty() && !outage.schedule.injections.is_empty()
+            );
+            for plan in [drawn, outage, derived] {
+                for Injection { fault, .. } in plan.schedule.injections {
+                    assert!(!fault.nodes.to_string().contains("n1"), "{fault:?}");
+                    assert_eq!(fault.args.get("spare"), Some(&["n1"].into()), "{fault:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
     fn modes_vary_unless_the_user_chooses_one() {
         let queue = TestOptions { test: "queue".to_owned(), ..TestOptions::default() };
         let all = ["queue", "queue-at-most-once", "queue-exactly-once"];

@@ -70,9 +70,10 @@ impl ShrunkHistory {
     }
 
     /// Its operations, one per line, with their start and duration, where these are known.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self, names: &danso_reports::NodeNames) -> Vec<String> {
         let line = |op: Op<'_>| {
-            let node = op.node().map_or_else(String::new, |node| format!(" at {node}"));
+            let node =
+                op.node().map_or_else(String::new, |node| format!(" at {}", names.name(node)));
             let took = match (op.latency(), op.is_ok()) {
                 (Some(latency), true) => format!(" for {latency:.1?}"),
                 _ => String::new(),

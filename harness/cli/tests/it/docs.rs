@@ -78,8 +78,14 @@ curl() {
 }"#;
 
 /// The runs of these pages take minutes, and other tests run the same features.
-const NIGHTLY_RUNS: &[&str] =
-    &["faults.md", "hunting.md", "maelstrom.md", "testing-your-system.md", "writing-workloads.md"];
+const NIGHTLY_RUNS: &[&str] = &[
+    "faults.md",
+    "hunting.md",
+    "maelstrom.md",
+    "services.md",
+    "testing-your-system.md",
+    "writing-workloads.md",
+];
 
 /// Runs the commands of a document, one after the other.
 fn works(document: &Path) {

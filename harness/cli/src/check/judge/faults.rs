@@ -116,6 +116,11 @@ pub(super) fn crashes(
     };
     let crashed = history.notes().filter(|(_, _, n)| n.f == note::NODE_CRASHED);
     let crashed: Vec<_> = crashed.filter(|(_, time, note)| !explained(*time, note)).collect();
+    let can_restart = plan.is_some_and(|plan| ["process", "ssh"].contains(&&*plan.target.name));
+    let advice = match can_restart {
+        true => "; if it relies on being started again, set restart = \"always\"",
+        false => "",
+    };
     let anomaly = |(_, time, note): &(u32, Time, &Note)| {
         let text = |name| note.value.get(name).and_then(Value::str).unwrap_or_default();
         let node = note.nodes.first().map_or_else(String::new, ToString::to_string);
@@ -126,7 +131,7 @@ pub(super) fn crashes(
             ops: Vec::new(),
             because: format!(
                 "node {node} terminated unexpectedly at {time} with {status}{after}: a correct \
-                 node keeps running"
+                 node keeps running{advice}"
             ),
             explain: text("stderr").lines().map(str::to_owned).collect(),
             figure: None,

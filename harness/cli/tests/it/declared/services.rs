@@ -74,8 +74,10 @@ fn events(run: &Path) -> Vec<Value> {
 
 #[test]
 fn faults_clients_and_host_names_address_roles() {
-    let _turn = turn();
     let dir = services();
+    let switch = danso(dir.path(), &["plan", "t.toml", "--time", "4s", "--network", "switch"]);
+    danso_testing::require!(switch.code == Some(0), "the network switch: {}", switch.err);
+    let _turn = turn();
     let sets =
         ["client.role=web", "client.ops.generate.role=hotel", "client.env.REQUESTS=requests"];
     let sets: Vec<_> = sets.iter().flat_map(|set| ["--set", set]).collect();
@@ -140,6 +142,7 @@ fn plans_name_roles_and_mistakes_their_line() {
     };
     let said = plan(&[]);
     said.exits(0).says("kill db/n3 at").says("kill one of the current leaders among shard");
+    said.says("partition one watcher/n7 with hotel/n6 at");
     let drawn = ["plan", "t.toml", "--time", "20s", "--faults", "kill,pause", "--seed", "1"];
     let drawn = danso(dir.path(), &[&drawn[..], &["--set", "schedule.nodes=hotel"]].concat());
     let faults: Vec<_> = drawn.exits(0).out.lines().filter(|l| l.starts_with("  F")).collect();
