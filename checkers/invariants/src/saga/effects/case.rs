@@ -196,11 +196,11 @@ impl<'a> Case<'a> {
         gaps
     }
 
-    /// Whether later effects can change its verdict.
+    /// Whether later effects can change its verdict. Those of a committed saga may only show later.
     pub(super) fn is_unfinished(&self, outcome: Option<SagaOutcome>) -> bool {
         let gaps = self.gaps(outcome);
         let is_decided =
-            gaps.iter().any(|gap| matches!(gap.due, Due::Before(_) | Due::BeforeOutcome));
+            gaps.iter().any(|gap| matches!(gap.due, Due::Before(_)));
         outcome == Some(SagaOutcome::Open) || !gaps.is_empty() && !is_decided
     }
 
