@@ -74,8 +74,6 @@ pub struct SagaTable {
     pub(super) shared_clock: bool,
     /// Whether the services also have effects that the run did not cause.
     pub(super) shared_data: bool,
-    /// What clients put before the ids of sagas.
-    pub(super) key_prefix: String,
 }
 
 /// An entry of `steps`.

@@ -21,6 +21,7 @@ use crate::commands::exit::Exit;
 use crate::commands::{command_line, timed};
 use crate::common::error::usage;
 use crate::common::{shell, text};
+use crate::plan::spec;
 use crate::terminal::{self, say, say_on_stderr, summary};
 
 /// The options that are about histories of operations, or that `[saga]` replaces.
@@ -97,7 +98,7 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     if args.certificate.is_some() && selected.as_ref().is_some_and(SelectedChecker::is_program) {
         return Err(certificate::not_for_programs());
     }
-    let saga = args.saga.as_deref().map(load::effects::read_table).transpose()?;
+    let saga = args.saga.as_deref().map(spec::saga::read).transpose()?;
     let many = histories.len() > 1;
     if args.certificate.is_some() && many {
         return Err(usage("--certificate takes one history"));

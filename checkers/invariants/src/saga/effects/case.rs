@@ -199,8 +199,7 @@ impl<'a> Case<'a> {
     /// Whether later effects can change its verdict. Those of a committed saga may only show later.
     pub(super) fn is_unfinished(&self, outcome: Option<SagaOutcome>) -> bool {
         let gaps = self.gaps(outcome);
-        let is_decided =
-            gaps.iter().any(|gap| matches!(gap.due, Due::Before(_)));
+        let is_decided = gaps.iter().any(|gap| matches!(gap.due, Due::Before(_)));
         outcome == Some(SagaOutcome::Open) || !gaps.is_empty() && !is_decided
     }
 

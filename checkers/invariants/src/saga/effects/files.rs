@@ -5,7 +5,8 @@
 //!
 //! - A service has no rows at all: its file may not have been given.
 //! - A file is not in order of time, and may have lost its end: its last line is incomplete, or it has
-//!   one service after another and the last one ends before the saga does.
+//!   one service after another and the last one ends before the saga does. Each service exports its
+//!   spans in batches, so with spans this holds for any service.
 //! - A saga lacks its first steps, and may have begun before the files do.
 
 use std::collections::BTreeSet;
@@ -58,6 +59,8 @@ pub struct RecordedEffects {
     /// The steps whose last rows may be missing, and those of which any row may be.
     may_end_early: u32,
     incomplete: u32,
+    /// The steps with one batch of spans. Others may follow if the traces are incomplete.
+    in_one_batch: u32,
     remarks: Remarks,
 }
 
@@ -75,6 +78,7 @@ impl RecordedEffects {
             names: Vec::new(),
             may_end_early: 0,
             incomplete: 0,
+            in_one_batch: 0,
             remarks: Remarks::default(),
         }
     }
@@ -186,6 +190,7 @@ impl RecordedEffects {
             return Ok(());
         } else if !file.is_interleaved && file.services != file.last_service {
             self.may_end_early |= file.last_service;
+            self.in_one_batch |= if file.has_spans { file.services } else { 0 };
         } else if file.is_interleaved && file.has_spans {
             // Each service exports its spans in batches.
             self.may_end_early |= file.services;
@@ -197,6 +202,7 @@ impl RecordedEffects {
         let RecordedEffects { table, mut log, mut remarks, mut outcomes, .. } = self;
         let doubts = remarks.doubts.len();
         let span_ids = self.spans.ids();
+        let batches = if self.spans.lack_parents() { self.in_one_batch } else { 0 };
         outcomes.extend(self.spans.finish(&mut log, &mut remarks));
         // A span without a saga may be any effect that is missing.
         let incomplete = if remarks.doubts.len() > doubts { u32::MAX } else { self.incomplete };
@@ -242,7 +248,7 @@ impl RecordedEffects {
             span_ids,
             ends,
             with_rows,
-            may_end_early: self.may_end_early,
+            may_end_early: self.may_end_early | batches,
             incomplete,
             reports_early,
             remarks,
@@ -317,11 +323,15 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// The last timestamp of a saga.
+    /// The timestamps of a saga.
+    fn times<'a>(case: &Case<'a>) -> impl Iterator<Item = Interval> + use<'a> {
+        let saga = case.saga;
+        let claims = [&saga.open, &saga.committed, &saga.aborted].into_iter().flatten();
+        case.all().map(|effect| effect.time).chain(claims.map(|claim| claim.time)).flatten()
+    }
+
     fn last(case: &Case<'_>) -> Option<i128> {
-        let claims = [&case.saga.open, &case.saga.committed, &case.saga.aborted];
-        let claims = claims.into_iter().flatten().map(|claim| claim.time);
-        case.all().map(|effect| effect.time).chain(claims).flatten().map(|time| time.end).max()
+        Self::times(case).map(|time| time.end).max()
     }
 
     /// Whether more than the time for recovery passes between two timestamps.
@@ -348,7 +358,7 @@ impl Files {
 
     fn may_begin_earlier(&self, case: &Case<'_>) -> bool {
         let roots = case.table.mask(|step| step.needs == 0);
-        let first = case.all().filter_map(|effect| effect.time).map(|time| time.start).min();
+        let first = Self::times(case).map(|time| time.start).min();
         let start = self.extent.map(|all| all.start);
         // The files would have to show an earlier moment of the saga to rule that out.
         start.is_some()
@@ -376,8 +386,8 @@ impl Coverage for Files {
         };
         let service = case.table.steps[step].service.as_deref().unwrap_or("its service");
         let why = match gap.action.mask() {
-            _ if !matches!(proof, Proof::Yes) => return proof,
             mask if self.with_rows & mask == 0 => format!("there is no row of {service} at all"),
+            _ if !matches!(proof, Proof::Yes) => return proof,
             mask if self.incomplete & mask != 0 => "the files are incomplete".to_owned(),
             mask if self.may_end_early & mask != 0 && self.ends_before(case, step) => {
                 format!("the rows of {service} may end early")

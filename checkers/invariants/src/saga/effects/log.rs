@@ -153,7 +153,7 @@ impl Log {
                 Some(action) => {
                     let id =
                         fields.saga.text(row).ok_or_else(|| lacks(row, "saga", &fields.saga))?;
-                    let saga = self.saga(id.strip_prefix(&table.key_prefix).unwrap_or(&id));
+                    let saga = self.saga(&id);
                     let time = self.time(table, row, Some(action));
                     self.add(
                         effect(table, row, saga, action, time, Place { line, ..place }),

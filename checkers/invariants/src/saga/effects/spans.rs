@@ -137,6 +137,12 @@ impl Spans {
         self.pending.iter().map(|span| span.key.1.clone()).collect()
     }
 
+    /// Whether the parent of some effect or outcome is missing.
+    pub(super) fn lack_parents(&self) -> bool {
+        let mut top = self.pending.iter().filter_map(|span| self.lineage(&span.key).last());
+        top.any(|(_, node)| !node.parent.is_empty())
+    }
+
     /// A span and its ancestors.
     fn lineage(&self, key: &(usize, String)) -> impl Iterator<Item = (&(usize, String), &Node)> {
         let parent = |(key, node): &(&(usize, String), &Node)| {

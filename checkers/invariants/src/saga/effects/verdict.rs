@@ -165,10 +165,10 @@ impl Totals {
             let mut names: Vec<_> = log.ignored.iter().collect();
             names.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
             let listed =
-                names.iter().take(MAX_LISTED).map(|(name, n)| format!("{n} `{}`", brief(name)));
+                names.iter().take(MAX_LISTED).map(|(name, _)| format!("`{}`", brief(name)));
             let more = (names.len() > MAX_LISTED).then(|| "others".to_owned());
             notes.push(format!(
-                "ignored, since they are not steps: {}",
+                "ignored {}, which the table does not define",
                 joined(listed.chain(more), "and")
             ));
         }

@@ -15,7 +15,7 @@ use super::{
 const KEYS: &[&str] =
     &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew"];
 /// What the plan of a run adds to the table.
-const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "key-prefix"];
+const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data"];
 const OUTCOMES: [(&str, SagaOutcome); 3] = [
     ("committed", SagaOutcome::Committed),
     ("aborted", SagaOutcome::Aborted),
@@ -155,7 +155,6 @@ impl SagaTable {
             max_skew: root.key("max-skew").optional(Place::duration)?,
             shared_clock: root.key("shared-clock").flag()?,
             shared_data: root.key("shared-data").flag()?,
-            key_prefix: root.key("key-prefix").value.str().unwrap_or_default().to_owned(),
         })
     }
 }

@@ -11,6 +11,7 @@ use danso_checkers::saga::{RecordedEffects, SagaTable};
 use danso_vocab::codec::ReadError;
 use danso_vocab::codec::history::{self, Decoded, TimeUnit};
 use danso_vocab::{Checker, History, Stop, Value};
+use danso_workloads::saga::{SHARED_CLOCK, SHARED_DATA};
 
 use super::limits::{self, Input};
 use super::{LoadOptions, Loaded, from_file, from_history, load_within, merge, place};
@@ -20,7 +21,7 @@ use crate::common::error::usage;
 /// The number of bytes that suffices to detect a format.
 const DETECTION_BYTES: usize = 64 << 10;
 /// The parameters of a run's saga that describe the run, and not the saga.
-const RUN_PARAMS: [&str; 3] = ["shared-clock", "shared-data", "key-prefix"];
+const RUN_PARAMS: [&str; 2] = [SHARED_CLOCK, SHARED_DATA];
 
 /// How a file ended.
 #[derive(Clone, Copy, Default)]
@@ -50,9 +51,8 @@ pub(crate) fn load(
     }
     if path.is_dir() && !options.merge {
         let loaded = load_within(path, options, budget)?;
-        let params = loaded.plan.iter().flat_map(|plan| &plan.workload.params);
-        let of_run = params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str()));
-        keys.extend(of_run.map(|(name, value)| (name.clone(), value.clone())));
+        let params = loaded.plan.iter().flat_map(crate::plan::saga::params);
+        keys.extend(params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str())));
         return Ok((loaded, table(&keys)?.checker()));
     }
     let (paths, table) = ([&[path.to_owned()], options.more.as_slice()].concat(), table(&keys)?);
@@ -63,17 +63,6 @@ pub(crate) fn load(
             Ok((Loaded { unread: Some(limit), ..empty }, table.checker()))
         }
     }
-}
-
-/// The keys of the table `[saga]` in a TOML file.
-pub(crate) fn read_table(path: &str) -> anyhow::Result<BTreeMap<String, Value>> {
-    let failed = |why: String| usage(format!("{path}: {why}"));
-    let text = std::fs::read_to_string(path).map_err(|e| failed(e.to_string()))?;
-    let file: danso_vocab::codec::json::FromJson =
-        toml::from_str(&text).map_err(|e| failed(e.to_string()))?;
-    let keys = file.0.get("saga").and_then(Value::map).cloned().unwrap_or_default();
-    SagaTable::parse(&keys).map_err(|e| failed(e.to_string()))?;
-    Ok(keys)
 }
 
 fn table(keys: &BTreeMap<String, Value>) -> anyhow::Result<SagaTable> {

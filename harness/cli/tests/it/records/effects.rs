@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::harness::{Ran, danso, project, shell};
 
 fn example(name: &str) -> String {
-    std::fs::read_to_string(project().join("docs/examples/sagas").join(name)).unwrap()
+    std::fs::read_to_string(project().join("docs/examples/effects").join(name)).unwrap()
 }
 
 /// Checks these files, which are written to `dir`, against the trip.

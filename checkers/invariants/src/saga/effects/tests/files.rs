@@ -147,3 +147,20 @@ fn a_saga_may_have_several_traces() {
     let unnamed = [spans[0], spans[1], "u 1 - book_hotel 3 4", spans[3]];
     expect(&traces(&unnamed), "unknown", "the saga of 1 span is unknown");
 }
+
+#[test]
+fn batches_of_spans_may_still_follow() {
+    let check = |parent: &str| {
+        let mut recorded = RecordedEffects::new(trip(""));
+        recorded.begin_file("traces.jsonl");
+        for (name, start) in [("book_hotel", 2), ("book_flight", 1), ("cancel_flight", 4)] {
+            let (trace, id, parent) = ("t".into(), name.into(), parent.into());
+            let span = Span { trace, id, parent, start, end: start + 1, ..Span::default() };
+            recorded.span(Span { name: name.into(), ..span }, 1);
+        }
+        recorded.end_file(false, None).unwrap();
+        finish(recorded)
+    };
+    expect(&check("root"), "unknown", "the rows of hotel may end early");
+    expect(&check(""), "missing-compensation", "");
+}

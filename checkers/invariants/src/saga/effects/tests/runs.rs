@@ -81,7 +81,7 @@ fn correct_sagas_are_valid() {
     expect(&local("info", BOOKED), "valid", "no outcome is known for 1 saga (s)");
     let null = "book_flight cancel_hotel cancel_hotel cancel_flight cancel_car";
     expect(&local("cancelled", null), "valid", "with 1 compensation");
-    expect(&local("booked", "book_flight book_hotel book_car mail"), "valid", "1 `mail`");
+    expect(&local("booked", "book_flight book_hotel book_car mail"), "valid", "ignored `mail`");
     let repeats = table(r#"steps = [{ do = "a", idempotent = true }]"#);
     expect(&run(repeats, "committed", rows("s", 0, "a a")), "valid", "");
 }
@@ -138,7 +138,6 @@ fn effects_need_a_start() {
     expect(&run(trip(""), "booked", both.clone()), "orphan-step", "no client started it");
     expect(&run(trip("shared-data = true"), "booked", both), "valid", "ignored 1 saga (ghost)");
     expect(&run(trip(""), "booked", rows("17", 0, BOOKED)), "unknown", "ids such as 17");
-    expect(&run(trip("key-prefix = \"r1-\""), "booked", rows("r1-s", 0, BOOKED)), "valid", "");
 }
 
 #[test]
