@@ -20,6 +20,9 @@ const MAX_FAULTS: usize = 40;
 const MAX_ASSERTIONS: usize = 20;
 const MAX_WARNINGS: usize = 10;
 
+/// The maximum number of lines of a model's traceback and output.
+const MAX_TRACEBACK_LINES: usize = 60;
+
 /// A short summary without colours: anomalies, counts, faults; at the end, where users look first,
 /// verdict, reason and the command that reproduces the run. Nothing in it can affect a terminal.
 pub fn text(record: &Record<'_>) -> String {
@@ -55,13 +58,25 @@ pub fn text(record: &Record<'_>) -> String {
     for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
         out.field("warning", inert::clip(warning, 1200));
     }
+    let mut reason = results.reason.clone();
+    // The reason of a broken model continues with its traceback.
+    for finding in results.findings.iter().filter(|it| it.stats.contains_key("model-errors")) {
+        let Some((first, traceback)) = finding.reason.split_once('\n') else { continue };
+        for (i, line) in traceback.lines().take(MAX_TRACEBACK_LINES).enumerate() {
+            out.field(
+                if i == 0 { "model" } else { "" },
+                inert::clip(line.replace('\t', "    "), 240),
+            );
+        }
+        reason = reason.replace(&finding.reason, first);
+    }
     out.field("verdict", results.verdict.word());
     if let Some(why) = &results.interrupted {
         let why = inert::clip(why, 600);
         out.field("interrupted", if why.is_empty() { "the run was interrupted" } else { &why });
     }
-    if !results.reason.is_empty() {
-        out.field("reason", inert::clip(&results.reason, 1200));
+    if !reason.is_empty() {
+        out.field("reason", inert::clip(&reason, 1200));
     }
     if !results.reproduce.is_empty() {
         out.field("reproduce", inert::line(&results.reproduce));

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use danso_checkers::linearizable;
 use danso_checkers::linearizable::{Algorithm, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Value, Verdict};
 
 use super::guesses;
 use super::session::Failure;
@@ -96,14 +96,17 @@ impl Decision<'_> {
                 {
                     findings.push(finding);
                 }
-                _ => hard.push(part),
+                Passed { notes, .. } => hard.push((part, notes.compared)),
             }
         }
         // The cost grows exponentially with the unknown outcomes.
-        hard.sort_by_key(|part| part.history.ops().filter(|op| needs_guess(*op, chosen)).count());
-        for part in hard {
+        hard.sort_by_key(|(part, _)| {
+            part.history.ops().filter(|op| needs_guess(*op, chosen)).count()
+        });
+        for (part, compared) in hard {
             if !is_refuted(&findings) {
-                findings.push(original(part, self.with_all_guesses(&part.history, chosen)?));
+                findings
+                    .push(original(part, self.with_all_guesses(&part.history, chosen, compared)?));
             }
         }
         Ok(Some(self.merge(history, findings)))
@@ -113,8 +116,10 @@ impl Decision<'_> {
         &self,
         history: &History,
         chosen: &BTreeSet<String>,
+        compared: BTreeSet<Value>,
     ) -> Result<Finding, Failure> {
         let mut values = guesses::all(history, chosen);
+        values.extend(compared);
         for _ in 0..MAX_ROUNDS {
             let Passed { finding, notes } =
                 self.both_ways(history, &Guesses::These(values.clone()))?;

@@ -529,7 +529,8 @@ class Driver:
         self.states = States(model, self.uses)
         self.methods: dict[str, Method] = {}
         self.steps = 0
-        self.states.number(model())
+        if self.states.number(model()) != self.states.number(model()):
+            raise Mistake("the model is not pure: two new objects differ; __init__ must not depend on time or chance")
         # Containers outside of the object: tables of constants, or state in the wrong place.
         self.shared = {
             f"{base.__name__}.{name}": value

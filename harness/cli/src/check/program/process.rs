@@ -39,7 +39,7 @@ const KEPT_OUTPUT: usize = 1_500;
 const POLL_MS: u8 = 50;
 
 /// How long a program has to finish its output once it is interrupted or has closed its pipe.
-const GRACE: Duration = Duration::from_secs(2);
+const GRACE: Duration = Duration::from_secs(10);
 
 /// Why no line was exchanged.
 #[derive(Debug)]

@@ -41,6 +41,8 @@ fn a_file_that_cannot_be_loaded_is_bad_input() {
     let one = "class A:\r\n    def read(self): return None\r\n";
     check(&format!("\u{feff}{one}"), "json.py").exits(0);
     check("class A(:\n", "json.py").exits(254).says("SyntaxError").says("json.py\", line 1");
+    let impure = format!("import os\n{one}    def __init__(self): self.x = os.urandom(16)\n");
+    check(&impure, "json.py").exits(254).says("two new objects differ");
     check("", "json.py").exits(254).says("json.py has no class with a public method");
     let two = one.to_owned() + &one.replace('A', "B");
     check(&two, "json.py").exits(254).says("name one of A, B, as in json.py:B");
