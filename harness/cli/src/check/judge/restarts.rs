@@ -37,7 +37,7 @@ pub(super) fn judge(history: &History, plan: Option<&Plan>) -> Option<Finding> {
     let (mut restarted, mut unstable, mut total) = (Vec::new(), Vec::new(), 0);
     for (node, notes) in &nodes {
         let exits: Vec<_> = notes.iter().filter(|(_, note)| note.f == NODE_EXITED).collect();
-        let Some((_, last)) = exits.last() else { continue };
+        let Some((last_time, last)) = exits.last() else { continue };
         total += exits.len() as u64;
         let status = last.value.get("status").and_then(Value::str).unwrap_or_default();
         let exited = match exits.len() {
@@ -50,8 +50,9 @@ pub(super) fn judge(history: &History, plan: Option<&Plan>) -> Option<Finding> {
         let longest = longest_run(notes, load, heal);
         if let Some((_, note)) = notes.iter().find(|(_, note)| note.f == NOT_RECOVERED) {
             unstable.push(format!("after healing, {}", note.value.str().unwrap_or_default()));
-        } else if loops(closing, end) {
-            unstable.push(format!("{node} kept exiting after healing: it {exited}"));
+        } else if loops(closing, end) || *last_time >= heal && is_unsettled(notes, *last_time, end)
+        {
+            unstable.push(format!("{node} did not stay up after healing: it {exited}"));
         } else if loops(load, heal) && longest < needed {
             unstable.push(format!(
                 "{node} never stayed up for more than {longest:.1?} during the load: it {exited}"
@@ -66,6 +67,14 @@ pub(super) fn judge(history: &History, plan: Option<&Plan>) -> Option<Finding> {
         (false, _) => Finding::unknown(NAME, unstable.join("; ")),
     };
     Some(finding.stat("exits", total))
+}
+
+/// Whether a node exited soon after a start, and the run ended before it had stayed up again.
+fn is_unsettled(notes: &Notes<'_>, exit: Time, end: Time) -> bool {
+    let starts = || notes.iter().filter(|(_, note)| note.f == note::NODE_UP).map(|(time, _)| *time);
+    let started = starts().rfind(|time| *time <= exit).unwrap_or(exit);
+    let is_back = starts().any(|time| time > exit) && end - exit >= MIN_UPTIME_WITH_FAULTS;
+    exit - started < MIN_UPTIME && !is_back
 }
 
 /// The longest time that a node ran until `to`, of the runs that lasted until `from` or later.
@@ -111,6 +120,7 @@ mod tests {
     fn restarts_are_named() {
         assert_eq!(judged(&[], None), None);
         assert_eq!(judged(&[12_100], None), None, "the nodes are being stopped");
+        assert_eq!(judged(&[11_500], None).unwrap().0, Verdict::Valid, "it had stayed up");
         let said = "n1 exited 4 times, last with exit status 1, and was restarted".to_owned();
         assert_eq!(judged(&[2_000, 2_100, 2_300, 2_700], None), Some((Verdict::Valid, said)));
     }
@@ -121,7 +131,8 @@ mod tests {
         let not_recovered = Note::new(NOT_RECOVERED, "n1 does not stay up");
         for (exits, more, says) in [
             (&always[..], None, "n1 never stayed up for more than 510.0ms during the load"),
-            (&[11_100, 11_300, 11_700], None, "n1 kept exiting after healing"),
+            (&[11_100, 11_300, 11_700], None, "n1 did not stay up after healing"),
+            (&[9_000, 11_500], None, "n1 did not stay up after healing"),
             (&[5_000], Some(not_recovered), "after healing, n1 does not stay up"),
         ] {
             let (verdict, reason) = judged(exits, more).unwrap();
