@@ -71,6 +71,7 @@ fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
     }
     let refused = orders[0].refused;
     let same = orders.iter().all(|order| order.refused == refused);
+    let separator = if states.iter().any(|state| state.contains(',')) { " and " } else { ", " };
     let named = |state: &&str| html! { code { (inert::clip(*state, 120)) } };
     html! {
         @if same { "Operation " (link::op(record, refused, refused.to_string())) " had to come next" }
@@ -79,7 +80,7 @@ fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
         @else if states.len() == 1 { ". The only state possible then was " }
         @else { ". The " (states.len()) " states possible then were " }
         @for (i, state) in states.iter().take(MAX_STATES).enumerate() {
-            @if i > 0 { ", " }
+            @if i > 0 { (separator) }
             (named(state))
         }
         @if states.len() > MAX_STATES { " and " (states.len() - MAX_STATES) " more" }

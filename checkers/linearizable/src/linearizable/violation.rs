@@ -150,10 +150,8 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
         return Some(violation);
     }
     let is_opaque = !whole.chosen && counterexample::is_opaque(whole.model, object);
-    if let Some(stuck) = guess.filter(|_| is_opaque)
-        && let Some(anomaly) = counterexample::of_guess(prober, stuck)
-    {
-        return Some(Violation { anomaly, at: object.op(&stuck).res_rank() });
+    if is_opaque && let Some(violation) = counterexample::first_violation(prober) {
+        return Some(violation);
     }
     let prefix = prober.shortest_bad_prefix(guess.map_or(0, |stuck| stuck.res));
     let stuck = *prefix.iter().filter(|item| item.is_required()).max_by_key(|item| item.res)?;

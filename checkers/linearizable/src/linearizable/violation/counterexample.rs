@@ -20,7 +20,7 @@
 //! and have one without *x*. Within the limits, none of them can be omitted without losing that or
 //! the proof; only the origin of the result of *x* is listed in addition ([`origin`]).
 //!
-//! **Cost.** One search for the linearization and one pass over the history; the rest is bounded
+//! **Cost.** One search for the linearization and two passes over the history; the rest is bounded
 //! by constants. At a limit the counterexample is *x* with a state, and the search is its proof.
 
 mod effort;
@@ -39,9 +39,9 @@ use super::super::object::erased::ErasedModel;
 use super::super::object::stepper::StateIdx;
 use super::super::object::{Item, NEVER, Object, OpClass};
 use super::super::search::machine::StateMachine;
-use super::NON_LINEARIZABLE;
 use super::expected::Expected;
 use super::prober::{Prober, until};
+use super::{NON_LINEARIZABLE, Violation};
 use effort::{Effort, Exhausted, fewest, union};
 use frontier::{Events, Frontier};
 use path::Path;
@@ -102,14 +102,23 @@ pub(super) fn anomaly(
     Ok(finder.anomaly(&example, name))
 }
 
-/// The anomaly of the object, if one pass confirms that it is refuted by the completion of `x` and
-/// not before. That saves the searches for this instant.
-pub(super) fn of_guess(prober: &mut Prober<'_>, x: Item) -> Option<Anomaly> {
-    let prefix = until(&prober.object.items, x.res);
-    let mut finder =
-        Finder::new(prober, &prefix, x).ok().filter(|it| !it.checkpoints.is_empty())?;
-    let example = finder.find();
-    Some(finder.anomaly(&example, NON_LINEARIZABLE))
+/// The violation of the object, if a pass over it finds the completion that refutes it. That saves
+/// the searches for this instant, which are much slower where many outcomes are unknown.
+pub(super) fn first_violation(prober: &mut Prober<'_>) -> Option<Violation> {
+    let object = prober.object;
+    let (events, work) = (Events::new(&object.items), pass_work(prober, &object.items));
+    let mut effort = Effort::new(&mut prober.machine, &prober.budget);
+    effort.allow(work);
+    let mut frontier = Frontier::new(StateIdx::INITIAL);
+    frontier.advance(&events, NEVER, &|_| true, &mut effort).ok()?;
+    let x = frontier.refuted_by(&events)?;
+    let anomaly = anomaly(prober, &until(&object.items, x.res), x, NON_LINEARIZABLE).ok()?;
+    Some(Violation { anomaly, at: object.op(&x).res_rank() })
+}
+
+/// The work for a pass over the events of these items.
+fn pass_work(prober: &Prober<'_>, items: &[Item]) -> u64 {
+    2 * prober.allowance + WORK_PER_OP * items.len() as u64
 }
 
 /// The rows of as few operations of `prefix` as possible that, as a history of their own, are
@@ -179,7 +188,7 @@ impl<'f, 'p> Finder<'f, 'p> {
             prefix,
             x,
             events: Events::new(prefix),
-            pass_work: 2 * prober.allowance + WORK_PER_OP * prefix.len() as u64,
+            pass_work: pass_work(prober, prefix),
             expected: Expected::new(object, &x, path.last_state(), &prober.machine),
             origin: origin(object, &path, &x, cause, &mut prober.machine),
             cause,
@@ -225,6 +234,23 @@ impl<'f, 'p> Finder<'f, 'p> {
 
     /// The best example.
     fn find(&mut self) -> Example {
+        let long = self.covering_x();
+        if long.len() <= FEW_OPS {
+            return long;
+        }
+        // Many operations overlap x. The first of them can join the earlier ones.
+        let cuts = long.listed.iter().map(|at| self.path.items[*at].inv);
+        let mut cuts: Vec<u64> = cuts.filter(|cut| *cut > self.x.inv).collect();
+        cuts.sort_unstable();
+        let short = cuts.into_iter().find_map(|cut| {
+            let proof = self.prove(cut, &[])?;
+            self.in_context(&proof).filter(|example| (2..=FEW_OPS).contains(&example.len()))
+        });
+        short.unwrap_or(long)
+    }
+
+    /// The best example whose cut is not after the invocation of *x*.
+    fn covering_x(&mut self) -> Example {
         let mut best = Example { from: self.path.len(), listed: Vec::new(), cut: NEVER };
         let Some(mut proof) = self.prove(self.x.inv, &[]) else { return best };
         for _ in 0..MAX_CUTS {
@@ -277,10 +303,10 @@ impl<'f, 'p> Finder<'f, 'p> {
         recorded.advance(&self.events, NEVER, &|_| true, &mut self.effort).ok()?;
         start.max_states = MAX_EXTRA_STATES + 4 * recorded.widest;
         self.effort.allow(PROOF_WORK + WORK_PER_OP * all.len() as u64);
-        let is_latest = cut == self.x.inv;
+        let is_late = cut >= self.x.inv;
         let mut proves = |kept: &[usize]| match self.proves(&start, kept) {
-            // Few operations follow the latest cut, so others may still be optional.
-            Err(Exhausted) if is_latest => self.effort.spend(0).map(|()| false),
+            // Few operations follow a late cut, so others may still be optional.
+            Err(Exhausted) if is_late => self.effort.spend(0).map(|()| false),
             answer => answer,
         };
         // Changes explain more than the operations that observed them.

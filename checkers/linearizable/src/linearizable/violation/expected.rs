@@ -40,7 +40,12 @@ impl Expected {
         }
         let candidates = candidates(object, item, &brief(machine.describe(state)));
         let allowed = candidates.into_iter().filter(|it| machine.allows(state, item.class, it));
-        Expected { results: allowed.take(2).collect(), complete: false }
+        let mut results: Vec<Value> = allowed.take(2).collect();
+        // What is absent leaves no trace in the text of a state.
+        if results.is_empty() && machine.allows(state, item.class, &Value::Nil) {
+            results.push(Value::Nil);
+        }
+        Expected { results, complete: false }
     }
 
     /// Whether an operation of `class` has these results in another state, too.

@@ -114,6 +114,11 @@ impl Frontier {
         self.configurations.is_empty()
     }
 
+    /// The operation whose completion left no configuration.
+    pub(super) fn refuted_by(&self, events: &Events<'_>) -> Option<Item> {
+        self.is_refuted().then(|| events.items[events.events[self.passed - 1].1])
+    }
+
     /// Whether every configuration belongs to an order.
     pub(super) fn is_exact(&self) -> bool {
         self.exact

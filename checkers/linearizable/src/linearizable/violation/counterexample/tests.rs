@@ -146,9 +146,6 @@ fn sizes(histories: u64, service: Service) -> [BTreeMap<usize, u64>; 2] {
         assert_ne!(finding.verdict, Verdict::Unknown, "seed {seed}: {}", finding.reason);
         let Some(found) = finding.anomalies.first() else { continue };
         assert!(found.because.contains("the model expects"), "seed {seed}: {found:#?}");
-        if found.ops.len() > 6 {
-            println!("seed {seed}: {}\n{}", found.because, found.explain.join("\n"));
-        }
         *sizes[0].entry(found.ops.len()).or_default() += 1;
         let small = shrink(&history, &*checker, &limits).unwrap();
         *sizes[1].entry(small.rows.len()).or_default() += 1;

@@ -170,6 +170,10 @@ fn check_uses(model: &Plain, history: &History) {
     let (checker, limits) = (Linearizable::new(*model), Limits::default());
     let finding = checker.check(history, &limits);
     assert_eq!(finding.verdict, Verdict::Invalid, "{}\n{}", finding.reason, show(history));
+    let blamed = history.op(finding.anomalies[0].ops[0]).unwrap().res_rank();
+    let all: Vec<_> = history.ops().collect();
+    let is_first = oracle::upto(model, &all, blamed - 1) && !oracle::upto(model, &all, blamed);
+    assert!(is_first, "{finding:#?}\n{}", show(history));
     let small = shrink(history, &checker, &limits).unwrap();
     let part = restrict(history, &small.rows, small.upto).unwrap().history;
     let shown = || format!("{small:#?}\n{}", show(history));
