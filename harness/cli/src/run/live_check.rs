@@ -58,6 +58,9 @@ impl LiveCheck {
         checkers: Vec<Box<dyn Checker>>,
         budget: &Budget,
     ) -> anyhow::Result<LiveCheck> {
+        if checkers.is_empty() {
+            return Err(usage("--check-live needs a model: add one to [workload]"));
+        }
         let (mut can, mut reasons) = (Vec::new(), Vec::new());
         for checker in checkers {
             match checker.violations_are_final() {

@@ -64,10 +64,13 @@ pub(super) fn validate_client(
         };
         return Err(spec.blame_params(&TableError::new(why).at(op).at("ops")));
     }
-    // Operations that a protocol has built in use their key without a template.
+    // Operations that a protocol has built in, or that another client performs, may use their key
+    // without a template.
     let text = json::to_string(client);
     let sends_key = text.contains("{key}") || text.contains("{key|");
-    let is_all_described = ops.iter().all(|op| described.contains(op));
+    let entry = |op: &str| client.get("ops").and_then(|ops| ops.get(op));
+    let is_all_described =
+        ops.iter().all(|op| entry(op).is_some_and(|it| it.get("client").is_none()));
     let why = match spec.params.contains_key("keys") {
         true if !sends_key && is_all_described => {
             "no entry of [client.ops] uses {key}, so all keys would be the same object: add {key} \

@@ -22,7 +22,9 @@ pub(super) fn validate(
     let ops = options.get("client").and_then(|client| client.get("ops")?.map());
     let Some(ops) = ops else { return Ok(()) };
     let known: Vec<_> = workload.ops.iter().map(|op| op.f).collect();
-    if let Some(odd) = ops.keys().find(|f| !known.contains(&f.as_str())) {
+    // An entry of `[workload.ops]` with the weight 0 is not among the operations.
+    let is_declared = |f: &str| params.get("ops").and_then(|ops| ops.get(f)).is_some();
+    if let Some(odd) = ops.keys().find(|f| !known.contains(&f.as_str()) && !is_declared(f)) {
         let path = ErrorSubject::Setting(["client", "ops", odd].map(str::to_owned).into());
         return Err(spec.blame(Some(path), &no_such("operation", odd, &known)));
     }
