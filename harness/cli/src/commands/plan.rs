@@ -11,6 +11,7 @@ use crate::check::judge;
 use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
 use crate::common::text::as_toml;
+use crate::plan::lookup;
 use crate::plan::spec::Spec;
 use crate::plan::{headline, planner};
 use crate::terminal::say;
@@ -33,7 +34,7 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
         std::io::stdout().write_all(&codec::plan::write(&plan))?;
     } else {
         say!("{}", headline(&plan));
-        for line in described(&plan) {
+        for line in workload(&plan).into_iter().chain(described(&plan)) {
             say!("  {line}");
         }
         for line in inspection(&plan).into_iter().chain(schedule(&plan)) {
@@ -44,6 +45,17 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
         }
     }
     Ok(Exit::Valid)
+}
+
+/// The table that describes the workload, if one does, with a line for each operation.
+fn workload(plan: &Plan) -> Vec<String> {
+    let Some(table) = lookup::table_of(&plan.workload.name) else { return Vec::new() };
+    let line = |name: &str, value: &Value| format!("{table}.{name} = {}", as_toml(value));
+    let params = &plan.workload.params;
+    let keys = params.iter().filter(|(name, value)| *name != "ops" && !value.is_nil());
+    let ops = params.get("ops").and_then(Value::map).into_iter().flatten();
+    let ops = ops.map(|(name, op)| line(&format!("ops.{name}"), op));
+    keys.map(|(name, value)| line(name, value)).chain(ops).collect()
 }
 
 /// The settings of a target that a test file describes, and of its clients' requests.

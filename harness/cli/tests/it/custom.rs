@@ -55,6 +55,7 @@ fn the_command_line_changes_the_table() {
     assert_eq!((&workload["name"], &params["keys"]), (&json!("custom"), &json!(5)));
     assert_eq!(params["ops"]["pay"]["value"]["again"], "0.25");
     assert_eq!(params["ops"]["refund"]["weight"], 0);
+    danso(dir.path(), &["plan", "t.toml"]).exits(0).says("workload.ops.spent = { reads = true }");
     let wrong = danso(dir.path(), &["plan", "t.toml", "--set", "workload.ops.pay.weight=x"]);
     wrong.exits(254).says("--set workload.ops.pay.weight: weight is x, but must be an integer");
     let named = danso(dir.path(), &["plan", "raft-kv", "--set", "workload.keys=2"]);
