@@ -22,6 +22,6 @@ jobs:
       - run: rustup update stable && rustup default stable
       - name: Install the real systems
         if: matrix.part == 'tests'
-        run: ci/external/install
+        run: ci/external/install && sudo apt-get install -y python3-pytest
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/nightly ${{ matrix.part }}
