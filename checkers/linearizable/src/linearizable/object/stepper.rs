@@ -27,8 +27,9 @@ pub(crate) trait Stepper: Send {
     /// All results that an operation of `class` may have in `state`, if the model lists them.
     fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>>;
 
-    /// Whether an operation of `class`, which is impossible in `state`, could return `result` there.
-    fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool;
+    /// If an operation of `class`, which is impossible in `state`, could return `result` there:
+    /// whether it would change the state.
+    fn would_change(&self, state: StateIdx, class: ClassIdx, result: &Value) -> Option<bool>;
 
     /// The state as text.
     fn describe(&self, state: StateIdx) -> String;
@@ -72,7 +73,7 @@ impl<M: Model> Stepper for ModelStepper<'_, M> {
         self.model.allowed_results(self.states.get(state.raw()), class.f, &class.arg)
     }
 
-    fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool {
+    fn would_change(&self, state: StateIdx, class: ClassIdx, result: &Value) -> Option<bool> {
         let class = &self.classes[class];
         let step = |state: &M::State, ret| self.model.step(state, class.f, &class.arg, ret);
         // A model that has failed continues in a state that accepts both results.
@@ -81,7 +82,8 @@ impl<M: Model> Stepper for ModelStepper<'_, M> {
                 .iter()
                 .all(|ret| step(next, *ret).as_ref() == Some(next))
         };
-        step(self.states.get(state.raw()), Ret::Saw(result)).is_some_and(|next| !has_failed(&next))
+        let state = self.states.get(state.raw());
+        step(state, Ret::Saw(result)).filter(|next| !has_failed(next)).map(|next| next != *state)
     }
 
     fn describe(&self, state: StateIdx) -> String {

@@ -73,9 +73,14 @@ impl<'a> StateMachine<'a> {
         self.stepper.allowed_results(state, class)
     }
 
-    /// As [`Stepper::allows`].
-    pub(crate) fn allows(&self, state: StateIdx, class: ClassIdx, result: &Value) -> bool {
-        self.stepper.allows(state, class, result)
+    /// As [`Stepper::would_change`].
+    pub(crate) fn would_change(
+        &self,
+        state: StateIdx,
+        class: ClassIdx,
+        result: &Value,
+    ) -> Option<bool> {
+        self.stepper.would_change(state, class, result)
     }
 
     /// The state as text.

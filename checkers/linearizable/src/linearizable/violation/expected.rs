@@ -24,6 +24,8 @@ pub(super) struct Expected {
     pub(super) results: Vec<Value>,
     /// Whether the model has listed them, so that there is no other.
     complete: bool,
+    /// Whether the operation changes the state if it has the first result.
+    changes: Option<bool>,
 }
 
 impl Expected {
@@ -35,31 +37,37 @@ impl Expected {
         state: StateIdx,
         machine: &StateMachine<'_>,
     ) -> Expected {
-        if let Some(results) = machine.allowed_results(state, item.class) {
-            return Expected { results, complete: true };
-        }
-        let candidates = candidates(object, item, &brief(machine.describe(state)));
-        let allowed = candidates.into_iter().filter(|it| machine.allows(state, item.class, it));
-        let mut results: Vec<Value> = allowed.take(2).collect();
-        // What is absent leaves no trace in the text of a state.
-        if results.is_empty() && machine.allows(state, item.class, &Value::Nil) {
-            results.push(Value::Nil);
-        }
-        Expected { results, complete: false }
+        let would_change = |result: &Value| machine.would_change(state, item.class, result);
+        let listed = machine.allowed_results(state, item.class);
+        let complete = listed.is_some();
+        let results = listed.unwrap_or_else(|| {
+            let candidates = candidates(object, item, &brief(machine.describe(state)));
+            let allowed = candidates.into_iter().filter(|result| would_change(result).is_some());
+            let mut results: Vec<Value> = allowed.take(2).collect();
+            // What is absent does not appear in the text of a state.
+            if results.is_empty() && would_change(&Value::Nil).is_some() {
+                results.push(Value::Nil);
+            }
+            results
+        });
+        Expected { changes: results.first().and_then(would_change), results, complete }
     }
 
-    /// Whether an operation of `class` has these results in another state, too.
+    /// Whether an operation of `class` has these results in another state, too, with the same kind
+    /// of effect. A repeated request may have the result that it would have had as the first one.
     pub(super) fn holds_in(
         &self,
         state: StateIdx,
         class: ClassIdx,
         machine: &StateMachine<'_>,
     ) -> bool {
-        let allowed = |result| machine.allows(state, class, result);
-        match self.complete {
+        let would_change = |result: &Value| machine.would_change(state, class, result);
+        let is_allowed = |result: &Value| would_change(result).is_some();
+        let same_results = match self.complete {
             true => machine.allowed_results(state, class).as_ref() == Some(&self.results),
-            false => !self.results.is_empty() && self.results.iter().all(allowed),
-        }
+            false => !self.results.is_empty() && self.results.iter().all(is_allowed),
+        };
+        same_results && self.results.first().and_then(would_change) == self.changes
     }
 
     /// What follows `the model expects`; `None` if no result is known.

@@ -139,7 +139,7 @@ impl Orders {
         let line = |stuck: &DeadEnd| {
             let steps = &stuck.steps[common..];
             let done = match (steps.is_empty(), common) {
-                (true, 0) => "at first".to_owned(),
+                (true, 0) if self.earlier.is_none() => "at first".to_owned(),
                 (true, _) => "then".to_owned(),
                 (false, 0) => format!("after {}", self.listed(steps)),
                 (false, _) => format!("then, after {}", self.listed(steps)),

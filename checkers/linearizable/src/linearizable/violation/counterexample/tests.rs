@@ -72,6 +72,25 @@ fn a_shrunk_history_reaches_the_first_state_directly() {
     assert_eq!(shrunk(SUM, &history), [6, 8, 9]);
 }
 
+/// A deposit of 10 returns the total after the first deposit with its id.
+#[test]
+fn a_repeated_request_is_listed_with_the_first_one() {
+    let deposits = Plain {
+        behaviour: |ids, call| {
+            let id = call.arg.int()?;
+            if !ids.contains(&id) {
+                ids.push(id);
+            }
+            Some(Value::Int(10 + 10 * ids.iter().position(|it| *it == id)? as i64))
+        },
+        ..PAYMENTS
+    };
+    let history = [(4, 10), (1, 20), (3, 30), (4, 40)].map(|(id, sum)| done("deposit", id, sum));
+    let history = in_turn(history);
+    assert_eq!(ids(&anomaly(deposits, &history)), [6, 0]);
+    assert_eq!(shrunk(deposits, &history), [0, 3]);
+}
+
 #[test]
 fn a_result_that_never_occurs_is_not_invented() {
     let history = in_turn([done("hold", 0, "held"), done("hold", 1, "held")]);

@@ -67,8 +67,10 @@ impl<'c> Case<'c> {
         self.after(Vec::new(), 0..self.example.from).unwrap()
     }
 
-    fn result(&self, state: &[i64]) -> Value {
-        self.model.apply(state, self.x.f, &self.x.arg).unwrap().0
+    /// What the model expects of *x*: its result, and whether it changes the state.
+    fn result(&self, state: &[i64]) -> (Value, bool) {
+        let (result, next) = self.model.apply(state, self.x.f, &self.x.arg).unwrap();
+        (result, next != state)
     }
 
     /// Whether the model expects the same of *x* after these operations as after all.
