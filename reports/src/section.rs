@@ -31,7 +31,7 @@ pub(crate) struct Section {
 /// All sections except the banner, which starts every page.
 pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "anomalies", title: "Anomalies", render: anomalies::render },
-    Section { id: "system", title: "Checks, logs and assertions", render: system::render },
+    Section { id: "system", title: "Checks and logs", render: system::render },
     Section { id: "levels", title: "Consistency levels", render: levels::render },
     Section { id: "reproduce", title: "Reproduce", render: reproduce::render },
     Section { id: "timeline", title: "Timeline", render: explorer::render },

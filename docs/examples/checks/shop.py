@@ -1,4 +1,4 @@
-"""A shop with ten items in stock. With BUG=oversell it sells one too many.
+"""A shop with one item in stock. With BUG=oversell it sells one too many.
 
 usage: shop.py IP PORT
 """
@@ -12,7 +12,7 @@ LOWEST = -1 if os.environ.get("BUG") == "oversell" else 0
 
 
 class Shop(BaseHTTPRequestHandler):
-    stock = 10
+    stock = 1
 
     def do_POST(self) -> None:
         available = Shop.stock > LOWEST

@@ -82,7 +82,8 @@ fn checks(history: &History) -> Option<Markup> {
 fn reports(record: &Record<'_>) -> Option<Markup> {
     let (history, names) = (record.history, NodeNames::new(record.plan));
     let all = named(history, LOG_EXCERPT).filter_map(|note| Some((note, text(note, "report")?)));
-    let all: Vec<_> = all.collect();
+    let mut all: Vec<_> = all.collect();
+    all.sort_by_key(|(note, _)| note.value.get("at").and_then(Value::int).unwrap_or(i64::MAX));
     let heading = |note: &Note, what: &str| {
         let at = note.value.get("at").and_then(Value::int);
         let at = at.map(|at| format!(" at {}", Time(at.cast_unsigned()))).unwrap_or_default();

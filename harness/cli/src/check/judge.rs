@@ -38,11 +38,17 @@ pub(crate) fn judge(
     findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));
     roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
-    let mut decisive = findings.iter().filter(|f| f.verdict == verdict).map(|f| f.reason.as_str());
+    let decisive = findings.iter().filter(|f| f.verdict == verdict);
     let reason = match verdict {
-        // One violation suffices as the reason; otherwise every reason counts.
-        Verdict::Invalid => decisive.next_back().unwrap_or_default().to_owned(),
-        Verdict::Valid | Verdict::Unknown => decisive.collect::<Vec<_>>().join("; "),
+        // One violation suffices as the reason, and a counterexample or a crash explains more than a
+        // check or a line of a log. Otherwise every reason counts.
+        Verdict::Invalid => decisive
+            .max_by_key(|f| !system::NAMES.contains(&&*f.checker))
+            .map(|f| f.reason.clone())
+            .unwrap_or_default(),
+        Verdict::Valid | Verdict::Unknown => {
+            decisive.map(|f| f.reason.as_str()).collect::<Vec<_>>().join("; ")
+        }
     };
     Results {
         verdict,

@@ -129,7 +129,8 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
 fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
     let (text, want) = (rows.join("\n"), lines(want.unwrap_or_default()));
     // A row whose only value is NULL or empty is a row.
-    let holds = if want.is_empty() { rows.is_empty() } else { lines(&text) == want };
+    let is_equal = || text.split('\n').map(str::trim).eq(want.iter().map(|line| line.trim()));
+    let holds = if rows.is_empty() { want.is_empty() } else { is_equal() };
     let rows: Vec<&str> = rows.iter().map(String::as_str).collect();
     let words = |rows: &[&str]| match rows {
         [] => "no rows".to_owned(),
@@ -149,8 +150,13 @@ fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
 /// violation. And a shell reports only the status of the last command of a pipeline, so
 /// `psql … | sort` succeeds and prints nothing if the database is down.
 fn hidden_failure(command: &str, status: i32, errors: &[&str]) -> Option<String> {
-    const UNCAUGHT: [&str; 3] =
-        ["Traceback (most recent call last):", "Exception in thread \"", "Node.js v"];
+    const UNCAUGHT: [&str; 5] = [
+        "Traceback (most recent call last):",
+        "Exception in thread \"",
+        "Node.js v",
+        "SyntaxError: ",
+        "IndentationError: ",
+    ];
     const FAILURES: [&str; 7] =
         ["error", "fatal", "failed", "refused", "not found", "no such file", "permission denied"];
     let not_found = |line: &&&str| line.starts_with("/bin/sh: ") && line.ends_with("not found");
@@ -245,6 +251,7 @@ mod tests {
         assert_eq!(holds(&python("AssertionError: 2 bookings")), Some(false));
         assert_eq!(holds(&python("ConnectionRefusedError: [Errno 111]")), None);
         assert_eq!(holds(&node("AssertionError [ERR_ASSERTION]: 2 == 1")), Some(false));
+        assert_eq!(holds("  File \"x.py\", line 1\nSyntaxError: invalid syntax"), None);
         assert_eq!(holds(&node("TypeError: fetch failed")), None);
         assert_eq!(holds("Exception in thread \"main\" java.net.ConnectException"), None);
     }
@@ -275,6 +282,7 @@ mod tests {
         assert_eq!(of_query(None, &[]).holds, Some(true));
         assert_eq!(of_query(None, &[String::new()]).holds, Some(false));
         assert_eq!(of_query(Some("1|a"), &["1|a".to_owned()]).holds, Some(true));
+        assert_eq!(of_query(Some("a"), &["a".to_owned(), String::new()]).holds, Some(false));
         assert_eq!(of_query(Some("0"), &[]).holds, Some(false));
     }
 }

@@ -147,7 +147,7 @@ mod tests {
             for path in find(log.to_str().unwrap()).unwrap() {
                 search(&all, NodeId(1), &path, limit, &earlier);
             }
-            all.finish();
+            all.finish(|node| node.to_string());
         });
         let places = LogExcerpt::all(&history).unwrap().into_iter().map(|(.., found)| found.log);
         (places.collect(), LogsSearched::all(&history).unwrap().remove(0).2.gaps)

@@ -106,11 +106,11 @@ impl LogSearch {
         lock(&self.found).remarks.insert(text);
     }
 
-    /// Records the totals, and a warning for each kind of report.
-    pub(crate) fn finish(&self) {
+    /// Records the totals, and a warning for each kind of report. `label` names a node.
+    pub(crate) fn finish(&self, label: impl Fn(NodeId) -> String) {
         let found = lock(&self.found);
         for (what, (line, nodes)) in &found.reports {
-            let names: Vec<_> = nodes.keys().map(NodeId::to_string).collect();
+            let names: Vec<_> = nodes.keys().copied().map(&label).collect();
             let times = match nodes.values().sum::<u64>() {
                 1 => String::new(),
                 times => format!(" ({times} times)"),
@@ -288,7 +288,7 @@ mod tests {
                     search.output(NodeId(1), "stderr", io::Cursor::new((*text).to_owned()));
                 while output.read(&mut vec![0; piece]).unwrap() > 0 {}
             }
-            search.finish();
+            search.finish(|node| node.to_string());
         })
     }
 

@@ -98,7 +98,7 @@ impl Controller {
                 return;
             }
         }
-        search.finish();
+        search.finish(|node| self.cluster.roles.label(node));
         let Some(assertions) = &self.cluster.assertions else { return };
         if let Some(remote) = &remote {
             for node in self.cluster.nodes() {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::{read, scripted};
 use crate::harness::{danso, latest, results, shell, start, turn};
 use crate::killed::processes;
+use crate::lab::{Lab, hosts_turn};
 
 /// A node that writes an assertion as the SDKs do, with `$KIND` and `$HOLDS`, and logs `$LINE`
 /// after `$PADDING` bytes.
@@ -45,7 +46,7 @@ fn a_system_that_reports_nothing_wrong_is_valid() {
     said.exits(0).says("the checks `history`, `check 2` hold").says("n1 logged a Rust panic");
     said.says("never held: `a <b>claim</b>`");
     assert_eq!(processes(dir.path().to_str().unwrap()), [] as [std::path::PathBuf; 0]);
-    let report = read(&latest(dir.path()).join("report.html"));
+    let report = read(latest(dir.path()).join("report.html"));
     for text in ["Panics and sanitizer reports", "that never held", "<h3>Checks</h3>"] {
         assert!(report.contains(text), "{text}");
     }
@@ -69,17 +70,16 @@ fn what_a_system_reports_is_an_anomaly_also_in_the_stored_run() {
         timeout = "10ms"
     "#;
     let dir = scripted(&format!("{NODE}{checks}"));
-    // The line follows more output than the run folder keeps.
     let said = shell(
         dir.path(),
         "DANSO_TEST_SECRET=hunter2-hunter2 $DANSO run t.toml --set target.env.KIND=always \
-         --set target.env.LINE=corrupt --set target.env.PADDING=17000000",
+         --set target.env.LINE=corrupt",
     );
     said.exits(1).says("it printed `row of {env:DANSO_TEST_SECRET}`, but should print nothing");
     said.says("n1 wrote `corrupt` to stdout at").says("(2 lines of all nodes match)");
     said.says("the assertion `a <b>claim</b>` (always) was false on n1");
     let run = latest(dir.path());
-    let findings = results(&run)["findings"].clone();
+    let findings = results(&run)["checkers"].clone();
     for text in ["`fails` could not run: it failed with exit status 2", "did not end within 10"] {
         assert!(findings.to_string().contains(text), "{findings}");
     }
@@ -87,7 +87,7 @@ fn what_a_system_reports_is_an_anomaly_also_in_the_stored_run() {
     std::fs::remove_file(dir.path().join("ran")).unwrap();
     let again = danso(dir.path(), &["check", run.to_str().unwrap(), "--json"]);
     let again: serde_json::Value = serde_json::from_str(&again.exits(1).out).unwrap();
-    assert_eq!(again["findings"], findings);
+    assert_eq!(again["checkers"], findings);
     assert!(!dir.path().join("ran").exists());
 }
 
@@ -154,7 +154,36 @@ fn the_smallest_test_keeps_the_checks() {
     danso(dir.path(), &["run", "t.toml"]).exits(1);
     let flags = ["--schedule", "--tries", "1", "--confirm", "1", "--test", "small.toml"];
     danso(dir.path(), &[&["shrink", "danso-runs/latest"], &flags[..]].concat()).says("test file");
-    let small = read(&dir.path().join("small.toml"));
+    let small = read(dir.path().join("small.toml"));
     assert!(small.contains("logs-lack = [\"cor+upt\"]") && small.contains("assertions = true"));
     danso(dir.path(), &["run", "small.toml"]).exits(1).says("the check `never` is violated");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_line_beyond_the_stored_output_is_found() {
+    let _turn = turn();
+    let dir =
+        scripted(&NODE.replace("app.log.1", "other").replace("PADDING = 0", "PADDING = 17000000"));
+    let said = danso(dir.path(), &["run", "t.toml", "--set", "target.env.LINE=corrupt"]);
+    said.exits(1).says("n1 wrote `corrupt` to stdout at");
+    assert!(!read(latest(dir.path()).join("nodes/n1/stdout.log")).contains("corrupt"));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_logs_and_assertions_of_other_hosts_are_read() {
+    let _turn = hosts_turn();
+    let Some(lab) = Lab::new(1) else { return };
+    let target = "kind = 'ssh'\nhosts = ['root@10.0.0.1']\nssh = ['-F', 'ssh_config']";
+    let node = NODE.replace("kind = \"process\"", target).replace("echo; echo \"$LINE\";", "");
+    let dir = scripted(&format!("{node}[[check]]\nrun = 'echo {{ip}}'\nwant = '10.0.0.1'"));
+    let run = format!("danso run {}", dir.path().join("t.toml").display());
+    lab.here(&run).exits(0).says("`check 1` holds").says("1 log file").says("never held");
+    let said =
+        lab.here(&format!("{run} --set target.env.KIND=always --set target.env.LINE=corrupt"));
+    said.exits(1)
+        .says("wrote `in a file: corrupt` to app.log.1:1")
+        .says("(always) was false on n1");
+    lab.is_clean();
 }

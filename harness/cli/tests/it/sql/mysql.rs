@@ -122,7 +122,9 @@ fn transactions_are_serializable(port: u16) {
         read = { send = "SELECT v FROM list WHERE k = {key}", ok = "split , | each int" }
         append = { send = "INSERT INTO list VALUES ({key}, {value}) ON DUPLICATE KEY UPDATE v = CONCAT(v, ',', VALUES(v))" }
     "#;
-    run(port, test, &["load.processes=5", "load.rate=300"]).valid();
+    let check = r#"check=[{ sql = "SELECT count(*) > 0, NULL, 'a' FROM list", want = "1||a" }]"#;
+    let ran = run(port, test, &["load.processes=5", "load.rate=300", check]).valid().ran;
+    ran.says("the check `check 1` holds");
 }
 
 /// Rows around the size at which the protocol splits a packet, and the limit on responses.

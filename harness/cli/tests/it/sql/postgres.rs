@@ -59,6 +59,15 @@ fn a_mismatch_is_a_failure_only_if_nothing_was_committed() {
     let claimed = [r#"client.fail=["mismatch"]"#];
     let test = set(r#""SELECT add_odd({value})""#);
     run(server.port, &test, &claimed).valid().records("mismatch", "fail");
+    let checks = [r#"check=[
+        { sql = "SELECT v FROM item WHERE v % 2 = 7" },
+        { sql = "SELECT sum(v), NULL, true FROM (VALUES (1::bigint), (2)) AS t (v)", want = "3||true" },
+        { name = "rows", sql = "SELECT 'a', 1" },
+        { name = "typo", sql = "SELECT * FROM nothing" }]"#];
+    let said = run(server.port, &set(CALL), &checks).ran;
+    said.exits(1).says("`rows` is violated on n1: it returned the row `a|1`");
+    said.says("`typo` could not run: the query failed on n1: 42P01");
+    assert!(!said.out.contains("`check "), "{}", said.out);
     // A session needs three round trips.
     let slow = slow_link(server.port, Duration::from_millis(200));
     run(slow, &set(r#""INSERT INTO item VALUES ({value}) RETURNING 1""#), &["load.time=3s"])
