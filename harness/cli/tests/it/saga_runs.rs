@@ -71,7 +71,7 @@ fn effects_come_from_a_command_and_outcome_is_optional() {
 fn mistakes_name_their_line_and_the_fix() {
     for (old, new, place, fix) in [
         ("recovery =", "recovry =", "7:", "did you mean `recovery`?"),
-        ("\"1m\"", "60", "7:12", "recovery"),
+        ("\"1m\"", "60", "7:12", "expected a duration"),
         ("undo = \"cancel_car\"", "after = [\"book_hotl\"]", "11:", "book_hotel"),
         ("{ one-of = [\"\", \"hotel\", \"car\"] }", "{ int = [3] }", "4:", "int"),
         ("service = \"car\"", "service = \"cars\"", "32:", "`car`"),
