@@ -1,4 +1,4 @@
-// The model of one seat. Run it with: danso check FILE --model seat.go
+// The model of one seat. Run it with: go build seat.go && danso check FILE --model ./seat
 package main
 
 import (

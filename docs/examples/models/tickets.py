@@ -6,19 +6,19 @@ class Tickets:
 
     def __init__(self) -> None:
         self.titles: dict[object, str] = {}
-        self.open: list[object] = []
+        self.open: set[object] = set()
 
     def create(self, title: str, result: object) -> object:
         if result in self.titles:
             return "a new id"
         self.titles[result] = title
-        self.open.append(result)
+        self.open.add(result)
         return result
 
     def title(self, ticket: object) -> str | None:
         return self.titles.get(ticket)
 
-    def assign(self, choose: Callable[[list[object]], object]) -> object:
+    def assign(self, choose: Callable[[set[object]], object]) -> object:
         if not self.open:
             return None
         ticket = choose(self.open)

@@ -50,6 +50,7 @@ const CHECK_EXAMPLES: &str = "\
 Examples:
   danso check danso-runs/latest                     the newest run again
   danso check history.jsonl --model cas-register    a history recorded by any tool
+  danso check history.jsonl --model seat.py         against your own model (danso help models)
   danso check steps.csv --saga trip.toml            recorded effects of a saga
   danso check a.jsonl b.jsonl --model register --json
   danso check client-*/operations.json --merge --model cas-register";
