@@ -102,7 +102,7 @@ fn the_plan_has_the_table_and_whether_the_client_has_outcome() {
 
 /// Whether Temporal and its SDK are installed. If not, the test is skipped.
 pub(crate) fn has_temporal() -> bool {
-    let installed = shell(&project(), "targets/external/temporal/start true").code == Some(0);
+    let installed = shell(&project(), "targets/external/temporal/env true").code == Some(0);
     if !installed {
         danso_testing::skip("Temporal: ci/external/install temporal");
     }
