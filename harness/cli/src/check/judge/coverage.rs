@@ -7,7 +7,7 @@ use danso_engine::nemesis;
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
-use danso_workloads::custom;
+use danso_workloads::{custom, saga};
 
 use super::errors::quoted;
 use super::faults::in_force;
@@ -86,6 +86,7 @@ fn never_succeeded(history: &History, plan: &Plan, ops: &[OpSpec]) -> Vec<String
     let count = |f: &str| counts.get(f).copied().unwrap_or_default();
     let asked = |op: &&OpSpec| asked.as_ref().is_none_or(|a| a.contains(op.f));
     let failed = ops.iter().filter(asked).filter(|op| count(op.f).ok == 0);
+    let failed = failed.filter(|op| op.reads || !sagas_ran(history, plan));
     let words = failed.map(|op| {
         let errors = quoted(history.ops().filter(|o| o.f() == op.f));
         let tried = count(op.f).total();
@@ -95,6 +96,15 @@ fn never_succeeded(history: &History, plan: &Plan, ops: &[OpSpec]) -> Vec<String
         format!("no {} ever succeeded, of {tried} tried{errors}{why}", op.f)
     });
     words.collect()
+}
+
+/// Whether the outcomes or the effects of a `[saga]` show sagas. Then `start` has worked, even if
+/// each one waited for its saga for longer than the timeout.
+fn sagas_ran(history: &History, plan: &Plan) -> bool {
+    let reads = history.ops().filter(|op| matches!(op.f(), "outcome" | "effects"));
+    let mut results = reads.filter_map(Op::ret);
+    plan.workload.name == saga::NAME
+        && results.any(|result| !result.is_nil() && result.list().is_none_or(|it| !it.is_empty()))
 }
 
 /// Fewer operations than the test requires.

@@ -526,3 +526,26 @@ fn nothing_is_expected_of_levels_that_were_not_required() {
     assert_eq!(said(vec![]), "invalid: not judged, since no consistency level was required");
     assert!(said(vec!["causal".into()]).starts_with("not met: expected invalid, got valid"));
 }
+
+#[test]
+fn sagas_that_ran_count_although_no_start_was_answered() {
+    let ops = [
+        OpSpec { f: "start", about: "", reads: false },
+        OpSpec { f: "effects", about: "", reads: true },
+    ];
+    let mut plan = plan(Vec::new());
+    "saga".clone_into(&mut plan.workload.name);
+    for (rows, verdict) in [(vec![1_i64], Verdict::Valid), (Vec::new(), Verdict::Unknown)] {
+        let op = |process, f: &'static str, outcome| {
+            let (process, call) = (Process(process), Call::new(f, ()));
+            vec![Event::Invoke { process, node: None, call }, Event::Complete { process, outcome }]
+        };
+        let phase = |name: &str| vec![Event::Note(Note::new(note::PHASE, name))];
+        let start = op(0, "start", Outcome::Info("timeout".into()));
+        let effects = op(1, "effects", Outcome::Ok(rows.into()));
+        let events = [phase("load"), start, phase("closing"), effects, phase("end")];
+        let timed = events.into_iter().flatten().zip(1..).map(|(event, at)| (Time(at), event));
+        let history = History::from_events(timed).unwrap();
+        assert_eq!(judge(&history, Some(&plan), &ops, Vec::new(), None).verdict, verdict);
+    }
+}
