@@ -7,9 +7,11 @@ use danso_checkers::find;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
 use danso_vocab::{Finding, Value, Verdict};
+use danso_workloads::saga;
 use serde_json::json;
 
-use crate::check::checkers::within;
+use crate::check::budget::Budget;
+use crate::check::checkers::{self, within};
 use crate::check::load::{self, Loaded};
 use crate::check::model::{self, ModelOptions, SelectedChecker};
 use crate::check::{judge, order, record, unrecorded};
@@ -129,6 +131,10 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             loaded.name
         )));
     }
+    let is_saga = loaded.plan.as_ref().is_some_and(|plan| plan.workload.name == saga::NAME);
+    if is_saga && args.select.options().model.is_none() {
+        return shrink_saga(&loaded, &budget);
+    }
     let mut selected = selected(&args.select.options(), &loaded)?;
     let given = Some(args.select.options().words()).filter(|words| !words.is_empty());
     let model = [vec![selected.name()], given.unwrap_or_else(|| selected.words())].concat();
@@ -180,6 +186,34 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         std::fs::write(file, report(args, small)?)
             .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     }
+    Ok(Exit::Invalid)
+}
+
+/// Shows the operations of the first anomaly of a `[saga]`. No file is written: one read has the
+/// effects of all sagas, so a part of the history is not a history of fewer sagas.
+fn shrink_saga(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Exit> {
+    let plan = loaded.plan.as_ref().ok_or_else(|| unnamed(saga::NAME))?;
+    let (workload, params) = stored_workload(plan)?;
+    let (findings, _) = checkers::check(&loaded.history, &(workload.checkers)(&params), budget);
+    let Some(anomaly) = findings.iter().flat_map(|finding| &finding.anomalies).next() else {
+        return Ok(match findings.iter().find(|finding| finding.verdict == Verdict::Unknown) {
+            Some(unknown) => {
+                say!("{}: the verdict is unknown: {}", loaded.name, unknown.reason);
+                Exit::Unknown
+            }
+            None => {
+                say!("{}: it is valid, so there is nothing to shrink", loaded.name);
+                Exit::Valid
+            }
+        });
+    };
+    let (left, of) = (anomaly.ops.len(), loaded.history.len());
+    say!("{}: {left} of {of} operations show it", anomaly.name);
+    say!("{}", anomaly.because);
+    for line in &anomaly.explain {
+        say!("  {line}");
+    }
+    say!("note: the history of a saga is not written in parts; --schedule shrinks the test");
     Ok(Exit::Invalid)
 }
 

@@ -51,6 +51,7 @@ fn a_wrong_order_is_found_and_its_healthy_twin_is_valid() {
     run(dir, "trip.toml", &[NO_CARS, "target.env.BUG=wrong-order"]).exits(1).says("cancel_hotel");
     assert!(anomalies(dir).iter().all(|name| name == "wrong-compensation-order"));
     danso(dir, &["check", "danso-runs/latest"]).exits(1).says("wrong-compensation-order");
+    danso(dir, &["shrink", "danso-runs/latest"]).exits(1).says("operations show it");
 }
 
 #[test]
