@@ -135,6 +135,8 @@ fn follow(
     observer: &dyn Observer,
 ) -> String {
     let (mut pause, mut summary) = (MIN_PAUSE, "no violation in 0 operations".to_owned());
+    // This starts a model that is a program, so that its start does not lengthen the first pause.
+    violation(&History::default(), checkers, limits);
     while over.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
         let since = Instant::now();
         let seen = match load::load_run(run) {
