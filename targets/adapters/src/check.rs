@@ -27,7 +27,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Check", title = "`[[check]]`")]
 pub struct CheckConfig {
-    /// What the check requires, for reports. Default: `check 1`, `check 2`, …
+    /// What the check requires, for reports. Default: `check 1`, `check 2` and so on.
     #[schemars(extend("examples" = ["one booking per seat"]))]
     name: Option<String>,
     /// A shell command. It runs in the folder of the test file, and `$DANSO_HISTORY` is the path of

@@ -274,6 +274,13 @@ mod tests {
             line("reachability", true, true, true, "was reached"),
             line("sometimes", true, true, false, "never"),
             line("sometimes", true, true, false, "later"),
+            line(
+                "always",
+                true,
+                true,
+                false,
+                "Go application under test compiled with CGO enabled",
+            ),
         ];
         let later = line("sometimes", true, true, true, "later");
         let (violated, read) = read(&[&[&text.concat()], &[&(later + &text[2])]]);

@@ -165,8 +165,10 @@ fn a_line_beyond_the_stored_output_is_found() {
     let _turn = turn();
     let dir =
         scripted(&NODE.replace("app.log.1", "other").replace("PADDING = 0", "PADDING = 17000000"));
-    let said = danso(dir.path(), &["run", "t.toml", "--set", "target.env.LINE=corrupt"]);
-    said.exits(1).says("n1 wrote `corrupt` to stdout at");
+    // A shorter line could still fit below the limit.
+    let line = format!("target.env.LINE=corrupt{}", "!".repeat(5_000));
+    let said = danso(dir.path(), &["run", "t.toml", "--set", &line]);
+    said.exits(1).says("n1 wrote `corrupt!").says("to stdout at");
     assert!(!read(latest(dir.path()).join("nodes/n1/stdout.log")).contains("corrupt"));
 }
 

@@ -18,6 +18,9 @@ use serde_json::Value as Json;
 const START: &str = "{\"antithesis_";
 /// The name of the records of assertions.
 const ASSERT: &str = "antithesis_assert";
+/// An `always` of the Go SDK itself. It is false in every program that is built without cgo, and
+/// concerns only Antithesis' own instrumentation.
+const WITHOUT_CGO: &str = "Go application under test compiled with CGO enabled";
 
 /// The record of an assertion.
 #[derive(Clone, Debug, Deserialize)]
@@ -133,7 +136,8 @@ pub(super) fn parse(line: &str) -> Vec<Parsed<'_>> {
 }
 
 fn assertion(mut json: Json, text: &str) -> Option<Parsed<'_>> {
-    let record = serde_json::from_value(json.get_mut(ASSERT)?.take());
+    let record = json.get_mut(ASSERT).filter(|record| record["message"] != WITHOUT_CGO)?;
+    let record = serde_json::from_value(record.take());
     // A complete record of an unknown form may mean anything.
     Some(record.map_or(Parsed::Damaged(text, true), Parsed::Assertion))
 }
