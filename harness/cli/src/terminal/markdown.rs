@@ -264,7 +264,9 @@ mod tests {
             let shown = plain(page.text, 80);
             let words = page.text.split(|c: char| !c.is_alphanumeric()).filter(|w| w.len() > 12);
             let is_in_link = |word: &str| {
-                ["/", ".md#"].iter().any(|before| page.text.contains(&format!("{before}{word}")))
+                ["/", ".md#", "](#"]
+                    .iter()
+                    .any(|before| page.text.contains(&format!("{before}{word}")))
             };
             for word in words.filter(|word| !is_in_link(word)) {
                 // Long words occur outside of link targets and of headers of tables with two
