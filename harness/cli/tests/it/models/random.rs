@@ -163,8 +163,12 @@ fn histories(object: &Object, count: usize, dir: &Path) -> (Vec<Vec<Op>>, Vec<St
     (all, files)
 }
 
-/// The verdict on each file, all from one process.
+/// The verdict on each file. One process checks 200: each result repeats the whole command line.
 fn verdicts(dir: &Path, files: &[String], model: &str) -> Vec<String> {
+    files.chunks(200).flat_map(|files| verdicts_of_one_process(dir, files, model)).collect()
+}
+
+fn verdicts_of_one_process(dir: &Path, files: &[String], model: &str) -> Vec<String> {
     let args =
         ["check", "--json", "--model", model].into_iter().chain(files.iter().map(String::as_str));
     let ran = danso(dir, &args.collect::<Vec<_>>());
