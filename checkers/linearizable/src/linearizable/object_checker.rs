@@ -15,7 +15,9 @@ use super::search::reduce::{Reductions, reduce};
 use super::search::timeline::{EventIdx, Timeline, TimelineEvent};
 use super::search::{Budget, Problem, SearchOutcome, SearchResult};
 use super::violation::prober::Prober;
-use super::violation::{RecordedObject, Violation, explain, explain_known, explain_unwritten};
+use super::violation::{
+    RecordedObject, Violation, explain, explain_another, explain_known, explain_unwritten,
+};
 use super::witness::replays;
 use super::{Algorithm, impossible, unwritten};
 use crate::verify::RemovalRules;
@@ -362,7 +364,7 @@ impl ObjectChecker<'_> {
                 return Some(first);
             }
             let stalest = impossible::stalest(object).into_iter().take(MAX_BLAMED_OPS);
-            let mut others = stalest.filter_map(|read| explain_known(&mut prober(), read));
+            let mut others = stalest.filter_map(|read| explain_another(&mut prober(), read));
             return Some(match others.find(Violation::is_stale_read) {
                 Some(other) => Violation { at: first.at, ..other },
                 None => first,

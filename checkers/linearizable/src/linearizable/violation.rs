@@ -225,6 +225,15 @@ pub(super) fn explain_known(prober: &mut Prober<'_>, stuck: Item) -> Option<Viol
     known(prober, &stuck)
 }
 
+/// As [`explain_known`], in an object for which that has succeeded: the search that could contradict
+/// it is not repeated.
+pub(super) fn explain_another(prober: &mut Prober<'_>, stuck: Item) -> Option<Violation> {
+    if !prober.object.op(&stuck).is_ok() {
+        return None;
+    }
+    known(prober, &stuck)
+}
+
 /// Explains an operation that read a value no operation had written. `None` if that cannot be
 /// confirmed.
 pub(super) fn explain_unwritten(prober: &mut Prober<'_>, found: &Unwritten) -> Option<Violation> {
