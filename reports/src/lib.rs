@@ -33,6 +33,7 @@ mod inert;
 mod junit;
 mod label;
 mod link;
+pub mod log_lines;
 mod node_names;
 mod page;
 mod plot;
@@ -93,15 +94,16 @@ pub struct NodeLog {
     pub name: String,
     /// Its last lines.
     pub tail: String,
-    /// Its lines around anomalies, faults and crashes, by the times in these lines; `None` if they
-    /// contain none that can be aligned with the run.
+    /// Its lines around anomalies, faults and crashes; `None` if their times are unknown.
     pub around: Option<Vec<Stamped>>,
+    /// Whether these times are those written in the lines, not those at which danso read them.
+    pub own_clock: bool,
 }
 
 /// A line of a log whose time is known.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamped {
-    /// When it was printed, by the clock of the node.
+    /// When it was printed.
     pub time: Time,
     /// Its text.
     pub line: String,

@@ -20,6 +20,7 @@ mod event;
 mod isolation;
 mod launch_spec;
 mod limits;
+pub mod line_times;
 mod manager;
 mod mark;
 mod node_events;

@@ -81,6 +81,8 @@ impl Secrets {
         for (range, replacement) in found {
             out.extend_from_slice(&text[from..range.start]);
             out.extend_from_slice(replacement.as_bytes());
+            // The lines of a log keep their numbers, by which their times are stored.
+            out.extend(text[range.clone()].iter().filter(|byte| **byte == b'\n'));
             from = range.end;
         }
         out.extend_from_slice(&text[from..]);

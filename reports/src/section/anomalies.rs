@@ -1,6 +1,7 @@
 //! The anomalies: each violation with the operations that prove it.
 
 mod card;
+mod logs;
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
 //! The states and the last output of each node.
 
-mod logs;
+pub(super) mod logs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -116,6 +116,7 @@ fn logs() -> Vec<NodeLog> {
         name: name.to_owned(),
         tail: tail.to_owned(),
         around: None,
+        own_clock: false,
     };
     vec![
         log(

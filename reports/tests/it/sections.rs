@@ -178,6 +178,20 @@ fn log_lines_near_what_went_wrong_stand_by_their_times() {
 }
 
 #[test]
+fn an_anomaly_shows_what_all_nodes_printed_around_it() {
+    let mut sample = sample::invalid();
+    let anomaly = sample.results.findings.iter().flat_map(|f| &f.anomalies).next().unwrap();
+    let time = sample.history.op(anomaly.ops[0]).unwrap().inv_time();
+    let line = |time, line: &str| Stamped { time, line: line.to_owned() };
+    sample.logs[0].around =
+        Some(vec![line(Time(time.0 + 9), "second"), line(Time(1 << 50), "far")]);
+    sample.logs[1].around = Some(vec![line(time, "first")]);
+    let anomalies = section(&sample, "anomalies");
+    has(&anomalies, &format!("{time} | n2 | first | {time} | n1 | second"));
+    assert!(!anomalies.iter().any(|words| words == "far"));
+}
+
+#[test]
 fn operations_by_name_and_outcome() {
     let operations = section(&sample::invalid(), "operations");
     has(

@@ -22,6 +22,7 @@ use super::{mark, tree};
 use crate::machines::Remote;
 use crate::need::Unavailable;
 use crate::progress::lock;
+use crate::recorder::Recorder;
 use crate::task;
 
 mod control;
@@ -74,6 +75,8 @@ pub struct ProcessManager {
     events: NodeEvents,
     lines: broadcast::Sender<LogLine>,
     tap: Mutex<Option<OutputTap>>,
+    /// What gives the lines of outputs their times.
+    recorder: OnceLock<Arc<Recorder>>,
 }
 
 impl ProcessManager {
@@ -92,6 +95,7 @@ impl ProcessManager {
             events: NodeEvents::default(),
             lines: broadcast::Sender::new(1024),
             tap: Mutex::default(),
+            recorder: OnceLock::new(),
         })
     }
 
@@ -152,6 +156,11 @@ impl ProcessManager {
     /// subscriber of [`ProcessManager::lines`].
     pub(crate) fn tap(&self, tap: OutputTap) {
         *lock(&self.tap) = Some(tap);
+    }
+
+    /// Stores the time of each line that the nodes print in later starts.
+    pub(crate) fn time_lines(&self, recorder: &Arc<Recorder>) {
+        self.recorder.get_or_init(|| recorder.clone());
     }
 
     /// Subscribes to everything nodes print from now on.
@@ -234,7 +243,8 @@ impl ProcessManager {
             if let Some(tap) = &*lock(&self.tap) {
                 pipe = tap(node, name, pipe);
             }
-            let file = Mutex::new(LogFile::open(&logs.join(format!("{name}.log")))?);
+            let path = logs.join(format!("{name}.log"));
+            let file = Mutex::new(LogFile::open(&path, self.recorder.get().cloned())?);
             let lines = self.lines.clone();
             pumps.push(task::spawn_thread(format!("{node}-{name}"), move || {
                 pump(pipe, &file, &tail, |text| {

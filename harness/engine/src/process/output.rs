@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex};
 
 use danso_vocab::NodeId;
 
+use super::line_times;
 use crate::progress::lock;
+use crate::recorder::Recorder;
 
 /// Bytes kept of each output file; further output is counted, not kept.
 pub const LOG_CAP: u64 = 16 << 20;
@@ -45,23 +47,25 @@ impl Tail {
 }
 
 /// A capped file in append mode; it is kept across restarts of its node.
-#[derive(Debug)]
 pub(super) struct LogFile {
     file: File,
+    times: Option<(line_times::Writer, Arc<Recorder>)>,
     written: u64,
     dropped: u64,
 }
 
 impl LogFile {
-    pub(super) fn open(path: &Path) -> io::Result<LogFile> {
+    /// Opens the file. With a `recorder`, its lines get their times.
+    pub(super) fn open(path: &Path, recorder: Option<Arc<Recorder>>) -> io::Result<LogFile> {
         let file = File::options().append(true).create(true).open(path)?;
         let written = file.metadata()?.len();
-        Ok(LogFile { file, written, dropped: 0 })
+        let times = recorder.as_ref().map(|_| line_times::Writer::open(path)).transpose()?;
+        Ok(LogFile { file, times: times.zip(recorder), written, dropped: 0 })
     }
 
     fn append(&mut self, line: &[u8]) -> io::Result<()> {
         let len = line.len() as u64;
-        if self.written + len > LOG_CAP {
+        if self.dropped > 0 || self.written + len > LOG_CAP {
             if self.dropped == 0 {
                 writeln!(self.file, "\n… {LOG_CAP} bytes kept, the rest is dropped")?;
             }
@@ -70,7 +74,7 @@ impl LogFile {
         }
         self.file.write_all(line)?;
         self.written += len;
-        Ok(())
+        self.times.as_mut().map_or(Ok(()), |(times, recorder)| times.record(line, recorder.now()))
     }
 }
 
@@ -113,7 +117,7 @@ mod tests {
     fn output_is_capped_and_the_tail_kept() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("stderr.log");
-        let file = Mutex::new(LogFile::open(&path).unwrap());
+        let file = Mutex::new(LogFile::open(&path, None).unwrap());
         let tail = Tail::default();
         let line = format!("{}\n", "x".repeat(1 << 12));
         let many = (LOG_CAP >> 12) + 100;
@@ -128,7 +132,7 @@ mod tests {
     #[test]
     fn endless_lines_and_bad_utf8_are_survived() {
         let dir = tempfile::tempdir().unwrap();
-        let file = Mutex::new(LogFile::open(&dir.path().join("o")).unwrap());
+        let file = Mutex::new(LogFile::open(&dir.path().join("o"), None).unwrap());
         let tail = Tail::default();
         let mut bytes = vec![b'y'; 3 << 13];
         bytes.extend([0xff, 0xfe, b'\n']);

@@ -37,6 +37,7 @@ impl Controller {
     /// Begins the search in the logs, before any node starts.
     pub(super) fn watch_logs(&self) -> LogWatch {
         let search = LogSearch::new(self.setup.inspection.logs_lack.clone(), self.recorder.clone());
+        self.cluster.processes.time_lines(&self.recorder);
         let of_output = search.clone();
         self.cluster
             .processes

@@ -4,7 +4,7 @@ use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Figure, Op};
 use maud::{Markup, html};
 
-use super::{NumberedAnomaly, on};
+use super::{NumberedAnomaly, logs, on};
 use crate::label::Roles;
 use crate::section::scroller;
 use crate::{Record, figure, inert, label, link, timeline};
@@ -45,6 +45,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @if !anomaly.explain.is_empty() {
                 (explanation(record, &anomaly.explain, anomaly.figure.is_some()))
             }
+            @if let Some(lines) = logs::render(record, anomaly) { (lines) }
         }
     }
 }

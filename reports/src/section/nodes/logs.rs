@@ -11,7 +11,7 @@ use crate::{NodeLog, Record, Stamped, inert, link};
 const MAX_TAIL_BYTES: usize = 64 << 10;
 /// The maximum number of lines of one log around faults and anomalies, and the maximum length of a
 /// line.
-const MAX_LINES: usize = 200;
+const MAX_LINES: usize = 700;
 const MAX_LINE_CHARS: usize = 400;
 
 pub(super) fn render(record: &Record<'_>) -> Markup {
@@ -30,7 +30,7 @@ pub(super) fn render(record: &Record<'_>) -> Markup {
 fn render_log(record: &Record<'_>, log: &NodeLog) -> Markup {
     let name = format!("{} of {}", inert::clip(&log.name, 60), record.names().name(log.node));
     html! {
-        @if let Some(lines) = &log.around { (around(record, &name, lines)) }
+        @if let Some(lines) = &log.around { (around(record, &name, lines, log.own_clock)) }
         details {
             summary { (name) ", last lines" }
             @if log.tail.trim().is_empty() { p .none { "The log is empty." } }
@@ -46,22 +46,29 @@ fn is_unaligned(record: &Record<'_>) -> bool {
     has_periods && record.logs.iter().any(|log| log.around.is_none() && !log.tail.trim().is_empty())
 }
 
-fn around(record: &Record<'_>, name: &str, lines: &[Stamped]) -> Markup {
+fn around(record: &Record<'_>, name: &str, lines: &[Stamped], own_clock: bool) -> Markup {
     if lines.is_empty() {
         return html! { p .none { (name) " has no lines around anomalies, faults and crashes." } };
     }
     html! {
         details {
             summary { (name) " around anomalies, faults and crashes (" (lines.len().min(MAX_LINES)) @if lines.len() == 1 { " line)" } @else { " lines)" } }
-            p .none { "Selected by the timestamps in the log, which come from the node's own clock." }
-            ol .stamped {
-                @for Stamped { time, line } in lines.iter().take(MAX_LINES) {
-                    li {
-                        time { (link::span(record, before(*time), *time + LINK_MARGIN, time.to_string())) }
-                        " " (inert::clip(line, MAX_LINE_CHARS))
-                    }
-                }
+            @if own_clock {
+                p .none { "Selected by the timestamps in the log, which come from the node's own clock." }
             }
+            ol .stamped { @for line in lines.iter().take(MAX_LINES) { (stamped(record, None, line)) } }
+        }
+    }
+}
+
+/// An item of a list of lines, with the name of its node if the list has several.
+pub(crate) fn stamped(record: &Record<'_>, node: Option<&str>, line: &Stamped) -> Markup {
+    let time = line.time;
+    html! {
+        li {
+            time { (link::span(record, before(time), time + LINK_MARGIN, time.to_string())) } " "
+            @if let Some(node) = node { b { (node) } " " }
+            (inert::clip(&line.line, MAX_LINE_CHARS))
         }
     }
 }
