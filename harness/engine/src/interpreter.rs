@@ -1,9 +1,9 @@
-//! Workers: each drives one client at a time through the calls of its generator.
+//! Workers: each drives one process at a time through the calls of its generator.
 //!
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
-//! new process with a new client takes its place.
+//! new process with new clients takes its place.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -72,8 +72,10 @@ pub(crate) struct Worker {
     index: u32,
     context: WorkerContext,
     process: Process,
+    /// The node of its current call: its home, unless the generator chooses another one.
     node: NodeId,
-    client: Option<Box<dyn Client>>,
+    /// The clients of its current process, by node.
+    clients: BTreeMap<NodeId, Box<dyn Client>>,
     quick_failures: u32,
 }
 
@@ -81,7 +83,8 @@ impl Worker {
     pub(crate) fn new(index: u32, context: WorkerContext) -> Worker {
         let nodes = context.cluster.homes();
         let node = nodes[index as usize % nodes.len()];
-        Worker { index, context, process: Process(index), node, client: None, quick_failures: 0 }
+        let clients = BTreeMap::new();
+        Worker { index, context, process: Process(index), node, clients, quick_failures: 0 }
     }
 
     /// Its slot.
@@ -94,14 +97,20 @@ impl Worker {
         self.client().startup()
     }
 
-    /// The client of its current process.
+    /// Sends the next calls to this one of the nodes that have clients; `None` is its home.
+    fn select_node(&mut self, chosen: Option<NodeId>) {
+        let nodes = self.context.cluster.homes();
+        self.node = nodes[chosen.map_or(self.index as usize, NodeId::index) % nodes.len()];
+    }
+
+    /// The client of its current process and node.
     fn client(&mut self) -> &mut dyn Client {
         let (cluster, node, process) = (&self.context.cluster, self.node, self.process);
         let connect = || match &self.context.connect {
             Some(connect) => connect(&cluster.members, node, process),
             None => cluster.target.connect(&cluster.members, node, process),
         };
-        &mut **self.client.get_or_insert_with(connect)
+        &mut **self.clients.entry(node).or_insert_with(connect)
     }
 
     /// Works until the generator is done or time is over; returns itself for the next phase.
@@ -124,6 +133,7 @@ impl Worker {
                     }
                 }
                 Step::Invoke(call) => {
+                    self.select_node(generator.node());
                     if !self.await_client(&call, &mut pace.over).await {
                         break;
                     }
@@ -186,7 +196,7 @@ impl Worker {
         self.context.monitor.count(&recorded);
         if retire {
             self.process = Process(process.0 + self.context.workers);
-            self.client = None;
+            self.clients.clear();
         }
         self.slow_down(&recorded, end - start).await;
         recorded

@@ -25,6 +25,13 @@ pub trait Generator: Send {
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
         let _ = (call, outcome);
     }
+
+    /// The node for the call that [`Generator::next`] returned last, numbered like
+    /// [`WorkerInfo::home`]; `None` for the worker's home. A worker has one client for each node
+    /// that it calls.
+    fn node(&self) -> Option<NodeId> {
+        None
+    }
 }
 
 /// The worker that a generator belongs to. With it workers can write values that no other worker
