@@ -12,6 +12,7 @@
 //! | [`certificate`] | a verdict with its proof |
 //! | [`generator`], [`workload`] | how requests are generated |
 //! | [`fault`], [`plan`] | everything decided before a run |
+//! | [`point`] | the system calls at which faults can begin |
 //! | [`results`] | everything known after it |
 //! | [`rng`], [`time`] | random choices from one seed, nanoseconds from one clock |
 //! | [`suggest`] | messages about unknown names |
@@ -32,6 +33,7 @@ pub mod isolation;
 pub mod live;
 pub mod model;
 pub mod plan;
+pub mod point;
 pub mod results;
 pub mod rng;
 pub mod suggest;
