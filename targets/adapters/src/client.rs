@@ -7,6 +7,7 @@ mod addresses;
 pub(crate) mod amqp;
 pub(crate) mod command;
 mod drain;
+mod etcd;
 mod http;
 #[cfg(feature = "mysql")]
 pub(crate) mod mysql;
@@ -67,6 +68,7 @@ pub const CLIENTS: &[ClientKind] = &[
     rust::KIND,
     // Protocols of one system each.
     amqp::KIND,
+    etcd::KIND,
     nats::KIND,
     #[cfg(feature = "redis")]
     redis::KIND,
