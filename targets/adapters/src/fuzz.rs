@@ -141,7 +141,7 @@ mod tests {
         };
         assert_eq!(succeeded(block_on(client::amqp::replay(&corpus("amqp")[0]))), 3);
         assert_eq!(succeeded(block_on(client::nats::replay(&corpus("nats")[0]))), 6);
-        assert_eq!(succeeded(block_on(client::zookeeper::replay(&corpus("jute")[0]))), 3);
+        assert_eq!(succeeded(block_on(client::zookeeper::replay(&corpus("jute")[0]))), 5);
         #[cfg(feature = "redis")]
         assert_eq!(succeeded(block_on(client::redis::replay(&corpus("resp")[0]))), 6);
         assert_eq!(crate::maelstrom::fuzz::replay(&corpus("maelstrom")[0]), 5);

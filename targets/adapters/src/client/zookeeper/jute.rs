@@ -1,7 +1,7 @@
 //! Jute, ZooKeeper's encoding: big-endian numbers, buffers with a length prefix, and messages with
 //! a length prefix.
 //!
-//! No crate is used, because the five requests of the client need only these four types.
+//! No crate is used, because the few requests of the client need only these four types.
 
 use std::io;
 
@@ -79,6 +79,11 @@ impl Reader {
     /// 64 bits.
     pub(super) fn long(&mut self) -> io::Result<i64> {
         self.array().map(i64::from_be_bytes)
+    }
+
+    /// A byte that is 0 or 1.
+    pub(super) fn bool(&mut self) -> io::Result<bool> {
+        self.array().map(|[byte]: [u8; 1]| byte != 0)
     }
 
     /// Bytes; empty for a null buffer.

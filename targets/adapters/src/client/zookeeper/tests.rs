@@ -1,6 +1,7 @@
 //! Tests against a server with scripted responses.
 
 use super::super::socket::script::{Line, server, unused_cluster};
+use super::session::*;
 use super::*;
 
 /// A message with its length.
@@ -31,7 +32,11 @@ fn node(data: &str, version: i32) -> Vec<u8> {
 }
 
 async fn outcome(call: Call, reads: &str, lines: Vec<Line>) -> Outcome {
-    let table = Value::from_entries([("reads", reads.into())]);
+    outcome_with(("reads", reads.into()), call, lines).await
+}
+
+async fn outcome_with(setting: (&str, Value), call: Call, lines: Vec<Line>) -> Outcome {
+    let table = Value::from_entries([setting]);
     let protocol = ZooKeeper::new(&table, &Settings::new()).unwrap();
     protocol.client(server(lines).await).invoke(&call.on("k1")).await
 }
@@ -105,6 +110,100 @@ async fn a_compare_and_set_fails_if_anything_changed() {
     let lines =
         vec![welcome(9_000), response(1, GET_DATA, NO_NODE, &[]), response(2, CREATE, 0, &[])];
     assert_eq!(outcome(cas(Value::Nil), "local", lines).await, Outcome::Ok(Value::Nil));
+}
+
+/// The results of a `multi` whose updates ended with these error codes.
+fn results(errors: [i32; 2]) -> Vec<u8> {
+    let kind: i32 = if errors == [0, 0] { CHECK } else { -1 };
+    let result = |error: i32| {
+        let parts: [&[u8]; 4] =
+            [&kind.to_be_bytes(), &[0], &error.to_be_bytes(), &error.to_be_bytes()];
+        parts.concat()
+    };
+    errors.map(result).concat()
+}
+
+#[tokio::test]
+async fn a_compare_and_set_fails_after_a_deletion() {
+    for (errors, want) in [
+        ([0, 0], Outcome::Ok(Value::Nil)),
+        ([BAD_VERSION, -2], fail("mismatch")),
+        ([0, NO_NODE], fail("mismatch")),
+        ([0, -102], Outcome::Info("zookeeper-102".into())),
+    ] {
+        // The server responds only to a check of the version that it has sent.
+        let check = [&b"/danso-deletions"[..], &8i32.to_be_bytes()].concat();
+        let lines = vec![
+            welcome(9_000),
+            response(1, GET_DATA, 0, &node("null", 8)),
+            response(2, GET_DATA, 0, &node("5", 0)),
+            (check, response(3, MULTI, 0, &results(errors)).1),
+        ];
+        let cas = Call::new("cas", [5, 6]);
+        assert_eq!(outcome_with(("deletes", true.into()), cas, lines).await, want);
+    }
+}
+
+#[tokio::test]
+async fn deletes() {
+    for (errors, want) in [
+        ([0, 0], Outcome::Ok(Value::Nil)),
+        ([NO_NODE, -2], Outcome::Ok(Value::Nil)),
+        ([-102, -2], Outcome::Info("zookeeper-102".into())),
+    ] {
+        let lines = vec![
+            welcome(9_000),
+            response(1, GET_DATA, NO_NODE, &[]),
+            response(2, CREATE, NODE_EXISTS, &[]),
+            response(3, GET_DATA, 0, &node("null", 0)),
+            response(4, MULTI, 0, &results(errors)),
+        ];
+        let delete = Call::new("delete", ());
+        assert_eq!(outcome_with(("deletes", true.into()), delete, lines).await, want);
+    }
+}
+
+#[tokio::test]
+async fn sets() {
+    let outcome = |call, lines| outcome_with(("children", true.into()), call, lines);
+    let create = |number, error| response(number, CREATE, error, &[]);
+    let lines = vec![welcome(9_000), create(1, NO_NODE), create(2, NODE_EXISTS), create(3, 0)];
+    assert_eq!(outcome(Call::new("add", 7), lines).await, Outcome::Ok(Value::Nil));
+    let lines = vec![welcome(9_000), create(1, NO_NODE), create(2, 0), create(3, -4)];
+    assert_eq!(outcome(Call::new("add", 7), lines).await, Outcome::Info("zookeeper-4".into()));
+    let names = [2i32.to_be_bytes().to_vec(), message(&[b"12"]), message(&[b"7"])].concat();
+    let lines = vec![welcome(9_000), response(1, GET_CHILDREN, 0, &names)];
+    assert_eq!(outcome(Call::new("read", ()), lines).await, Outcome::Ok([7, 12].into()));
+    let lines = vec![welcome(9_000), response(1, GET_CHILDREN, NO_NODE, &[])];
+    assert_eq!(outcome(Call::new("read", ()), lines).await, Outcome::Ok(Value::List(Vec::new())));
+}
+
+#[tokio::test]
+async fn leases() {
+    let grant = || Call::new("grant", Value::from_entries([("ttl-ms", 2_000.into())]));
+    assert_eq!(
+        outcome(grant(), "write", vec![welcome(800)]).await,
+        fail("the server grants sessions of 800 ms instead of 2000 ms")
+    );
+    let Outcome::Ok(id) = outcome(grant(), "write", vec![welcome(2_000)]).await else {
+        panic!("no lease")
+    };
+    let arg = Value::from_entries([("lease", id), ("value", 5.into())]);
+    let call = |f: &'static str| Call::new(f, arg.clone());
+    let lines = vec![welcome(2_000), response(1, SET_DATA, 0, &[])];
+    assert_eq!(outcome(call("renew"), "write", lines).await, Outcome::Ok(true.into()));
+    // The session was resumed, but the write that confirms it fails.
+    let lines = vec![welcome(2_000), response(1, SET_DATA, -112, &[])];
+    assert_eq!(outcome(call("renew"), "write", lines).await, Outcome::Info("zookeeper-112".into()));
+    let lines = vec![
+        welcome(2_000),
+        response(1, CREATE, NODE_EXISTS, &[]),
+        response(2, MULTI, 0, &results([NO_NODE, -2])),
+        response(3, CREATE, 0, &[]),
+    ];
+    assert_eq!(outcome(call("attach"), "write", lines).await, Outcome::Ok(Value::Nil));
+    let lines = vec![welcome(2_000), response(1, CLOSE_SESSION, 0, &[])];
+    assert_eq!(outcome(call("revoke"), "write", lines).await, Outcome::Ok(Value::Nil));
 }
 
 #[test]
