@@ -4,12 +4,13 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use crate::action::Action;
 pub use crate::need::{Need, Packets, Unavailable};
 use crate::network::Backend;
 use crate::platform::Platform;
 use crate::remote::Hosts;
 use crate::roles::Roles;
-use crate::target::Target;
+use crate::target::{Target, Version};
 
 /// The available capabilities, as far as they were requested.
 #[derive(Debug)]
@@ -20,6 +21,10 @@ pub struct Capabilities {
     pub processes: bool,
     /// The target's own operations: names of hooks.
     pub hooks: Vec<&'static str>,
+    /// The administrative actions of the test.
+    pub actions: Vec<Action>,
+    /// The versions of the target's program.
+    pub versions: Vec<Version>,
     /// See [`Target::failure_timeout`].
     pub failure_timeout: Option<Duration>,
     /// The roles by which faults can select nodes.
@@ -42,6 +47,8 @@ impl Capabilities {
             backend,
             processes,
             hooks,
+            actions: Vec::new(),
+            versions: Vec::new(),
             failure_timeout: None,
             roles: Roles::default(),
             hosts: None,
@@ -59,6 +66,8 @@ impl Capabilities {
         let capabilities = Capabilities::new(backend, target.starts(), target.hooks().to_vec());
         Capabilities {
             hosts: target.hosts(),
+            actions: target.actions().to_vec(),
+            versions: target.versions(),
             platform: target.platform(),
             failure_timeout: target.failure_timeout(),
             roles: Roles::new(target.roles()),
@@ -72,7 +81,9 @@ impl Capabilities {
     /// Why not, and the fix.
     pub fn have(&self, need: Need) -> Result<(), Unavailable> {
         let links = matches!(need, Need::Link(_) | Need::There(_));
-        if !links && !matches!(need, Need::Processes | Need::Hook(_)) {
+        if !links
+            && !matches!(need, Need::Processes | Need::Hook(_) | Need::Actions | Need::Versions)
+        {
             self.have(Need::Processes)?;
             match need {
                 Need::Clock | Need::Disk if self.hosts.is_some() => return self.there(need),
@@ -109,6 +120,12 @@ impl Capabilities {
                     hooks => format!("it has: {}", hooks.join(", ")),
                 },
             )),
+            Need::Actions if self.actions.is_empty() => Err(Unavailable::new(
+                "this test declares no actions",
+                "add a table [actions.NAME] with `run` to the test file of your own system",
+            )),
+            Need::Actions => Ok(()),
+            Need::Versions => self.upgrades(),
             Need::Clock => self.clock.get_or_init(crate::clock::probe).clone(),
             Need::Disk => self.disk.get_or_init(crate::disk::probe).clone(),
             Need::Loop => self.image.get_or_init(crate::disk::probe_image).clone(),
@@ -116,6 +133,20 @@ impl Capabilities {
             Need::Cpu => self.cpu.get_or_init(crate::process::cgroup::probe_cpu).clone(),
             Need::Memory => self.memory.get_or_init(crate::process::cgroup::probe_memory).clone(),
         }
+    }
+
+    /// Whether there are later versions, and this machine has their programs.
+    fn upgrades(&self) -> Result<(), Unavailable> {
+        if self.versions.len() < 2 {
+            return Err(Unavailable::new(
+                "this target has only one version",
+                "add [[target.upgrade]] with `version` and `program` to a target of kind process",
+            ));
+        }
+        self.versions[1..].iter().try_for_each(|version| {
+            let fix = format!("it is version {} of [[target.upgrade]]", version.name);
+            version.target.fits().map_err(|why| Unavailable::new(why, fix))
+        })
     }
 
     /// Whether nodes run on this machine.

@@ -1,6 +1,7 @@
 //! [`Cluster`]: a running target.
 
 mod restart;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +15,10 @@ use tokio::sync::RwLock;
 
 use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
+pub use self::versions::VERSION;
+use self::versions::Versions;
 use crate::access;
+use crate::action::ActionLog;
 use crate::clock::Clocks;
 use crate::disk::Disks;
 use crate::inspect::assertions::Assertions;
@@ -61,6 +65,8 @@ pub struct Cluster {
     /// The assertions of their programs, if the run reads them.
     pub(crate) assertions: Option<Arc<Assertions>>,
     pub(crate) leaders: Leaders,
+    pub(crate) actions: ActionLog,
+    versions: Versions,
     pub(crate) run_dir: RunDir,
     /// The policies that faults apply to links.
     pub(crate) shaper: Arc<Shaper>,
@@ -95,6 +101,8 @@ impl Cluster {
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
             roles: Roles::new(target.roles()),
+            actions: ActionLog::default(),
+            versions: Versions::new(target.versions()),
             target,
             members,
             processes: ProcessManager::new(exe)?.elsewhere(network.remote()),
@@ -166,10 +174,11 @@ impl Cluster {
     /// As [`Cluster::start`].
     pub fn start_delayed(&self, node: NodeId, delay: Duration) -> Result<bool, String> {
         let member = self.member(node)?;
-        let Some(command) = self.target.command(member)? else { return Ok(false) };
+        let program = self.next_program(node);
+        let Some(command) = program.command(member)? else { return Ok(false) };
         let (data, logs) = (self.run_dir.data(node), self.run_dir.node(node));
         std::fs::create_dir_all(&data).map_err(|e| format!("{}: {e}", data.display()))?;
-        for (path, text) in self.target.files(member)? {
+        for (path, text) in program.files(member)? {
             let unwritable = |e: io::Error| format!("{}: {e}", path.display());
             path.parent().map_or(Ok(()), std::fs::create_dir_all).map_err(unwritable)?;
             std::fs::write(&path, text).map_err(unwritable)?;
@@ -237,7 +246,8 @@ impl Cluster {
         let since = Instant::now();
         let mut last = None;
         loop {
-            let asked = self.for_nodes(std::slice::from_ref(&node), self.target.ready(member));
+            let asked =
+                self.for_nodes(std::slice::from_ref(&node), self.program(node).ready(member));
             let answer = tokio::time::timeout(READY_PROBE_TIMEOUT, asked).await;
             let silent = answer.is_err();
             match answer {

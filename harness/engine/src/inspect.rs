@@ -24,6 +24,7 @@ mod request;
 
 pub use self::assertions::remote_sdk_output;
 pub use self::check::{Check, CheckAction, CommandText, Query};
+pub use self::command::run_command;
 pub use self::pattern::LogPattern;
 pub use self::request::InspectionRequest;
 

@@ -6,6 +6,7 @@
 //! | module | what it does |
 //! | --- | --- |
 //! | [`target`] | the definition of one kind of system, and its clients |
+//! | [`action`] | the administrative actions that a test declares |
 //! | [`network`] | addresses, and links that can be cut |
 //! | [`process`] | starts, watches, pauses and kills node processes |
 //! | [`clock`], [`disk`] | separate clocks and disks for nodes |
@@ -32,6 +33,7 @@
 //! | [`run_dir`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
 
 mod access;
+pub mod action;
 pub mod capabilities;
 pub mod clock;
 pub mod cluster;

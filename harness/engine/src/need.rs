@@ -50,6 +50,10 @@ pub enum Need {
     Memory,
     /// A target with this hook to change its own membership or configuration.
     Hook(&'static str),
+    /// A test that declares administrative actions.
+    Actions,
+    /// A target with more than one version.
+    Versions,
     /// If nodes run on other machines, this support of those machines for changing packets.
     There(Packets),
 }
@@ -82,6 +86,8 @@ impl fmt::Display for Need {
             Need::Cpu => out.write_str("control groups for processor time"),
             Need::Memory => out.write_str("control groups for memory"),
             Need::Hook(hook) => write!(out, "a target with `{hook}`"),
+            Need::Actions => out.write_str("a test with [actions]"),
+            Need::Versions => out.write_str("a target with [[target.upgrade]]"),
             Need::There(Packets::InBursts | Packets::ChangedInBursts) => {
                 out.write_str("links: faults in bursts")
             }

@@ -4,6 +4,7 @@
 //! To add one: a file here, a line in [`NEMESES`], a test that observes its effect from inside a
 //! node. `pause.rs` shows a simple one.
 
+mod action;
 mod active;
 mod aim;
 mod arg;
@@ -38,6 +39,7 @@ mod spare;
 mod storage;
 mod style;
 mod timing;
+mod upgrade;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,6 +53,7 @@ use crate::need::Need;
 use crate::network::{Link, Policy};
 use crate::platform::{ActiveFault, Platform, PlatformFault};
 
+pub use self::action::check_actions;
 pub use self::active::{Active, Effect};
 pub use self::aim::aim;
 pub use self::arg::{Arg, ArgDefault, ArgKind};
@@ -331,12 +334,34 @@ pub static NEMESES: &[&Nemesis] = &[
     &limits::FILE_SIZE,
     &membership::MEMBERSHIP,
     &byzantine::BYZANTINE,
+    &upgrade::UPGRADE,
+    &action::ACTION,
     &custom::CUSTOM,
 ];
 
 /// The nemesis called `kind`.
 pub fn find(kind: &str) -> Option<&'static Nemesis> {
     NEMESES.iter().copied().find(|n| n.kind() == kind)
+}
+
+/// The kinds that only a test file makes possible, as far as it does: `action` and `upgrade`.
+pub fn declared_kinds(capabilities: &Capabilities) -> Vec<&'static str> {
+    let actions = (!capabilities.actions.is_empty()).then_some(action::ACTION.kind);
+    let upgrades = (capabilities.versions.len() > 1).then_some(upgrade::UPGRADE.kind);
+    actions.into_iter().chain(upgrades).collect()
+}
+
+/// Whether this is an administrative action, which must be harmless.
+pub fn is_action(fault: &Fault) -> bool {
+    fault.kind == action::ACTION.kind
+}
+
+/// The name of a fault for users: as [`Fault::label`], but `action compact` for an action.
+pub fn label(fault: &Fault) -> String {
+    match fault.args.get("name").and_then(Value::str) {
+        Some(name) if is_action(fault) => format!("{} {name}", fault.kind),
+        _ => fault.label().to_owned(),
+    }
 }
 
 /// Whether any fault of `schedule` has this need.

@@ -10,7 +10,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::cluster::{Cluster, NODE_EXITED};
+use crate::cluster::{Cluster, NODE_EXITED, VERSION};
 use crate::platform::{NodeChange, NodeObserver};
 use crate::process::{Listener, LogLine, NodeEvent, NodeEventKind};
 use crate::recorder::Recorder;
@@ -32,6 +32,9 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
         let note = match what {
             NodeEventKind::Up => {
                 cluster.has_started(node);
+                if let Some(version) = cluster.changed_version(node) {
+                    recorder.record(&Event::Note(Note::new(VERSION, version).nodes([node])));
+                }
                 Note::new(note::NODE_UP, ())
             }
             NodeEventKind::Down(how) => Note::new(note::NODE_DOWN, how),

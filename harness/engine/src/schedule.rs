@@ -162,7 +162,7 @@ impl InjectionContext {
                 self.recorder.record(&Event::Note(note));
                 let label = |node: &NodeId| self.cluster.roles.label(*node);
                 let names: Vec<_> = active.nodes.iter().map(label).collect();
-                let words = format!("{} {}", fault.label(), names.join(","));
+                let words = format!("{} {}", nemesis::label(fault), names.join(","));
                 tracing::info!("{id} {words}");
                 self.monitor.fault(id, Some(words));
                 Ok(active)

@@ -8,6 +8,7 @@ use std::time::Duration;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use nix::sys::signal::Signal;
 
+use crate::action::Action;
 pub use crate::command::{Fut, NodeCommand};
 pub use crate::member::{Member, Printed};
 use crate::names;
@@ -228,6 +229,19 @@ pub trait Target: Send + Sync {
         Box::pin(async move { Err(format!("{} has no hook `{hook}`", self.name())) })
     }
 
+    /// The administrative actions that its test file declares.
+    #[doc(hidden)]
+    fn actions(&self) -> &[Action] {
+        &[]
+    }
+
+    /// The versions of its program in the order of upgrades; nodes begin with the first. Empty if it
+    /// names none.
+    #[doc(hidden)]
+    fn versions(&self) -> Vec<Version> {
+        Vec::new()
+    }
+
     /// Whether clients send requests to `node`. [`Target::connect`] is called only for such nodes.
     fn has_clients(&self, node: NodeId) -> bool {
         let _ = node;
@@ -237,6 +251,33 @@ pub trait Target: Send + Sync {
     /// A client for `process` that contacts `node` first. Cheap and without I/O: the first call
     /// opens the connection. Runs on the runtime of [`Party::Clients`].
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client>;
+}
+
+/// A version of the program of a target.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Version {
+    /// Its name in the test file.
+    pub name: String,
+    /// The nodes that can run it.
+    pub nodes: Vec<NodeId>,
+    /// Whether the system supports returning from it to the previous one.
+    pub reversible: bool,
+    /// Supplies the command, the files and the readiness probe of a node that runs it.
+    pub target: Arc<dyn Target>,
+}
+
+impl Version {
+    /// The name of the version with which nodes begin, besides its own.
+    pub const FIRST: &str = "first";
+    /// The name of the version after a node's current one.
+    pub const NEXT: &str = "next";
+}
+
+impl std::fmt::Debug for Version {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str(&self.name)
+    }
 }
 
 /// [`Target::primaries`] for a target that implements [`Target::is_primary`].

@@ -37,9 +37,13 @@ impl ConfigError {
         self
     }
 
-    /// … in `[target]`, unless it belongs to the client.
+    /// … in `[target]`, unless it belongs to the client or to an action.
     pub(crate) fn in_target(self) -> ConfigError {
-        if self.at.first().is_some_and(|name| name == "client") { self } else { self.at("target") }
+        if self.at.first().is_some_and(|name| name == "client" || name == "actions") {
+            self
+        } else {
+            self.at("target")
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::action::Action;
 use danso_engine::shell;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
 use danso_vocab::codec::json;
@@ -24,7 +25,7 @@ use crate::probe::Probe;
 use crate::process::READY_TIMEOUT;
 use crate::setting::{Strings, Timeout};
 use crate::template::Template;
-use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, split_settings};
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, actions, split_settings};
 
 /// The registry's row.
 pub(crate) const KIND: TargetKind = TargetKind {
@@ -104,6 +105,7 @@ struct External {
     ready_timeout: Duration,
     setup: Vec<Template>,
     teardown: Vec<Template>,
+    actions: Vec<Action>,
     protocol: Arc<dyn ClientProtocol>,
     keyspace: Keyspace,
     /// Whether keys begin with the id of the run.
@@ -195,6 +197,7 @@ pub(crate) fn build_with(
     }
     let supported_ops = protocol.supported_ops();
     let target = External {
+        actions: actions::build(&settings, &known, table.primary.is_some())?,
         ready: probe(&table.ready, "ready")?,
         primary: probe(&table.primary, "primary")?,
         ready_timeout: table.ready_timeout.map_or(READY_TIMEOUT, |timeout| timeout.0),
@@ -275,6 +278,10 @@ impl Target for External {
 
     fn fits(&self) -> Result<(), String> {
         self.protocol.fits()
+    }
+
+    fn actions(&self) -> &[Action] {
+        &self.actions
     }
 
     fn starts(&self) -> bool {

@@ -6,6 +6,7 @@
 //! | [`KINDS`] | kinds of targets a test file can describe: `[target]` |
 //! | [`client`] | client protocols: `[client]` |
 //! | [`check`] | commands and queries that run after healing: `[[check]]` |
+//! | [`actions`] | administrative actions: `[actions]` |
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
 //! | `template` | `{ip}`, `{key|base64}`: placeholders and their values |
 //! | `pipeline` | `json | at /value | int`: the meaning of a response |
@@ -17,6 +18,7 @@
 //! `client` is its `[client]`, `dir` the folder of the file. A [`ConfigError`] names the setting it
 //! belongs to.
 
+pub mod actions;
 pub mod check;
 pub mod client;
 mod cluster_view;
@@ -76,6 +78,9 @@ pub type Settings = BTreeMap<String, Value>;
 /// The setting with the seeds of all nodes, which are added when a plan is run.
 pub const SEEDS: &str = "node seeds";
 
+/// The setting with the tables `[actions.NAME]`.
+pub const ACTIONS: &str = "actions";
+
 /// A target as described.
 #[derive(Clone)]
 pub struct DeclaredTarget {
@@ -91,6 +96,7 @@ pub struct DeclaredTarget {
 fn split_settings(settings: &Settings) -> (PathBuf, Value) {
     let mut own = settings.clone();
     own.remove("client");
+    own.remove(ACTIONS);
     own.remove(SEEDS);
     let dir = own.remove("dir");
     let dir = dir.as_ref().and_then(Value::str).unwrap_or(".").into();

@@ -2,20 +2,25 @@
 //!
 //! `GET http://{addr}/health` or `https://` (any status from 200 to 299), `tcp {addr}` (a process
 //! listens), `log TEXT` (the node has printed it since its start), `run COMMAND` (a shell command
-//! succeeds). ` => ` and steps that read the response may follow, as in `GET http://{addr}/role =>
+//! succeeds). `POST URL BODY`, and likewise `PUT`, `PATCH` and `DELETE`, send a request with a body.
+//! `tcp {addr} TEXT` sends a line and reads until the server closes the connection. ` => ` and steps that read the response may follow, as in `GET http://{addr}/role =>
 //! json | at /role | expect leader`: the probe succeeds unless a step fails.
 
 use std::path::Path;
 use std::time::Duration;
 
+use danso_engine::action::Lookup;
+use danso_engine::inspect::run_command;
 use danso_engine::shell;
 use danso_engine::target::Member;
 use danso_vocab::Value;
 use percent_encoding::percent_decode_str;
+use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, Url};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::pipeline::{Pipeline, ReadError, short};
-use crate::template::{Part, Template};
+use crate::template::{self, Part, Template};
 use crate::tls::{Connector, Tls};
 use crate::transport::{self, Transport};
 use crate::{ConfigError, Settings, split_settings};
@@ -23,21 +28,23 @@ use crate::{ConfigError, Settings, split_settings};
 /// How long a probe may take.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of bytes of a response.
-const MAX_RESPONSE: u64 = 1 << 20;
+const MAX_RESPONSE: usize = 1 << 20;
 
 /// A parsed probe.
 #[derive(Clone, Debug)]
 pub(crate) struct Probe {
     kind: ProbeKind,
     argument: Template,
+    /// The body of an HTTP request, or the line to send over TCP.
+    body: Option<Template>,
     then: Option<Pipeline>,
     /// For `https`.
     tls: Option<Connector>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 enum ProbeKind {
-    Get,
+    Http(Method),
     Tcp,
     Log,
     Run,
@@ -60,26 +67,38 @@ impl Probe {
         };
         let (word, argument) = probe.split_once(' ').unwrap_or((probe, ""));
         let kind = match word {
-            "GET" => ProbeKind::Get,
+            "GET" => ProbeKind::Http(Method::GET),
+            "POST" => ProbeKind::Http(Method::POST),
+            "PUT" => ProbeKind::Http(Method::PUT),
+            "PATCH" => ProbeKind::Http(Method::PATCH),
+            "DELETE" => ProbeKind::Http(Method::DELETE),
             "tcp" => ProbeKind::Tcp,
             "log" => ProbeKind::Log,
             "run" => ProbeKind::Run,
             _ => {
                 return Err(format!(
-                    "`{text}` is not a probe: write GET http://{{addr}}/health, tcp {{addr}}, \
-                     log TEXT or run COMMAND"
+                    "`{text}` is not a probe: write GET http://{{addr}}/health, POST URL BODY, \
+                     tcp {{addr}}, log TEXT or run COMMAND"
                 ));
             }
         };
         if argument.trim().is_empty() {
             return Err(format!("the probe `{text}` needs an argument after `{word}`"));
         }
-        let argument = Template::new(argument.trim(), known)?;
+        let (argument, body) = match argument.trim().split_once(char::is_whitespace) {
+            Some((url, body)) if !matches!(word, "GET" | "log" | "run") => {
+                (url, Some(Template::new(body.trim(), known)?))
+            }
+            _ => (argument.trim(), None),
+        };
+        let argument = Template::new(argument, known)?;
         // A placeholder may stand for the whole URL, which is then checked when it is known.
-        if let (ProbeKind::Get, Ok((_, path))) = (kind, split_url(&transport::sample(&argument))) {
+        if let (ProbeKind::Http(_), Ok((_, path))) =
+            (&kind, split_url(&transport::sample(&argument)))
+        {
             transport::check_path(&path)?;
         }
-        Ok(Probe { kind, argument, then, tls: None })
+        Ok(Probe { kind, argument, body, then, tls: None })
     }
 
     /// Secures `https` as the client does: with `tls` of `[client]`, or else with
@@ -89,7 +108,8 @@ impl Probe {
     /// If TLS cannot be used like this.
     pub(crate) fn secured(mut self, settings: &Settings) -> Result<Probe, String> {
         let https = |part: &Part| matches!(part, Part::Text(text) if text.starts_with("https:"));
-        if self.kind == ProbeKind::Get && self.argument.parts.first().is_some_and(https) {
+        if matches!(self.kind, ProbeKind::Http(_)) && self.argument.parts.first().is_some_and(https)
+        {
             let connector = || {
                 let client = settings.get("client").and_then(|client| client.get("tls"));
                 let tls: Option<Tls> = client.map(crate::config::parse).transpose()?;
@@ -112,34 +132,112 @@ impl Probe {
         dir: &Path,
         fill: &(dyn Fn(&str) -> Result<Value, String> + Sync),
     ) -> Result<(), String> {
-        let argument = self.argument.fill(None, fill)?;
+        let response = self.respond(member, dir, fill, PROBE_TIMEOUT).await?;
+        self.read(&response, fill).map(drop)
+    }
+
+    /// Performs it as a step of an action, within `limit`, and returns its result.
+    ///
+    /// # Errors
+    /// If it does not succeed: the reason.
+    pub(crate) async fn perform(
+        &self,
+        member: &Member,
+        dir: &Path,
+        fill: Lookup<'_>,
+        limit: Duration,
+    ) -> Result<Value, String> {
         let response = match self.kind {
-            ProbeKind::Get => get(&argument, self.tls.as_ref()).await?,
+            ProbeKind::Run => {
+                self.check_results(fill)?;
+                run_command(&member.exe, &self.argument.fill(None, fill)?, dir, limit).await?
+            }
+            _ => self.respond(Some(member), dir, fill, limit).await?,
+        };
+        self.read(&response, fill)
+    }
+
+    /// Rejects results of earlier steps that a shell would interpret: they come from the system.
+    fn check_results(&self, fill: Lookup<'_>) -> Result<(), String> {
+        for part in &self.argument.parts {
+            let Part::Name(name, filters) = part else { continue };
+            let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.,:/@+=%".contains(c);
+            if name.starts_with("result") {
+                let text = template::apply(fill(name)?, filters);
+                if !text.chars().all(is_plain) {
+                    return Err(format!(
+                        "`{{{name}}}` is {}, which a shell would interpret: select one word of \
+                         it after ` => `, or write {{{name}|base64}}",
+                        short(&text.into())
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn respond(
+        &self,
+        member: Option<&Member>,
+        dir: &Path,
+        fill: Lookup<'_>,
+        limit: Duration,
+    ) -> Result<String, String> {
+        let argument = self.argument.fill(None, fill)?;
+        let body = self.body.as_ref().map(|body| body.fill(None, fill)).transpose()?;
+        match &self.kind {
+            ProbeKind::Http(method) => {
+                let (response, is_cut) =
+                    request(method, &argument, body, self.tls.as_ref(), limit).await?;
+                if is_cut && self.then.is_some() {
+                    let why = format!("the response has more than {MAX_RESPONSE} bytes");
+                    return Err(format!("{method} {argument}: {why}"));
+                }
+                Ok(response)
+            }
             ProbeKind::Tcp => {
-                let connecting = tokio::net::TcpStream::connect(&argument);
-                let connected = tokio::time::timeout(PROBE_TIMEOUT, connecting).await;
-                connected
-                    .map_err(|_| format!("{argument}: no connection within {PROBE_TIMEOUT:?}"))?
-                    .map_err(|e| format!("{argument}: {e}"))?;
-                String::new()
+                let awaited = if body.is_some() { "complete response" } else { "connection" };
+                let response = tokio::time::timeout(limit, exchange(&argument, body)).await;
+                response
+                    .map_err(|_| format!("{argument}: no {awaited} within {limit:?}"))?
+                    .map_err(|e| format!("{argument}: {e}"))
             }
             ProbeKind::Log => match member.map(|m| m.printed.says(&argument)) {
-                Some(true) => String::new(),
-                Some(false) => return Err(format!("it has not printed `{argument}` yet")),
-                None => return Err("a `log` probe needs a node that danso starts".to_owned()),
+                Some(true) => Ok(String::new()),
+                Some(false) => Err(format!("it has not printed `{argument}` yet")),
+                None => Err("a `log` probe needs a node that danso starts".to_owned()),
             },
-            ProbeKind::Run => shell::run(&argument, &[], Some(dir), PROBE_TIMEOUT).await?,
-        };
-        match self.then.as_ref().map(|then| then.read(response.as_str().into(), fill)) {
-            None => Ok(()),
+            ProbeKind::Run => shell::run(&argument, &[], Some(dir), limit).await,
+        }
+    }
+
+    /// What its steps read in a response.
+    fn read(&self, response: &str, fill: Lookup<'_>) -> Result<Value, String> {
+        match self.then.as_ref().map(|then| then.read(response.into(), fill)) {
+            None => Ok(response.trim().into()),
             Some(Ok(no @ (Value::Nil | Value::Bool(false)))) => {
                 Err(format!("the steps read {} as {no}", short(&response.into())))
             }
-            Some(Ok(_)) => Ok(()),
+            Some(Ok(value)) => Ok(value),
             Some(Err(ReadError::Mismatch(why))) => Err(why.to_string()),
             Some(Err(ReadError::BadResponse(why))) => Err(why),
         }
     }
+}
+
+/// Connects; with a line, sends it and reads the beginning of the response.
+async fn exchange(address: &str, line: Option<String>) -> std::io::Result<String> {
+    let mut stream = tokio::net::TcpStream::connect(address).await?;
+    let mut response = Vec::new();
+    if let Some(line) = line {
+        stream.write_all((line + "\n").as_bytes()).await?;
+        let read = stream.take(MAX_RESPONSE as u64).read_to_end(&mut response).await;
+        // A server that closes before it has read the line break resets the connection.
+        if response.is_empty() {
+            read?;
+        }
+    }
+    Ok(String::from_utf8_lossy(&response).into_owned())
 }
 
 /// Splits a URL into its origin and the path as it is written.
@@ -154,8 +252,14 @@ fn split_url(url: &str) -> Result<(&str, String), String> {
     Ok((&url[..url.len() - path.len()], format!("{slash}{path}")))
 }
 
-/// The body, if the status is from 200 to 299.
-async fn get(url: &str, tls: Option<&Connector>) -> Result<String, String> {
+/// The beginning of the body and whether there was more, if the status is from 200 to 299.
+async fn request(
+    method: &Method,
+    url: &str,
+    body: Option<String>,
+    tls: Option<&Connector>,
+    limit: Duration,
+) -> Result<(String, bool), String> {
     let (origin, path) = split_url(url)?;
     let origin = Url::parse(origin).map_err(|error| format!("invalid URL `{url}`: {error}"))?;
     if (origin.scheme() == "https") != tls.is_some() {
@@ -164,16 +268,31 @@ async fn get(url: &str, tls: Option<&Connector>) -> Result<String, String> {
     let (host, port) = (origin.host_str(), origin.port_or_known_default());
     let address = format!("{}:{}", host.unwrap_or_default(), port.unwrap_or_default());
     // Each request has its own connection: the next call may run on another runtime.
-    let mut request = Transport::new(&address, tls)?.request(Method::GET, &path)?;
+    let mut request = Transport::new(&address, tls)?.request(method.clone(), &path)?;
     if !origin.username().is_empty() || origin.password().is_some() {
         let decode = |text| percent_decode_str(text).decode_utf8_lossy();
         request = request.basic_auth(decode(origin.username()), origin.password().map(decode));
     }
-    let response = request.timeout(PROBE_TIMEOUT).send().await;
-    let response = response.map_err(|error| transport::with_causes(&error))?;
-    let status = response.status();
-    let body = transport::body(response, MAX_RESPONSE).await;
-    let body = body.map_err(|error| format!("GET {url}: {}", transport::with_causes(&error)))?;
+    if let Some(body) = body {
+        if body.starts_with(['{', '[']) {
+            request = request.header(CONTENT_TYPE, "application/json");
+        }
+        request = request.body(body);
+    }
+    let response = request.timeout(limit).send().await;
+    let mut response = response.map_err(|error| transport::with_causes(&error))?;
+    let (status, mut body, mut is_cut) = (response.status(), Vec::new(), false);
+    let incomplete =
+        |error: reqwest::Error| format!("{method} {url}: {}", transport::with_causes(&error));
+    // All of it is read: it may be a snapshot, which the server takes while it sends it.
+    while let Some(chunk) = response.chunk().await.map_err(incomplete)? {
+        let room = MAX_RESPONSE - body.len();
+        is_cut |= chunk.len() > room;
+        body.extend_from_slice(&chunk[..chunk.len().min(room)]);
+    }
     let body = String::from_utf8_lossy(&body).into_owned();
-    if status.is_success() { Ok(body) } else { Err(format!("GET {url} returned {status}: {body}")) }
+    match status.is_success() {
+        true => Ok((body, is_cut)),
+        false => Err(format!("{method} {url} returned {status}: {body}")),
+    }
 }

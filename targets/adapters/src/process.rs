@@ -2,15 +2,17 @@
 
 mod build;
 mod config;
+mod versions;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::action::Action;
 use danso_engine::network::Party;
 use danso_engine::shell;
 use danso_engine::target::{
-    Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
+    Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
 };
 use danso_vocab::{NodeId, Process, Value};
 use schemars::JsonSchema;
@@ -39,6 +41,7 @@ pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(15);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 
 /// The settings for the nodes of one role.
+#[derive(Clone)]
 struct RoleSpec {
     command: Vec<Template>,
     env: Vec<(String, Template)>,
@@ -75,6 +78,7 @@ impl RoleSpec {
     }
 }
 
+#[derive(Clone)]
 struct ProcessTarget {
     names: Arc<Names>,
     /// The ports of all roles.
@@ -88,6 +92,8 @@ struct ProcessTarget {
     /// The commands of the actions that nodes support.
     hooks: Vec<(&'static str, Template)>,
     hook_names: &'static [&'static str],
+    actions: Vec<Action>,
+    versions: Vec<Version>,
     private_tmp: bool,
     protocol: Arc<dyn ClientProtocol>,
     clients_of: Option<usize>,
@@ -282,6 +288,14 @@ impl Target for ProcessTarget {
             let command = command.fill(None, &|name| self.value(name, node))?;
             shell::run(&command, &[], Some(&self.names.dir), COMMAND_TIMEOUT).await
         })
+    }
+
+    fn actions(&self) -> &[Action] {
+        &self.actions
+    }
+
+    fn versions(&self) -> Vec<Version> {
+        self.versions.clone()
     }
 
     fn has_clients(&self, node: NodeId) -> bool {

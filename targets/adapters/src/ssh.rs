@@ -30,9 +30,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::action::Action;
 use danso_engine::remote::{Hosts, Remote};
 use danso_engine::target::{
-    Client, Fut, Member, NodeCommand, StopPolicy, Target, probed_primaries,
+    Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
 };
 use danso_vocab::{NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -266,6 +267,18 @@ impl Target for Ssh {
         all: &'a [Member],
     ) -> Fut<'a, Result<String, String>> {
         Box::pin(async { self.inner.hook(hook, &self.on_host(node)?.0, &self.all(all)?).await })
+    }
+
+    fn actions(&self) -> &[Action] {
+        self.inner.actions()
+    }
+
+    fn versions(&self) -> Vec<Version> {
+        let on_hosts = |version: Version| {
+            let (host_list, dir) = (self.host_list.clone(), self.dir.clone());
+            Version { target: Arc::new(Ssh { inner: version.target, host_list, dir }), ..version }
+        };
+        self.inner.versions().into_iter().map(on_hosts).collect()
     }
 
     fn has_clients(&self, node: NodeId) -> bool {

@@ -120,17 +120,14 @@ fn section(title: &str, features: &[Feature]) -> String {
 }
 
 fn faults(backend: Backend) -> Vec<Feature> {
-    // Faults that a target injects on its own do not depend on the machine.
-    let hooks = |n: &&Nemesis| n.needs(&BTreeMap::new());
-    let hooks = NEMESES.iter().flat_map(hooks).filter_map(|need| match need {
-        Need::Hook(hook) => Some(hook),
-        _ => None,
-    });
-    let capabilities = Capabilities::new(backend, true, hooks.collect());
+    let capabilities = Capabilities::new(backend, true, Vec::new());
     let feature = |nemesis: &&Nemesis| {
         let needs = nemesis.needs(&BTreeMap::new());
-        let unavailable = needs.iter().find_map(|need| capabilities.have(*need).err());
-        let needs_target = needs.iter().any(|n| matches!(n, Need::Hook(_)));
+        let of_target =
+            |need: &Need| matches!(need, Need::Hook(_) | Need::Actions | Need::Versions);
+        let mut of_machine = needs.iter().filter(|need| !of_target(need));
+        let unavailable = of_machine.find_map(|need| capabilities.have(*need).err());
+        let needs_target = needs.iter().any(of_target);
         let about = if needs_target { "if the target can" } else { nemesis.about() };
         Feature { about, ..Feature::new(nemesis.kind(), unavailable) }
     };

@@ -68,7 +68,10 @@ fn described(plan: &Plan) -> Vec<String> {
         let shown = map.iter().filter(|(name, _)| !without.contains(&name.as_str()));
         shown.map(|(name, value)| format!("{name} = {}", as_toml(value))).collect()
     };
-    lines.extend(settings(&plan.target.options, &["client", "dir", InspectionRequest::OPTION]));
+    lines.extend(settings(
+        &plan.target.options,
+        &["client", "dir", "actions", InspectionRequest::OPTION],
+    ));
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();
     lines.extend(settings(&client, &["ops"]).into_iter().map(|line| format!("client.{line}")));
@@ -124,7 +127,12 @@ fn schedule(plan: &Plan) -> Vec<String> {
         if let far @ [_, ..] = &far_ends(&i.fault, plan.target.nodes())[..] {
             nodes += &format!(" with {}", names.join(far, ","));
         }
-        format!("{} {}{shape}{nodes} {start} for {:?}", i.id, i.fault.label(), i.lasts)
+        format!(
+            "{} {}{shape}{nodes} {start} for {:?}",
+            i.id,
+            danso_engine::nemesis::label(&i.fault),
+            i.lasts
+        )
     };
     plan.schedule.injections.iter().map(line).collect()
 }

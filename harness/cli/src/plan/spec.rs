@@ -1,6 +1,7 @@
 //! [`Spec`]: the user's request, from a test file and the command line, before any random choice.
 //! Errors name file, line, column and the most similar valid name.
 
+mod actions;
 mod file;
 mod inspection;
 mod mode;

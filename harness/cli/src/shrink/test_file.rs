@@ -28,6 +28,7 @@ struct TestFile {
     load: BTreeMap<String, Value>,
     target: BTreeMap<String, Value>,
     client: BTreeMap<String, Value>,
+    actions: BTreeMap<String, Value>,
     faults: Vec<(String, BTreeMap<String, Value>)>,
     checks: Vec<Value>,
     expect: BTreeMap<String, Value>,
@@ -207,6 +208,9 @@ fn without_faults(plan: &Plan) -> TestFile {
         if let Some(Value::Map(client)) = options.remove("client") {
             file.client = client;
         }
+        if let Some(Value::Map(actions)) = options.remove(danso_adapters::ACTIONS) {
+            file.actions = actions;
+        }
         file.target.extend(options);
     } else {
         if let Some(bug) = options.remove("bug") {
@@ -341,6 +345,9 @@ fn text(file: &TestFile) -> String {
     }
     put_table(&mut text, "target", &file.target);
     put_table(&mut text, "client", &file.client);
+    for (name, action) in file.actions.iter().filter_map(|(name, it)| Some((name, it.map()?))) {
+        put_table(&mut text, &format!("actions.{name}"), action);
+    }
     for (kind, args) in &file.faults {
         text += &format!(
             "\n[[fault]]\nkind = {}\nargs = {}\n",

@@ -68,6 +68,26 @@ pub(super) fn timed_out(limit: Duration) -> String {
 /// Why a check ended early.
 pub(super) const INTERRUPTED: &str = "the run was interrupted";
 
+/// Like [`crate::shell::run`], but no process that the command starts outlives it or the controller.
+/// `exe` is the danso binary.
+///
+/// # Errors
+/// If it fails, or takes longer than `limit`.
+pub async fn run_command(
+    exe: &Path,
+    command: &str,
+    dir: &Path,
+    limit: Duration,
+) -> Result<String, String> {
+    let shell = Shell { exe, env: &[], interrupt: &Interrupt::default() };
+    let Finished { status, stdout, stderr, .. } = shell.run(command, dir, limit).await;
+    let output = stdout.trim();
+    match status? {
+        0 => Ok(output.to_owned()),
+        code => Err(format!("exit status {code}: {} {output}", stderr.trim())),
+    }
+}
+
 impl Shell<'_> {
     /// Runs a command in `dir`, for at most `limit`.
     pub(super) async fn run(&self, command: &str, dir: &Path, limit: Duration) -> Finished {

@@ -6,12 +6,12 @@ use std::time::Duration;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
-use super::{DrawContext, Impairs, find, quorum};
+use super::{DrawContext, Impairs, find, is_action, quorum};
 use crate::need::Need;
 
 /// Faults that correct systems tolerate only one at a time: a change of the members needs those that
 /// were there before. Only users may request them at the same time.
-const ONE_AT_A_TIME: &[&str] = &["membership"];
+const ONE_AT_A_TIME: &[&str] = &["membership", "upgrade"];
 
 /// The pause between the end of a fault and the start of one that had to wait for it.
 const MIN_GAP: Duration = Duration::from_millis(100);
@@ -110,7 +110,15 @@ pub(super) fn find_conflict(
         let from = i.start.earliest().since_start();
         matches!(i.start, Start::At(_)) && from < end && begin < from + i.lasts
     };
-    let others: Vec<&Injection> = placed.iter().filter(over).collect();
+    // Actions are harmless: they conflict only where the user says so.
+    let counts = |other: &&Injection| {
+        let faults = [&other.fault, &injection.fault];
+        let has = |set: &std::collections::BTreeSet<String>| {
+            faults.iter().all(|fault| set.contains(&*fault.kind))
+        };
+        !faults.into_iter().any(is_action) || style.exclusive.iter().any(has)
+    };
+    let others: Vec<&Injection> = placed.iter().filter(over).filter(counts).collect();
     let first_end = || {
         let ends = others.iter().map(|i| i.start.earliest().since_start() + i.lasts);
         ends.filter(|e| *e > begin).min().map_or(Conflict::Never, Conflict::Until)

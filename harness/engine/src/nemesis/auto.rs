@@ -9,6 +9,7 @@
 //! failure timeout. Restarts are short: they test what a node remembers, and few of them fit between
 //! two others otherwise.
 
+mod declared;
 mod sequence;
 mod times;
 
@@ -19,10 +20,12 @@ use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start
 
 use self::sequence::Sequence;
 use self::times::{Range, Times, between};
+use super::action::ACTION;
 use super::arrange::{Conflict, MIN_DRAWN_GAP, WITHOUT_LEADER, find_conflict, in_storm};
 use super::select::{SPARE, list};
 use super::spare::spared_by;
 use super::style::Style;
+use super::upgrade::UPGRADE;
 use super::{DrawContext, DrawError, Impairs, Nemesis, quorum};
 use crate::need::Need;
 
@@ -64,6 +67,11 @@ fn draw_schedule(
     }
     let (style, mut kinds) = style.swarm(kinds, rng);
     kinds.retain(|k| style.weights.get(k.kind()) != Some(&0));
+    let [actions, upgrades] = [&ACTION, &UPGRADE].map(|own| {
+        let count = kinds.len();
+        kinds.retain(|kind| kind.kind() != own.kind());
+        kinds.len() < count
+    });
     let most = style.at_once.unwrap_or(kinds.len().clamp(1, 2) as u64);
     let style = Style { apart: true, at_once: Some(most), ..style };
     let times = Times::new(&style, context);
@@ -77,6 +85,9 @@ fn draw_schedule(
     let nodes = context.nodes.iter().copied().filter(|node| !spared.contains(node)).collect();
     let drawing = Planner { kinds: &kinds, style: &style, times, quiet, nodes, spared, context };
     let mut placed = Vec::new();
+    if upgrades {
+        drawing.upgrades(&mut rng.split("upgrades"), &mut placed)?;
+    }
     if sequences && most > 1 && style.phases.is_none() {
         let last = drawing.ending(&mut rng.split("ending"))?;
         let begin = length(&last).and_then(|length| context.load.checked_sub(length));
@@ -109,6 +120,9 @@ fn draw_schedule(
             }
             None => next.misses += 1,
         }
+    }
+    if actions {
+        drawing.actions(&rng.split("actions"), &mut placed)?;
     }
     Ok(Schedule::new(placed))
 }

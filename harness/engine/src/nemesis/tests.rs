@@ -3,6 +3,7 @@ use crate::network::Backend;
 use danso_vocab::{Nodes, Start};
 
 mod declarations;
+mod declared;
 mod platform;
 mod roles;
 
@@ -11,7 +12,9 @@ fn args(entries: &[(&str, Value)]) -> BTreeMap<String, Value> {
 }
 
 fn capabilities() -> Capabilities {
-    Capabilities::new(Backend::Switch, true, Vec::new())
+    let mut capabilities = Capabilities::new(Backend::Switch, true, Vec::new());
+    capabilities.actions = vec![declared::action("compact", "one")];
+    capabilities
 }
 
 fn context<'a>(nodes: &'a [NodeId], capabilities: &'a Capabilities, load: u64) -> DrawContext<'a> {

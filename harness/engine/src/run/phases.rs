@@ -31,7 +31,9 @@ impl Controller {
         };
         let since = Instant::now();
         self.setup.monitor.enter("stopping");
-        if let Some(text) = self.cluster.leaders.warning() {
+        for text in
+            self.cluster.leaders.warning().into_iter().chain(self.cluster.actions.warnings())
+        {
             self.note(warning::note(&text));
         }
         if self.set_up.load(Ordering::Relaxed)

@@ -10,14 +10,14 @@ use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
-use super::{ProcessTarget, READY_TIMEOUT, RoleSpec};
+use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, versions};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
 use crate::probe::Probe;
 use crate::setting::Timeout;
 use crate::template::Template;
-use crate::{ConfigError, DeclaredTarget, SEEDS, Settings, split_settings};
+use crate::{ConfigError, DeclaredTarget, SEEDS, Settings, actions, split_settings};
 
 /// The actions that faults request of nodes.
 const HOOKS: [&str; 6] = ["leave", "join", "equivocate", "replay", "withhold", "behave"];
@@ -149,7 +149,10 @@ fn describe(
     let first_ports = recipes.iter().map(|recipe| recipe.ports[0]).collect();
     let seeds = settings.get(SEEDS).and_then(Value::list).unwrap_or_default().iter();
     let seeds = seeds.filter_map(Value::int).map(i64::cast_unsigned).collect();
-    Ok(ProcessTarget {
+    let has_primary = recipes.iter().any(|recipe| recipe.primary.is_some());
+    let mut target = ProcessTarget {
+        actions: actions::build(settings, &known, has_primary)?,
+        versions: Vec::new(),
         ports,
         order: table.start,
         has_roles: !table.role.is_empty(),
@@ -159,11 +162,20 @@ fn describe(
         hook_names: hooks.iter().map(|(name, _)| *name).collect::<Vec<_>>().leak(),
         hooks,
         private_tmp: table.private_tmp.unwrap_or(true),
-        names: Arc::new(Names { dir, roster, first_ports, seeds, lists }),
+        names: Arc::new(Names { dir, roster: roster.clone(), first_ports, seeds, lists }),
         recipes,
         protocol,
         clients_of,
-    })
+    };
+    let roles = if table.role.is_empty() { std::slice::from_ref(&common) } else { &table.role[..] };
+    target.versions = versions::build(
+        &target,
+        table.version.as_deref(),
+        &table.upgrade,
+        (roles, common.command.as_ref()),
+        &|role| recipe(role, &common, stop, settings, &known),
+    )?;
+    Ok(target)
 }
 
 fn recipe(

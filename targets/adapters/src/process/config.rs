@@ -93,8 +93,8 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "my.conf": "listen={addr}" }]))]
     pub(super) files: BTreeMap<String, String>,
-    /// The probe that succeeds when a node serves requests: `GET URL`, `tcp ADDRESS`, `log TEXT` or
-    /// `run COMMAND`, optionally followed by ` => ` and steps that read the response.
+    /// The probe that succeeds when a node serves requests: `GET URL`, `POST URL BODY`, `tcp ADDRESS`,
+    /// `log TEXT` or `run COMMAND`, optionally followed by ` => ` and steps that read the response.
     #[schemars(extend("examples" = ["GET http://{addr}/health"]))]
     pub(super) ready: Option<String>,
     /// The user that runs the program. Only root can name another user.
@@ -104,10 +104,53 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["{data}/*.log"]]))]
     pub(super) logs: Vec<String>,
+    /// The name of the version with which nodes begin, for the report and for `upgrade`.
+    #[schemars(extend("default" = "first", "examples" = ["1.4"]))]
+    pub(super) version: Option<String>,
+    /// Later versions of the program in their order, for the fault `upgrade`. Each is a table
+    /// `[[target.upgrade]]`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[{ "version": "1.5", "program": "./server-1.5" }]]))]
+    pub(super) upgrade: Vec<UpgradeConfig>,
+}
+
+/// A later version of the program. Settings that it does not have are those of the first version.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Upgrade")]
+pub(super) struct UpgradeConfig {
+    /// Its name. Entries for different roles may have the same one.
+    #[schemars(extend("examples" = ["1.5"]))]
+    pub(super) version: String,
+    /// The role whose nodes can run it. The default is all nodes.
+    #[schemars(extend("examples" = ["store"]))]
+    pub(super) role: Option<String>,
+    /// The program that replaces the first word of `command`.
+    #[schemars(extend("examples" = ["./server-1.5"]))]
+    pub(super) program: Option<String>,
+    /// The program and its arguments, in place of `program`.
+    #[schemars(extend("examples" = [["./server-1.5", "--listen={addr}"]]))]
+    pub(super) command: Option<Vec<String>>,
+    /// Environment variables to add or to replace.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "CLASSPATH": "/opt/server-1.5/*" }]))]
+    pub(super) env: BTreeMap<String, Text>,
+    /// Configuration files to add or to replace.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "my.conf": "@new.conf.in" }]))]
+    pub(super) files: BTreeMap<String, String>,
+    /// The probe that succeeds when a node of this version serves requests.
+    #[schemars(extend("examples" = ["GET http://{addr}/readyz"]))]
+    pub(super) ready: Option<String>,
+    /// Whether the system supports returning from it to the previous version. Only then does danso
+    /// draw rollbacks.
+    #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
+    pub(super) reversible: bool,
 }
 
 /// A group of nodes. Settings that it does not have are those of `[target]`.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Role")]
 #[schemars(transform = config::READY_TIMEOUT.alias())]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_engine::nemesis::RequiredEffect;
+use danso_engine::nemesis::{RequiredEffect, is_action};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Injection, Plan, Start};
 
@@ -26,7 +26,22 @@ fn planned<'a>(
 /// Why the faults have not tested the system; empty if they have.
 pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
     let mut missing = described(required_without_effect(plan, faults));
+    // An action is expected to fail while a fault affects its node. The run has a warning about those
+    // that never succeeded.
+    let actions = || planned(plan, faults).filter(|(injection, _)| is_action(&injection.fault));
+    let is_required = |(injection, _): (&Injection, _)| {
+        RequiredEffect::from_fault(&injection.fault) == RequiredEffect::Some
+    };
+    let only_actions = !faults.is_empty() && actions().count() == faults.len();
+    if missing.is_empty()
+        && (actions().any(is_required) || only_actions)
+        && actions().all(|(_, fault)| !fault.took_effect())
+    {
+        missing.push("no action succeeded".to_owned());
+        missing.extend(described(actions().map(|(_, fault)| fault)));
+    }
     let drawn = planned(plan, faults)
+        .filter(|(injection, _)| !is_action(&injection.fault))
         .map(|(injection, fault)| (RequiredEffect::from_fault(&injection.fault), fault))
         .filter(|(required, _)| *required != RequiredEffect::Each);
     let without = || drawn.clone().map(|(_, fault)| fault).filter(|fault| !fault.took_effect());
@@ -107,7 +122,8 @@ pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
             && other.start.is_some_and(|began| began <= stop)
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
-    let effective = || faults.iter().filter(|other| other.took_effect());
+    let is_harmless = |other: &FaultReport| other.kind.starts_with("action ");
+    let effective = || faults.iter().filter(|other| other.took_effect() && !is_harmless(other));
     let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }

@@ -31,7 +31,7 @@ pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
 fn report(history: &History, injection: &Injection, notes: &[(Time, &Note)]) -> FaultReport {
     let mut report = FaultReport {
         id: injection.id,
-        kind: injection.fault.label().to_owned().into(),
+        kind: nemesis::label(&injection.fault).into(),
         nodes: Vec::new(),
         start: None,
         stop: None,

@@ -36,6 +36,10 @@ pub(super) fn draw(
             .map_err(|e| spec.blame(None, &format!("ip = v6: {e}")))?;
     }
     let context = DrawContext { nodes, capabilities: &capabilities, load: spec.time };
+    nemesis::check_actions(&context).map_err(|(name, why)| {
+        let path = [danso_adapters::ACTIONS, &name, "nodes"].map(str::to_owned);
+        spec.blame(Some(ErrorSubject::Setting(path.into())), &why)
+    })?;
     let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
     let style = Style::parse(&spec.schedule, &known)
         .map_err(|e| spec.blame(Some(ErrorSubject::Schedule), &e.to_string()))?;

@@ -88,6 +88,7 @@ impl Spec {
     /// Applies everything except `[target]` and `[client]`.
     fn take(&mut self, mut file: TestFile) -> anyhow::Result<()> {
         self.take_inspection(&mut file)?;
+        self.take_actions(file.actions.take())?;
         self.name = file.name.unwrap_or_else(|| std::mem::take(&mut self.name));
         self.seed = file.seed.or(self.seed);
         if let Some(network) = file.network {
@@ -205,9 +206,12 @@ impl Spec {
         if danso_adapters::find(&self.target).is_some() {
             self.declared = true;
             // Names that danso reserves for values it already knows.
-            if let Some(own) = ["dir", "client"].into_iter().find(|own| target.contains_key(*own)) {
-                let why =
-                    format!("unknown field `{own}`: templates have {{dir}}, clients [client]");
+            if let Some(own) =
+                ["dir", "client", "actions"].into_iter().find(|own| target.contains_key(*own))
+            {
+                let why = format!(
+                    "unknown field `{own}`: templates have {{dir}}, clients [client], actions [actions]"
+                );
                 return Err(self.blame(about(own), &why));
             }
             target.insert("dir".to_owned(), self.dir().unwrap_or_default().into());

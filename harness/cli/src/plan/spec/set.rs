@@ -103,7 +103,10 @@ impl Spec {
             ["target", "bug"] if !self.declared => {
                 self.options.insert("bug".to_owned(), value()?);
             }
-            ["target" | "client", _, ..] if self.declared => {
+            ["actions", _, ..] if !self.options.contains_key(danso_adapters::ACTIONS) => {
+                return Err(wrong("the test has no [actions] to change".to_owned()));
+            }
+            ["target" | "client" | "actions", _, ..] if self.declared => {
                 let within = if words[0] == "target" { &words[1..] } else { &words };
                 danso_adapters::remove_other_spelling(&mut self.options, within);
                 let mut options = Value::Map(std::mem::take(&mut self.options));

@@ -68,6 +68,11 @@ pub(crate) struct TestFile {
     #[schemars(with = "serde_json::Value", default, example = &"partition,kill")]
     #[schemars(extend("default" = "none"))]
     pub(super) faults: Option<ChosenFaults>,
+    /// Administrative actions of a system that you describe, for the fault `action` and for hunts.
+    /// Each is a table `[actions.NAME]`.
+    #[schemars(with = "Option<BTreeMap<String, danso_adapters::actions::ActionConfig>>")]
+    #[schemars(example = json!({ "compact": { "run": "POST http://{addr}/compact" } }))]
+    pub(super) actions: Option<toml::Table>,
     /// Commands and SQL queries that run after healing. Each is a table `[[check]]`.
     #[schemars(with = "Option<Vec<danso_adapters::check::CheckConfig>>")]
     #[schemars(example = json!([{ "name": "no orphans", "run": "./orphans.sh", "want": "" }]))]
