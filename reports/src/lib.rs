@@ -72,6 +72,10 @@ pub struct Record<'a> {
 /// The note of a node that exited on its own and is restarted, as the engine writes it.
 const NODE_EXITED: &str = "node-exited";
 
+/// The options of a plan's target with the values chosen from `[settings]`, and with their defaults.
+const SETTINGS: &str = "settings";
+const SETTINGS_SOURCE: &str = "settings source";
+
 impl Record<'_> {
     /// The names of its nodes.
     fn names(&self) -> NodeNames {

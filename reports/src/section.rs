@@ -11,6 +11,7 @@ pub(crate) mod faults;
 pub(crate) mod levels;
 pub(crate) mod nodes;
 pub(crate) mod plots;
+pub(crate) mod points;
 pub(crate) mod reproduce;
 pub(crate) mod system;
 
@@ -43,6 +44,7 @@ pub(crate) const SECTIONS: &[Section] = &[
         render: availability::render,
     },
     Section { id: "faults", title: "Faults", render: faults::render },
+    Section { id: "points", title: "Crash points", render: points::render },
     Section { id: "nodes", title: "Nodes", render: nodes::render },
     Section { id: "checkers", title: "Checkers", render: checkers::render },
     Section { id: "events", title: "Events", render: events::render },

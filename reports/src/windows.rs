@@ -1,6 +1,7 @@
 //! The periods in which faults were active: the background of every plot over time.
 
 use danso_vocab::event::note;
+use danso_vocab::point::POINT_MISSED;
 use danso_vocab::{FaultId, NodeId, Time};
 
 use crate::{NodeNames, Record, inert};
@@ -64,7 +65,7 @@ pub(crate) fn all(record: &Record<'_>) -> Vec<Window> {
 }
 
 /// Notes that may name a fault but do not mark its start.
-const NO_INJECTION: [&str; 9] = [
+const NO_INJECTION: [&str; 10] = [
     note::HEAL,
     note::FAULT_FAILED,
     note::NODE_UP,
@@ -74,6 +75,7 @@ const NO_INJECTION: [&str; 9] = [
     note::NODE_RESUMED,
     note::LEADER,
     note::CLOCK_OFFSET,
+    POINT_MISSED,
 ];
 
 fn from_notes(record: &Record<'_>, end: Time) -> Vec<Window> {

@@ -1,6 +1,7 @@
 //! All events other than operations, in order.
 
 use danso_vocab::event::note;
+use danso_vocab::point::POINTS;
 use maud::{Markup, html};
 
 use crate::section::scroller;
@@ -13,8 +14,9 @@ const MAX_EVENTS: usize = 500;
 const MAX_EXPANDED_EVENTS: usize = 30;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    // Clock readings are shown as a plot, not in this list.
-    let events = || record.history.notes().filter(|(_, _, n)| n.f != note::CLOCK_OFFSET);
+    // Clock readings are shown as a plot and points as a table, not in this list.
+    let is_listed = |name: &str| name != note::CLOCK_OFFSET && name != POINTS;
+    let events = || record.history.notes().filter(move |(_, _, n)| is_listed(&n.f));
     let total = events().count();
     if total == 0 {
         return None;

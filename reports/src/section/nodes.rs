@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_vocab::event::note;
 use danso_vocab::history::Counts;
+use danso_vocab::point::{ARG, POINT_MISSED, VERSION};
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, Note, Time, Value};
 use maud::{Markup, html};
@@ -47,7 +48,7 @@ fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
         for id in &what.nodes {
             ids.insert(*id);
             // The plots, the timeline and the table show clocks and leaders.
-            if what.f != note::CLOCK_OFFSET && what.f != note::LEADER {
+            if ![note::CLOCK_OFFSET, note::LEADER, POINT_MISSED].contains(&&*what.f) {
                 notes.entry(*id).or_default().push((time, what));
             }
         }
@@ -85,14 +86,29 @@ impl Node<'_> {
         self.lane.leads.iter().map(|(from, to)| *to - *from).sum()
     }
 
+    /// The versions that it ran, each with the time of its first start: `3.4, then 3.5 from 4.1 s`.
+    fn versions(&self) -> String {
+        let notes = self.notes.iter().filter(|(_, what)| what.f == VERSION).take(MAX_EVENTS);
+        let words = |(i, (time, what)): (usize, &(Time, &Note))| match i {
+            0 => version(what),
+            _ => format!("then {} from {time}", version(what)),
+        };
+        notes.enumerate().map(words).collect::<Vec<_>>().join(", ")
+    }
+
     fn last(&self) -> Option<NodeState> {
         self.lane.states.last().map(|(_, _, state)| *state)
     }
 }
 
+fn version(note: &Note) -> String {
+    inert::clip(note.value.str().unwrap_or_default(), 60)
+}
+
 fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
     let led = nodes.iter().any(|node| !node.lane.leads.is_empty());
     let requests = nodes.iter().any(|node| node.requests.total() > 0);
+    let versions = nodes.iter().any(|node| node.count(VERSION) > 0);
     // The time before a node's first start does not count as downtime.
     let share = |node: &Node<'_>, part: Duration| {
         let from = node.lane.states.first().map_or(Time::ZERO, |(from, ..)| *from);
@@ -108,6 +124,7 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
                     th .num { "restarts" } th .num { "crashes" }
                     @if led { th .num { "leader" } }
                     @if requests { th .num { "operations" } th .num { "ok" } th .num { "fail" } th .num { "info" } }
+                    @if versions { th { "versions" } }
                 } }
                 tbody {
                     @for node in nodes {
@@ -126,6 +143,7 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
                                     td .num { (percent(n, node.requests.total())) }
                                 }
                             }
+                            @if versions { td .prose { (node.versions()) } }
                         }
                     }
                 }
@@ -192,7 +210,14 @@ fn line(record: &Record<'_>, time: Time, what: &Note, ever_up: &mut bool) -> Mar
             format!("exited: {}", inert::clip(status, 200))
         }
         note::HEAL => "healed".to_owned(),
-        f => inert::clip(f, 60),
+        VERSION => format!("version {}", version(what)),
+        f => {
+            let detail = |name, before| {
+                Some(format!("{before}{}", inert::clip(what.value.get(name)?.str()?, 160)))
+            };
+            let details = [detail("name", " "), detail(ARG, " at ")].into_iter().flatten();
+            inert::clip(f, 60) + &details.collect::<String>()
+        }
     };
     *ever_up |= what.f == note::NODE_UP;
     let stderr = what.value.get("stderr").and_then(|v| v.str()).unwrap_or_default();

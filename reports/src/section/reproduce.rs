@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::time::human;
-use danso_vocab::{Fault, Injection, Plan, Start, Value};
+use danso_vocab::{Fault, Injection, Plan, Start, Value, point};
 use maud::{Markup, html};
 
 use crate::section::{pairs, scroller};
-use crate::{NodeNames, Record, inert};
+use crate::{NodeNames, Record, SETTINGS, SETTINGS_SOURCE, inert};
 
 /// The maximum number of injections; the plan's file has all.
 const MAX_FAULTS: usize = 60;
@@ -36,6 +36,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         }
         @if !results.reproduce.is_empty() { (command(&results.reproduce)) }
         (pairs(&plan_summary(plan)))
+        (settings(plan))
         (choices(&format!("Options of {target}"), &plan.target.options))
         (choices(&format!("Parameters of {workload}"), &plan.workload.params))
         (schedule(plan))
@@ -79,13 +80,30 @@ fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
     ]
 }
 
+/// The values that were chosen from the test's `[settings]`.
+fn settings(plan: &Plan) -> Markup {
+    let options = &plan.target.options;
+    let defaults = options.get(SETTINGS_SOURCE).and_then(|source| source.get("defaults"));
+    let row = |(name, value): (&String, &Value)| {
+        let default = defaults.and_then(|all| all.get(name)).filter(|default| *default != value);
+        let default = default.map(|default| format!(" (default: {})", inert::clip(default, 200)));
+        (inert::clip(name, 60), inert::clip(value, 200) + &default.unwrap_or_default())
+    };
+    html! {
+        @if let Some(chosen) = options.get(SETTINGS).and_then(Value::map) {
+            h3 { "Settings" }
+            (pairs(&chosen.iter().map(row).collect::<Vec<_>>()))
+        }
+    }
+}
+
 /// Names and values that the user can change.
 fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
     let row = |(name, value): (&String, &Value)| {
         let value = if value.is_nil() { "–".to_owned() } else { inert::clip(value, 200) };
         (inert::clip(name, 60), value)
     };
-    let rows: Vec<_> = chosen.iter().map(row).collect();
+    let rows: Vec<_> = chosen.iter().filter(|(name, _)| is_option(name)).map(row).collect();
     html! {
         @if !rows.is_empty() {
             details open[rows.len() <= MAX_EXPANDED_OPTIONS] {
@@ -94,6 +112,10 @@ fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
             }
         }
     }
+}
+
+fn is_option(name: &str) -> bool {
+    name != SETTINGS && name != SETTINGS_SOURCE
 }
 
 /// A duration from the user's settings, so usually a round one.
@@ -134,7 +156,10 @@ fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> 
             td { (inert::clip(kind, 40)) }
             td { (names.selected(fault, " ")) }
             td { (match start {
-                Start::At(time) => time.to_string(),
+                Start::At(time) => match args.get(point::ARG).and_then(Value::str) {
+                    Some(point) => format!("at “{}”, from {time}", inert::clip(point, 160)),
+                    None => time.to_string(),
+                },
                 Start::OnLog { from, text, delay } => {
                     let text = inert::clip(text, 80);
                     format!("{} after a node logs “{text}”, from {from}", plain(*delay))

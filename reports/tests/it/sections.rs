@@ -1,7 +1,8 @@
 //! The exact text of each section of the page.
 
 use danso_reports::Stamped;
-use danso_vocab::{Finding, Time, Verdict};
+use danso_vocab::point::{self, PointRow, PointTable};
+use danso_vocab::{Event, FaultId, Finding, History, NodeId, Note, Time, Value, Verdict};
 
 use crate::sample::{self, Sample};
 
@@ -189,6 +190,55 @@ fn an_anomaly_shows_what_all_nodes_printed_around_it() {
     let anomalies = section(&sample, "anomalies");
     has(&anomalies, &format!("{time} | n2 | first | {time} | n1 | second"));
     assert!(!anomalies.iter().any(|words| words == "far"));
+}
+
+/// The valid sample with a history of these notes, one each second.
+fn with_notes(notes: Vec<Note>) -> Sample {
+    let times = (1..).map(|second| Time(second * 1_000_000_000));
+    let history = History::from_events(times.zip(notes.into_iter().map(Event::Note))).unwrap();
+    Sample { history, ..sample::valid() }
+}
+
+#[test]
+fn points_stand_with_the_faults_that_began_at_them() {
+    let row = |node, point: &str, count| PointRow {
+        node: NodeId(node),
+        point: point.parse().unwrap(),
+        count,
+        during_start: 0,
+        samples: vec![point::Sample { nth: 1, time: Time(500_000_000), during_start: false }],
+    };
+    let rows =
+        vec![row(1, "write wal/log", 40), row(3, "write wal/log", 2), row(3, "rename <new>", 3)];
+    let hit = [("point", "rename <new>"), ("after", "unlink log"), ("source", "n3")];
+    let sample = with_notes(vec![
+        Note::new("kill", Value::from_entries(hit.map(|(name, text)| (name, text.into()))))
+            .fault(FaultId(1)),
+        Note::new(point::POINT_MISSED, Value::from_entries([("point", "write log".into())]))
+            .fault(FaultId(0)),
+        Note::new(point::POINTS, PointTable { rows, omitted: 0 }.to_value()),
+    ]);
+    let points = section(&sample, "points");
+    assert!(points[1].starts_with("1 of 2 crash points tried"), "{points:?}");
+    has(&points, "rename &lt;new&gt; | 3 | n3 | 0.500 s");
+    assert!(points.iter().any(|words| words.ends_with("kill before call 1 of n3, after")));
+    has(&points, "write wal/log | 42 | n1 n3 | 0.500 s");
+    has(&points, "F0 partition: call 1 was not reached while the fault was armed");
+    assert!(!sample::valid().html().contains("Crash points"));
+}
+
+#[test]
+fn nodes_show_their_versions_and_the_plan_its_settings() {
+    let version = |name: &str| Note::new(point::VERSION, name).nodes([NodeId(2)]);
+    let mut sample = with_notes(vec![version("3.4"), version("3.5"), version("3.4")]);
+    has(&section(&sample, "nodes"), "3.4, then 3.5 from 2.000 s, then 3.4 from 3.000 s");
+
+    let settings = |count: i64| Value::from_entries([("count", count.into()), ("size", 7.into())]);
+    let options = &mut sample.plan.as_mut().unwrap().target.options;
+    options.insert("settings".into(), settings(10));
+    options.insert("settings source".into(), Value::from_entries([("defaults", settings(500))]));
+    has(&section(&sample, "reproduce"), "Settings | count | 10 (default: 500) | size | 7");
+    assert!(!sample.html().contains("settings source"));
 }
 
 #[test]

@@ -53,6 +53,7 @@ fn settings(plan: &Plan) -> BTreeMap<String, String> {
     put("expect.ok-rate", expect.ok_rate.to_string());
     put("expect.min-ops", expect.min_ops.to_string());
     let options = plan.target.options.iter().map(|(name, value)| ("options", name, value));
+    let options = options.filter(|(_, name, _)| *name != crate::SETTINGS_SOURCE);
     let params = plan.workload.params.iter().map(|(name, value)| ("params", name, value));
     for (kind, name, value) in options.chain(params) {
         put(&format!("{kind}.{name}"), value.to_string());

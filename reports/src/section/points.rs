@@ -1,0 +1,109 @@
+//! The crash points that the nodes reached, and the faults that began at them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_vocab::point::{self, PointTable};
+use danso_vocab::{FaultId, NodeId, Note, Time, Value};
+use maud::{Markup, html};
+
+use crate::label::number;
+use crate::section::scroller;
+use crate::{Record, inert, link};
+
+/// The maximum numbers of rows, and of faults in one; the history has all.
+const MAX_POINTS: usize = 300;
+const MAX_FAULTS: usize = 12;
+
+/// One point, on all nodes.
+#[derive(Default)]
+struct Row<'r> {
+    count: u64,
+    nodes: BTreeSet<NodeId>,
+    first: Option<Time>,
+    /// The notes of the faults that began at it, or waited for it in vain.
+    faults: Vec<(FaultId, Time, &'r Note)>,
+}
+
+pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+    let table = PointTable::from_history(record.history)?;
+    let mut rows: Vec<_> = rows(record, &table).into_iter().collect();
+    rows.sort_by_key(|(_, row)| (row.faults.is_empty(), row.count));
+    if rows.is_empty() {
+        return Some(
+            html! { p .none { "No node changed a file of its data directory or wrote to a peer." } },
+        );
+    }
+    let reached = rows.iter().filter(|(_, row)| row.count > 0).count();
+    let has_begun = |row: &Row<'_>| row.faults.iter().any(|(.., n)| n.f != point::POINT_MISSED);
+    let tried = rows.iter().filter(|(_, row)| has_begun(row)).count();
+    let content = html! {
+        table {
+            thead { tr { th { "point" } th .num { "calls" } th { "nodes" } th .num { "first" } th { "faults at this point" } } }
+            tbody {
+                @for (point, row) in rows.iter().take(MAX_POINTS) {
+                    tr {
+                        th scope="row" { code { (inert::clip(point, 160)) } }
+                        td .num { (number(row.count)) }
+                        td { (record.names().join(&Vec::from_iter(row.nodes.iter().copied()), " ")) }
+                        td .num { @if let Some(time) = row.first { (time) } @else { "never" } }
+                        td .prose {
+                            @for (id, time, note) in row.faults.iter().take(MAX_FAULTS) {
+                                div { (fault(record, *id, *time, note)) }
+                            }
+                            @if row.faults.len() > MAX_FAULTS { "… and " (row.faults.len() - MAX_FAULTS) " more" }
+                        }
+                    }
+                }
+            }
+        }
+    };
+    Some(html! {
+        p { (tried) " of " (reached) " crash points tried in this run. Those with a fault come first, then the rare ones." }
+        (scroller("Crash points", &content))
+        @if rows.len() > MAX_POINTS { p .none { "… and " (rows.len() - MAX_POINTS) " more in the history." } }
+        @if table.omitted > 0 {
+            p .warning { (number(table.omitted)) " calls are missing here, because a node had too many different points." }
+        }
+    })
+}
+
+fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<String, Row<'r>> {
+    let mut rows: BTreeMap<String, Row<'r>> = BTreeMap::new();
+    for reached in &table.rows {
+        let row = rows.entry(reached.point.to_string()).or_default();
+        row.count = row.count.saturating_add(reached.count);
+        row.nodes.insert(reached.node);
+        row.first = row.first.into_iter().chain([reached.first()]).min();
+    }
+    let recorded = table.points();
+    for (_, time, note) in record.history.notes() {
+        let (Some(id), Some(written)) = (note.fault, text(note, point::ARG)) else { continue };
+        // A point that was missed has the name from the plan, which may leave out directories.
+        let named = written.parse::<point::Point>().ok().filter(|_| !rows.contains_key(written));
+        let matching = named.and_then(|named| recorded.iter().find(|point| named.matches(point)));
+        let name = matching.map_or_else(|| written.to_owned(), ToString::to_string);
+        rows.entry(name).or_default().faults.push((id, time, note));
+    }
+    rows
+}
+
+fn text<'n>(note: &'n Note, field: &str) -> Option<&'n str> {
+    note.value.get(field)?.str()
+}
+
+/// `F2 kill, at call 3 of n1, after unlink log`.
+fn fault(record: &Record<'_>, id: FaultId, time: Time, note: &Note) -> Markup {
+    let reported = record.results.faults.iter().find(|fault| fault.id == id);
+    let nth = note.value.get("nth").and_then(Value::int).unwrap_or(1);
+    let kind = reported.map(|fault| inert::clip(&fault.kind, 40)).unwrap_or_default();
+    if note.f == point::POINT_MISSED {
+        return html! { (id) " " (kind) ": call " (nth) " was not reached while the fault was armed" };
+    }
+    let end = reported.and_then(|fault| fault.stop).unwrap_or(time).max(time);
+    let source = text(note, "source").and_then(|name| name.parse().ok());
+    html! {
+        (link::span(record, time, end, id.to_string())) " " (kind) " before call " (nth)
+        @if let Some(node) = source { " of " (record.names().name(node)) }
+        @if let Some(before) = text(note, "after") { ", after " code { (inert::clip(before, 160)) } }
+    }
+}
