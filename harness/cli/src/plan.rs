@@ -9,6 +9,7 @@ pub(crate) mod parts;
 pub(crate) mod planner;
 pub(crate) mod saga;
 pub(crate) mod schema;
+pub(crate) mod settings;
 pub(crate) mod spec;
 
 use danso_vocab::Plan;
@@ -22,8 +23,9 @@ pub(crate) fn headline(plan: &Plan) -> String {
         None => String::new(),
     };
     let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
+    let settings = settings::described(plan).map_or_else(String::new, |it| format!("; {it}"));
     format!(
-        "seed {}: {} of {}{bug}, {} doing {} at {rate} for {:?}, {}",
+        "seed {}: {} of {}{bug}, {} doing {} at {rate} for {:?}, {}{settings}",
         plan.seed,
         count(plan.target.nodes().into(), "node"),
         plan.system(),

@@ -12,7 +12,7 @@ mod http;
 #[cfg(feature = "mysql")]
 pub(crate) mod mysql;
 pub(crate) mod nats;
-mod op;
+pub(crate) mod op;
 #[cfg(feature = "postgres")]
 mod postgres;
 pub(crate) mod query;

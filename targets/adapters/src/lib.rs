@@ -9,6 +9,7 @@
 //! | [`actions`] | administrative actions: `[actions]` |
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
 //! | `template` | `{ip}`, `{key|base64}`: placeholders and their values |
+//! | [`placeholder`] | the same for the values of `[settings]` |
 //! | `pipeline` | `json | at /value | int`: the meaning of a response |
 //! | `tls`, `secret` | how connections are secured, `{env:PASSWORD}`: what plans do not contain |
 //! | `transport` | HTTP over either |
@@ -32,6 +33,7 @@ mod kubernetes;
 mod maelstrom;
 mod names;
 mod pipeline;
+pub mod placeholder;
 mod probe;
 mod process;
 mod program;

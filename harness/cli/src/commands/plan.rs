@@ -12,6 +12,7 @@ use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
 use crate::common::text::as_toml;
 use crate::plan::lookup;
+use crate::plan::settings::SOURCE;
 use crate::plan::spec::Spec;
 use crate::plan::{headline, planner};
 use crate::terminal::say;
@@ -70,7 +71,7 @@ fn described(plan: &Plan) -> Vec<String> {
     };
     lines.extend(settings(
         &plan.target.options,
-        &["client", "dir", "actions", InspectionRequest::OPTION],
+        &["client", "dir", "actions", InspectionRequest::OPTION, SOURCE],
     ));
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();

@@ -1,22 +1,20 @@
 //! [`HuntedSystem`]: the system to hunt in, and the ways to use it. Draws the plans of its runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_engine::capabilities::Capabilities;
-use danso_engine::nemesis::{self, DrawContext, NEMESES, Nemesis, Style};
-use danso_engine::network::{self, Choice};
-use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Verdict};
+use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
+use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
 use super::leader_outage::leader_outage;
-use crate::check::budget::Budget;
+use super::mode::Mode;
+use super::selection::Selection;
 use crate::common::error::usage;
-use crate::common::observer::Silent;
 use crate::plan::options::TestOptions;
-use crate::plan::parts::Parts;
 use crate::plan::planner;
-use crate::plan::spec::{Faults, Spec, is_test_file};
-use crate::run::live_check::LiveCheck;
+use crate::plan::settings::fill::Choice;
+use crate::plan::spec::{Faults, Spec};
 
 /// How long the load of a bundled target lasts.
 const DEFAULT_LOAD: Duration = Duration::from_secs(10);
@@ -55,16 +53,6 @@ pub(super) struct HuntedSystem {
     recovery: Duration,
 }
 
-/// A way to use the system.
-struct Mode {
-    spec: Spec,
-    capabilities: Capabilities,
-    /// The kinds of faults that the system tolerates in this mode.
-    kinds: Vec<String>,
-    /// Whether its histories can be checked during the run.
-    live: bool,
-}
-
 impl HuntedSystem {
     /// The system in these arguments.
     ///
@@ -75,64 +63,57 @@ impl HuntedSystem {
             let why = "a plan is a single run: `danso replay` repeats it";
             return Err(usage(format!("{}: {why}", options.test)));
         }
-        let mut spec = Spec::from_options(options)?;
-        let from_file = spec.declared || is_test_file(&options.test);
-        // Whatever the file expects of its own schedule.
-        spec.verdict = Verdict::Valid;
-        spec.anomalies.clear();
-        if matches!(spec.faults, Faults::Requests(_)) {
-            spec.faults = Faults::Auto;
-        }
-        if options.time.is_none() {
-            spec.time = if from_file { spec.time.min(MAX_LOAD) } else { DEFAULT_LOAD };
-        }
+        let Selection { name, from_file, tests, left_out } = Selection::new(options)?;
+        let styles = || tests.iter().flat_map(|test| test.spec.schedule.keys());
         let mut system = HuntedSystem {
-            name: spec.name.clone(),
+            name,
             kinds: BTreeSet::new(),
-            left_out: Vec::new(),
+            left_out,
             modes: Vec::new(),
             free_rate: options.rate.is_none(),
             free_clients: options.processes.is_none(),
             free_time: options.time.is_none() && !from_file,
-            free_style: spec.schedule.keys().all(|key| key == "nodes" || key == "spare"),
+            free_style: styles().all(|key| key == "nodes" || key == "spare"),
             recovery: Duration::ZERO,
         };
-        for spec in modes(&spec, options, from_file) {
-            let name = spec.name.clone();
-            match system.add(spec) {
-                // Not every machine has the faults of every mode.
-                Err(why) if !system.modes.is_empty() => {
-                    system.left_out.push(format!("{name}: {why}"));
-                }
-                added => added?,
+        for mut test in tests {
+            if options.time.is_none() {
+                let time = &mut test.spec.time;
+                *time = if from_file { MAX_LOAD.min(*time) } else { DEFAULT_LOAD };
             }
+            let mut mode = match Mode::new(&test) {
+                // Not every machine has the programs and faults of every mode.
+                Err(why) if !system.modes.is_empty() => {
+                    system.left_out.push(format!("{}: {why}", test.spec.name));
+                    continue;
+                }
+                mode => mode?,
+            };
+            mode.add_settings(&test)?;
+            for why in &mode.left_out {
+                if !system.left_out.contains(why) {
+                    system.left_out.push(why.clone());
+                }
+            }
+            system.kinds.extend(mode.sizes.iter().flat_map(|size| size.kinds.clone()));
+            system.modes.push(mode);
         }
         Ok(system)
     }
 
-    fn add(&mut self, spec: Spec) -> anyhow::Result<()> {
-        let plan = planner::draw(&spec, 0)?;
-        let parts = Parts::new(&plan)?;
-        parts.target.fits().map_err(usage)?;
-        let choice: Choice = plan.network.parse().map_err(usage)?;
-        let backend = network::choose(choice).map_err(usage)?;
-        let capabilities = Capabilities::for_target(backend, &*parts.target);
-        let nodes = NodeId::all(plan.target.nodes());
-        let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: spec.time };
-        let kinds: Vec<String> = match &spec.faults {
-            Faults::Kinds(names) => names.clone(),
-            Faults::Auto | Faults::Requests(_) => {
-                let usual = NEMESES.iter().filter(|n| n.chosen_by_auto());
-                let here =
-                    |n: &&&Nemesis| nemesis::available(n, &BTreeMap::new(), &context).is_ok();
-                let usual = usual.filter(here).map(|n| n.kind().to_owned());
-                usual.chain(spec.more_faults.iter().cloned()).collect()
-            }
-        };
-        self.kinds.extend(kinds.iter().cloned());
-        let live = LiveCheck::from_parts(&parts, &Budget::with_defaults(&Silent)).is_ok();
-        self.modes.push(Mode { spec, capabilities, kinds, live });
-        Ok(())
+    /// The mode of a plan, if this hunt has it.
+    pub(super) fn mode_of(&self, plan: &Plan) -> Option<usize> {
+        self.modes.iter().position(|mode| mode.spec.name == plan.name)
+    }
+
+    /// The kinds of faults that a mode tolerates with this number of nodes.
+    pub(super) fn kinds_of(&self, mode: usize, nodes: u16) -> &[String] {
+        &self.modes[mode].size(nodes).kinds
+    }
+
+    /// What can be done to this number of nodes in a mode.
+    pub(super) fn capabilities(&self, mode: usize, nodes: u16) -> &Capabilities {
+        &self.modes[mode].size(nodes).capabilities
     }
 
     /// The number of modes.
@@ -152,7 +133,7 @@ impl HuntedSystem {
             return;
         }
         self.recovery = time;
-        let unknown = |mode: &&mut Mode| mode.capabilities.failure_timeout.is_none();
+        let unknown = |mode: &&mut Mode| mode.sizes[0].capabilities.failure_timeout.is_none();
         for mode in self.modes.iter_mut().filter(unknown) {
             let failover = format!("{}ms", time.as_millis()).into();
             mode.spec.schedule.insert("failover".to_owned(), failover);
@@ -164,20 +145,43 @@ impl HuntedSystem {
         self.modes[0].spec.time
     }
 
-    /// Draws the plan of a run; one that is not `plain` has a load and a style of its own.
+    /// Draws the plan of a run; one that is not `plain` has a load and a style of its own. Only the
+    /// plain plan of the first mode has the default settings.
     ///
     /// # Errors
     /// If it cannot be drawn.
     pub(super) fn draw(&self, mode: usize, plain: bool, rng: &Rng) -> anyhow::Result<Plan> {
-        let usual = &self.modes[mode].spec;
+        let choice = match plain && mode == 0 {
+            true => Choice::new(),
+            false => self.modes[mode].draw_settings(&rng.split("settings")),
+        };
+        self.draw_with(mode, &choice, plain, rng)
+    }
+
+    /// Draws the plan of a run with the settings and the number of nodes of `parent`.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(super) fn draw_like(&self, mode: usize, parent: &Plan, rng: &Rng) -> anyhow::Result<Plan> {
+        self.draw_with(mode, &self.modes[mode].settings_of(parent), false, rng)
+    }
+
+    fn draw_with(
+        &self,
+        mode: usize,
+        choice: &Choice,
+        plain: bool,
+        rng: &Rng,
+    ) -> anyhow::Result<Plan> {
+        let usual = self.modes[mode].spec_with(choice);
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
         if plain {
-            return planner::draw(usual, seed);
+            return planner::draw(&usual, seed);
         }
-        let varied = self.varied(mode, &mut rng.split("load"));
+        let varied = self.varied(mode, usual.clone(), &mut rng.split("load"));
         // The load may be too short for the faults that were chosen.
-        planner::draw(&varied, seed).or_else(|_| planner::draw(usual, seed))
+        planner::draw(&varied, seed).or_else(|_| planner::draw(&usual, seed))
     }
 
     /// Gives a plan long faults of the leader instead of its faults; the kinds take turns. `None` if
@@ -192,8 +196,8 @@ impl HuntedSystem {
         plan: &Plan,
         rng: &mut Rng,
     ) -> anyhow::Result<Option<Plan>> {
-        let Mode { capabilities, kinds, .. } = &self.modes[mode];
         let nodes = plan.target.nodes();
+        let (capabilities, kinds) = (self.capabilities(mode, nodes), self.kinds_of(mode, nodes));
         let request = match capabilities.failure_timeout {
             Some(_) => None,
             None => leader_outage(kinds, turn, &plan.load, nodes, rng),
@@ -205,8 +209,7 @@ impl HuntedSystem {
         self.with_faults(mode, plan.clone(), faults).map(Some)
     }
 
-    fn varied(&self, mode: usize, rng: &mut Rng) -> Spec {
-        let mut spec = self.modes[mode].spec.clone();
+    fn varied(&self, mode: usize, mut spec: Spec, rng: &mut Rng) -> Spec {
         let halves = [1, 2, 4];
         let mut scaled = |usual: u32, free: bool| {
             let halves = rng.pick(&halves).copied().filter(|_| free).unwrap_or(2);
@@ -220,7 +223,10 @@ impl HuntedSystem {
         if spec.faults == Faults::Auto && self.free_style {
             match rng.below(4) {
                 0 => drop(spec.schedule.insert("swarm".to_owned(), true.into())),
-                1 => spec.faults = Faults::Kinds(few(&self.modes[mode], rng)),
+                1 => {
+                    let kinds = self.kinds_of(mode, spec.nodes.unwrap_or_default());
+                    spec.faults = Faults::Kinds(few(kinds, &spec.more_faults, rng));
+                }
                 // Sequences of faults need several kinds.
                 _ => {}
             }
@@ -247,7 +253,8 @@ impl HuntedSystem {
         plan: Plan,
         mut faults: Vec<Injection>,
     ) -> anyhow::Result<Plan> {
-        let Mode { spec, capabilities, .. } = &self.modes[mode];
+        let spec = &self.modes[mode].spec;
+        let capabilities = self.capabilities(mode, plan.target.nodes());
         let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
         let mut style = Style::parse(&spec.schedule, &known).map_err(usage)?;
         style.at_once = style.at_once.or(Some(DERIVED_AT_ONCE));
@@ -264,40 +271,21 @@ impl HuntedSystem {
 
 /// One to three kinds of faults: some bugs need the same few again and again. Those that only this
 /// mode tolerates and those that most bugs need are chosen more often.
-fn few(mode: &Mode, rng: &mut Rng) -> Vec<String> {
-    let usual = PRINCIPAL_KINDS.iter().filter(|kind| mode.kinds.iter().any(|known| known == *kind));
+fn few(kinds: &[String], more_faults: &[String], rng: &mut Rng) -> Vec<String> {
+    let usual = PRINCIPAL_KINDS.iter().filter(|kind| kinds.iter().any(|known| known == *kind));
     let usual: Vec<String> = usual.map(ToString::to_string).collect();
-    let own = if rng.chance(3, 4) { rng.pick(&mode.spec.more_faults) } else { None };
+    let own = if rng.chance(3, 4) { rng.pick(more_faults) } else { None };
     let mut few: Vec<&String> = own.into_iter().collect();
     let more = rng.below(3);
     if few.is_empty() || more > 0 {
         few.extend(rng.pick(&usual));
     }
     if few.is_empty() || more > 1 {
-        few.extend(rng.pick(&mode.kinds));
+        few.extend(rng.pick(kinds));
     }
     few.sort();
     few.dedup();
     few.into_iter().cloned().collect()
-}
-
-/// The ways to use the system: the modes of a bundled target, unless the user chooses settings; the
-/// file's for one that a file describes.
-fn modes(spec: &Spec, options: &TestOptions, from_file: bool) -> Vec<Spec> {
-    let bug = options.bug.as_deref().is_some_and(|bug| bug != "none");
-    let set = options.set.iter().any(|set| !set.starts_with("expect."));
-    let chosen = bug || set || options.workload.is_some() || !options.params.is_empty();
-    let target = danso_targets::find(&spec.target).ok().filter(|_| !from_file && !chosen);
-    let Some(target) = target else { return vec![spec.clone()] };
-    let of = |(i, mode): (usize, &danso_targets::Mode)| {
-        let mut own = spec.clone();
-        own.select(mode);
-        if i > 0 {
-            own.name = format!("{}-{}", spec.name, mode.name);
-        }
-        own
-    };
-    target.modes.iter().enumerate().map(of).collect()
 }
 
 #[cfg(test)]

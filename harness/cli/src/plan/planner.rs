@@ -6,6 +6,7 @@ mod declared;
 pub(crate) mod expect;
 mod faults;
 mod saga;
+mod settings;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -124,6 +125,14 @@ pub(crate) fn draw(spec: &Spec, seed: u64) -> anyhow::Result<Plan> {
 /// # Errors
 /// As [`draw`].
 pub(crate) fn draw_with(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> {
+    let (spec, chosen) = spec.filled();
+    let mut plan = draw_filled(&spec, own, seed)?;
+    settings::store(chosen, &mut plan);
+    Ok(plan)
+}
+
+/// Draws the plan of a request whose settings are filled in.
+fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> {
     let is_saga =
         own.workload.is_none() && spec.workload.as_deref() == Some(danso_workloads::saga::NAME);
     let completed = is_saga.then(|| saga::complete(spec)).transpose()?;

@@ -2,12 +2,15 @@
 //! Errors name file, line, column and the most similar valid name.
 
 mod actions;
+mod extends;
 mod file;
+mod hunt;
 mod inspection;
 mod mode;
 pub(crate) mod places;
 pub(crate) mod saga;
 mod set;
+mod settings;
 pub(crate) mod tables;
 pub(crate) mod text;
 mod values;
@@ -25,6 +28,8 @@ use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 
 use self::places::Places;
+use self::settings::Setting;
+use self::tables::HuntTable;
 use crate::common::error::usage;
 use crate::plan::embedded;
 use crate::plan::options::TestOptions;
@@ -61,6 +66,11 @@ pub(crate) struct Spec {
     pub(crate) min_ops: u64,
     /// The share of operations that must succeed during each fault.
     pub(crate) fault_ok_rate: Option<f64>,
+    /// The table `[settings]`.
+    pub(crate) settings: BTreeMap<String, Setting>,
+    hunt: HuntTable,
+    /// The file at whose folder paths begin.
+    target_file: Option<String>,
     /// The checks, and what to look for in logs and assertions.
     inspection: InspectionRequest,
     /// The positions of settings in the test file, to report errors at the right line.
@@ -162,6 +172,9 @@ impl Spec {
             ok_rate: 0.8,
             min_ops: 1,
             fault_ok_rate: None,
+            settings: BTreeMap::new(),
+            hunt: HuntTable::default(),
+            target_file: None,
             inspection: InspectionRequest::default(),
             places: None,
             requested: Vec::new(),
@@ -215,6 +228,7 @@ impl Spec {
             self.select_mode_of(bug);
         }
         self.network = options.network.clone().unwrap_or_else(|| self.network.clone());
+        self.finish_settings()?;
         self.validate().map_err(|e| self.blame(None, &e))
     }
 

@@ -20,7 +20,7 @@ const NAMES: &[(&str, &str)] = &[
 
 /// Short for `value.service`: the service whose effects a saga reads. Steps may save a value under
 /// this name, which then replaces it.
-pub(super) const SERVICE: &str = "service";
+pub(crate) const SERVICE: &str = "service";
 
 /// Whether there is such a name.
 pub(crate) fn knows(name: &str) -> bool {

@@ -7,6 +7,7 @@ use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
 use serde::Deserialize;
 
+use super::extends::MergedFile;
 use super::places::Places;
 use super::tables::{
     ChosenFaults, ExpectTable, FaultTable, LoadTable, OneOrMore, ResilienceTable, TestFile,
@@ -47,8 +48,10 @@ impl Spec {
     /// # Errors
     /// If it cannot be read or contains an error.
     pub(super) fn from_file(path: &str) -> anyhow::Result<Spec> {
-        let places = text::read(path)?;
-        let mut file: TestFile = text::parse(&places)?;
+        let merged = MergedFile::read(path)?;
+        let mut file = merged.tables()?;
+        let MergedFile { places, target_file, own_settings, .. } = merged;
+        let settings = std::mem::take(&mut file.settings);
         let stem = Path::new(path).file_stem().map(|s| s.to_string_lossy().into_owned());
         let mut spec = Spec::bundled("");
         spec.name = stem.unwrap_or_default();
@@ -56,17 +59,19 @@ impl Spec {
             usage(format!("{}: missing table [target]: it names the system to test", places.at(0)))
         })?;
         spec.places = Some(places);
+        spec.target_file = Some(target_file);
         spec.describe(target, file.client.take())?;
         // Without any, no fault is injected.
         spec.faults = Faults::Requests(Vec::new());
         spec.take_target_assertions();
         spec.take(file)?;
+        spec.take_settings(&settings, &own_settings)?;
         Ok(spec)
     }
 
-    /// The folder of the test file, if there is one.
+    /// The folder of the test file, if there is one; with `extends`, of the one with `target.kind`.
     pub(crate) fn dir(&self) -> Option<String> {
-        let file = std::path::absolute(&self.places.as_ref()?.file).ok();
+        let file = std::path::absolute(self.target_file.as_ref()?).ok();
         let folder = file.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
         Some(folder.to_string_lossy().into_owned())
     }
@@ -81,11 +86,15 @@ impl Spec {
             let file = &typed.file;
             return Err(usage(format!("{file}: set one field at a time, as in target.nodes=5")));
         }
+        if file.extends.is_some() || !file.without.is_empty() || !file.settings.is_empty() {
+            let why = "only a test file can say this; for a setting write settings.NAME=VALUE";
+            return Err(usage(format!("{}: {why}", typed.file)));
+        }
         self.given(path, typed);
         self.take(file)
     }
 
-    /// Applies everything except `[target]` and `[client]`.
+    /// Applies everything except `[target]`, `[client]` and `[settings]`.
     fn take(&mut self, mut file: TestFile) -> anyhow::Result<()> {
         self.take_inspection(&mut file)?;
         self.take_actions(file.actions.take())?;
@@ -103,6 +112,7 @@ impl Spec {
         self.take_faults(file.fault, file.faults)?;
         self.schedule.extend(schedule);
         self.take_load(file.load)?;
+        self.take_hunt(file.hunt);
         self.take_expect(file.expect)
     }
 

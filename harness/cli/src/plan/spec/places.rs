@@ -1,5 +1,6 @@
 //! [`Places`]: the positions of settings in a test file, to report errors at the right line.
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
 use toml::Spanned;
@@ -12,17 +13,24 @@ pub(crate) struct Places {
     pub(crate) file: String,
     pub(crate) text: String,
     typed: bool,
+    /// The file that it extends.
+    base: Option<Box<Places>>,
 }
 
 impl Places {
     /// The text of this file.
     pub(crate) fn new(file: &str, text: String) -> Places {
-        Places { file: file.to_owned(), text, typed: false }
+        Places { file: file.to_owned(), text, typed: false, base: None }
     }
 
     /// The text typed for this option.
     pub(crate) fn typed(option: &str, text: &str) -> Places {
-        Places { file: option.to_owned(), text: text.to_owned(), typed: true }
+        Places { file: option.to_owned(), text: text.to_owned(), typed: true, base: None }
+    }
+
+    /// This file, which takes over the settings of `base`.
+    pub(super) fn extending(self, base: Places) -> Places {
+        Places { base: Some(Box::new(base)), ..self }
     }
 
     /// `file:line:column` of a setting that this message is about. If it is not in the file, that
@@ -30,16 +38,18 @@ impl Places {
     /// if the name is unknown, otherwise that of the value.
     pub(crate) fn blame(&self, path: &[&str], message: &str) -> String {
         let unknown = message.strip_prefix("unknown field `").and_then(|m| m.split('`').next());
-        let found = match unknown {
-            Some(name) => {
-                let inner: Vec<&str> = path.iter().copied().chain([name]).collect();
-                let known = path.last() == Some(&name);
-                let path = if known { path } else { &inner };
-                find(&self.text, path).map(|found| found.key)
-            }
-            None => find(&self.text, path).map(|found| found.value),
-        };
-        self.at(found.map_or(0, |at| at.start))
+        let mut path = path.to_vec();
+        if let Some(name) = unknown.filter(|name| path.last() != Some(name)) {
+            path.push(name);
+        }
+        // Of the files that have the longest part of the path, the first overrides the others.
+        let files = std::iter::successors(Some(self), |file| file.base.as_deref());
+        let found = files.filter_map(|file| Some((file, find(&file.text, &path)?)));
+        match found.min_by_key(|(_, found)| Reverse(found.depth)) {
+            Some((file, found)) if unknown.is_some() => file.at(found.key.start),
+            Some((file, found)) => file.at(found.value.start),
+            None => self.at(0),
+        }
     }
 
     /// `file:line:column` of a byte; for typed text only the column, if it contains more than one
@@ -63,15 +73,17 @@ struct Found {
     key: Range<usize>,
     /// The position of its key, if the value is a table of several lines.
     value: Range<usize>,
+    /// How many keys of its path exist.
+    depth: usize,
 }
 
 impl Found {
-    fn new(key: Range<usize>, value: &Spanned<DeValue<'_>>) -> Found {
+    fn new(key: Range<usize>, value: &Spanned<DeValue<'_>>, depth: usize) -> Found {
         let at = match value.get_ref() {
             DeValue::Table(_) => key.clone(),
             _ => value.span(),
         };
-        Found { key, value: at }
+        Found { key, value: at, depth }
     }
 }
 
@@ -80,7 +92,7 @@ fn find(text: &str, path: &[&str]) -> Option<Found> {
     let table = DeTable::parse(text).ok()?.into_inner();
     let (first, rest) = path.split_first()?;
     let (key, mut value) = table.get_key_value(*first)?;
-    let mut found = Found::new(key.span(), value);
+    let mut found = Found::new(key.span(), value, 1);
     for name in rest {
         let (key, next) = match value.get_ref() {
             DeValue::Table(table) => match table.get_key_value(*name) {
@@ -93,7 +105,7 @@ fn find(text: &str, path: &[&str]) -> Option<Found> {
             },
             _ => break,
         };
-        found = Found::new(key, next);
+        found = Found::new(key, next, found.depth + 1);
         value = next;
     }
     Some(found)

@@ -80,6 +80,11 @@ impl Spec {
                 let why = "the test has no table [workload]; a bundled workload has params.NAME";
                 return Err(wrong(why.to_owned()));
             }
+            ["settings", name] => {
+                let values = parsed.as_ref().ok().and_then(|table| table.get("v"));
+                let values = values.filter(|value| !value.is_float()).cloned();
+                self.set_setting(name, &values.unwrap_or_else(|| text.into())).map_err(wrong)?;
+            }
             ["schedule", name @ ..] if !name.is_empty() => {
                 self.schedule.insert(name.join("."), value()?);
             }
@@ -159,8 +164,11 @@ impl Spec {
         Ok(())
     }
 
-    /// The complete path of an option or parameter that is given without its table.
+    /// The complete path of a setting, option or parameter that is given without its table.
     fn complete(&self, name: &str) -> Option<String> {
+        if self.settings.contains_key(name) {
+            return Some(format!("settings.{name}"));
+        }
         let is = |specs: &[ParamSpec]| specs.iter().any(|spec| spec.name == name);
         if danso_targets::find(&self.target).is_ok_and(|target| is(target.options)) {
             return Some(format!("options.{name}"));

@@ -18,6 +18,24 @@ pub(crate) struct TestFile {
     /// The name of the test, and of the folder of its runs. Default: the name of the file.
     #[schemars(example = &"etcd-partitions")]
     pub(super) name: Option<String>,
+    /// The test whose tables this one takes over: a path from the folder of this file, or the name of
+    /// a bundled test. Tables are merged key by key; lists, operations and actions are replaced.
+    #[schemars(example = &"etcd.toml")]
+    pub(super) extends: Option<String>,
+    /// With `extends`: the keys that are not taken over.
+    #[serde(default)]
+    #[schemars(example = json!(["settings.nodes", "target.primary"]))]
+    pub(super) without: Vec<String>,
+    /// A list of values for each setting. `{NAME}` stands for the first one in `danso run`, and for a
+    /// random one in each run of a hunt. `nodes` is the number of nodes.
+    #[serde(default)]
+    #[schemars(with = "AnyTable")]
+    #[schemars(example = json!({ "nodes": [3, 1, 5], "snapshot-count": [100000, 10] }))]
+    pub(super) settings: toml::Table,
+    /// What `danso hunt` does differently from `danso run`.
+    #[serde(default)]
+    #[schemars(example = json!({ "faults": "kill,pause" }))]
+    pub(super) hunt: HuntTable,
     /// The seed of all random choices. Default: a random one, which is printed.
     #[schemars(example = 7)]
     pub(super) seed: Option<u64>,
@@ -84,6 +102,21 @@ pub(crate) struct TestFile {
     #[serde(default)]
     #[schemars(example = json!({ "verdict": "invalid" }))]
     pub(super) expect: ExpectTable,
+}
+
+/// The tests and faults of a hunt. `danso run` ignores this table.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Hunt", title = "`[hunt]`")]
+pub(super) struct HuntTable {
+    /// Further tests of the system, named as in `extends`. The runs of a hunt take turns among them.
+    /// Each must expect the verdict `valid`.
+    #[schemars(example = json!(["etcd-watch.toml"]))]
+    pub(super) also: Option<Vec<String>>,
+    /// The kinds of faults under which this test must be `valid`, separated by commas. A hunt uses
+    /// those that the machine supports. Default: the kinds in `faults`, or else `auto`.
+    #[schemars(example = &"kill,pause,power-failure")]
+    pub(super) faults: Option<String>,
 }
 
 /// The clients and their pace.

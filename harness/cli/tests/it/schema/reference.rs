@@ -10,6 +10,7 @@ use super::own_keys;
 /// The chapters, each with the JSON pointers of the parts of the schema whose tables it describes.
 const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
+    ("Hunts", &["/properties/hunt"]),
     ("Your own workload", &["/properties/workload"]),
     ("Checks", &["/properties/check"]),
     ("Your own saga", &["/properties/saga"]),

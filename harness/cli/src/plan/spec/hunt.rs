@@ -1,0 +1,70 @@
+//! The table `[hunt]`: the faults of a hunt, and the further tests that it draws from.
+
+use std::path::PathBuf;
+
+use danso_vocab::Verdict;
+
+use super::extends::{identity, locate};
+use super::tables::HuntTable;
+use super::{Spec, setting};
+use crate::plan::options::TestOptions;
+
+impl Spec {
+    /// Applies `[hunt]`.
+    pub(super) fn take_hunt(&mut self, hunt: HuntTable) {
+        self.hunt.also = hunt.also.or(self.hunt.also.take());
+        self.hunt.faults = hunt.faults.or(self.hunt.faults.take());
+    }
+
+    /// Replaces the faults by those of `hunt.faults`. Returns whether the test has that key.
+    pub(crate) fn choose_hunt_faults(&mut self) -> bool {
+        let Some(faults) = self.hunt.faults.clone() else { return false };
+        self.choose(&faults, Some(setting(&["hunt", "faults"])));
+        true
+    }
+
+    /// The paths of the tests that `hunt.also` lists, here or in one of them, without this one.
+    ///
+    /// # Errors
+    /// If one cannot be read, has a mistake or is not expected to be valid.
+    pub(crate) fn further_tests(&self) -> anyhow::Result<Vec<String>> {
+        let mut seen: Vec<_> = self.places.iter().map(|own| identity(&own.file)).collect();
+        let (mut names, mut paths) = (vec![self.name.clone()], Vec::new());
+        self.collect_tests(&mut seen, &mut names, &mut paths)?;
+        Ok(paths)
+    }
+
+    fn collect_tests(
+        &self,
+        seen: &mut Vec<PathBuf>,
+        names: &mut Vec<String>,
+        paths: &mut Vec<String>,
+    ) -> anyhow::Result<()> {
+        let from = self.places.as_ref().map_or("", |places| places.file.as_str());
+        for (i, name) in self.hunt.also.iter().flatten().enumerate() {
+            let blame = |why: String| {
+                self.blame(Some(setting(&["hunt", "also", &i.to_string()])), why.as_str())
+            };
+            let test = locate(name, from).map_err(blame)?;
+            if seen.contains(&identity(&test)) {
+                continue;
+            }
+            seen.push(identity(&test));
+            paths.push(test.clone());
+            let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() })?;
+            if spec.verdict != Verdict::Valid {
+                return Err(blame(format!(
+                    "{name} expects the verdict {}, so a hunt would report what is known: remove it",
+                    spec.verdict
+                )));
+            }
+            if names.contains(&spec.name) {
+                let why = format!("{name} has the name `{}`, as another test has", spec.name);
+                return Err(blame(format!("{why}: change its `name`")));
+            }
+            names.push(spec.name.clone());
+            spec.collect_tests(seen, names, paths)?;
+        }
+        Ok(())
+    }
+}
