@@ -15,7 +15,6 @@ use tokio::sync::RwLock;
 
 use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
-pub use self::versions::VERSION;
 use self::versions::Versions;
 use crate::access;
 use crate::action::ActionLog;

@@ -18,6 +18,7 @@ mod custom;
 mod damage;
 mod error;
 mod flap;
+mod hold;
 mod idle;
 mod kill;
 mod lifecycle;
@@ -307,7 +308,7 @@ pub static NEMESES: &[&Nemesis] = &[
     &packets::BANDWIDTH,
     &packets::BLACKHOLE,
     &packets::RESET,
-    &packets::HOLD,
+    &hold::HOLD,
     &packets::SLOW_CLOSE,
     &packets::HTTP,
     &kill::KILL,

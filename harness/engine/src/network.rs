@@ -15,6 +15,7 @@
 
 mod ability;
 mod choice;
+mod connection;
 mod draw;
 mod loopback;
 mod nft;
@@ -46,6 +47,7 @@ pub use self::{
 
 pub use self::ability::{Ability, table, table_text};
 pub use self::choice::Choice;
+pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};
 pub use self::policy::{Block, Chance, Delay, Distribution, Http, HttpFault, Policy};
 pub use self::prepare::{Prepared, choose, prepare};
 pub use self::probe::{Capability, probe};
@@ -218,6 +220,18 @@ pub trait Network: Send + Sync {
     /// # Errors
     /// If this backend does not support a policy: see [`Backend::can`]. Then nothing is changed.
     fn set(&self, changes: &[(Link, Policy)]) -> Result<(), NetworkError>;
+
+    /// Holds back the packets of one TCP connection, until the result is called or dropped.
+    ///
+    /// # Errors
+    /// If this backend does not support [`Ability::HoldConnection`].
+    fn hold_connection(
+        &self,
+        _filter: ConnectionFilter,
+    ) -> Result<ReleaseConnection, NetworkError> {
+        let (backend, ability) = (self.backend().word(), Ability::HoldConnection);
+        Err(NetworkError(format!("the network `{backend}` cannot do `{ability}`")))
+    }
 
     /// The traffic counters of the link.
     fn stats(&self, link: Link) -> LinkStats;

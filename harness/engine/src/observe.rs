@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_vocab::event::note;
+use danso_vocab::point::VERSION;
 use danso_vocab::{Event, NodeId, Note, Value};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::cluster::{Cluster, NODE_EXITED, VERSION};
+use crate::cluster::{Cluster, NODE_EXITED};
 use crate::platform::{NodeChange, NodeObserver};
 use crate::process::{Listener, LogLine, NodeEvent, NodeEventKind};
 use crate::recorder::Recorder;

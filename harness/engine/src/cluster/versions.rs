@@ -10,10 +10,6 @@ use super::Cluster;
 use crate::progress::lock;
 use crate::target::{Target, Version};
 
-/// The note that a node starts with another version than before, or for the first time; its value is
-/// the name of the version. Only runs of a target with versions have it.
-pub const VERSION: &str = "version";
-
 /// The versions of a cluster.
 pub(super) struct Versions {
     all: Vec<Version>,

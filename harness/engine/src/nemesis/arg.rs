@@ -49,6 +49,8 @@ pub enum ArgKind {
     Bandwidth,
     /// An integer, or a decimal number in a string: `"1.1"`.
     Factor,
+    /// A positive integer, or `"random"`.
+    NumberOrRandom,
     /// One of these words.
     Word(&'static [&'static str]),
     /// One of these words, or a list of them.
@@ -160,6 +162,7 @@ impl fmt::Display for ArgKind {
             ArgKind::Percent => out.write_str("a percentage"),
             ArgKind::Bandwidth => out.write_str("a rate in bit, kbit, mbit or gbit"),
             ArgKind::Factor => out.write_str("a factor"),
+            ArgKind::NumberOrRandom => out.write_str("a number from 1, or random"),
             ArgKind::Word(words) => write!(out, "one of {}", words.join(", ")),
             ArgKind::Words(words) => write!(out, "one or a list of {}", words.join(", ")),
             ArgKind::Text => out.write_str("a string"),

@@ -1,5 +1,5 @@
 //! Faults of links other than cuts: delayed, lost, duplicated, reordered, corrupted, slowed,
-//! size-limited, reset or held traffic, and wrong HTTP responses. Each reads its arguments into a
+//! size-limited or reset traffic, and wrong HTTP responses. Each reads its arguments into a
 //! [`Policy`], which applies to the links until the fault heals.
 
 use std::time::Duration;
@@ -8,10 +8,10 @@ use danso_vocab::{Rng, Value};
 
 use super::args::{Args, percent};
 use super::choices::Choices;
-use super::links::{DIRECTION, WITH, apply, one_way};
+use super::links::{DIRECTION, WITH, apply};
 use super::{Arg, ArgKind, Impairs, Nemesis};
 use crate::need::{Need, Packets};
-use crate::network::{Ability, Block, Chance, Delay, Distribution, Http, HttpFault, Policy};
+use crate::network::{Ability, Chance, Delay, Distribution, Http, HttpFault, Policy};
 
 /// The argument for the nodes whose links are affected.
 pub(super) const NODES: Arg =
@@ -235,20 +235,6 @@ pub(super) static RESET: Nemesis = Nemesis {
             let reset = chance(args, 100, 3_000)?;
             apply(args, Policy { reset, ..Policy::default() })
         },
-    )
-};
-
-/// Hold.
-pub(super) static HOLD: Nemesis = Nemesis {
-    needs: |args| {
-        let one_way = one_way(args).then_some(Need::Link(Ability::OneWay));
-        [Need::Link(Ability::Hold)].into_iter().chain(one_way).collect()
-    },
-    ..Nemesis::new(
-        "hold",
-        "holds traffic back and releases all of it, in order, at the end",
-        &[NODES, WITH, DIRECTION],
-        |args| apply(args, Policy::blocked(Block::Hold)),
     )
 };
 

@@ -16,6 +16,8 @@ pub enum Ability {
     Reject,
     /// Traffic is held back and delivered later.
     Hold,
+    /// One TCP connection is held back while the others of its link continue.
+    HoldConnection,
     /// Connections are reset.
     Reset,
     /// The close of a connection arrives late.
@@ -46,11 +48,12 @@ pub enum Ability {
 
 impl Ability {
     /// All abilities, in the order of the tables.
-    pub const ALL: [Ability; 17] = [
+    pub const ALL: [Ability; 18] = [
         Ability::Cut,
         Ability::OneWay,
         Ability::Reject,
         Ability::Hold,
+        Ability::HoldConnection,
         Ability::Reset,
         Ability::Linger,
         Ability::Delay,
@@ -73,6 +76,7 @@ impl Ability {
             Ability::OneWay => "one-way cut",
             Ability::Reject => "reject",
             Ability::Hold => "hold and release",
+            Ability::HoldConnection => "hold one connection",
             Ability::Reset => "reset",
             Ability::Linger => "slow close",
             Ability::Delay => "delay",

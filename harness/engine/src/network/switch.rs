@@ -7,6 +7,7 @@
 mod address;
 mod checksum;
 mod close;
+mod connections;
 mod corrupt;
 pub(super) mod failure;
 mod forward;
@@ -36,6 +37,7 @@ use danso_vocab::{NodeId, Rng};
 use nix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 
+use self::connections::ConnectionHolds;
 use self::failure::Failure;
 use self::forward::Forwarder;
 use self::gate::Port;
@@ -44,7 +46,10 @@ use self::table::LinkTable;
 use self::tap::Files;
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
-use super::{Backend, Ip, Link, LinkStats, Network, NetworkError, Party, Policy, Shortfall, Spec};
+use super::{
+    Backend, ConnectionFilter, Ip, Link, LinkStats, Network, NetworkError, Party, Policy,
+    ReleaseConnection, Shortfall, Spec,
+};
 
 const INTERFACE: &str = "eth0";
 const MTU: u32 = 1500;
@@ -130,6 +135,7 @@ pub(super) struct Switch {
     variant: Variant,
     roster: Roster,
     table: Arc<LinkTable>,
+    connections: Arc<ConnectionHolds>,
     ip: Ip,
     has_ipv6: bool,
     clients: PartyRuntime,
@@ -168,7 +174,15 @@ impl Switch {
         let tap = tap::open(spec, roster.parties(), variant.wire.offset(), now())?;
         let (tap, files) = tap.unzip();
         let near = Arc::downgrade(&ports);
-        let forwarder = forward::start(variant.wire, ports, Arc::clone(&table), rng, tap);
+        let connections = Arc::new(ConnectionHolds::new(roster.parties().to_vec()));
+        let forwarder = forward::start(
+            variant.wire,
+            ports,
+            Arc::clone(&table),
+            Arc::clone(&connections),
+            rng,
+            tap,
+        );
         let runtime = |party: Party, workers| {
             let index = roster.index(party).expect("because every roster has it");
             let namespace = cables.namespaces[index].handle().map_err(refused)?;
@@ -182,6 +196,7 @@ impl Switch {
             ip: spec.ip,
             has_ipv6: cables.no_ipv6.is_none(),
             table,
+            connections,
             namespaces: cables.namespaces,
             _near: cables._near,
             unread,
@@ -251,6 +266,12 @@ impl Network for Switch {
     fn set(&self, changes: &[(Link, Policy)]) -> Result<(), NetworkError> {
         self.table.set(&self.roster.numbered(Backend::Switch, changes)?);
         self.forwarder.wake()
+    }
+
+    fn hold_connection(&self, filter: ConnectionFilter) -> Result<ReleaseConnection, NetworkError> {
+        self.forwarder.wake()?;
+        let guard = self.forwarder.guard(Arc::clone(&self.connections), filter);
+        Ok(Box::new(move || guard.release()))
     }
 
     fn stats(&self, link: Link) -> LinkStats {

@@ -92,7 +92,7 @@ fn value(kind: ArgKind) -> Json {
         | ArgKind::Selector
         | ArgKind::Names
         | ArgKind::WordOrNames(_) => one_or_list(&text),
-        ArgKind::Factor => json!({ "type": ["integer", "string"] }),
+        ArgKind::Factor | ArgKind::NumberOrRandom => json!({ "type": ["integer", "string"] }),
         ArgKind::NodeLists => list(&list(&text)),
         ArgKind::KindSets => json!({ "anyOf": [{ "type": "boolean" }, list(&list(&text))] }),
         ArgKind::Weights => {

@@ -14,6 +14,7 @@ use nix::sys::time::TimeSpec;
 use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
 use nix::unistd::read;
 
+use super::connections::{ConnectionHolds, Waiting};
 use super::failure::{Failure, Step};
 use super::gate::{EgressQueue, Port};
 use super::lanes::Lanes;
@@ -22,7 +23,7 @@ use super::packet::MAX_FRAME_BYTES;
 use super::table::{Changes, LinkTable, Mode, View};
 use super::tap::Tap;
 use super::{PortKind, address, now, segment};
-use crate::network::NetworkError;
+use crate::network::{Block, ConnectionFilter, HeldConnection, NetworkError};
 use crate::task;
 
 /// The maximum number of packets read from one port before the others are served.
@@ -54,6 +55,34 @@ impl Forwarder {
         }
         self.node_events.write(1).map(drop).map_err(|error| gone(error.desc()))
     }
+
+    /// Holds a connection while the result exists.
+    pub(super) fn guard(&self, holds: Arc<ConnectionHolds>, filter: ConnectionFilter) -> HoldGuard {
+        HoldGuard { id: holds.add(filter), holds, wake: Arc::clone(&self.node_events) }
+    }
+}
+
+/// Releases a held connection when dropped.
+pub(super) struct HoldGuard {
+    id: u64,
+    holds: Arc<ConnectionHolds>,
+    wake: Arc<EventFd>,
+}
+
+impl HoldGuard {
+    /// Releases the connection, and returns what was observed.
+    pub(super) fn release(self) -> HeldConnection {
+        self.holds.release(self.id)
+    }
+}
+
+impl Drop for HoldGuard {
+    fn drop(&mut self) {
+        self.holds.release(self.id);
+        if let Err(error) = self.wake.write(1) {
+            tracing::warn!(%error, "a held connection continues only with the next packet");
+        }
+    }
 }
 
 impl Drop for Forwarder {
@@ -69,6 +98,7 @@ pub(super) fn start(
     wire: PortKind,
     ports: Arc<Vec<Port>>,
     table: Arc<LinkTable>,
+    connections: Arc<ConnectionHolds>,
     rng: Rng,
     tap: Option<Tap>,
 ) -> Result<Forwarder, Failure> {
@@ -103,6 +133,7 @@ pub(super) fn start(
         round: 1,
         turns: vec![0; ports.len()],
         view: View::new(links),
+        connections,
         lanes: Lanes::new(links, wire.offset(), rng),
         offset: wire.offset(),
         gate: EgressQueue { offset: wire.offset(), ports, table, waiting: 0, tap },
@@ -129,6 +160,7 @@ struct Worker {
     round: u64,
     turns: Vec<u64>,
     view: View,
+    connections: Arc<ConnectionHolds>,
     lanes: Lanes,
     /// The offset of the IP packet in a frame.
     offset: usize,
@@ -167,6 +199,7 @@ impl Worker {
                 }
             }
             self.renew();
+            self.release_connections();
             self.drain();
             if let Some(tap) = &mut self.gate.tap {
                 tap.flush();
@@ -241,9 +274,33 @@ impl Worker {
             return;
         };
         self.renew();
-        let clean = self.view.mode(from * self.gate.ports.len() + to) == Mode::Clean;
+        let clean = self.view.mode(from * self.gate.ports.len() + to) == Mode::Clean
+            && !self.connections.is_active();
         let now = now.unwrap_or_else(|| if clean { 0 } else { super::now() });
-        self.send(from, to, now, frame, PacketMeta { since: now, ..PacketMeta::default() });
+        self.admit(from, to, now, frame, PacketMeta { since: now, ..PacketMeta::default() });
+    }
+
+    /// Sends a frame, unless its connection is held. A cut link has no connections to hold.
+    fn admit(&mut self, from: usize, to: usize, now: u64, frame: &[u8], meta: PacketMeta) {
+        if self.connections.is_active() {
+            let mode = self.view.mode(from * self.gate.ports.len() + to);
+            let is_cut = matches!(mode, Mode::Closed(Block::Drop | Block::Reject));
+            let exit = &mut self.gate.egress(from, to);
+            if !is_cut && self.connections.take((from, to), (frame, self.offset), meta, exit) {
+                return;
+            }
+        }
+        self.send(from, to, now, frame, meta);
+    }
+
+    /// Sends the frames of connections whose holds have ended. Another hold may take them again.
+    fn release_connections(&mut self) {
+        if self.connections.is_active() {
+            let now = now();
+            for Waiting { from, to, meta, frame } in self.connections.take_released() {
+                self.admit(from, to, now, &frame, meta);
+            }
+        }
     }
 
     /// Sends a frame over a link.
