@@ -18,6 +18,8 @@
 //! | [`isolation`], [`list_append`] | which isolation levels a history of transactions allows |
 //! | [`mod@saga`] | whether each saga commits or is compensated as a whole, from journals, states and answers to clients |
 //! | [`locks`] | leases with fencing tokens, and leaders with terms |
+//! | [`lease`] | whether a key lives as long as its renewed lease |
+//! | [`watch`] | whether watches deliver every change once and in order, and revisions never decrease |
 //! | [`hash_chain`] | whether all nodes of a ledger have the same chain of blocks, without coins spent twice |
 //! | [`ties`] | nothing: checks again where the order of events with equal timestamps matters |
 //! | [`models`] | nothing: the sequential specifications |
@@ -34,7 +36,9 @@ mod released;
 mod tests;
 pub mod ties;
 
-pub use danso_invariants::{accounting, delivery, eventual, hash_chain, kafka, locks, saga};
+pub use danso_invariants::{
+    accounting, delivery, eventual, hash_chain, kafka, lease, locks, saga, watch,
+};
 pub use danso_linearizable::{linearizable, shrink, verify};
 pub use registry::{AnyChecker, CHECKERS, CheckerSpec, find};
 

@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use danso_checkers_common::spec::{self, Spec};
-use danso_invariants::{accounting, delivery, eventual, hash_chain, kafka, locks, saga};
+use danso_invariants::{
+    accounting, delivery, eventual, hash_chain, kafka, lease, locks, saga, watch,
+};
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
@@ -89,6 +91,8 @@ pub static CHECKERS: &[CheckerSpec] = &[
     whole(locks::LOCK),
     whole(locks::LEADER),
     whole(hash_chain::HASH_CHAIN),
+    whole(watch::WATCH),
+    whole(lease::LEASE),
 ];
 
 /// Other names that users of Jepsen, Knossos and Porcupine may expect, and their names here.

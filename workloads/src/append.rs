@@ -20,6 +20,7 @@ use danso_vocab::{
 use crate::generators::weighted;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
+use crate::optional::FINAL_READS;
 use crate::replicas::SETTLE;
 use crate::rounds::Rounds;
 
@@ -61,6 +62,7 @@ const PARAMS: &[ParamSpec] = &[
     levels::LINEARIZABLE,
     levels::STALENESS,
     SETTLE,
+    FINAL_READS,
 ];
 
 /// The calls of a worker during the load.

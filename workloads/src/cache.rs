@@ -15,7 +15,8 @@ use danso_vocab::{
 use crate::generators::weighted;
 use crate::lists::ListsAsReads;
 use crate::mix;
-use crate::rounds::{KEY_DIST, ReadRounds, Rounds};
+use crate::optional::{DELETE, FINAL_READS};
+use crate::rounds::{self, KEY_DIST, Rounds};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -27,7 +28,7 @@ pub const WORKLOAD: Workload = Workload {
         params.duration("staleness")?;
         Ok(Box::new(UniqueWrites::new(params, info, OPS, |n| Call::new("write", n))?))
     },
-    closing: |params, _| Ok(Box::new(ReadRounds::new(params)?)),
+    closing: rounds::final_reads,
     checkers: |params| staleness(params).into_iter().collect(),
 };
 
@@ -49,6 +50,7 @@ const OPS: &[OpSpec] = &[
         about: "[key …] or the beginning of keys: {key value …}, those that exist",
         reads: true,
     },
+    DELETE,
 ];
 
 /// The greatest number of keys in a list, unless it is of all keys with a common beginning.
@@ -69,16 +71,18 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "mix",
-        about: "how often to read, write and list, relative to each other",
+        about: "how often to read, write, list and delete, relative to each other",
         default: || {
             Value::from_entries([("read", 4.into()), ("write", 1.into()), ("list", 1.into())])
         },
     },
+    FINAL_READS,
 ];
 
 /// The calls of a worker during the load: keys that change in rounds, and unique values.
 pub(crate) struct UniqueWrites {
     rounds: Rounds,
+    ops: &'static [OpSpec],
     weights: Vec<u64>,
     /// The call that writes the n-th value.
     write: fn(i64) -> Call,
@@ -87,15 +91,16 @@ pub(crate) struct UniqueWrites {
 }
 
 impl UniqueWrites {
-    /// The first of `ops` reads, the second writes, and the third, if there is one, lists.
+    /// `ops` has `read` and `write`, and may have `list` and `delete`.
     pub(crate) fn new(
         params: &Params,
         info: WorkerInfo,
-        ops: &[OpSpec],
+        ops: &'static [OpSpec],
         write: fn(i64) -> Call,
     ) -> Result<UniqueWrites, ParamError> {
         Ok(UniqueWrites {
             rounds: Rounds::new(params, info)?,
+            ops,
             weights: mix::weights(params, ops)?,
             write,
             next: info.worker.into(),
@@ -120,9 +125,10 @@ impl UniqueWrites {
 impl Generator for UniqueWrites {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let key = self.rounds.next(rng);
-        Step::Invoke(match weighted(&self.weights, rng) {
-            Some(0) => Call::new("read", ()).on(key),
-            Some(2) => Call::new("list", self.list_argument(key, rng)),
+        Step::Invoke(match weighted(&self.weights, rng).map(|op| self.ops[op].f) {
+            Some("read") => Call::new("read", ()).on(key),
+            Some("list") => Call::new("list", self.list_argument(key, rng)),
+            Some("delete") => Call::new("delete", ()).on(key),
             _ => {
                 self.next += self.step;
                 (self.write)(self.next).on(key)

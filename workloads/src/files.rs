@@ -7,7 +7,8 @@ use danso_checkers::models::cas_register;
 use danso_vocab::{Call, OpSpec, ParamSpec, Value, Workload};
 
 use crate::cache::UniqueWrites;
-use crate::rounds::{KEY_DIST, ReadRounds};
+use crate::optional::{DELETE, FINAL_READS};
+use crate::rounds::{self, KEY_DIST};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -16,7 +17,7 @@ pub const WORKLOAD: Workload = Workload {
     ops: OPS,
     params: PARAMS,
     generator: |params, info| Ok(Box::new(UniqueWrites::new(params, info, OPS, content)?)),
-    closing: |params, _| Ok(Box::new(ReadRounds::new(params)?)),
+    closing: rounds::final_reads,
     checkers: |_| vec![cas_register(Value::Nil)],
 };
 
@@ -32,6 +33,7 @@ fn content(n: i64) -> Call {
 const OPS: &[OpSpec] = &[
     OpSpec { f: "read", about: "[record …]; nil if there is no such file", reads: true },
     OpSpec { f: "write", about: "[record …]: replace the file", reads: false },
+    DELETE,
 ];
 
 const PARAMS: &[ParamSpec] = &[
@@ -44,7 +46,8 @@ const PARAMS: &[ParamSpec] = &[
     KEY_DIST,
     ParamSpec {
         name: "mix",
-        about: "how often to read and write, relative to each other",
+        about: "how often to read, write and delete, relative to each other",
         default: || Value::from_entries([("read", 2.into()), ("write", 1.into())]),
     },
+    FINAL_READS,
 ];

@@ -16,6 +16,7 @@ use danso_checkers::CheckerSpec;
 use danso_vocab::{Call, Checker, Generator, ParamError, ParamSpec, Params, Value, WorkerInfo};
 
 use crate::closing::FinalReads;
+use crate::every_node;
 use crate::mix::bad;
 use crate::replicas::{self, SETTLE};
 use crate::rounds;
@@ -136,10 +137,10 @@ impl Levels {
         info: WorkerInfo,
     ) -> Result<Box<dyn Generator>, ParamError> {
         Ok(match self.required(params)? {
-            RequiredLevels::Usual | RequiredLevels::Sessions => {
-                Box::new(rounds::ReadRounds::new(params)?)
-            }
+            RequiredLevels::Usual | RequiredLevels::Sessions => rounds::final_reads(params, info)?,
             RequiredLevels::Converging => {
+                // These are on every node anyway.
+                every_node::is_requested(params)?;
                 let reads = (0..rounds::keys(params)?).map(rounds::read).collect();
                 Box::new(replicas::ReadReplicas::new(reads, replicas::settle(params)?, info))
             }

@@ -17,17 +17,21 @@ pub mod crdt_counter;
 pub mod crdt_set;
 pub mod custom;
 pub mod echo;
+mod every_node;
 pub mod files;
 pub mod g_set;
 pub mod generators;
 pub mod kafka;
 pub mod leader;
+pub mod lease;
 pub mod ledger;
 mod levels;
 mod lists;
 pub mod lock;
 pub mod long_fork;
 mod mix;
+mod nodes;
+mod optional;
 pub mod phantom;
 pub mod queue;
 pub mod register;
@@ -41,11 +45,14 @@ pub mod txn_list_append;
 pub mod txn_rw_register;
 mod txns;
 pub mod unique_ids;
+pub mod watch;
+mod write_once;
 pub mod write_skew;
 
 pub use aliases::standard_name;
 use danso_vocab::Workload;
 pub use mix::mix_without;
+pub use optional::{is_optional, promises_final_reads, stored_params};
 
 /// All bundled workloads.
 pub const WORKLOADS: &[&Workload] = &[
@@ -75,6 +82,8 @@ pub const WORKLOADS: &[&Workload] = &[
     &write_skew::WORKLOAD,
     &long_fork::WORKLOAD,
     &phantom::WORKLOAD,
+    &watch::WORKLOAD,
+    &lease::WORKLOAD,
 ];
 
 /// The workload of this name.

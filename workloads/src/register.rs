@@ -21,6 +21,9 @@
 //!
 //! **Compare-and-set.** It expects the value that this worker saw last, on the register it used
 //! last, so that about half of them succeed. A worker that has not seen a value reads instead.
+//!
+//! **On request,** `mix` adds deletions, `final-reads` reads every node at the end, and `write-once`
+//! replaces the keys and values by those of `write_once.rs`.
 
 use danso_checkers::eventual::{Object, eventual};
 use danso_checkers::models::cas_register;
@@ -32,8 +35,10 @@ use danso_vocab::{
 use crate::generators::weighted;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
+use crate::optional::{DELETE, FINAL_READS, WRITE_ONCE};
 use crate::replicas::{self, SETTLE};
 use crate::rounds::{KEY_DIST, Rounds};
+use crate::write_once::{self, WriteOnce};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -42,12 +47,27 @@ pub const WORKLOAD: Workload = Workload {
             or whose replicas must converge",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(RegisterGenerator::new(params, info)?)),
-    closing: |params, info| LEVELS.read_keys(params, info),
+    generator,
+    closing: |params, info| match write_once::is_requested(params)? {
+        true => Ok(Box::new(write_once::closing(params, info)?)),
+        false => LEVELS.read_keys(params, info),
+    },
     checkers,
 };
 
 const LEVELS: Levels = Levels { usual: "linearizable", checker: "eventual-register" };
+
+fn generator(params: &Params, info: WorkerInfo) -> Result<Box<dyn Generator>, ParamError> {
+    let generator = RegisterGenerator::new(params, info)?;
+    if !write_once::is_requested(params)? {
+        return Ok(Box::new(generator));
+    }
+    if LEVELS.required(params)? == RequiredLevels::Converging {
+        return Err(params.bad(WRITE_ONCE.name, "false if replicas only have to converge"));
+    }
+    let weights = std::array::from_fn(|op| generator.weights[op]);
+    Ok(Box::new(WriteOnce::new(params, info, weights)?))
+}
 
 fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
     let object = match params.get(levels::NAME).str() {
@@ -69,6 +89,7 @@ const OPS: &[OpSpec] = &[
         about: "[old new]: replace the value if it is old; old is nil (null) for \"if there is none\"",
         reads: false,
     },
+    DELETE,
 ];
 
 const PARAMS: &[ParamSpec] = &[
@@ -87,7 +108,7 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "mix",
-        about: "how often to read, write and cas, relative to each other",
+        about: "how often to read, write, cas and delete, relative to each other",
         default: || {
             Value::from_entries([("read", 2.into()), ("write", 1.into()), ("cas", 1.into())])
         },
@@ -95,6 +116,8 @@ const PARAMS: &[ParamSpec] = &[
     levels::LINEARIZABLE,
     levels::STALENESS,
     SETTLE,
+    FINAL_READS,
+    WRITE_ONCE,
 ];
 
 enum Values {
@@ -152,6 +175,7 @@ impl Generator for RegisterGenerator {
         let op = weighted(&self.weights, rng).map_or("read", |op| OPS[op].f);
         Step::Invoke(match (op, self.seen.take()) {
             ("write", _) => Call::new("write", self.values.next(rng)).on(key),
+            ("delete", _) => Call::new("delete", ()).on(key),
             ("cas", Some((key, old))) => {
                 Call::new("cas", Value::List(vec![old, self.values.next(rng)])).on(key)
             }
@@ -163,7 +187,7 @@ impl Generator for RegisterGenerator {
         let Outcome::Ok(ret) = outcome else { return };
         let value = match &*call.f {
             "read" => Some(ret),
-            "write" => Some(&call.arg),
+            "write" | "delete" => Some(&call.arg),
             // A refusal may be recorded as `ok` with a result that says so: it shows no value.
             "cas" if ret.str() != Some("mismatch") && *ret != Value::Bool(false) => {
                 call.arg.pair().map(|(_, new)| new)

@@ -7,6 +7,7 @@ use danso_vocab::{
     Call, Generator, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
 };
 
+use crate::every_node::{self, EveryNode};
 use crate::mix::bad;
 
 /// The key with this number.
@@ -84,10 +85,25 @@ impl Rounds {
     }
 }
 
-/// The closing phase of a worker: reads every key once, round by round, until a round shows
+/// The closing phase of a worker, as the parameter `final-reads` asks for it.
+///
+/// # Errors
+/// If a parameter is invalid.
+pub(crate) fn final_reads(
+    params: &Params,
+    info: WorkerInfo,
+) -> Result<Box<dyn Generator>, ParamError> {
+    let make = || ReadRounds::new(params).map(|reads| Box::new(reads) as Box<dyn Generator>);
+    match every_node::is_requested(params)? {
+        true => Ok(Box::new(EveryNode::new(every_node::share(info).collect(), &make)?)),
+        false => make(),
+    }
+}
+
+/// The final reads of a worker: reads every key once, round by round, until a round shows
 /// nothing. The worker does not know how many rounds the load went through, but the load wrote to
 /// every round it began.
-pub(crate) struct ReadRounds {
+struct ReadRounds {
     keys: u64,
     next: u64,
     shown: bool,
@@ -98,7 +114,7 @@ impl ReadRounds {
     ///
     /// # Errors
     /// If that is out of range.
-    pub(crate) fn new(params: &Params) -> Result<ReadRounds, ParamError> {
+    fn new(params: &Params) -> Result<ReadRounds, ParamError> {
         Ok(ReadRounds { keys: keys(params)?, next: 0, shown: false })
     }
 }

@@ -106,9 +106,10 @@ fn a_worker_uses_the_whole_alphabet_and_nothing_else() {
         let mut made = calls(workload, 1, outcome);
         made.extend(closing_calls(workload));
         for op in workload.ops {
-            assert!(
+            assert_eq!(
                 made.iter().any(|call| call.f == op.f),
-                "{} never calls {}",
+                !is_optional(workload, op.f),
+                "whether {} calls {}",
                 workload.name,
                 op.f
             );

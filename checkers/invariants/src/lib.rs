@@ -1,13 +1,16 @@
-//! Whether sets, queues, banks, sagas, locks and replicas keep what they promise: what was
-//! acknowledged is compared with what is read, without an order of all operations.
+//! Whether sets, queues, banks, sagas, locks, leases, watches and replicas keep what they promise:
+//! what was acknowledged is compared with what is read, without an order of all operations.
 
 pub mod accounting;
 pub mod delivery;
 pub mod eventual;
 pub mod hash_chain;
 pub mod kafka;
+pub mod lease;
 pub mod locks;
+mod running_max;
 pub mod saga;
+pub mod watch;
 
 pub use delivery::delivery;
 pub use eventual::eventual;

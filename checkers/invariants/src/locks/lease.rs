@@ -24,7 +24,7 @@ use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
-use super::RunningMax;
+use crate::running_max::RunningMax;
 
 #[cfg(test)]
 mod tests;

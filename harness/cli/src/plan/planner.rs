@@ -193,7 +193,10 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         name: spec.name.clone(),
         seed,
         target: target_plan,
-        workload: WorkloadPlan { name: workload.name.to_owned(), params: params.all().clone() },
+        workload: WorkloadPlan {
+            name: workload.name.to_owned(),
+            params: danso_workloads::stored_params(workload, &params),
+        },
         load: LoadPlan {
             rate: spec.rate,
             time: spec.time,

@@ -143,6 +143,14 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
         }
         return not_recovered(history).map(|why| format!("after healing, {why}"));
     }
+    let limit = crate::plan::saga::closing_timeout(plan);
+    if danso_workloads::promises_final_reads(&plan.workload.params)
+        && phase(history, "end").is_some_and(|end| end - from >= limit)
+    {
+        let nodes = not_recovered(history).map_or_else(String::new, |why| format!("; {why}"));
+        let (limit, errors) = (danso_vocab::time::human(limit), quoted(closing()));
+        return Some(format!("the final reads did not finish within {limit}{errors}{nodes}"));
+    }
     let ok = closing().filter(|op| op.is_ok()).count();
     let least = plan.expect.ok_rate;
     if ok as f64 / total as f64 >= least || answered(history, plan, from) {

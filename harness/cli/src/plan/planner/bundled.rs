@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::{ParamSpec, Params, Value, Workload};
+use danso_workloads::is_optional;
 
 use super::{Overrides, ResolvedTest, choose_workload, is_custom};
 use crate::plan::lookup;
@@ -61,7 +62,10 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
 /// # Errors
 /// If there is none: the operations of each.
 fn with_operations(workloads: &[&str], custom: &Workload) -> Result<&'static str, String> {
-    let names = |workload: &Workload| workload.ops.iter().map(|op| op.f).collect::<Vec<_>>();
+    let names = |workload: &Workload| {
+        let names = workload.ops.iter().map(|op| op.f);
+        names.filter(|f| !is_optional(workload, f)).collect::<Vec<_>>()
+    };
     let all = || workloads.iter().filter_map(|name| danso_workloads::find(name));
     let found = all().find(|it| names(custom).iter().all(|op| names(it).contains(op)));
     found.map(|workload| workload.name).ok_or_else(|| {

@@ -52,7 +52,7 @@ pub(super) fn resolve(
     let name = workload.name;
     let asked = |f: &str| match spec.params.get("mix").and_then(Value::map) {
         Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
-        None => true,
+        None => !danso_workloads::is_optional(workload, f),
     };
     let supported_ops = built.supported_ops.as_ref().filter(|_| own.connect.is_none());
     if let Some(supported_ops) = supported_ops.filter(|_| is_custom(workload, own)) {

@@ -1,0 +1,218 @@
+//! One key, and the leases to which it is attached.
+
+use danso_checkers_common::brief::brief;
+use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::objects::{Object, describe, retyped, type_mismatch};
+use danso_vocab::time::human;
+use danso_vocab::{Anomaly, History, Limits, Op, Status, Value};
+use rustc_hash::FxHashMap;
+
+use super::MAX_EXPIRY_DELAY;
+use super::lives::{Leases, Life, Promise, later};
+
+/// Checks the attaches and reads of one key.
+///
+/// # Errors
+/// If time is up, or values are recorded in two forms.
+pub(super) fn judge<'h>(
+    object: &Object<'h>,
+    leases: &Leases<'h>,
+    limits: &Limits,
+    builder: &mut FindingBuilder,
+) -> Result<(), CheckError> {
+    let mut key = Key { object, attaches: Vec::new(), reads: Vec::new() };
+    for op in object.ops() {
+        poll_stop(op.row(), limits)?;
+        if op.f() == "read" {
+            key.reads.extend(op.is_ok().then_some(op));
+        } else if op.status() != Status::Fail {
+            let value = op.arg().get("value").cloned().unwrap_or_default();
+            key.attaches.push(Attach { op, lease: leases.of_attach(op), value });
+        }
+    }
+    key.judge_lifetimes(builder);
+    key.judge_values(builder)
+}
+
+/// An attach that may have happened.
+struct Attach<'b, 'h> {
+    op: Op<'h>,
+    lease: Option<&'b Life<'h>>,
+    value: Value,
+}
+
+/// The attaches and the successful reads of a key, by invocation.
+struct Key<'b, 'h> {
+    object: &'b Object<'h>,
+    attaches: Vec<Attach<'b, 'h>>,
+    reads: Vec<Op<'h>>,
+}
+
+impl<'b, 'h> Key<'b, 'h> {
+    /// Reports a key that was gone too early.
+    fn judge_lifetimes(&self, builder: &mut FindingBuilder) {
+        let acknowledged = self.attaches.iter().map(|it| it.op).filter(|op| op.is_ok());
+        let replacements = FirstToEnd::new(acknowledged.collect());
+        let first = replacements.after(None);
+        // An attach may be the last one for a read if it began before the read ended, and was not
+        // certainly replaced before the read began. The sweep goes backwards in time.
+        let replaced = |attach: &Attach<'b, 'h>| {
+            replacements.after(Some(attach.op)).map_or(History::NEVER, Op::res_rank)
+        };
+        let mut waiting: Vec<_> = self.attaches.iter().map(replaced).zip(0_usize..).collect();
+        waiting.sort_unstable();
+        let mut promises = PrefixMin::new(self.attaches.len());
+        let (mut early, mut has_expired) = (Vec::new(), false);
+        for read in self.reads.iter().rev().copied() {
+            while let Some((_, i)) = waiting.pop_if(|(replaced, _)| *replaced >= read.inv_rank()) {
+                promises.lower(i, self.attaches[i].lease.map_or(Promise::NONE, Life::promise));
+            }
+            if first.is_none_or(|first| first.res_rank() >= read.inv_rank()) {
+                continue;
+            }
+            let begun = self.attaches.partition_point(|it| it.op.inv_rank() < read.res_rank());
+            let promise = promises.of_first(begun);
+            match (promise.covers(read), is_absent(read)) {
+                (true, true) => early.push(read),
+                (true, false) => builder.count("promised", 1),
+                (false, true) => has_expired |= read.res_rank() < promise.rank,
+                (false, false) => {}
+            }
+        }
+        builder.count("expired", has_expired.into());
+        // Later reads of the key show the same loss again.
+        if let Some(read) = early.pop() {
+            builder.anomaly("early-expiry", || self.early_expiry(read, &replaced));
+        }
+    }
+
+    fn early_expiry(&self, read: Op<'h>, replaced: &dyn Fn(&Attach<'b, 'h>) -> u32) -> Anomaly {
+        let begun = self.attaches.iter().filter(|it| it.op.inv_rank() < read.res_rank());
+        let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
+        let mut possible: Vec<_> = possible.filter_map(|it| Some((it.op, it.lease?))).collect();
+        possible.sort_by_key(|(_, life)| life.promise().time);
+        let others = possible.iter().flat_map(|(op, life)| [*op, life.renewed, life.grant]);
+        possible[0].1.ended_early(read, "found no key", others.collect())
+    }
+
+    /// Reports reads that show a value that the key cannot have.
+    fn judge_values(&self, builder: &mut FindingBuilder) -> Result<(), CheckError> {
+        let mut by_value = FxHashMap::<&Value, Vec<&Attach<'b, 'h>>>::default();
+        self.attaches.iter().for_each(|it| by_value.entry(&it.value).or_default().push(it));
+        let attached = self.attaches.iter().map(|it| it.op).filter(|op| op.is_ok());
+        let absent = self.reads.iter().copied().filter(|read| is_absent(*read));
+        let endings = FirstToEnd::new(attached.chain(absent).collect());
+        for read in self.reads.iter().copied().filter(|read| !is_absent(*read)) {
+            let value = read.ret().unwrap_or_default();
+            let all = by_value.get(&*value).map_or(&[][..], Vec::as_slice);
+            let shows = || format!("{} shows {}", self.object.describe(read), brief(&value));
+            let attach = match all[..all.partition_point(|it| it.op.inv_rank() < read.res_rank())] {
+                [attach] => attach,
+                [] => {
+                    if let Some(written) = retyped(&value).filter(|it| by_value.contains_key(it)) {
+                        return Err(CheckError::Input(type_mismatch(read, &value, &written)));
+                    }
+                    builder.anomaly("unexpected-value", || {
+                        let because = format!("{}, which no client had attached", shows());
+                        self.object.anomaly([read], because)
+                    });
+                    continue;
+                }
+                _ => {
+                    builder.undecided(|| {
+                        format!("{}, which was attached twice: use each value once", shows())
+                    });
+                    continue;
+                }
+            };
+            let life = attach.lease;
+            let precedes = |op: &Op<'h>| op.res_rank() < read.inv_rank();
+            if let Some((life, revoke)) = life.zip(life.and_then(|it| it.revoked).filter(precedes))
+            {
+                builder.anomaly("key-outlived-lease", || {
+                    let (shows, by) = (shows(), describe(revoke));
+                    let because = format!("{shows}, but {by} had ended its lease before it began");
+                    self.object.anomaly([read, revoke, attach.op, life.grant], because)
+                });
+            } else if let Some(ending) = endings.after(Some(attach.op)).filter(precedes) {
+                builder.anomaly("stale-read", || {
+                    let did = if ending.f() == "read" { "found no key" } else { "replaced it" };
+                    let (shows, by) = (shows(), describe(ending));
+                    let because = format!("{shows}, but {by} had {did} before it began");
+                    self.object.anomaly([read, ending, attach.op], because)
+                });
+            } else if let Some(life) = life
+                && self.reads.last().is_some_and(|last| last.id() == read.id())
+            {
+                let since = life.last_attempt.res_time().unwrap_or(read.inv_time());
+                if later(later(since, life.ttl), MAX_EXPIRY_DELAY) < read.inv_time() {
+                    builder.undecided(|| {
+                        format!(
+                            "{} at {}, although its lease of {} was last renewed at {since}: it \
+                             may never expire",
+                            shows(),
+                            read.inv_time(),
+                            human(life.ttl)
+                        )
+                    });
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_absent(read: Op<'_>) -> bool {
+    read.ret().is_some_and(|value| value.is_nil())
+}
+
+/// A Fenwick tree of the weakest promise in each prefix.
+struct PrefixMin(Vec<Promise>);
+
+impl PrefixMin {
+    fn new(len: usize) -> PrefixMin {
+        PrefixMin(vec![Promise::UNLIMITED; len])
+    }
+
+    fn lower(&mut self, mut position: usize, promise: Promise) {
+        while let Some(node) = self.0.get_mut(position) {
+            *node = node.min(promise);
+            position |= position + 1;
+        }
+    }
+
+    fn of_first(&self, mut count: usize) -> Promise {
+        let mut weakest = Promise::UNLIMITED;
+        while count > 0 {
+            weakest = weakest.min(self.0[count - 1]);
+            count &= count - 1;
+        }
+        weakest
+    }
+}
+
+/// Finds the operation that ends first among those that begin after another one has ended.
+struct FirstToEnd<'h>(Vec<(u32, Op<'h>)>);
+
+impl<'h> FirstToEnd<'h> {
+    fn new(mut ops: Vec<Op<'h>>) -> FirstToEnd<'h> {
+        ops.sort_by_key(|op| op.inv_rank());
+        let mut suffixes: Vec<_> = ops.into_iter().map(|op| (op.inv_rank(), op)).collect();
+        for i in (1..suffixes.len()).rev() {
+            if suffixes[i].1.res_rank() < suffixes[i - 1].1.res_rank() {
+                suffixes[i - 1].1 = suffixes[i].1;
+            }
+        }
+        FirstToEnd(suffixes)
+    }
+
+    /// With `None`, the first of all. An operation of unknown outcome never ends.
+    fn after(&self, op: Option<Op<'_>>) -> Option<Op<'h>> {
+        if op.is_some_and(|op| !op.is_ok()) {
+            return None;
+        }
+        let begun = self.0.partition_point(|(rank, _)| op.is_some_and(|op| *rank <= op.res_rank()));
+        self.0.get(begun).map(|(_, op)| *op)
+    }
+}
