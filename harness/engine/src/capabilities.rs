@@ -34,6 +34,7 @@ pub struct Capabilities {
     /// What injects faults in place of danso, if anything does.
     pub platform: Option<Arc<dyn Platform>>,
     clock: OnceLock<Result<(), Unavailable>>,
+    points: OnceLock<Result<(), Unavailable>>,
     disk: OnceLock<Result<(), Unavailable>>,
     image: OnceLock<Result<(), Unavailable>>,
     cpu: OnceLock<Result<(), Unavailable>>,
@@ -54,6 +55,7 @@ impl Capabilities {
             hosts: None,
             platform: None,
             clock: OnceLock::new(),
+            points: OnceLock::new(),
             disk: OnceLock::new(),
             image: OnceLock::new(),
             cpu: OnceLock::new(),
@@ -80,6 +82,14 @@ impl Capabilities {
     /// # Errors
     /// Why not, and the fix.
     pub fn have(&self, need: Need) -> Result<(), Unavailable> {
+        if need == Need::Points
+            && (!self.processes || self.hosts.is_some() || self.platform.is_some())
+        {
+            return Err(Unavailable::new(
+                "points need nodes that danso starts on this machine, and this target has none",
+                "choose a target of kind process, or begin faults at a time or a line of the log",
+            ));
+        }
         let links = matches!(need, Need::Link(_) | Need::There(_));
         if !links
             && !matches!(need, Need::Processes | Need::Hook(_) | Need::Actions | Need::Versions)
@@ -127,6 +137,7 @@ impl Capabilities {
             Need::Actions => Ok(()),
             Need::Versions => self.upgrades(),
             Need::Clock => self.clock.get_or_init(crate::clock::probe).clone(),
+            Need::Points => self.points.get_or_init(crate::points::probe).clone(),
             Need::Disk => self.disk.get_or_init(crate::disk::probe).clone(),
             Need::Loop => self.image.get_or_init(crate::disk::probe_image).clone(),
             Need::PowerLoss => self.power_loss(),

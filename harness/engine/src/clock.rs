@@ -42,3 +42,4 @@ pub use nodes::Clocks;
 pub use probe::{ClockMethod, probe, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub use tracee::PatchError;
+pub(crate) use tracee::process_of;

@@ -1,5 +1,6 @@
 //! [`Cluster`]: a running target.
 
+mod points;
 mod restart;
 mod versions;
 
@@ -23,6 +24,7 @@ use crate::disk::Disks;
 use crate::inspect::assertions::Assertions;
 use crate::leaders::{self, Leaders};
 use crate::network::{Network, Party};
+use crate::points::Points;
 use crate::process::cgroup::Groups;
 use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
@@ -55,6 +57,8 @@ pub struct Cluster {
     pub disks: Disks,
     /// Their clocks, if this run needs them.
     pub clocks: Clocks,
+    /// Their points, if this run records them.
+    pub points: Points,
     /// The limits of their resources, as lowered by faults.
     pub lowered_limits: LoweredLimits,
     /// Their control groups, if any fault needs them.
@@ -108,6 +112,7 @@ impl Cluster {
             network,
             disks: Disks::default(),
             clocks: Clocks::default(),
+            points: Points::default(),
             lowered_limits: LoweredLimits::default(),
             groups: None,
             tmp: None,
@@ -216,6 +221,8 @@ impl Cluster {
                 .map_err(|e| format!("{}: {e}", resolv.display()))?;
             spec.resolv = Some(resolv);
         }
+        let points = self.equip_points(node).map_err(|e| format!("{node}: its points: {e}"))?;
+        spec.points = points.as_ref().map(|points| points.spec.clone());
         let started = self.processes.start(node, spec, &logs);
         started.map_err(|e| format!("{}: {e}", self.roles.label(node)))?;
         Ok(true)
@@ -250,7 +257,10 @@ impl Cluster {
             let answer = tokio::time::timeout(READY_PROBE_TIMEOUT, asked).await;
             let silent = answer.is_err();
             match answer {
-                Ok(Ok(())) => return Ok(since.elapsed()),
+                Ok(Ok(())) => {
+                    self.points.ready(node);
+                    return Ok(since.elapsed());
+                }
                 Ok(Err(reason)) => last = Some(reason),
                 Err(_) => {}
             }

@@ -10,6 +10,8 @@
 //! | [`network`] | addresses, and links that can be cut |
 //! | [`process`] | starts, watches, pauses and kills node processes |
 //! | [`clock`], [`disk`] | separate clocks and disks for nodes |
+//! | [`points`] | records the system calls at which faults can begin, and holds them |
+//! | `seccomp` | stops system calls of nodes, for clocks and points |
 //! | `tmp` | a private `/tmp`, `/dev/shm` and `/run` for each node |
 //! | [`names`] | the values of `{addr}` and other names in commands |
 //! | [`roles`] | which service each node is: its labels and host names |
@@ -57,6 +59,7 @@ pub mod nemesis;
 pub mod network;
 mod observe;
 pub mod platform;
+pub mod points;
 mod prepare;
 pub mod process;
 pub mod progress;
@@ -68,6 +71,7 @@ pub mod roles;
 pub mod run;
 pub mod run_dir;
 pub mod schedule;
+mod seccomp;
 mod shaping;
 pub mod shell;
 mod startup;

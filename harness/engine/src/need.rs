@@ -38,6 +38,8 @@ pub enum Need {
     Link(Ability),
     /// A separate clock for every node.
     Clock,
+    /// Nodes whose system calls can be stopped at points.
+    Points,
     /// Disks that fail on command while nodes run.
     Disk,
     /// Disks that can lose what was not synced.
@@ -80,6 +82,7 @@ impl fmt::Display for Need {
                 write!(out, "links: {ability} (--network {})", Backend::supporting(*ability))
             }
             Need::Clock => out.write_str("clocks of their own for nodes"),
+            Need::Points => out.write_str("nodes whose system calls danso can intercept"),
             Need::Disk => out.write_str("disks of their own for nodes"),
             Need::PowerLoss => out.write_str("disks of nodes that can lose power"),
             Need::Loop => out.write_str("disks of nodes on loop devices"),

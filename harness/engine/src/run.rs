@@ -139,7 +139,9 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
-    let warnings = cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
+    let mut warnings =
+        cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
+    warnings.extend(cluster.prepare_points(plan, &recorder).map_err(RunError::Start)?);
     if setup.inspection.assertions {
         cluster.assertions.insert(Assertions::new(recorder.clone())).follow().map_err(internal)?;
     }

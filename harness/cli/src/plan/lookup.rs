@@ -69,6 +69,7 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 pub(crate) fn build_target(plan: &TargetPlan) -> Result<Arc<dyn Target>, LookupError> {
     let mut settings = plan.options.clone();
     settings.remove(InspectionRequest::OPTION);
+    settings.remove(danso_vocab::point::OPTION);
     super::settings::remove(&mut settings);
     let Some(kind) = danso_adapters::find(&plan.name) else {
         return (target(&plan.name)?.build)(&settings).map_err(invalid_options);

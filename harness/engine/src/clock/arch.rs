@@ -4,12 +4,12 @@
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
 #[cfg(target_arch = "x86_64")]
-pub(super) use x86_64::{AUDIT_ARCH, Registers, SUPPORTED, jump_from, jump_to, shim};
+pub(super) use x86_64::{Registers, SUPPORTED, jump_from, jump_to, shim};
 
 #[cfg(not(target_arch = "x86_64"))]
 mod unsupported;
 #[cfg(not(target_arch = "x86_64"))]
-pub(super) use unsupported::{AUDIT_ARCH, Registers, SUPPORTED, jump_from, jump_to, shim};
+pub(super) use unsupported::{Registers, SUPPORTED, jump_from, jump_to, shim};
 
 /// The code injected into processes, byte for byte, and the offsets of its parts. Its first 16
 /// bytes are the addresses of the two original functions that it calls; the parameter page follows

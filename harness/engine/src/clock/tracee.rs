@@ -87,7 +87,7 @@ fn status_field(dir: &std::path::Path, field: &str) -> Option<String> {
 }
 
 /// The process that a thread belongs to; the thread may be its only one.
-pub(super) fn process_of(thread: Pid) -> Pid {
+pub(crate) fn process_of(thread: Pid) -> Pid {
     let Ok(dir) = proc_dir(thread) else { return thread };
     // The last number is that of the innermost namespace.
     let numbers = status_field(&dir, "NStgid").or_else(|| status_field(&dir, "Tgid"));

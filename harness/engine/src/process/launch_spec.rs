@@ -11,6 +11,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
 
 use super::isolation::Isolation;
+use crate::points::PointSpec;
 use crate::target::NodeCommand;
 
 /// What to start as a node, and its environment.
@@ -45,6 +46,8 @@ pub struct LaunchSpec {
     pub delay: Duration,
     /// The file with the page from which its clock is read.
     pub clock: Option<PathBuf>,
+    /// What is needed to record its points; the descriptors must be open until the start returns.
+    pub points: Option<PointSpec>,
     /// The file it sees as `/etc/hosts`, if it can have its own.
     pub hosts: Option<PathBuf>,
     /// The file it sees as `/etc/resolv.conf`, if it can have its own.

@@ -81,6 +81,7 @@ impl Drop for Spawner {
 fn spawn(exe: &PathBuf, spec: LaunchSpec, isolation: Isolation) -> io::Result<Supervisor> {
     let parent = nix::unistd::getpid().as_raw();
     let mut open = vec![spec.network, spec.users, spec.mounts];
+    open.extend(spec.points.iter().flat_map(|points| points.descriptors()).map(Some));
     let spec = LaunchRequest { spec, isolation, parent }.write()?;
     let (receiver, sender) = pair()?;
     let (order_fd, mouth_fd) = (spec.as_raw_fd(), sender.as_raw_fd());

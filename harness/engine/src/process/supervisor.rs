@@ -9,10 +9,11 @@
 //! ```
 //!
 //! [`enter`] creates the node's environment, [`launch`] starts its main process, [`init`] handles
-//! everything after that.
+//! everything after that, and passes stopped system calls to [`intercept`].
 
 mod enter;
 mod init;
+mod intercept;
 mod launch;
 
 use std::fs::File;
@@ -28,6 +29,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{ForkResult, Gid, Pid, fork, getppid, pipe2, setgid};
 
+use self::intercept::PointFiles;
 use super::event::{EventSender, LaunchError, SupervisorEvent};
 use super::isolation::{EXIT_UNAVAILABLE, Isolation};
 use super::launch_spec::LaunchRequest;
@@ -79,6 +81,10 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
     let spec = &request.spec;
     fcntl(sender.as_fd(), FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))
         .map_err(LaunchError::at_step("set close-on-exec for the socket"))?;
+    let points = spec.points.as_ref().map(|points| points.descriptors().map(inherited));
+    let points = points.map(PointFiles::new).transpose();
+    let points = points.map_err(LaunchError::at_step("prepare to record points"))?;
+    let points = points.as_ref();
     let mut signals = Signals::block()?;
     if let Some(group) = spec.group {
         // Before any setting that a change of group would reset.
@@ -96,7 +102,7 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
     match request.isolation {
         Isolation::Tree => {
             set_child_subreaper(true).map_err(LaunchError::at_step("adopt orphans"))?;
-            init::run(spec, sender, signals, init::InitMode::Tree)
+            init::run(spec, points, sender, signals, init::InitMode::Tree)
         }
         isolation => {
             enter::begin(isolation)?;
@@ -112,7 +118,9 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
                         .map_err(LaunchError::at_step("set the parent-death signal"))
                         .and_then(|()| exit_if_orphaned(&supervisor_pipe))
                         .and_then(|()| enter::inside(spec, sender))
-                        .and_then(|()| init::run(spec, sender, signals, init::InitMode::Namespace));
+                        .and_then(|()| {
+                            init::run(spec, points, sender, signals, init::InitMode::Namespace)
+                        });
                     if let Err(failure) = failed {
                         sender.send(&SupervisorEvent::Failed(failure));
                         std::process::exit(1);

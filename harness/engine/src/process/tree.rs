@@ -57,7 +57,11 @@ fn families() -> BTreeMap<Pid, Vec<Pid>> {
 
 /// All processes.
 pub(crate) fn pids() -> Vec<Pid> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    numbers_in("/proc")
+}
+
+fn numbers_in(folder: &str) -> Vec<Pid> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let pids = entries.filter_map(|e| e.file_name().to_str()?.parse().ok().map(Pid::from_raw));
     pids.collect()
 }
@@ -73,6 +77,27 @@ fn stat(pid: Pid) -> Option<Vec<String>> {
 /// The state letter of a process: `R`, `S`, `T` (stopped), `Z`…
 pub(crate) fn state(pid: Pid) -> Option<char> {
     stat(pid)?.first()?.chars().next()
+}
+
+/// The threads of a process.
+pub(crate) fn threads(pid: Pid) -> Vec<Pid> {
+    numbers_in(&format!("/proc/{pid}/task"))
+}
+
+/// Sends SIGSTOP to every thread of a process. The kernel gives a signal for the process to one
+/// thread, and the others continue while that one waits uninterruptibly, as in a held call.
+pub(crate) fn stop_threads(pid: Pid) -> io::Result<()> {
+    for thread in threads(pid) {
+        // SAFETY: this call takes numbers only.
+        let sent = unsafe {
+            libc::syscall(libc::SYS_tgkill, pid.as_raw(), thread.as_raw(), libc::SIGSTOP)
+        };
+        match Errno::result(sent) {
+            Ok(_) | Err(Errno::ESRCH) => {}
+            Err(errno) => return Err(errno.into()),
+        }
+    }
+    Ok(())
 }
 
 /// The start time of a process in the kernel's ticks since boot: with its pid, an identity.

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
-use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, warning};
+use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, point, warning};
 use futures_util::future::join_all;
 
 use super::{Controller, RunError, RunStats};
@@ -31,6 +31,9 @@ impl Controller {
         };
         let since = Instant::now();
         self.setup.monitor.enter("stopping");
+        if self.cluster.points.are_recorded() {
+            self.note(Note::new(point::POINTS, self.cluster.points.seen().to_value()));
+        }
         for text in
             self.cluster.leaders.warning().into_iter().chain(self.cluster.actions.warnings())
         {

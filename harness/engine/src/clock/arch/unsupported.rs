@@ -6,7 +6,6 @@ use super::Shim;
 use crate::clock::tracee::PatchError;
 
 pub(in crate::clock) const SUPPORTED: bool = false;
-pub(in crate::clock) const AUDIT_ARCH: u32 = 0;
 
 fn unsupported<T>() -> Result<T, PatchError> {
     let arch = std::env::consts::ARCH;

@@ -8,8 +8,6 @@ use crate::clock::tracee::PatchError;
 
 /// Whether processes can be patched on this processor.
 pub(in crate::clock) const SUPPORTED: bool = true;
-/// `AUDIT_ARCH_X86_64`, as seccomp filters see it.
-pub(in crate::clock) const AUDIT_ARCH: u32 = 0xc000_003e;
 
 // Position-independent, copied into processes byte for byte. It calls no library and needs at most
 // 64 bytes of stack, because Go calls the vDSO on stacks that it allocates. The arithmetic is that

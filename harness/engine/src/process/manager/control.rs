@@ -1,5 +1,6 @@
 //! Operations on running nodes: kill, stop, pause, resume.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -141,16 +142,19 @@ impl ProcessManager {
             // The process that represents the node runs, so the node is about to start.
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
+        let mut signalled = BTreeSet::new();
         loop {
             let Some((main, processes)) = self.running(node, |r| (r.pid(), r.processes())) else {
                 return Ok(None);
             };
-            let running: Vec<_> = processes.iter().copied().filter(|p| runs(*p)).collect();
+            // One in uninterruptible sleep needs the signal too.
+            let is_due = |p: &Pid| signalled.insert(*p) || runs(*p);
+            let running: Vec<_> = processes.iter().copied().filter(is_due).collect();
             if running.is_empty() {
                 // This finds processes forked during the first check; no process is left that could
                 // fork another.
                 let again = self.processes(node);
-                if again.iter().all(|p| !runs(*p)) {
+                if again.iter().all(|p| signalled.contains(p) && !runs(*p)) {
                     let mut still: Vec<_> =
                         again.into_iter().filter(|p| tree::is_alive(*p)).collect();
                     still.sort_by_key(|p| (*p != main, p.as_raw()));
@@ -164,7 +168,7 @@ impl ProcessManager {
                 return Err(io::Error::other(format!("{node}: {running:?} do not stop")));
             }
             for process in running {
-                tree::signal(process, Signal::SIGSTOP)?;
+                tree::stop_threads(process)?;
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
@@ -211,8 +215,9 @@ impl ProcessManager {
     }
 }
 
-/// Whether a process may use a processor, now or as soon as an event it waits for occurs. A process
+/// Whether a process may use a processor, now or as soon as an event it waits for occurs. A thread
 /// in uninterruptible sleep (`D`) does not count: it stops before it returns from the kernel.
 fn runs(pid: Pid) -> bool {
-    !matches!(tree::state(pid), None | Some('T' | 't' | 'Z' | 'X' | 'D'))
+    let is_still = |thread| matches!(tree::state(thread), None | Some('T' | 't' | 'Z' | 'X' | 'D'));
+    !tree::threads(pid).into_iter().all(is_still)
 }

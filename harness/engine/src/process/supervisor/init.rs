@@ -1,5 +1,5 @@
 //! The init process: parent of a node's main process and of all its orphans. One loop handles all
-//! events: signals, the controller's end, attendants.
+//! events: signals, the controller's end, stopped system calls.
 
 use std::io;
 use std::os::fd::AsFd;
@@ -11,7 +11,8 @@ use nix::sys::signal::Signal;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{ForkResult, Pid, Uid, fork, getpid, setuid};
 
-use super::launch::{HookStatus, LaunchHook, launch};
+use super::intercept::{Interceptor, PointFiles};
+use super::launch::launch;
 use super::{Signals, is_readable};
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::LaunchSpec;
@@ -34,7 +35,8 @@ struct Init<'a> {
     main: Option<Pid>,
     /// The main process exited successfully and left others running.
     left: bool,
-    hooks: Vec<Box<dyn LaunchHook>>,
+    points: Option<&'a PointFiles>,
+    interceptor: Option<Interceptor>,
 }
 
 /// What to do next.
@@ -47,11 +49,12 @@ enum NextStep {
 /// Starts the node after its delay and returns when none of its processes is left, or may remain.
 pub(super) fn run(
     spec: &LaunchSpec,
+    points: Option<&PointFiles>,
     sender: &EventSender,
     mut signals: Signals,
     mode: InitMode,
 ) -> Result<(), LaunchError> {
-    let mut init = Init { spec, sender, mode, main: None, left: false, hooks: Vec::new() };
+    let mut init = Init { spec, sender, mode, main: None, left: false, points, interceptor: None };
     sender.send(&SupervisorEvent::Init);
     let due = Instant::now() + spec.delay;
     if !spec.delay.is_zero() {
@@ -78,22 +81,24 @@ pub(super) fn run(
 
 impl Init<'_> {
     fn launch(&mut self) -> Result<(), LaunchError> {
-        let launched = launch(self.spec, self.sender)?;
+        let launched = launch(self.spec, self.points, self.sender)?;
         self.main = Some(launched.main);
-        self.hooks = launched.hooks;
+        self.interceptor = launched.interceptor;
         self.sender.send(&SupervisorEvent::Started);
         Ok(())
     }
 
     /// Waits for an event and handles it.
     fn poll_once(&mut self, signals: &mut Signals, due: Instant) -> Result<NextStep, LaunchError> {
-        let mut watched = vec![PollFd::new(signals.as_fd(), PollFlags::POLLIN)];
-        for hook in &self.hooks {
-            watched.push(PollFd::new(hook.fd(), PollFlags::POLLIN));
-        }
-        if self.mode == InitMode::Tree {
-            watched.push(PollFd::new(self.sender.as_fd(), PollFlags::POLLIN));
-        }
+        let interceptor = self.interceptor.as_ref();
+        let sources = [
+            Some(signals.as_fd()),
+            (self.mode == InitMode::Tree).then(|| self.sender.as_fd()),
+            interceptor.and_then(Interceptor::commands),
+            interceptor.map(Interceptor::calls),
+        ];
+        let mut watched: Vec<_> =
+            sources.iter().flatten().map(|fd| PollFd::new(*fd, PollFlags::POLLIN)).collect();
         let timeout = match self.main {
             Some(_) => PollTimeout::NONE,
             None => {
@@ -107,11 +112,17 @@ impl Init<'_> {
             Err(errno) => return Err(LaunchError::at_step("wait")(errno)),
         }
         let mut ready = watched.iter().map(is_readable);
-        let (_, busy) = (ready.next(), ready.by_ref().take(self.hooks.len()).collect());
-        let kill_requested = ready.next() == Some(true);
-        drop(ready);
-        drop(watched);
-        self.handle_ready(busy);
+        let [signalled, kill_requested, commands, call] =
+            sources.map(|source| source.is_some() && ready.next() == Some(true));
+        if kill_requested {
+            return Ok(NextStep::End);
+        }
+        match self.intercept(commands, call) {
+            Ok(()) if !signalled && (commands || call) => return Ok(NextStep::Continue),
+            Ok(()) => {}
+            Err(error) if is_closed(&error) => return Ok(NextStep::End),
+            Err(error) => return Err(LaunchError::at_step("intercept its system calls")(error)),
+        }
         for signal in signals.take() {
             match (signal, self.mode, self.main) {
                 (Signal::SIGTERM, InitMode::Tree, _) => return Ok(NextStep::End),
@@ -122,29 +133,19 @@ impl Init<'_> {
                 }
             }
         }
-        if kill_requested {
-            return Ok(NextStep::End);
-        }
         self.reap()
     }
 
-    fn handle_ready(&mut self, busy: Vec<bool>) {
-        let mut busy = busy.into_iter();
-        let sender = self.sender;
-        self.hooks.retain_mut(|hook| {
-            let status = match busy.next() {
-                Some(true) => hook.handle_ready(),
-                _ => HookStatus::Continue(None),
-            };
-            let (keep, words) = match status {
-                HookStatus::Continue(words) => (true, words),
-                HookStatus::Done(words) => (false, words),
-            };
-            if let Some(words) = words {
-                sender.send(&SupervisorEvent::Note(words));
-            }
-            keep
-        });
+    /// Handles commands first, so that a point is armed for every call that is made afterwards.
+    fn intercept(&mut self, commands: bool, call: bool) -> io::Result<()> {
+        let Some(interceptor) = &mut self.interceptor else { return Ok(()) };
+        if commands {
+            interceptor.run_commands()?;
+        }
+        if call && !interceptor.handle_call(self.sender)? {
+            self.interceptor = None;
+        }
+        Ok(())
     }
 
     /// Reaps terminated processes and decides whether the node has ended.
@@ -175,6 +176,12 @@ impl Init<'_> {
             }
         }
     }
+}
+
+/// Whether an error means that the controller has closed its socket.
+fn is_closed(error: &io::Error) -> bool {
+    use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+    matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof)
 }
 
 /// The wait status as encoded by the kernel; `None` if the process did not end.

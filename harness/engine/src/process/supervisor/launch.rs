@@ -2,89 +2,142 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::fd::{AsFd, BorrowedFd};
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use nix::fcntl::OFlag;
 use nix::sys::prctl::set_pdeathsig;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{SigSet, Signal};
+use nix::sys::socket::{MsgFlags, send};
 use nix::unistd::{
-    ForkResult, Gid, Pid, Uid, fork, getpid, getppid, pipe2, setgid, setgroups, setsid, setuid,
+    ForkResult, Gid, Pid, Uid, fork, getpid, getppid, setgid, setgroups, setsid, setuid,
 };
 
-use crate::clock::exec::{ExecFollower, ExecResult};
+use super::intercept::{Interceptor, PointFiles};
+use crate::clock::exec::ExecFollower;
 use crate::clock::launch::Launch;
 use crate::clock::{self, PatchError};
+use crate::points;
 use crate::process::caps;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::{LaunchSpec, LimitedResource};
-
-/// Something that must be handled as long as the node runs, such as system calls that wait for an
-/// answer.
-pub(super) trait LaunchHook {
-    /// Readable when there is something to do.
-    fn fd(&self) -> BorrowedFd<'_>;
-
-    /// Handles it, without blocking for long.
-    fn handle_ready(&mut self) -> HookStatus;
-}
-
-/// The result of handling something.
-pub(super) enum HookStatus {
-    /// It continues, perhaps with a message to report.
-    Continue(Option<String>),
-    /// It is not needed any more and can be dropped.
-    Done(Option<String>),
-}
+use crate::seccomp::{Filter, Listener, UNREPORTED, handover};
 
 /// The result of a launch.
 pub(super) struct Launched {
     /// The main process: its pid as this process sees it.
     pub(super) main: Pid,
-    /// What must be handled from now on.
-    pub(super) hooks: Vec<Box<dyn LaunchHook>>,
+    /// What must answer its stopped calls from now on.
+    pub(super) interceptor: Option<Interceptor>,
 }
+
+/// The seccomp filter that the child installs.
+enum Filtering {
+    None,
+    /// That of its clock, which also has the rules for points if they are recorded.
+    Clock(Launch),
+    /// That of points, and the child's and the parent's socket for its listener.
+    Points(Filter, UnixStream, UnixStream),
+}
+
+impl Filtering {
+    fn new(spec: &LaunchSpec) -> io::Result<Filtering> {
+        let rules = if spec.points.is_some() { points::rules() } else { Vec::new() };
+        if let Some(page) = &spec.clock {
+            return Ok(Filtering::Clock(Launch::new(page.clone(), true)?.reporting(&rules)));
+        }
+        if rules.is_empty() {
+            return Ok(Filtering::None);
+        }
+        let (theirs, ours) = UnixStream::pair()?;
+        Ok(Filtering::Points(Filter::new(&rules), theirs, ours))
+    }
+
+    fn in_child(&self) -> Result<(), LaunchError> {
+        match self {
+            Filtering::None => Ok(()),
+            Filtering::Clock(clock) => {
+                clock.in_child().map_err(LaunchError::at_step("ask for a clock"))
+            }
+            Filtering::Points(filter, theirs, _) => handover::install_and_send(filter, theirs)
+                .map_err(LaunchError::at_step(RECORD_POINTS)),
+        }
+    }
+
+    /// The listener of the filter, and what gives later programs their clock.
+    fn in_parent(
+        self,
+        child: Pid,
+        sender: &EventSender,
+    ) -> Result<(Option<Listener>, Option<ExecFollower>), LaunchError> {
+        match self {
+            Filtering::None => Ok((None, None)),
+            Filtering::Clock(clock) => {
+                let follower = follow(clock.in_parent(child), sender)?;
+                let listener = follower.as_ref().map(|f| f.as_fd().try_clone_to_owned());
+                let listener = listener.transpose().map_err(LaunchError::at_step("listen"))?;
+                Ok((listener.map(Listener::new), follower))
+            }
+            Filtering::Points(_, theirs, ours) => {
+                // So that the stream ends if the child dies before it sends.
+                drop(theirs);
+                let listener = handover::receive(ours.as_fd()).and_then(|(errno, listener)| {
+                    listener.ok_or(io::Error::from_raw_os_error(errno))
+                });
+                let listener = listener.map_err(LaunchError::at_step(RECORD_POINTS))?;
+                Ok((Some(Listener::new(listener)), None))
+            }
+        }
+    }
+}
+
+const RECORD_POINTS: &str = "record its points";
 
 /// Starts the program and returns once it runs: exec has succeeded. The caller has one thread and
 /// is the parent, so it may trace the child: the child requests that in [`exec_node`], and when
-/// this function reads the end of the pipe, the child has just passed exec and is stopped there.
-pub(super) fn launch(spec: &LaunchSpec, sender: &EventSender) -> Result<Launched, LaunchError> {
-    let clock = spec.clock.clone().map(|page| Launch::new(page, true));
-    let clock = clock.transpose().map_err(LaunchError::at_step("give it a clock"))?;
+/// this function reads the end of the socket, the child has just passed exec and is stopped there.
+pub(super) fn launch(
+    spec: &LaunchSpec,
+    points: Option<&PointFiles>,
+    sender: &EventSender,
+) -> Result<Launched, LaunchError> {
+    let filtering = Filtering::new(spec).map_err(LaunchError::at_step("prepare its filter"))?;
     let groups = open_groups(&spec.cgroups)?;
     // Closed by a successful exec; otherwise it contains the reason for the failure.
-    let (reason, report) = pipe2(OFlag::O_CLOEXEC).map_err(LaunchError::at_step("make a pipe"))?;
+    let (mut reason, report) = UnixStream::pair().map_err(LaunchError::at_step("make a socket"))?;
     let parent = getpid();
     // SAFETY: this process has one thread, so the child may do anything.
     match unsafe { fork() }.map_err(LaunchError::at_step("fork the node"))? {
         ForkResult::Child => {
             drop(reason);
             sender.send(&SupervisorEvent::Main);
-            let failure = exec_node(spec, parent, groups, clock.as_ref());
+            let failure = exec_node(spec, parent, groups, &filtering);
             let words = serde_json::to_vec(&failure).unwrap_or_default();
-            let _ = File::from(report).write_all(&words);
+            let _ = send(report.as_raw_fd(), &words, MsgFlags::from_bits_retain(UNREPORTED));
             std::process::exit(127);
         }
         ForkResult::Parent { child } => {
             drop(report);
-            // Before the pipe is read: a traced child waits for its parent in exec.
-            let clocked = clock.map(|clock| clock.in_parent(child));
+            // Before the socket is read: a traced child waits for its parent in exec.
+            let filtered = filtering.in_parent(child, sender);
             let mut words = Vec::new();
-            File::from(reason)
-                .read_to_end(&mut words)
-                .map_err(LaunchError::at_step("watch the node"))?;
+            reason.read_to_end(&mut words).map_err(LaunchError::at_step("watch the node"))?;
             if !words.is_empty() {
                 let unclear = |e| LaunchError::at_step("start the node")(io::Error::from(e));
                 return Err(serde_json::from_slice(&words).map_err(unclear)?);
             }
-            let hooks = match clocked {
-                Some(clocked) => follow(clocked, sender)?,
-                None => Vec::new(),
+            let interceptor = match (filtered?, spec.points.as_ref().zip(points)) {
+                ((Some(listener), clock), points) => {
+                    Interceptor::new(listener, clock, points).map(Some)
+                }
+                (_, Some(_)) => Err(io::Error::other("seccomp notifications are not available")),
+                (_, None) => Ok(None),
             };
-            Ok(Launched { main: child, hooks })
+            let interceptor = interceptor.map_err(LaunchError::at_step(RECORD_POINTS))?;
+            Ok(Launched { main: child, interceptor })
         }
     }
 }
@@ -93,38 +146,14 @@ pub(super) fn launch(spec: &LaunchSpec, sender: &EventSender) -> Result<Launched
 fn follow(
     clocked: Result<clock::launch::Launched, PatchError>,
     sender: &EventSender,
-) -> Result<Vec<Box<dyn LaunchHook>>, LaunchError> {
+) -> Result<Option<ExecFollower>, LaunchError> {
     let launched =
         clocked.map_err(|e| LaunchError::at_step("give it a clock")(io::Error::other(e)))?;
     if let Some(error) = launched.unfollowed {
         let words = format!("programs the node starts later have true clocks: {error}");
         sender.send(&SupervisorEvent::Note(words));
     }
-    let hook = |f| Box::new(f) as Box<dyn LaunchHook>;
-    Ok(launched.follower.map(hook).into_iter().collect())
-}
-
-impl LaunchHook for ExecFollower {
-    fn fd(&self) -> BorrowedFd<'_> {
-        self.as_fd()
-    }
-
-    fn handle_ready(&mut self) -> HookStatus {
-        match self.handle() {
-            Ok(Some(ExecResult { pid, result: Err(error) }))
-                if !matches!(error, PatchError::Gone(_)) =>
-            {
-                HookStatus::Continue(Some(format!("pid {pid} has no clock of its own: {error}")))
-            }
-            Ok(_) => HookStatus::Continue(None),
-            // All processes that it served are gone.
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => HookStatus::Done(None),
-            Err(error) => {
-                let words = format!("no program can be started in this node any more: {error}");
-                HookStatus::Done(Some(words))
-            }
-        }
-    }
+    Ok(launched.follower)
 }
 
 /// Turns this process into the node. Returns only if that fails.
@@ -132,16 +161,10 @@ fn exec_node(
     spec: &LaunchSpec,
     parent: Pid,
     groups: Vec<(PathBuf, File)>,
-    clock: Option<&Launch>,
+    filtering: &Filtering,
 ) -> LaunchError {
-    let prepared = prepare(spec, parent, groups);
-    if let Err(failure) = prepared {
+    if let Err(failure) = prepare(spec, parent, groups).and_then(|()| filtering.in_child()) {
         return failure;
-    }
-    if let Some(clock) = clock
-        && let Err(error) = clock.in_child()
-    {
-        return LaunchError::at_step("ask for a clock")(error);
     }
     let mut command = Command::new(&spec.program);
     command

@@ -1,0 +1,107 @@
+//! [`Caller`]: the files, sockets and memory of a thread whose call is stopped.
+
+use std::ffi::OsString;
+use std::fs;
+use std::io::{self, IoSliceMut};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::os::unix::ffi::OsStringExt;
+use std::path::{Component, PathBuf};
+
+use nix::errno::Errno;
+use nix::sys::uio::{RemoteIoVec, process_vm_readv};
+use nix::unistd::Pid;
+
+use super::calls::Operand;
+use crate::clock::process_of;
+
+/// Memory is read in aligned pieces of this size, so that no piece spans two pages.
+const PIECE: usize = 256;
+
+/// See the [module](self).
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Caller {
+    pub(super) thread: Pid,
+    /// The arguments of its call.
+    pub(super) args: [u64; 6],
+}
+
+impl Caller {
+    /// The file that these arguments name: an absolute path without `.` and `..`, or a text such as
+    /// `socket:[INODE]`. Symbolic links in an argument are not followed, since that could block on
+    /// a faulty disk.
+    pub(super) fn file(&self, operand: Operand) -> io::Result<PathBuf> {
+        let (directory, path) = match operand {
+            Operand::Fd(position) => return self.link(self.fd(position)),
+            Operand::Path(position) => (libc::AT_FDCWD, self.text(self.args[position])?),
+            Operand::PathAt(position) => (self.fd(position), self.text(self.args[position + 1])?),
+        };
+        let mut file = if path.is_absolute() { PathBuf::new() } else { self.link(directory)? };
+        for component in path.components() {
+            match component {
+                Component::CurDir => {}
+                Component::ParentDir => drop(file.pop()),
+                component => file.push(component),
+            }
+        }
+        Ok(file)
+    }
+
+    fn fd(&self, position: usize) -> i32 {
+        self.args[position] as i32
+    }
+
+    fn link(&self, fd: i32) -> io::Result<PathBuf> {
+        let link = match fd {
+            libc::AT_FDCWD => format!("/proc/{}/cwd", self.thread),
+            fd => format!("/proc/{}/fd/{fd}", self.thread),
+        };
+        let mut target = fs::read_link(link)?.into_os_string().into_vec();
+        target.truncate(target.strip_suffix(b" (deleted)").unwrap_or(&target).len());
+        Ok(OsString::from_vec(target).into())
+    }
+
+    /// Fills `bytes` from its memory.
+    pub(super) fn read(&self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
+        let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
+        let read = process_vm_readv(self.thread, &mut [IoSliceMut::new(bytes)], &[remote])?;
+        if read == remote.len { Ok(()) } else { Err(Errno::EFAULT.into()) }
+    }
+
+    /// Two 64-bit numbers in its memory.
+    pub(super) fn pair(&self, address: u64) -> io::Result<[u64; 2]> {
+        let mut bytes = [0; 16];
+        self.read(address, &mut bytes)?;
+        let both = u128::from_le_bytes(bytes);
+        Ok([both as u64, (both >> 64) as u64])
+    }
+
+    /// A path in its memory.
+    fn text(&self, mut address: u64) -> io::Result<PathBuf> {
+        let mut text = Vec::new();
+        while text.len() < libc::PATH_MAX as usize {
+            let mut piece = [0; PIECE];
+            let piece = &mut piece[address as usize % PIECE..];
+            self.read(address, piece)?;
+            if let Some(end) = piece.iter().position(|byte| *byte == 0) {
+                text.extend(&piece[..end]);
+                return Ok(OsString::from_vec(text).into());
+            }
+            text.extend(&*piece);
+            address += piece.len() as u64;
+        }
+        Err(Errno::ENAMETOOLONG.into())
+    }
+
+    /// A copy of the descriptor at this position.
+    pub(super) fn duplicate(&self, position: usize) -> io::Result<OwnedFd> {
+        let owned = |fd: libc::c_long| {
+            // SAFETY: the kernel has just created this descriptor, and nothing else owns it.
+            Errno::result(fd).map(|fd| unsafe { OwnedFd::from_raw_fd(fd as i32) })
+        };
+        let process = process_of(self.thread).as_raw();
+        // SAFETY: both calls take numbers only.
+        let process = owned(unsafe { libc::syscall(libc::SYS_pidfd_open, process, 0) })?;
+        let (process, fd) = (process.as_raw_fd(), self.fd(position));
+        Ok(owned(unsafe { libc::syscall(libc::SYS_pidfd_getfd, process, fd, 0) })?)
+    }
+}

@@ -1,0 +1,86 @@
+//! Whether points can be recorded on this machine: determined by stopping a call of a child process
+//! and reading its path.
+
+use std::io;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::waitpid;
+use nix::unistd::{ForkResult, fork};
+
+use super::caller::Caller;
+use super::calls::{Operand, rules};
+use crate::need::Unavailable;
+use crate::seccomp::{Filter, Listener, handover};
+
+/// How long the child may take to make its call, in milliseconds.
+const TIMEOUT_MS: u16 = 20_000;
+
+/// Whether nodes on this machine can be stopped at points.
+///
+/// # Errors
+/// The obstacle, and how to remove it.
+pub(crate) fn probe() -> Result<(), Unavailable> {
+    let filter = Filter::new(&rules());
+    let (theirs, ours) = UnixStream::pair().map_err(|error| no_notifications(&error))?;
+    // SAFETY: the child makes async-signal-safe calls only.
+    let child = match unsafe { fork() }.map_err(|errno| no_notifications(&errno.into()))? {
+        ForkResult::Child => {
+            let sent = handover::install_and_send(&filter, &theirs);
+            // SAFETY: the path is a constant, and the descriptor is invalid, so nothing is removed.
+            unsafe {
+                libc::unlinkat(-1, c"point".as_ptr(), 0);
+                libc::_exit(i32::from(sent.is_err()))
+            }
+        }
+        ForkResult::Parent { child } => child,
+    };
+    drop(theirs);
+    let result = inspect_call(&ours);
+    // It may have exited already.
+    let _ = kill(child, Signal::SIGKILL);
+    while waitpid(child, None) == Err(Errno::EINTR) {}
+    result
+}
+
+fn inspect_call(socket: &UnixStream) -> Result<(), Unavailable> {
+    let receive = || {
+        let (errno, listener) = handover::receive(socket.as_fd())?;
+        let listener = Listener::new(listener.ok_or(io::Error::from_raw_os_error(errno))?);
+        loop {
+            let mut ready = [PollFd::new(listener.as_fd(), PollFlags::POLLIN)];
+            if poll(&mut ready, PollTimeout::from(TIMEOUT_MS)) == Ok(0) {
+                return Err(io::Error::from(io::ErrorKind::TimedOut));
+            }
+            if let Some(call) = listener.receive()? {
+                return Ok((listener, call));
+            }
+        }
+    };
+    let (_listener, call) = receive().map_err(|error| no_notifications(&error))?;
+    let caller = Caller { thread: call.thread(), args: call.args };
+    caller.file(Operand::Path(1)).map(drop).map_err(|error| {
+        Unavailable::new(
+            format!("the paths in the system calls of nodes cannot be read: {error}"),
+            "set kernel.yama.ptrace_scope below 2, or give danso CAP_SYS_PTRACE (in a container: \
+             --cap-add SYS_PTRACE)",
+        )
+    })
+}
+
+fn no_notifications(error: &io::Error) -> Unavailable {
+    let fix = match error.raw_os_error() {
+        Some(libc::EBUSY) => {
+            "another program already intercepts the system calls of danso, as some containers and \
+             sandboxes do: run danso outside it"
+        }
+        Some(libc::EINVAL | libc::ENOSYS) => {
+            "use Linux 5.19 or later with seccomp, on x86-64 or aarch64"
+        }
+        _ => "allow the system call seccomp (in a container: --security-opt seccomp=unconfined)",
+    };
+    Unavailable::new(format!("seccomp notifications are not available: {error}"), fix)
+}

@@ -1,0 +1,11 @@
+//! Seccomp notifications (`seccomp_unotify(2)`): a filter stops selected system calls of a process
+//! and all its descendants until another process answers.
+//!
+//! A process can have only one listener, so clocks and points share one [`Filter`].
+
+mod filter;
+pub(crate) mod handover;
+mod listener;
+
+pub(crate) use self::filter::{Condition, Filter, Rule, UNREPORTED};
+pub(crate) use self::listener::{Listener, Notification};
