@@ -9,7 +9,7 @@ use danso_engine::nemesis::{NEMESES, Nemesis};
 use danso_testing::skip;
 use serde_json::Value;
 
-use crate::harness::{Ran, alone, danso, latest, nightly, results};
+use crate::harness::{DANSO, Ran, alone, danso, latest, nightly, results};
 
 /// A fault of the matrix: kind, arguments besides `at` and `for`, and its effect as seen from
 /// inside.
@@ -81,12 +81,43 @@ const MATRIX: &[&[Row]] = &[
     // Half of what a node uses may all be page cache, which it does not miss.
     &[row("memory", "nodes = 'n1', most = 1")],
     &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
+    &[
+        Row {
+            target: Some(DECLARED),
+            shows: one_connection,
+            ..row("hold", "nodes = 'n1', port = 7501, connection = 1")
+        },
+        Row { shows: again, ..row("upgrade", "nodes = 'n1'") },
+        row("action", "nodes = 'n1'"),
+    ],
     &[Row { exits: LOSES, ..row("fsync-lie", "nodes = 'n1'") }],
     &[Row { exits: LOSES, ..row("snapshot-restore", "nodes = 'n1'") }],
     &[Row { exits: ANY, ..row("disk-corruption", "nodes = 'n1', op = 'write'") }],
     &[Row { exits: ANY, ..row("bit-flip", "nodes = 'n1'") }],
     &[Row { exits: ANY, ..row("truncate", "nodes = 'n1', bytes = 2000") }],
 ];
+
+/// `probe` as a test file describes it. Only n1 sends echoes, and only it has clients.
+const DECLARED: &str = r#"
+name = "matrix"
+workload = "register"
+params = { mix = { read = 1, write = 1 } }
+actions.health.run = "GET http://{addr}/health"
+[target]
+kind = "process"
+ports = [7500, 7501]
+command = ["DANSO", "node", "probe", "--id", "{name}", "--listen", "{addr}", "--echo", "{addr:7501}",
+           "--peers", "{echoes}", "--data", "{data}", "--fsync", "true", "--tick-ms", "50"]
+ready = "GET http://{addr}/health"
+lists.echoes = { each = "{name}={addr:7501}", nodes = "others", role = "other" }
+role = [{ name = "first", nodes = 1 }, { name = "other", nodes = 1 }]
+upgrade = [{ version = "second", program = "DANSO" }]
+[client]
+kind = "http"
+role = "first"
+ops.read = { send = "GET /kv/{key}", ok = { 200 = "json | at /value" } }
+ops.write = { send = "PUT /kv/{key}", body = '{"value": {value|json}}', ok = { 200 = "nil" } }
+"#;
 
 /// A store on one disk loses writes with its disk; three copies may survive the loss of one disk.
 const LOSES: [&[i32]; 2] = [&[1], &[0, 1, 2]];
@@ -186,6 +217,10 @@ fn unavailable(doctor: &Ran, row: &Row) -> Option<String> {
 fn meet(dir: &Path, target: &str, rows: &[&Row]) {
     let head =
         format!("name = 'matrix'\nnetwork = '{}'\n[target]\nkind = '{target}'\n", rows[0].network);
+    let (head, target) = match target {
+        DECLARED => (DECLARED.replace("DANSO", DANSO), "probe"),
+        _ => (head, target),
+    };
     observe(dir, &head, target, (rows, 1.0), |test, seed| {
         danso(dir, &["run", test, "--seed", seed])
     });
@@ -329,6 +364,14 @@ fn silence(seen: &Seen<'_>) -> Result<(), String> {
         return Err(format!("{} lost before, {} during", before.len(), during.len()));
     }
     Ok(())
+}
+
+/// An echo over TCP is lost, while those over UDP return from the same peer.
+fn one_connection(seen: &Seen<'_>) -> Result<(), String> {
+    let is_alone =
+        |line: &Value| line["echo"]["tcp n2"].is_string() && line["echo"]["udp n2"].is_u64();
+    let shows = seen.during.iter().any(is_alone);
+    if shows { Ok(()) } else { Err(format!("{:?}", echoes(&seen.during))) }
 }
 
 /// Echoes take as long as the delay both ways.
