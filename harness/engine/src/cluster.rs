@@ -2,6 +2,7 @@
 
 mod points;
 mod restart;
+mod stuck;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use tokio::sync::RwLock;
 
 use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
+pub use self::stuck::NODE_STUCK;
 use self::versions::Versions;
 use crate::access;
 use crate::action::ActionLog;

@@ -12,6 +12,7 @@ mod args;
 mod arrange;
 mod auto;
 mod byzantine;
+mod call;
 mod choices;
 mod clock;
 mod custom;
@@ -31,15 +32,18 @@ mod partition;
 mod pause;
 mod power;
 mod quorum;
+mod request;
 mod required;
 mod resources;
 mod restarts;
 mod select;
+mod sequence;
 mod snapshot;
 mod spare;
 mod storage;
 mod style;
 mod timing;
+mod trigger;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -62,12 +66,15 @@ pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
 pub use self::custom::fill_commands;
 pub use self::error::DrawError;
+pub(crate) use self::request::selecting;
 pub use self::required::RequiredEffect;
+pub use self::sequence::{drop_orphans, drop_unused_labels, link};
 pub(crate) use self::spare::{chosen_primaries, spared};
 pub use self::spare::{spare, spared_by};
 pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};
 pub use self::timing::ARGS as TIMING;
+pub use self::trigger::{AtPoint, Relative, Trigger, When};
 
 use self::active::Inject;
 use self::args::Args;
@@ -325,6 +332,8 @@ pub static NEMESES: &[&Nemesis] = &[
     &storage::SLOW,
     &storage::READ_ONLY,
     &storage::CORRUPTION,
+    &call::STALL,
+    &call::FAIL_CALL,
     &damage::FLIP,
     &damage::TRUNCATE,
     &snapshot::SNAPSHOT_RESTORE,
@@ -385,6 +394,12 @@ pub fn available(
     let kind = nemesis.kind();
     let given_once = arg::check_given_once(nemesis.args, args);
     given_once.map_err(|message| DrawError::InvalidArg { kind, message })?;
+    if args.contains_key(trigger::POINT) {
+        let points = context.capabilities.have(Need::Points);
+        points.map_err(|cause| DrawError::Unavailable { kind, cause })?;
+    } else if nemesis.needs_point() {
+        return Err(DrawError::InvalidArg { kind, message: call::NO_POINT.to_owned() });
+    }
     let needs = nemesis.needs(args);
     if needs.iter().any(|need| matches!(need, Need::Link(_))) && context.nodes.len() < 2 {
         return Err(DrawError::TooFewNodes { kind });
@@ -421,8 +436,9 @@ pub fn draw(
         let known = nemesis.args.iter().chain(timing::ARGS).map(|arg| arg.name).collect();
         return Err(DrawError::UnknownArg { kind, name: name.clone(), known });
     }
-    available(nemesis, &request.args, context)?;
     let invalid = |message| DrawError::InvalidArg { kind, message };
+    let trigger = Trigger::from_request(&request.args).map_err(invalid)?;
+    available(nemesis, &request.args, context)?;
     let windows = timing::windows(&request.args, context.load, rng).map_err(invalid)?;
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
@@ -432,7 +448,8 @@ pub fn draw(
     let instead = instead.map_err(invalid)?;
     let mut injections = Vec::with_capacity(windows.len());
     for (start, lasts) in windows {
-        let mut fault = nemesis.draw(&request.args, context, rng).map_err(invalid)?;
+        let fault = request::draw_fault(nemesis, &request.args, &trigger, context, rng);
+        let mut fault = fault.map_err(invalid)?;
         if let Some(rate) = rate {
             require(&mut fault, rate);
         }
@@ -442,6 +459,7 @@ pub fn draw(
         }
         injections.push(Injection { id: FaultId(0), fault, start, lasts });
     }
+    request::complete_times(&mut injections, &request.args);
     Ok(injections)
 }
 

@@ -50,10 +50,12 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
                 } else {
                     note::NODE_CRASHED
                 };
-                Note::new(
-                    f,
-                    Value::from_entries([("status", status.into()), ("stderr", stderr.into())]),
-                )
+                let mut stdout =
+                    cluster.member(node).map(|it| it.printed.last_lines()).unwrap_or_default();
+                stdout.retain(|line| line.starts_with("stdout"));
+                let stdout = ("stdout", stdout.join("\n").into());
+                let value = [("status", status.into()), ("stderr", stderr.into()), stdout];
+                Note::new(f, Value::from_entries(value))
             }
         };
         recorder.record(&Event::Note(note.nodes([node])));

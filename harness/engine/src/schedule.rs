@@ -1,7 +1,9 @@
 //! Carries out a plan's injections, records their effects, and heals them: at the end of their
 //! window, or at once when the load ends.
 
+mod point;
 mod resolve;
+mod sequence;
 
 use std::sync::Arc;
 
@@ -11,10 +13,12 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use self::resolve::resolve_nodes;
+use self::resolve::{Source, resolve_nodes};
+pub(crate) use self::sequence::Sequences;
 use crate::cluster::Cluster;
-use crate::nemesis::{self, Active};
+use crate::nemesis::{self, Active, When};
 use crate::platform::Platform;
+use crate::points::Hit;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::undo::UndoLog;
@@ -26,6 +30,7 @@ pub(crate) struct InjectionContext {
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) undo: Arc<UndoLog>,
     pub(crate) monitor: Arc<Monitor>,
+    pub(crate) sequences: Arc<Sequences>,
     /// The start of the load, time 0 of the schedule.
     pub(crate) start: Instant,
     /// Turns true when the load ends: heal now, start no more injections.
@@ -35,8 +40,8 @@ pub(crate) struct InjectionContext {
 /// Carries out all injections; returns when each is healed, or cannot begin any more.
 pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     let mut injections = JoinSet::new();
-    for injection in schedule.injections {
-        injections.spawn(execute_one(injection, context.clone()));
+    for (index, injection) in schedule.injections.into_iter().enumerate() {
+        injections.spawn(execute_one(index, injection, context.clone()));
     }
     while let Some(ended) = injections.join_next().await {
         if let Err(error) = ended {
@@ -45,33 +50,80 @@ pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     }
 }
 
-/// Waits for the start of an injection, injects it, and heals it at the end of its window.
-async fn execute_one(injection: Injection, mut context: InjectionContext) {
-    let over = context.over.clone();
-    let Some(log_source) = until(over.clone(), begin(&injection, &context)).await else {
-        return;
-    };
-    let end = Instant::now() + injection.lasts;
-    let resolving = resolve_nodes(&injection.fault, log_source, &context.cluster, end);
-    let injected = match until(over, resolving).await {
-        Some(Ok(nodes)) => context.inject(&injection, nodes).await,
-        Some(Err(reason)) => Err(reason),
-        None => return,
-    };
-    let active = match injected {
-        Ok(active) => active,
-        Err(reason) => return context.record_failure(&injection, &reason),
-    };
-    let end = match context.platform(&injection.fault) {
-        // It may need seconds to inject a fault, which then lasts as long as planned.
-        Some(_) => Instant::now() + injection.lasts,
-        None => end,
-    };
-    tokio::select! {
-        () = sleep_until(end) => {}
-        _ = context.over.wait_for(|over| *over) => {}
+/// Carries out the injection with this index, and then waits for its follow-ups.
+async fn execute_one(index: usize, injection: Injection, context: InjectionContext) {
+    let (sequences, cluster) = (&context.sequences, &context.cluster);
+    let step = sequences.step(index);
+    let mut running = None;
+    if let Err(reason) = carry_out(index, &injection, &context, &mut running).await {
+        context.record_failure(&injection, &reason);
     }
-    context.heal(&injection, active).await;
+    let finishing = async {
+        sequences.await_ready(step, cluster).await;
+        sequences.finish(step, cluster).await;
+    };
+    until(context.over.clone(), finishing).await;
+}
+
+/// Waits for the start of an injection, injects it, and heals it at the end of its window. If it
+/// has follow-ups, it sets `running`.
+///
+/// # Errors
+/// Why it cannot be injected.
+async fn carry_out<'a>(
+    index: usize,
+    injection: &Injection,
+    context: &'a InjectionContext,
+    running: &mut Option<sequence::Running<'a>>,
+) -> Result<(), String> {
+    let (sequences, cluster, fault) = (&*context.sequences, &*context.cluster, &injection.fault);
+    let (step, over) = (sequences.step(index), || context.over.clone());
+    step.error.clone().map_or(Ok(()), Err)?;
+    let waiting = async {
+        let log_source = begin(injection, context).await;
+        sequences.turn(step, cluster).await.then_some(log_source)
+    };
+    let Some(Some(log_source)) = until(over(), waiting).await else { return Ok(()) };
+    let inherited = sequences.predecessor(step).and_then(|step| step.injected.get()?.0.clone());
+    let mut source = log_source.map(|node| Arc::new(Source::new(node))).or(inherited);
+    let (mut hit, mut nodes) = (None, None);
+    if let Some(at) = &step.trigger.point {
+        let Some(reached) = context.reach(index, injection, at).await? else { return Ok(()) };
+        *running = Some(sequences.keep_running());
+        if !at.hold.is_zero() && until(over(), sleep(at.hold)).await.is_none() {
+            return Ok(());
+        }
+        source = Some(Arc::new(Source::new(reached.hit.node)));
+        (hit, nodes) = (Some(reached.hit), reached.nodes);
+    }
+    let mut end = Instant::now() + injection.lasts;
+    let nodes = match nodes {
+        Some(nodes) => nodes,
+        None => match until(over(), resolve_nodes(fault, source.as_deref(), cluster, end)).await {
+            Some(nodes) => nodes?,
+            None => return Ok(()),
+        },
+    };
+    if nodes.is_empty() && fault.nodes == Nodes::Speaker {
+        // The source has no such peers.
+        return Ok(());
+    }
+    let active = context.inject(injection, nodes, hit).await?;
+    *running = step.has_follow_ups().then(|| sequences.keep_running());
+    let source = source.or_else(|| Some(Arc::new(Source::new(*active.nodes.first()?))));
+    step.injected.get_or_init(|| (source, active.nodes.clone()));
+    step.reach(When::Injected);
+    if context.platform(fault).is_some() {
+        // It may need seconds to inject a fault, which then lasts as long as planned.
+        end = Instant::now() + injection.lasts;
+    }
+    match step.trigger.is_timed() {
+        true => until(over(), sleep_until(end)).await,
+        false => until(over(), sequences.end_of_fault(step, injection.lasts, cluster)).await,
+    };
+    context.heal(injection, active).await;
+    step.reach(When::Healed);
+    Ok(())
 }
 
 /// The result of `work`, unless the load ends first.
@@ -122,7 +174,13 @@ impl InjectionContext {
         self.cluster.target.platform().filter(|_| nemesis::find(&fault.kind).is_some_and(needs))
     }
 
-    async fn inject(&self, injection: &Injection, nodes: Vec<NodeId>) -> Result<Active, String> {
+    /// Injects a fault, while the call of `hit` is held if there is one.
+    async fn inject(
+        &self,
+        injection: &Injection,
+        nodes: Vec<NodeId>,
+        hit: Option<Hit>,
+    ) -> Result<Active, String> {
         let (id, mut fault) = (injection.id, injection.fault.clone());
         // Before the undo log is written: `heal` may have to run without this cluster.
         if let Ok(member) = self.cluster.member(nodes.first().copied().unwrap_or(NodeId(1))) {
@@ -141,17 +199,22 @@ impl InjectionContext {
             return Err(format!("the undo log cannot be written: {error}"));
         }
         let begun = Instant::now();
-        let injected = match self.platform(fault) {
-            Some(platform) => {
+        let at_point = hit.as_ref().map(|hit| self.describe(hit));
+        let at = hit.as_ref().map_or_else(String::new, |hit| format!(" before `{}`", hit.point));
+        let injected = match (hit, self.platform(fault)) {
+            (Some(hit), _) => nemesis.inject_at(&self.cluster, fault, nodes, hit).await,
+            (None, Some(platform)) => {
                 let members = self.cluster.nodes();
                 nemesis.inject_by(&*platform, fault, nodes, &members, injection.lasts).await
             }
-            None => nemesis.inject(&self.cluster, fault, nodes).await,
+            (None, None) => nemesis.inject(&self.cluster, fault, nodes).await,
         };
         match injected {
             Ok(active) => {
                 let mut detail = fault.args.map().cloned().unwrap_or_default();
                 detail.extend(active.detail.map().cloned().unwrap_or_default());
+                let at_point = at_point.into_iter().flatten();
+                detail.extend(at_point.map(|(name, value)| (name.to_owned(), value)));
                 if nemesis.may_crash_nodes() {
                     // The fault may have terminated a node before the injection was complete.
                     let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
@@ -162,7 +225,7 @@ impl InjectionContext {
                 self.recorder.record(&Event::Note(note));
                 let label = |node: &NodeId| self.cluster.roles.label(*node);
                 let names: Vec<_> = active.nodes.iter().map(label).collect();
-                let words = format!("{} {}", nemesis::label(fault), names.join(","));
+                let words = format!("{} {}{at}", nemesis::label(fault), names.join(","));
                 tracing::info!("{id} {words}");
                 self.monitor.fault(id, Some(words));
                 Ok(active)

@@ -78,6 +78,10 @@ const MATRIX: &[&[Row]] = &[
         row("read-only", "nodes = 'n1'"),
         row("limit-file-size", "nodes = 'n1', most = 10"),
     ],
+    &[
+        Row { shows: stalled, ..row("stall", "nodes = 'n1', point = 'fsync *'") },
+        Row { shows: refused, ..row("fail-call", "nodes = 'n1', point = 'fsync *'") },
+    ],
     // Half of what a node uses may all be page cache, which it does not miss.
     &[row("memory", "nodes = 'n1', most = 1")],
     &[Row { target: Some("ledger"), ..row("byzantine", "act = 'equivocate'") }],
@@ -450,6 +454,28 @@ fn gap(seen: &Seen<'_>) -> Result<(), String> {
         Ok(())
     } else {
         Err(format!("{} lines during {}", seen.during.len(), seen.fault))
+    }
+}
+
+/// Nothing becomes durable during the fault, and more does afterwards.
+fn stalled(seen: &Seen<'_>) -> Result<(), String> {
+    let durable = |lines: &[Value]| -> BTreeSet<u64> {
+        lines.iter().map(|line| line["durable"].as_u64().unwrap()).collect()
+    };
+    let (before, during, after) =
+        (durable(&seen.before), durable(&seen.during), durable(&seen.after));
+    if during.len() <= 1 && after.last() > before.last() {
+        Ok(())
+    } else {
+        Err(format!("{before:?} bytes before, {during:?} during, {after:?} after"))
+    }
+}
+
+/// Exactly one write is refused.
+fn refused(seen: &Seen<'_>) -> Result<(), String> {
+    match seen.after.last().and_then(|line| line["refused"].as_u64()) {
+        Some(1) => Ok(()),
+        count => Err(format!("{count:?} writes were refused")),
     }
 }
 

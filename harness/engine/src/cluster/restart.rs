@@ -41,6 +41,7 @@ struct Exits {
     up_since: Option<Instant>,
     /// Whether it has exited and waits for its restart.
     pending: bool,
+    starts: u32,
     count: u32,
     /// The exits in a row that came within [`MAX_UPTIME`] of a start.
     in_a_row: u32,
@@ -100,7 +101,15 @@ impl Cluster {
 
     /// Notes that the program of `node` has started.
     pub(crate) fn has_started(&self, node: NodeId) {
-        self.exits(node, |exits| (exits.up_since, exits.pending) = (Some(Instant::now()), false));
+        self.exits(node, |exits| {
+            (exits.up_since, exits.pending) = (Some(Instant::now()), false);
+            exits.starts += 1;
+        });
+    }
+
+    /// Whether the program of `node` has started more than once.
+    pub(super) fn is_restarted(&self, node: NodeId) -> bool {
+        self.exits(node, |exits| exits.starts > 1)
     }
 
     /// Schedules the restart of a node that has exited on its own. Returns whether the target asks

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
-use super::{DrawContext, Impairs, find, is_action, quorum};
+use super::{DrawContext, Impairs, Trigger, find, is_action, quorum};
 use crate::need::Need;
 
 /// Faults that correct systems tolerate only one at a time: a change of the members needs those that
@@ -21,7 +21,7 @@ pub(super) const MIN_DRAWN_GAP: Duration = Duration::from_millis(300);
 /// The argument with the node to affect if no node leads.
 pub(super) const WITHOUT_LEADER: &str = "without-leader";
 
-/// Moves injections to where `style` allows them. Those that begin on a log line are not moved,
+/// Moves injections to where `style` allows them. Those that wait for an event are not moved,
 /// because their time is unknown. Returns what had to be left out, and why.
 pub fn arrange(
     mut injections: Vec<Injection>,
@@ -32,10 +32,11 @@ pub fn arrange(
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
     for mut injection in injections {
-        let Start::At(asked) = injection.start else {
+        if !is_timed(&injection) {
             placed.push(injection);
             continue;
-        };
+        }
+        let asked = injection.start.earliest();
         let mut at = asked.since_start();
         let outcome = loop {
             at = match in_storm(at, injection.lasts, style, context.load) {
@@ -108,7 +109,7 @@ pub(super) fn find_conflict(
     let end = begin + injection.lasts;
     let over = |i: &&Injection| {
         let from = i.start.earliest().since_start();
-        matches!(i.start, Start::At(_)) && from < end && begin < from + i.lasts
+        from < end && begin < from + i.lasts && is_timed(i)
     };
     // Actions are harmless: they conflict only where the user says so.
     let counts = |other: &&Injection| {
@@ -184,6 +185,11 @@ fn interfere(one: &Fault, other: &Fault, members: usize) -> bool {
     let either =
         |prevents: &dyn Fn(&Fault, &Fault) -> bool| prevents(one, other) || prevents(other, one);
     shared && (takes(one) && takes(other) || either(&idles) || either(&hides)) || either(&silences)
+}
+
+/// Whether the window of an injection is known in advance.
+fn is_timed(injection: &Injection) -> bool {
+    matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
 }
 
 fn impairs(injection: &Injection) -> Impairs {

@@ -16,6 +16,7 @@ use super::DrawContext;
 use super::args::{Args, percent, time};
 use super::select::{PRIMARY, Pool, SPARE, list, stored};
 use crate::network::{Link, Policy};
+use crate::points::Hit;
 use crate::roles::Roles;
 
 /// The links that a fault affects, of its nodes and all members.
@@ -36,6 +37,8 @@ pub(super) struct Choices<'a> {
     pub(super) rng: &'a mut Rng,
     /// The links it affects, and how, if it is a fault of links that lasts unchanged.
     pub(super) links: Option<(LinksOf, Policy)>,
+    /// The call that is held, if the fault is being injected at a point.
+    pub(super) hit: Option<Hit>,
     kept: BTreeMap<String, Value>,
 }
 
@@ -57,7 +60,7 @@ impl<'a> Choices<'a> {
         if let Some(number) = args.number(PRIMARY, 1, 1_000)? {
             kept.insert(PRIMARY.to_owned(), number.cast_signed().into());
         }
-        Ok(Choices { args, members, pool, planning, nodes, rng, links: None, kept })
+        Ok(Choices { args, members, pool, planning, nodes, rng, links: None, hit: None, kept })
     }
 
     /// Reads the arguments of a planned fault that affects `nodes`.
@@ -78,6 +81,7 @@ impl<'a> Choices<'a> {
             nodes,
             rng,
             links: None,
+            hit: None,
             kept: BTreeMap::new(),
         }
     }

@@ -56,6 +56,17 @@ const ERROR_NAMES: [&str; ERRORS.len()] = {
     names
 };
 
+/// The argument for the error of a call.
+pub(super) const ERRNO: Arg = Arg::new("errno", ArgKind::Word(&ERROR_NAMES), "the error")
+    .default(r#""EIO""#)
+    .example(r#""ENOSPC""#);
+
+/// Reads [`ERRNO`]: the name and the number of the error.
+pub(super) fn errno(args: &mut Choices<'_>) -> Result<(&'static str, i32), String> {
+    let name = args.word(ERRNO.name, &ERROR_NAMES, |_| "EIO")?;
+    Ok((name, ERRORS.iter().find(|(known, _)| *known == name).map_or(libc::EIO, |e| e.1)))
+}
+
 const OPS: &[&str] =
     &["open", "create", "read", "write", "fsync", "truncate", "remove", "rename", "change"];
 const OP: Arg =
@@ -68,21 +79,11 @@ const CHANGING: [Op; 7] =
 pub(super) static ERROR: Nemesis = failing(
     "disk-error",
     "makes file operations fail",
-    &[
-        NODES,
-        OP.computed("random, one of read, write and fsync"),
-        Arg::new("errno", ArgKind::Word(&ERROR_NAMES), "the error")
-            .default(r#""EIO""#)
-            .example(r#""ENOSPC""#),
-        SHARE,
-        COUNT,
-        FILES,
-    ],
+    &[NODES, OP.computed("random, one of read, write and fsync"), ERRNO, SHARE, COUNT, FILES],
     |args| {
         let usual = |rng: &mut Rng| vec![[Op::Read, Op::Write, Op::Sync][rng.below(3) as usize]];
         let rule = rule(args, &Op::ALL, usual, None)?;
-        let name = args.word("errno", &ERROR_NAMES, |_| "EIO")?;
-        let errno = ERRORS.iter().find(|(known, _)| *known == name).map_or(libc::EIO, |e| e.1);
+        let (_, errno) = errno(args)?;
         apply(Rule { fault: DiskFault::Fail(errno), ..rule }, "failed")
     },
 );

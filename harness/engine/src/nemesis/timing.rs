@@ -10,12 +10,118 @@ use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
 use super::required::EFFECT;
 use super::select::{PRIMARY, SPARE};
+use super::trigger::{
+    AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, NTH, POINT, PRECEDED_BY, REACHED_BY, UNTIL,
+    UNTIL_WHEN, WHEN, When,
+};
 
 /// The argument for the share of operations that must succeed during a fault.
 pub(super) const OK_RATE: &str = "ok-rate";
 
 /// The arguments of every fault: when it happens, what it spares, and what must still work then.
-pub const ARGS: &[Arg] = &[Arg::new("for", ArgKind::Duration, "how long each injection lasts").computed("half of every, or 2s").example(r#""5s""#), Arg::new("every", ArgKind::Duration, "the time from one start to the next").computed("10s, unless at or on is given").example(r#""4s""#), Arg::new("at", ArgKind::Durations, "the starts, in place of every").example(r#"["2s", "9s"]"#), Arg::new("offset", ArgKind::Duration, "a delay that is added to each start").default(r#""0s""#).example(r#""500ms""#), Arg::new("delay", ArgKind::Duration, "with on: the wait after the line was printed").default(r#""0s""#).example(r#""50ms""#), Arg::new("stagger", ArgKind::Duration, "the longest random delay that is added to each start").default(r#""0s""#).example(r#""1s""#), Arg::new("on", ArgKind::Text, "from each start on, wait until a node prints a line with this text").example(r#""became leader""#), Arg::new(OK_RATE, ArgKind::Percent, "the least share of the operations begun during the fault that must succeed during it").example(r#""50%""#), Arg::new(EFFECT, ArgKind::Word(&["each", "some", "optional"]), "which injections must have an observed effect (optional: half of all such faults; some: also one of this kind)").default(r#""each""#).example(r#""some""#), Arg::new(WITHOUT_LEADER, ArgKind::Node, "with nodes such as primaries: the node to affect if no node leads").example(r#""n1""#), Arg::new(SPARE, ArgKind::Names, "the nodes or roles that it never selects").example(r#"["n1"]"#), Arg::new(PRIMARY, ArgKind::Integer { min: 1, max: 1_000 }, "with nodes = primaries: affect only this one, counted from 1 and wrapping around").example("2")];
+pub const ARGS: &[Arg] = &[
+    Arg::new("for", ArgKind::Duration, "how long each injection lasts")
+        .computed("half of every, or 2s")
+        .example(r#""5s""#),
+    Arg::new("every", ArgKind::Duration, "the time from one start to the next")
+        .computed("10s, unless at, on, point or after is given")
+        .example(r#""4s""#),
+    Arg::new("at", ArgKind::Durations, "the starts, in place of every")
+        .example(r#"["2s", "9s"]"#),
+    Arg::new("offset", ArgKind::Duration, "a delay that is added to each start")
+        .default(r#""0s""#)
+        .example(r#""500ms""#),
+    Arg::new("delay", ArgKind::Duration, "with on or after: the wait after that event")
+        .default(r#""0s""#)
+        .example(r#""50ms""#),
+    Arg::new("stagger", ArgKind::Duration, "the longest random delay that is added to each start")
+        .default(r#""0s""#)
+        .example(r#""1s""#),
+    Arg::new(
+        "on",
+        ArgKind::Text,
+        "from each start on, wait until a node prints a line with this text",
+    )
+        .example(r#""became leader""#),
+    Arg::new(
+        OK_RATE,
+        ArgKind::Percent,
+        "the least share of the operations begun during the fault that must succeed during it",
+    )
+        .example(r#""50%""#),
+    Arg::new(
+        EFFECT,
+        ArgKind::Word(&["each", "some", "optional"]),
+        "which injections must have an observed effect (optional: half of all such faults; some: also one of this kind)",
+    )
+        .default(r#""each""#)
+        .example(r#""some""#),
+    Arg::new(
+        WITHOUT_LEADER,
+        ArgKind::Node,
+        "with nodes such as primaries: the node to affect if no node leads",
+    )
+        .example(r#""n1""#),
+    Arg::new(SPARE, ArgKind::Names, "the nodes or roles that it never selects")
+        .example(r#"["n1"]"#),
+    Arg::new(
+        PRIMARY,
+        ArgKind::Integer { min: 1, max: 1_000 },
+        "with nodes = primaries: affect only this one, counted from 1 and wrapping around",
+    )
+        .example("2"),
+    Arg::new(
+        POINT,
+        ArgKind::Text,
+        "from each start on, wait until a node is about to make this call",
+    )
+        .example(r#""fsync wal/#.wal""#),
+    Arg::new(
+        NTH,
+        ArgKind::Integer { min: 1, max: MAX_NTH },
+        "with point: which of a node's calls, counted from the start",
+    )
+        .default("1")
+        .example("2"),
+    Arg::new(
+        HOLD,
+        ArgKind::Duration,
+        "with point: how long the calling thread waits before the fault, while the others continue",
+    )
+        .default(r#""0s""#)
+        .example(r#""50ms""#),
+    Arg::new(
+        PRECEDED_BY,
+        ArgKind::Text,
+        "with point: count only calls that directly follow this point",
+    )
+        .example(r#""create wal/#.wal""#),
+    Arg::new(REACHED_BY, ArgKind::Selector, "with point: the nodes whose calls count")
+        .computed("the nodes to affect, else those of the fault that it follows, else all")
+        .example(r#""followers""#),
+    Arg::new(ARMED_FOR, ArgKind::Duration, "with point: how long to wait for it")
+        .computed("until the next start or the end of the load; 10s in a follow-up")
+        .example(r#""5s""#),
+    Arg::new(LABEL, ArgKind::Text, "the name by which after and until refer to it")
+        .example(r#""crash""#),
+    Arg::new(AFTER, ArgKind::Text, "follow each injection of the fault with this label")
+        .example(r#""crash""#),
+    Arg::new(WHEN, ArgKind::Word(&When::WORDS), "with after: how far that fault must have come")
+        .default(r#""ready""#)
+        .example(r#""injected""#),
+    Arg::new(UNTIL, ArgKind::Text, "wait for the fault with this label before for begins to count")
+        .example(r#""crash""#),
+    Arg::new(
+        UNTIL_WHEN,
+        ArgKind::Word(&When::WORDS),
+        "with until: how far that fault must have come",
+    )
+        .default(r#""ready""#)
+        .example(r#""injected""#),
+    Arg::new(ENDS_LOAD, ArgKind::Boolean, "end the load once it and its follow-ups are over")
+        .default("false")
+        .example("true"),
+];
 
 /// The windows that these arguments describe, within the load.
 ///
@@ -35,9 +141,16 @@ pub(super) fn windows(
         Some(other) => return Err(format!("on = {other} is not a text to wait for")),
     };
     let (offset, delay) = (get("offset")?.unwrap_or_default(), get("delay")?.unwrap_or_default());
-    if on.is_none() && args.contains_key("delay") {
-        return Err("delay needs on; to shift other starts, use offset".to_owned());
+    let follows = args.contains_key(AFTER);
+    if on.is_none() && !follows && args.contains_key("delay") {
+        let other = if args.contains_key(POINT) {
+            "to wait at a point, use hold"
+        } else {
+            "to shift other starts, use offset"
+        };
+        return Err(format!("delay needs on or after; {other}"));
     }
+    let waits = on.is_some() || follows || args.contains_key(POINT);
     let lasts = lasts.unwrap_or_else(|| every.map_or(Duration::from_secs(2), |e| e / 2));
     let mut starts = match args.get("at") {
         Some(_) if every.is_some() => return Err("give either every or at".to_owned()),
@@ -45,7 +158,7 @@ pub(super) fn windows(
             list.iter().map(|v| duration("at", v)).collect::<Result<Vec<_>, _>>()?
         }
         Some(one) => vec![duration("at", one)?],
-        None if on.is_some() && every.is_none() => vec![Duration::ZERO],
+        None if waits && every.is_none() => vec![Duration::ZERO],
         None => {
             let every = every.unwrap_or(Duration::from_secs(10));
             if every.is_zero() {
@@ -58,7 +171,10 @@ pub(super) fn windows(
         *start += offset + Duration::from_nanos(rng.between(0, Time::from(stagger).0));
     }
     // A triggered fault may begin any time after its start; only plain windows must fit.
-    if on.is_some() {
+    if follows && (every.is_some() || starts.len() > 1) {
+        return Err("after repeats it with the fault that it follows: remove every or at".into());
+    }
+    if waits {
         starts.retain(|s| *s <= load);
     } else {
         starts.retain(|s| *s + lasts <= load);

@@ -176,10 +176,22 @@ impl Controller {
             recovered = recovering => recovered,
             () = self.setup.interrupt.wait() => return,
         };
-        for (node, served) in nodes.into_iter().zip(recovered) {
-            if let Err(reason) = served {
-                self.note(Note::new(NOT_RECOVERED, reason).nodes([node]));
+        let failed = nodes.into_iter().zip(recovered);
+        let failed: Vec<_> =
+            failed.filter_map(|(node, served)| Some((node, served.err()?))).collect();
+        // If several do not serve, each may be waiting for the others.
+        if let [(node, _)] = failed[..] {
+            let late = tokio::select! {
+                late = self.cluster.await_late(node, self.recovery(node)) => late,
+                () = self.setup.interrupt.wait() => return,
+            };
+            match late {
+                Ok(()) => return,
+                Err(stuck) => stuck.into_iter().for_each(|note| self.note(note)),
             }
+        }
+        for (node, reason) in failed {
+            self.note(Note::new(NOT_RECOVERED, reason).nodes([node]));
         }
     }
 

@@ -12,7 +12,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use super::{Controller, Generators, RunError};
 use crate::interpreter::{Pace, Worker, WorkerContext};
 use crate::network::Party;
-use crate::schedule::{self, InjectionContext};
+use crate::schedule::{self, InjectionContext, Sequences};
 use crate::target::Startup;
 use crate::task;
 
@@ -52,9 +52,10 @@ impl Controller {
                 }
             }
             self.phase("load");
-            let faults = self.inject_faults(over);
+            let sequences = Arc::new(Sequences::new(&self.plan.schedule));
+            let faults = self.inject_faults(sequences.clone(), over);
             tokio::select! {
-                () = tokio::time::sleep(self.plan.load.time) => {}
+                () = sequences.end_of_load(self.plan.load.time) => {}
                 () = self.setup.interrupt.wait() => {}
                 () = self.setup.stop_load.wait() => {}
             }
@@ -80,12 +81,17 @@ impl Controller {
     }
 
     /// Injects the faults of the schedule, whose times count from now, until `over` is true.
-    fn inject_faults(&self, over: watch::Receiver<bool>) -> JoinHandle<()> {
+    fn inject_faults(
+        &self,
+        sequences: Arc<Sequences>,
+        over: watch::Receiver<bool>,
+    ) -> JoinHandle<()> {
         let context = InjectionContext {
             cluster: self.cluster.clone(),
             recorder: self.recorder.clone(),
             undo: self.undo.clone(),
             monitor: self.setup.monitor.clone(),
+            sequences,
             start: tokio::time::Instant::now(),
             over,
         };

@@ -1,20 +1,63 @@
 //! Resolves the nodes that a fault affects, at the time it begins.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use danso_vocab::{Fault, NodeId, Nodes};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::cluster::Cluster;
-use crate::nemesis;
+use crate::nemesis::{self, Relative, Trigger};
 
 /// How often the leader is queried while none is found.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The node that reached a point or printed a line, for an injection and its follow-ups.
+pub(super) struct Source {
+    pub(super) node: NodeId,
+    /// The other nodes of its role, the last leader last. Fixed when first needed, so that the
+    /// selectors of different injections complement each other.
+    others: OnceLock<Vec<NodeId>>,
+}
+
+impl Source {
+    pub(super) fn new(node: NodeId) -> Source {
+        Source { node, others: OnceLock::new() }
+    }
+
+    fn select(&self, relative: Relative, cluster: &Cluster) -> Vec<NodeId> {
+        if relative == Relative::Source {
+            return vec![self.node];
+        }
+        let others = self.others.get_or_init(|| {
+            let mut others = peers(self.node, cluster);
+            others.retain(|node| *node != self.node);
+            let leader = cluster.last_leader(&others);
+            others.sort_by_key(|node| (Some(*node) == leader, *node < self.node));
+            others
+        });
+        let (quorum, outside) = others.split_at(others.len().div_ceil(2));
+        let mut nodes = match relative {
+            Relative::QuorumPeers => quorum.to_vec(),
+            Relative::OutsideQuorum => outside.to_vec(),
+            Relative::Source | Relative::Others => others.clone(),
+        };
+        nodes.sort();
+        nodes
+    }
+}
+
+/// The nodes that have the role of `node`, including itself.
+pub(super) fn peers(node: NodeId, cluster: &Cluster) -> Vec<NodeId> {
+    let mut nodes = cluster.nodes();
+    nodes.retain(|other| cluster.roles.of(*other) == cluster.roles.of(node));
+    nodes
+}
+
 /// The nodes of a fault whose window lasts until `end`.
 pub(super) async fn resolve_nodes(
     fault: &Fault,
-    log_source: Option<NodeId>,
+    source: Option<&Source>,
     cluster: &Cluster,
     end: Instant,
 ) -> Result<Vec<NodeId>, String> {
@@ -24,10 +67,15 @@ pub(super) async fn resolve_nodes(
             nodes.iter().try_for_each(|n| cluster.member(*n).map(drop))?;
             Ok(nodes.clone())
         }
-        Nodes::Speaker => log_source.map(|s| vec![s]).ok_or_else(|| {
-            "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\""
-                .to_owned()
-        }),
+        Nodes::Speaker => {
+            let source = source.ok_or(
+                "nodes = \"log-source\" needs a fault that begins on a log line: add on = \"…\"",
+            )?;
+            let mut nodes = source.select(Trigger::from_fault(fault).relative, cluster);
+            let spared = nemesis::spared(fault);
+            nodes.retain(|node| !spared.contains(node));
+            Ok(nodes)
+        }
         Nodes::Primaries | Nodes::Follower | Nodes::Followers | Nodes::Winner => {
             by_leaders(fault, cluster, end).await
         }

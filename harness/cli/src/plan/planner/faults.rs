@@ -86,11 +86,13 @@ pub(super) fn draw(
                 }
                 let mut rng = rng.split(&i.to_string());
                 let request = request.clone().sparing(&spared);
-                injections.extend(
+                injections.push(
                     nemesis::draw(&request, &context, &mut rng)
                         .map_err(|e| blame(e.to_string()))?,
                 );
             }
+            let injections = nemesis::link(injections)
+                .map_err(|(i, why)| spec.blame(Some(ErrorSubject::Fault(i)), &why))?;
             Ok(nemesis::arrange(injections, &style, &context))
         }
     }

@@ -19,6 +19,11 @@ fn companions(kind: &str, name: &str) -> Vec<(&'static str, Value)> {
         ("partition", "shape") => vec![("groups", links()), ("links", parse(r#"[["n1", "n2"]]"#))],
         ("custom", _) => vec![("inject", "true".into()), ("heal", "true".into())],
         (_, "torn") => vec![("keep", "50%".into())],
+        (_, "nth" | "hold" | "preceded-by" | "reached-by" | "armed-for") => {
+            vec![("point", "write log".into())]
+        }
+        (_, "when") => vec![("after", "crash".into())],
+        (_, "until-when") => vec![("until", "crash".into())],
         (_, "delay") => vec![("on", "ready".into())],
         _ => Vec::new(),
     };

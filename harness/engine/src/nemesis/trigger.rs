@@ -1,0 +1,298 @@
+//! [`Trigger`]: what an injection waits for besides its time: a point, or another injection.
+//!
+//! It is stored in the arguments of the fault, under the names of test files. There are two
+//! exceptions: `after` is stored as `follows`, and a selector that is relative to the source as
+//! [`Nodes::Speaker`] with the argument `relative`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_vocab::point::Point;
+use danso_vocab::{Fault, Nodes, Value};
+
+use super::args::{Args, time};
+
+pub(super) const POINT: &str = "point";
+pub(super) const NTH: &str = "nth";
+pub(super) const HOLD: &str = "hold";
+pub(super) const PRECEDED_BY: &str = "preceded-by";
+pub(super) const REACHED_BY: &str = "reached-by";
+pub(super) const ARMED_FOR: &str = "armed-for";
+pub(super) const LABEL: &str = "label";
+pub(super) const AFTER: &str = "after";
+pub(super) const WHEN: &str = "when";
+pub(super) const UNTIL: &str = "until";
+pub(super) const UNTIL_WHEN: &str = "until-when";
+pub(super) const ENDS_LOAD: &str = "ends-load";
+const DELAY: &str = "delay";
+/// `kill-on-start` stores its times as `after`.
+const FOLLOWS: &str = "follows";
+const RELATIVE: &str = "relative";
+
+/// The greatest value of `nth`.
+pub(super) const MAX_NTH: u64 = 1_000_000_000;
+
+/// What an injection waits for; the default waits for nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Trigger {
+    /// The point at which it begins.
+    pub point: Option<AtPoint>,
+    /// The name by which other injections refer to it.
+    pub label: Option<String>,
+    /// It begins, or is armed, when the injection with this label has come this far.
+    pub after: Option<(String, When)>,
+    /// The wait after that.
+    pub delay: Duration,
+    /// Its duration counts from when the injection with this label has come this far.
+    pub until: Option<(String, When)>,
+    /// Whether the load ends when it is finished.
+    pub ends_load: bool,
+    /// The nodes that [`Nodes::Speaker`] stands for.
+    pub relative: Relative,
+}
+
+/// An occurrence of a point.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AtPoint {
+    /// The point, as in `fsync wal/#.wal`.
+    pub point: String,
+    /// Which occurrence on a node, counted from 1 and from when it is armed.
+    pub nth: u64,
+    /// How long the calling thread is held before the fault is injected.
+    pub hold: Duration,
+    /// Only calls that follow this point directly count.
+    pub preceded_by: Option<String>,
+    /// The selector of the nodes to watch, if not the default.
+    pub reached_by: Option<Value>,
+    /// How long it stays armed, if not the default.
+    pub armed_for: Option<Duration>,
+}
+
+/// How far an injection has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum When {
+    /// It waits for its point.
+    Armed,
+    /// It is in force.
+    Injected,
+    /// It is healed.
+    Healed,
+    /// Its nodes serve again.
+    Ready,
+    /// It and its follow-ups are over, whether or not they happened.
+    Finished,
+}
+
+/// Nodes in relation to the source: the node that reached the point.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Relative {
+    /// The source.
+    #[default]
+    Source,
+    /// The other nodes of its role.
+    Others,
+    /// The fewest of them that form a majority with it; not the leader, if possible.
+    QuorumPeers,
+    /// The rest of them.
+    OutsideQuorum,
+}
+
+impl When {
+    /// The words, in the order of the variants.
+    pub(super) const WORDS: [&str; 5] = ["armed", "injected", "healed", "ready", "finished"];
+    const ALL: [When; 5] = [When::Armed, When::Injected, When::Healed, When::Ready, When::Finished];
+
+    /// Its word in test files.
+    pub fn word(self) -> &'static str {
+        When::WORDS[self as usize]
+    }
+
+    /// Whether an injection that waits for this knows the source of the one that it follows.
+    pub fn has_source(self) -> bool {
+        (When::Injected..=When::Ready).contains(&self)
+    }
+
+    fn read(args: Args<'_>, name: &str) -> Result<When, String> {
+        let word = args.word(name, &When::WORDS)?;
+        Ok(When::ALL.into_iter().find(|when| Some(when.word()) == word).unwrap_or(When::Ready))
+    }
+}
+
+impl Relative {
+    const ALL: [Relative; 4] =
+        [Relative::Source, Relative::Others, Relative::QuorumPeers, Relative::OutsideQuorum];
+
+    /// Its selector in test files.
+    pub fn word(self) -> &'static str {
+        ["source", "others", "quorum-peers", "outside-quorum"][self as usize]
+    }
+
+    /// The one that this selector names, if any.
+    pub(crate) fn from_selector(selector: Option<&Value>) -> Option<Relative> {
+        let word = selector?.str()?;
+        Relative::ALL.into_iter().find(|relative| relative.word() == word)
+    }
+}
+
+impl AtPoint {
+    fn read(args: Args<'_>) -> Result<Option<AtPoint>, String> {
+        let Some(point) = read_point(args, POINT)? else {
+            let names = [NTH, HOLD, PRECEDED_BY, REACHED_BY, ARMED_FOR];
+            return match names.iter().find(|name| args.get(name).is_some()) {
+                Some(name) => Err(format!("{name} needs a point: add point = \"fsync FILE\"")),
+                None => Ok(None),
+            };
+        };
+        let armed_for = args.duration(ARMED_FOR)?;
+        if armed_for == Some(Duration::ZERO) {
+            return Err(format!("{ARMED_FOR} must be longer than 0"));
+        }
+        Ok(Some(AtPoint {
+            point,
+            nth: args.number(NTH, 1, MAX_NTH)?.unwrap_or(1),
+            hold: args.duration(HOLD)?.unwrap_or_default(),
+            preceded_by: read_point(args, PRECEDED_BY)?,
+            reached_by: args.get(REACHED_BY).cloned(),
+            armed_for,
+        }))
+    }
+}
+
+fn read_point(args: Args<'_>, name: &str) -> Result<Option<String>, String> {
+    let Some(value) = args.get(name) else { return Ok(None) };
+    let wrong = || format!("{name} = {value} is not a point: write \"fsync wal/#.wal\"");
+    let point = value.str().ok_or_else(wrong)?.parse::<Point>();
+    point.map(|point| Some(point.to_string())).map_err(|why| format!("{name}: {why}"))
+}
+
+fn read_label(args: Args<'_>, name: &str) -> Result<Option<String>, String> {
+    let Some(value) = args.get(name) else { return Ok(None) };
+    let label = value.str().filter(|label| !label.is_empty()).map(str::to_owned);
+    label.map(Some).ok_or_else(|| format!("{name} = {value} is not a label: write \"crash\""))
+}
+
+/// Reads the label under `name`, and the stage under `stage`.
+fn read_stage(args: Args<'_>, name: &str, stage: &str) -> Result<Option<(String, When)>, String> {
+    let when = When::read(args, stage)?;
+    match read_label(args, name)? {
+        None if args.get(stage).is_some() => {
+            Err(format!("{stage} needs {name}, with the label of another fault"))
+        }
+        label => Ok(label.map(|label| (label, when))),
+    }
+}
+
+impl Trigger {
+    /// That of a planned fault; the default if its arguments are invalid.
+    pub fn from_fault(fault: &Fault) -> Trigger {
+        Trigger::try_from_fault(fault).unwrap_or_default()
+    }
+
+    /// That of a planned fault.
+    ///
+    /// # Errors
+    /// If a stored plan has invalid arguments.
+    pub(crate) fn try_from_fault(fault: &Fault) -> Result<Trigger, String> {
+        let Some(args) = fault.args.map() else { return Ok(Trigger::default()) };
+        let relative = Relative::from_selector(args.get(RELATIVE)).unwrap_or_default();
+        Ok(Trigger { relative, ..Trigger::read(Args(args), FOLLOWS)? })
+    }
+
+    /// Reads all but the selector. `after` is the name of that argument.
+    fn read(args: Args<'_>, after: &str) -> Result<Trigger, String> {
+        let after = read_stage(args, after, WHEN)?;
+        Ok(Trigger {
+            point: AtPoint::read(args)?,
+            label: read_label(args, LABEL)?,
+            delay: args.duration(DELAY)?.filter(|_| after.is_some()).unwrap_or_default(),
+            after,
+            until: read_stage(args, UNTIL, UNTIL_WHEN)?,
+            ends_load: args.flag(ENDS_LOAD)?,
+            relative: Relative::Source,
+        })
+    }
+
+    /// Reads what a user wrote.
+    ///
+    /// # Errors
+    /// If an argument is invalid, or contradicts another one.
+    pub(super) fn from_request(args: &BTreeMap<String, Value>) -> Result<Trigger, String> {
+        let mut trigger = Trigger::read(Args(args), AFTER)?;
+        if args.contains_key("on") && (trigger.point.is_some() || trigger.after.is_some()) {
+            let other = if trigger.point.is_some() { POINT } else { AFTER };
+            return Err(format!("give either on or {other}"));
+        }
+        if trigger.has_source() {
+            trigger.relative = Relative::from_selector(args.get("nodes")).unwrap_or_default();
+        }
+        Ok(trigger)
+    }
+
+    /// Whether it begins and ends at times that are known in advance, and no other injection
+    /// depends on it.
+    pub fn is_timed(&self) -> bool {
+        *self == Trigger::default()
+    }
+
+    /// Whether it follows an injection that has a source by then.
+    pub fn inherits_source(&self) -> bool {
+        self.after.as_ref().is_some_and(|(_, when)| when.has_source())
+    }
+
+    /// Whether it has a source, so that it can select nodes in relation to that.
+    pub fn has_source(&self) -> bool {
+        self.point.is_some() || self.inherits_source()
+    }
+
+    /// Its arguments that differ from their defaults. `after` is the name of that argument.
+    fn entries(&self, after: &'static str) -> Vec<(&'static str, Option<Value>)> {
+        let text = |text: &String| Value::from(text.as_str());
+        let positive = |long: Duration| (!long.is_zero()).then(|| time(long));
+        let label = |stage: &Option<(String, When)>| stage.as_ref().map(|(label, _)| text(label));
+        let when = |stage: &Option<(String, When)>| {
+            let when = stage.as_ref().map(|(_, when)| *when).filter(|when| *when != When::Ready);
+            when.map(|when| Value::from(when.word()))
+        };
+        let at = self.point.as_ref();
+        vec![
+            (POINT, at.map(|at| text(&at.point))),
+            (NTH, at.filter(|at| at.nth > 1).map(|at| at.nth.cast_signed().into())),
+            (HOLD, at.and_then(|at| positive(at.hold))),
+            (PRECEDED_BY, at.and_then(|at| at.preceded_by.as_ref().map(text))),
+            (REACHED_BY, at.and_then(|at| at.reached_by.clone())),
+            (ARMED_FOR, at.and_then(|at| at.armed_for.map(time))),
+            (LABEL, self.label.as_ref().map(text)),
+            (after, label(&self.after)),
+            (WHEN, when(&self.after)),
+            (DELAY, positive(self.delay).filter(|_| self.after.is_some())),
+            (UNTIL, label(&self.until)),
+            (UNTIL_WHEN, when(&self.until)),
+            (ENDS_LOAD, self.ends_load.then(|| true.into())),
+        ]
+    }
+
+    /// Replaces the trigger of a planned fault by this one.
+    pub fn store(&self, fault: &mut Fault) {
+        let is_relative = fault.nodes == Nodes::Speaker && self.relative != Relative::Source;
+        let relative = (RELATIVE, is_relative.then(|| self.relative.word().into()));
+        let Value::Map(args) = &mut fault.args else { return };
+        for (name, value) in self.entries(FOLLOWS).into_iter().chain([relative]) {
+            match value {
+                Some(value) => args.insert(name.to_owned(), value),
+                None => args.remove(name),
+            };
+        }
+    }
+
+    /// Gives the stored arguments of its fault, which include `nodes`, the names of test files.
+    pub fn rename_for_test_file(&self, args: &mut BTreeMap<String, Value>) {
+        if let Some(label) = args.remove(FOLLOWS) {
+            args.insert(AFTER.to_owned(), label);
+        }
+        args.remove(RELATIVE);
+        let nodes = args.get("nodes").and_then(Value::str).and_then(Nodes::from_word);
+        if self.has_source() && nodes == Some(Nodes::Speaker) {
+            args.insert("nodes".to_owned(), self.relative.word().into());
+        }
+    }
+}

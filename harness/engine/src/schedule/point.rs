@@ -1,0 +1,151 @@
+//! Waits for the point at which an injection begins.
+
+use std::time::Duration;
+
+use danso_vocab::point::{POINT_MISSED, Point};
+use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Value};
+use tokio::time::{Instant, sleep};
+
+use super::resolve::{peers, resolve_nodes};
+use super::{InjectionContext, until};
+use crate::nemesis::{self, AtPoint, Relative, Trigger, When};
+use crate::points::{Arm, Hit};
+
+/// How long the point of a follow-up is armed by default.
+const FOLLOW_UP_ARMED_FOR: Duration = Duration::from_secs(10);
+/// How long a selector may wait for a leader.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often an armed point whose nodes depend on the leader looks for a change of it.
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A point that was reached.
+pub(super) struct Reached {
+    pub(super) hit: Hit,
+    /// The nodes to affect, unless they depend on the one that reached it. They are selected in
+    /// advance, because a node may not answer probes while its thread is held.
+    pub(super) nodes: Option<Vec<NodeId>>,
+}
+
+impl InjectionContext {
+    /// Arms the point of the injection with this index and waits for it. `None` if it is missed,
+    /// which is then recorded.
+    ///
+    /// # Errors
+    /// If it cannot be armed.
+    pub(super) async fn reach(
+        &self,
+        index: usize,
+        injection: &Injection,
+        at: &AtPoint,
+    ) -> Result<Option<Reached>, String> {
+        let step = self.sequences.step(index);
+        let is_follow_up = step.trigger.after.as_ref().is_some_and(|(_, it)| *it != When::Finished);
+        let expired = async {
+            match at.armed_for.or(is_follow_up.then_some(FOLLOW_UP_ARMED_FOR)) {
+                Some(long) => {
+                    self.sequences.start_of_arming(index).await;
+                    sleep(long).await;
+                }
+                None => std::future::pending().await,
+            }
+        };
+        let mut expired = std::pin::pin!(until(self.over.clone(), expired));
+        let (point, preceded_by) = (at.point.parse::<Point>()?, at.preceded_by.as_deref());
+        let preceded_by = preceded_by.map(str::parse::<Point>).transpose()?;
+        let members = self.cluster.nodes();
+        let (mut count, mut watched) = (0, Vec::new());
+        loop {
+            let selecting = self.select(index, &injection.fault, at);
+            let Some(selected) = until(self.over.clone(), selecting).await else { break };
+            let Selected { nodes, watched: now, by_leaders } = selected?;
+            watched = now;
+            if watched.is_empty() {
+                return Ok(None);
+            }
+            let leader = self.cluster.last_leader(&members);
+            let new_leader = async {
+                while !by_leaders || self.cluster.last_leader(&members) == leader {
+                    sleep(LEADER_POLL_INTERVAL).await;
+                }
+            };
+            let mut armed = self.cluster.points.arm(Arm {
+                point: point.clone(),
+                nodes: watched.clone(),
+                nth: at.nth,
+                preceded_by: preceded_by.clone(),
+            })?;
+            step.reach(When::Armed);
+            let has_expired = tokio::select! {
+                biased;
+                _ = &mut expired => true,
+                hit = armed.hit() => return Ok(Some(Reached { hit, nodes })),
+                () = new_leader => false,
+            };
+            count = count.max(armed.count());
+            if has_expired {
+                break;
+            }
+        }
+        let value = Value::from_entries([
+            ("point", at.point.as_str().into()),
+            ("nth", at.nth.cast_signed().into()),
+            ("count", count.cast_signed().into()),
+        ]);
+        let note = Note::new(POINT_MISSED, value).nodes(watched).fault(injection.id);
+        tracing::info!("{} did not reach `{}`", injection.id, at.point);
+        self.recorder.record(&Event::Note(note));
+        Ok(None)
+    }
+
+    async fn select(&self, index: usize, fault: &Fault, at: &AtPoint) -> Result<Selected, String> {
+        let cluster = &*self.cluster;
+        let earlier = self.sequences.predecessor(self.sequences.step(index));
+        let (source, earlier) = match earlier.and_then(|earlier| earlier.injected.get()) {
+            Some((source, nodes)) => (source.as_deref(), Some(nodes.clone())),
+            None => (None, None),
+        };
+        let end = Instant::now() + LEADER_TIMEOUT;
+        let by_leaders = |fault: &Fault| !matches!(fault.nodes, Nodes::These(_) | Nodes::Speaker);
+        let nodes = match fault.nodes {
+            Nodes::Speaker => None,
+            _ => Some(resolve_nodes(fault, None, cluster, end).await?),
+        };
+        let mut selected = Selected { nodes, watched: Vec::new(), by_leaders: by_leaders(fault) };
+        if let Some(selector) = &at.reached_by {
+            let watching = nemesis::selecting(selector, &cluster.nodes(), &cluster.roles)?;
+            selected.by_leaders |= by_leaders(&watching);
+            selected.watched = resolve_nodes(&watching, source, cluster, end).await?;
+        } else {
+            let some = |nodes: &Vec<NodeId>| !nodes.is_empty();
+            let own = selected.nodes.clone().filter(some);
+            selected.watched = own.or(earlier.filter(some)).unwrap_or_else(|| cluster.nodes());
+        }
+        if selected.nodes.is_none() && Trigger::from_fault(fault).relative == Relative::Source {
+            let spared = nemesis::spared(fault);
+            selected.watched.retain(|node| !spared.contains(node));
+        }
+        Ok(selected)
+    }
+
+    /// What the note of a fault says about the point at which it began.
+    pub(super) fn describe(&self, hit: &Hit) -> [(&'static str, Value); 5] {
+        let leader = self.cluster.last_leader(&peers(hit.node, &self.cluster));
+        [
+            ("point", hit.point.to_string().into()),
+            ("nth", hit.nth.cast_signed().into()),
+            ("after", hit.preceding.last().map_or(Value::Nil, |point| point.to_string().into())),
+            ("source", hit.node.to_string().into()),
+            ("led", (leader == Some(hit.node)).into()),
+        ]
+    }
+}
+
+/// The nodes of an injection that waits for a point.
+struct Selected {
+    /// As in [`Reached`].
+    nodes: Option<Vec<NodeId>>,
+    /// The nodes whose calls count.
+    watched: Vec<NodeId>,
+    /// Whether either depends on which node leads.
+    by_leaders: bool,
+}
