@@ -42,6 +42,7 @@ mod staleness;
 pub mod suite;
 mod text;
 mod timeline;
+pub mod trigger;
 mod windows;
 
 use danso_vocab::results::FaultReport;

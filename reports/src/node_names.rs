@@ -3,6 +3,7 @@
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Value};
 
 use crate::inert;
+use crate::trigger::relative_nodes;
 
 /// The most characters of a role's name that are shown.
 const MAX_ROLE_CHARS: usize = 40;
@@ -51,6 +52,7 @@ impl NodeNames {
             Nodes::Primaries if fault.args.get("primary").is_some() => {
                 "one of the current leaders".to_owned()
             }
+            Nodes::Speaker => relative_nodes(fault).unwrap_or_else(|| fault.nodes.to_string()),
             later => later.to_string(),
         };
         let spared = fault.args.get("spare").and_then(Value::list).unwrap_or_default().iter();

@@ -112,11 +112,14 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
         if anomaly.ops.len() > MAX_OPS {
             out.continuation(format!("  … and {} more operations", anomaly.ops.len() - MAX_OPS));
         }
-        for line in anomaly.explain.iter().take(MAX_LINES) {
+        // These have the output of a node, whose last lines often say why it ended.
+        let is_output = ["node-crashed", "not-recovered"].contains(&&*anomaly.name);
+        let (first, rest) = anomaly.explain.split_at(anomaly.explain.len().min(MAX_LINES));
+        let last = if is_output { rest.len().min(MAX_LINES) } else { 0 };
+        let (omitted, last) = rest.split_at(rest.len() - last);
+        let omitted = (!omitted.is_empty()).then(|| format!("… and {} more lines", omitted.len()));
+        for line in first.iter().chain(&omitted).chain(last) {
             out.continuation(format!("  {}", inert::clip(line, 240)));
-        }
-        if anomaly.explain.len() > MAX_LINES {
-            out.continuation(format!("  … and {} more lines", anomaly.explain.len() - MAX_LINES));
         }
     }
     let count = AnomalyCount::from_results(record.results).showing(MAX_ANOMALIES);
@@ -162,7 +165,7 @@ fn faults(record: &Record<'_>, out: &mut Lines) {
             line.push_str(", no observed effect");
         }
         if !fault.effect.is_empty() {
-            let _ = write!(line, ": {}", inert::clip(&fault.effect, 240));
+            let _ = write!(line, ": {}", inert::clip(&fault.effect, 480));
         }
         out.field(if i == 0 { "faults" } else { "" }, line);
     }

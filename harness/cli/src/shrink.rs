@@ -3,4 +3,5 @@
 pub(crate) mod history;
 pub(crate) mod rerun;
 pub(crate) mod schedule;
+mod sequence;
 pub(crate) mod test_file;

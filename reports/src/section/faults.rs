@@ -87,7 +87,7 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
                 @else { span .badge.unknown { span aria-hidden="true" { "? " } "not observed" } }
             }
             td .how { @if let Some(how) = fault_arguments(record, fault) { (how) } }
-            td .prose { (inert::clip(&fault.effect, 400)) }
+            td .prose { (inert::clip(&fault.effect, 800)) }
         }
     }
 }
@@ -131,7 +131,8 @@ fn arguments(args: &Value) -> String {
         format!("{} {}", inert::brief(name, 30), words(value)).trim_end().to_owned()
     };
     // Details that only the injection or the verdict needed add nothing to the observed effect.
-    let is_shown = |name: &str| ![note::TOOK, "effect", "spare", "primary"].contains(&name);
+    let is_shown =
+        |name: &str| ![note::TOOK, "effect", "spare", "primary", "relative"].contains(&name);
     let entries = map.iter().filter(|(name, value)| !value.is_nil() && is_shown(name));
     entries.map(entry).collect::<Vec<_>>().join(", ")
 }

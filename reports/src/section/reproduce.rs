@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::time::human;
-use danso_vocab::{Fault, Injection, Plan, Start, Value, point};
+use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
 use crate::section::{pairs, scroller};
@@ -156,8 +156,8 @@ fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> 
             td { (inert::clip(kind, 40)) }
             td { (names.selected(fault, " ")) }
             td { (match start {
-                Start::At(time) => match args.get(point::ARG).and_then(Value::str) {
-                    Some(point) => format!("at “{}”, from {time}", inert::clip(point, 160)),
+                Start::At(time) => match crate::trigger::awaited(fault) {
+                    Some(event) => format!("{event}, from {time}"),
                     None => time.to_string(),
                 },
                 Start::OnLog { from, text, delay } => {

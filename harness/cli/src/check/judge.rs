@@ -9,11 +9,13 @@ use danso_vocab::{Finding, History, OpSpec, Plan, Results, Verdict};
 
 mod availability;
 mod coverage;
+mod crashes;
 mod effects;
 mod errors;
 pub(crate) mod expectation;
 mod faults;
 mod outcomes;
+mod points;
 mod restarts;
 mod roles;
 pub(crate) mod system;
@@ -30,9 +32,10 @@ pub(crate) fn judge(
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
     outcomes::suspect_wrong_failures(history, &mut findings);
+    points::explain(history, &mut findings);
     findings.extend(plan.and_then(|plan| system::unchecked(plan, &findings)));
     findings.extend(plan.into_iter().flat_map(|plan| system::findings(history, plan)));
-    findings.extend(faults::crashes(history, plan, &faults));
+    findings.extend(crashes::judge(history, plan, &faults));
     findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));

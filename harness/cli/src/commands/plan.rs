@@ -5,6 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use danso_engine::inspect::InspectionRequest;
+use danso_reports::trigger;
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::check::judge;
@@ -117,7 +118,10 @@ fn schedule(plan: &Plan) -> Vec<String> {
     let names = danso_reports::NodeNames::new(Some(plan));
     let line = |i: &danso_vocab::Injection| {
         let start = match &i.start {
-            Start::At(time) => format!("at {time}"),
+            Start::At(time) => match trigger::awaited(&i.fault) {
+                Some(event) => format!("from {time}, {event},"),
+                None => format!("at {time}"),
+            },
             Start::OnLog { from, text, delay } => {
                 format!("after {from}, {delay:?} behind \"{text}\"")
             }
@@ -128,12 +132,8 @@ fn schedule(plan: &Plan) -> Vec<String> {
         if let far @ [_, ..] = &far_ends(&i.fault, plan.target.nodes())[..] {
             nodes += &format!(" with {}", names.join(far, ","));
         }
-        format!(
-            "{} {}{shape}{nodes} {start} for {:?}",
-            i.id,
-            danso_engine::nemesis::label(&i.fault),
-            i.lasts
-        )
+        let (kind, ending) = (danso_engine::nemesis::label(&i.fault), trigger::ending(&i.fault));
+        format!("{} {kind}{shape}{nodes} {start} for {:?}{ending}", i.id, i.lasts)
     };
     plan.schedule.injections.iter().map(line).collect()
 }

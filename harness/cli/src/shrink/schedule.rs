@@ -7,7 +7,10 @@
 
 use std::time::Duration;
 
+use danso_engine::nemesis::{self, Trigger};
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
+
+use super::sequence;
 
 /// The minimum time between the start of the load and the first injection, between two injections,
 /// and after the last: room for the anomaly to occur.
@@ -34,6 +37,12 @@ pub(crate) fn described(plan: &Plan) -> String {
         0 => "no injections".to_owned(),
         n => format!("{} of {faults:?}", of(n, "injection")),
     };
+    let points = all.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).point);
+    let injections = match &points.collect::<Vec<_>>()[..] {
+        [at] if at.nth == 1 && at.hold.is_zero() => format!("{injections} at `{}`", at.point),
+        [at] => format!("{injections} at `{}` (nth {}, hold {:?})", at.point, at.nth, at.hold),
+        _ => injections,
+    };
     let clients = of(plan.load.streams.len(), "client");
     format!("{injections} in {:?}, {clients}", plan.load.time)
 }
@@ -49,7 +58,13 @@ pub(crate) fn minimize(
     recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<Plan> {
     let mut search = Search { best: plan.clone(), recurs, over: false };
-    if let Some(at) = at {
+    if sequence::has_events(&plan.schedule.injections) {
+        search.minimize_sequences()?;
+    }
+    if search.over || sequence::has_events(&search.best.schedule.injections) {
+        return Ok(search.best);
+    }
+    if let Some(at) = at.filter(|_| search.best == *plan) {
         let cut = cut(plan, at);
         search.consider(cut)?;
     }
@@ -86,6 +101,27 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
         Ok(answer == Recurrence::Recurs)
     }
 
+    /// Shrinks a plan whose injections wait for events. How long these take depends on the machine,
+    /// so durations stay as they are, and the load ends with the last injection instead.
+    fn minimize_sequences(&mut self) -> anyhow::Result<()> {
+        self.drop_injections()?;
+        if !sequence::has_events(&self.best.schedule.injections) {
+            return Ok(());
+        }
+        if let Some(ending) = sequence::ending_load(&self.best.schedule.injections) {
+            self.consider(with(&self.best, ending))?;
+        }
+        for i in 0..self.count() {
+            for way in 0..sequence::WAYS {
+                let mut plan = self.best.clone();
+                let injection = &mut plan.schedule.injections[i];
+                *injection = sequence::simplified(injection, way);
+                self.consider(plan)?;
+            }
+        }
+        self.close_up()
+    }
+
     fn count(&self) -> usize {
         self.best.schedule.injections.len()
     }
@@ -97,8 +133,7 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
             let mut from = 0;
             while from < self.count() && !self.over {
                 let to = (from + size).min(self.count());
-                let mut fewer = self.best.schedule.injections.clone();
-                fewer.drain(from..to);
+                let fewer = sequence::without(&self.best.schedule.injections, from..to);
                 if !self.consider(with(&self.best, fewer))? {
                     from = to;
                 }
@@ -174,7 +209,8 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
 }
 
 /// The plan with other injections, in order and numbered.
-fn with(plan: &Plan, injections: Vec<Injection>) -> Plan {
+fn with(plan: &Plan, mut injections: Vec<Injection>) -> Plan {
+    nemesis::drop_orphans(&mut injections);
     Plan { schedule: Schedule::new(injections), ..plan.clone() }
 }
 

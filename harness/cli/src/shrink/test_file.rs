@@ -261,6 +261,7 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         }
     };
     timing.insert("at".to_owned(), vec![time(at.since_start())].into());
+    let trigger = nemesis::Trigger::from_fault(&injection.fault);
     let Fault { nodes, args, .. } = &injection.fault;
     let nodes: Value = match nodes {
         Nodes::These(nodes) => {
@@ -280,6 +281,7 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
         if nodes {
             all.insert("nodes".to_owned(), own);
         }
+        trigger.rename_for_test_file(&mut all);
         all
     };
     let mut candidates = vec![with(&drawn, true, nodes), with(&drawn, false, Value::Nil)];

@@ -7,6 +7,8 @@ use danso_engine::nemesis::{RequiredEffect, is_action};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Injection, Plan, Start};
 
+use super::points::{NOT_REACHED, SKIPPED};
+
 /// With this many kinds of faults in effect, a run has tested the system even if one more kind had
 /// no chance to take effect.
 const MANY_KINDS: usize = 4;
@@ -14,13 +16,21 @@ const MANY_KINDS: usize = 4;
 const RECOVERY: Duration = Duration::from_millis(500);
 /// The maximum number of faults without effect that the reason of a valid run names.
 const MAX_LISTED: usize = 8;
+/// The maximum number of points that a reason names as not reached.
+const MAX_NOT_REACHED: usize = 2;
 
-/// Each planned injection with its result.
+/// Whether an injection did not take place because a point was not reached. That is no reason to
+/// doubt a run, since it cannot be known in advance which calls a node makes.
+fn is_left_out(fault: &FaultReport) -> bool {
+    fault.start.is_none() && [NOT_REACHED, SKIPPED].iter().any(|it| fault.effect.starts_with(it))
+}
+
+/// Each planned injection that was not left out, with its result.
 fn planned<'a>(
     plan: &'a Plan,
     faults: &'a [FaultReport],
 ) -> impl Iterator<Item = (&'a Injection, &'a FaultReport)> + Clone {
-    plan.schedule.injections.iter().zip(faults)
+    plan.schedule.injections.iter().zip(faults).filter(|(_, fault)| !is_left_out(fault))
 }
 
 /// Why the faults have not tested the system; empty if they have.
@@ -39,6 +49,11 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
     {
         missing.push("no action succeeded".to_owned());
         missing.extend(described(actions().map(|(_, fault)| fault)));
+    }
+    let mut harmful = planned(plan, faults).filter(|(injection, _)| !is_action(&injection.fault));
+    if faults.iter().any(is_left_out) && !harmful.any(|(_, fault)| fault.took_effect()) {
+        missing.push("no fault took effect".to_owned());
+        missing.extend(not_reached(faults));
     }
     let drawn = planned(plan, faults)
         .filter(|(injection, _)| !is_action(&injection.fault))
@@ -67,11 +82,14 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
 
 /// The effects of the faults of a valid run, as part of its reason.
 pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
-    let without: Vec<_> = faults.iter().filter(|fault| !fault.took_effect()).collect();
+    let without = planned(plan, faults).map(|(_, fault)| fault);
+    let without: Vec<_> = without.filter(|fault| !fault.took_effect()).collect();
+    let left_out = faults.iter().filter(|fault| is_left_out(fault)).count();
     let unchecked =
         planned(plan, faults).filter(|(i, fault)| fault.took_effect() && i.fault.is_unchecked());
     let (total, unchecked) = (faults.len(), unchecked.count());
-    let effective = format!("{} of {total} faults took effect", total - unchecked - without.len());
+    let effective = total - unchecked - without.len() - left_out;
+    let effective = format!("{effective} of {total} faults took effect");
     let injected = "injected without a check of their effect";
     let mut summary = match unchecked {
         0 => effective,
@@ -86,7 +104,20 @@ pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
         }
         summary += &format!(" (no observed effect: {})", named.join(", "));
     }
+    summary.extend(not_reached(faults).into_iter().map(|words| format!("; {words}")));
     summary
+}
+
+/// A sentence for each of the first points that were not reached.
+fn not_reached(faults: &[FaultReport]) -> Vec<String> {
+    let missed = faults.iter().filter(|it| is_left_out(it) && it.effect.starts_with(NOT_REACHED));
+    let mut seen = BTreeSet::new();
+    let missed: Vec<_> = missed.filter(|fault| seen.insert(&fault.effect)).collect();
+    let named = missed.iter().take(MAX_NOT_REACHED);
+    let named =
+        named.map(|it| format!("the point of fault {} ({}) was {}", it.id, it.kind, it.effect));
+    let more = missed.len().checked_sub(MAX_NOT_REACHED).filter(|more| *more > 0);
+    named.chain(more.map(|more| format!("{more} more were not reached"))).collect()
 }
 
 /// Scheduled faults without an observed effect, except those that another fault explains. Of faults

@@ -27,7 +27,7 @@ pub(super) fn resolve(
     params: &Params,
 ) -> Result<Expect, (usize, String)> {
     let checkers = (workload.checkers)(params);
-    let of_runs = [CRASHED, UNAVAILABLE];
+    let of_runs = [CRASHED, danso_engine::cluster::NOT_RECOVERED, UNAVAILABLE];
     let usual = checkers.iter().flat_map(|checker| checker.anomalies()).copied();
     let usual: Vec<&str> = usual.chain(of_runs).chain(inspection::ANOMALIES).collect();
     let is_possible = |name: &str| {

@@ -1,0 +1,127 @@
+//! Faults that begin at a point, in words: where they began, or why they did not.
+
+use danso_engine::nemesis::Trigger;
+use danso_vocab::event::note;
+use danso_vocab::point::{POINT_MISSED, Point, PointTable};
+use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
+
+/// The most recorded points that a message lists.
+const MAX_LISTED: usize = 8;
+/// The most faults that the explanation of an anomaly names.
+const MAX_EXPLAINED: usize = 3;
+
+/// The beginning of the effect of an injection whose point was missed.
+pub(super) const NOT_REACHED: &str = "not reached";
+/// The beginning of the effect of one that waited for another injection in vain.
+pub(super) const SKIPPED: &str = "skipped";
+
+/// Where the fault of this note began, if that was at a point: "n2 killed before `rename
+/// snapshot.new`, after `unlink log`".
+pub(super) fn began(note: &Note) -> Option<String> {
+    let text = |name| note.value.get(name).and_then(Value::str);
+    let (point, source) = (text("point")?, text("source")?);
+    let is_affected = note.nodes.iter().any(|node| node.to_string() == source);
+    let mut words = match (&*note.f, is_affected) {
+        ("fail-call", _) => format!("{source} got an error from `{point}`"),
+        ("kill" | "crash-loop" | "kill-on-start" | "slow-start", true) => {
+            format!("{source} killed before `{point}`")
+        }
+        ("power-failure", true) => format!("{source} lost power before `{point}`"),
+        ("pause", true) => format!("{source} paused before `{point}`"),
+        ("stall", _) => format!("{source} stalled before `{point}`"),
+        _ => format!("injected while {source} was held before `{point}`"),
+    };
+    words.extend(text("after").map(|after| format!(", after `{after}`")));
+    let nth = note.value.get("nth").and_then(Value::int).filter(|nth| *nth > 1);
+    let nth = nth.map(|nth| format!("occurrence {nth}"));
+    let hold = text("hold").map(|hold| format!("held for {hold}"));
+    let details: Vec<_> = nth.into_iter().chain(hold).collect();
+    if !details.is_empty() {
+        words += &format!(" ({})", details.join(", "));
+    }
+    Some(words)
+}
+
+/// Why an injection with this trigger and no note of its own never began; `None` if it waits only
+/// for its time.
+pub(super) fn never_began(trigger: &Trigger) -> Option<String> {
+    Some(match (&trigger.after, &trigger.point) {
+        (Some((label, _)), _) => {
+            format!("{SKIPPED}: `{label}` did not happen, a node crashed, or it selects no node")
+        }
+        (None, Some(at)) => format!("{NOT_REACHED}: the load ended before `{}`", at.point),
+        (None, None) => return None,
+    })
+}
+
+/// Why the point of this note was missed, with the recorded points, the most similar first.
+pub(super) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>) -> String {
+    let number = |name| note.value.get(name).and_then(Value::int).unwrap_or_default();
+    let wanted = note.value.get("point").and_then(Value::str).unwrap_or_default();
+    let nodes: Vec<_> = note.nodes.iter().map(NodeId::to_string).collect();
+    let mut words = format!("{NOT_REACHED}: `{wanted}`");
+    let preceded_by = trigger.point.as_ref().and_then(|at| at.preceded_by.as_ref());
+    words.extend(preceded_by.map(|point| format!(" after `{point}`")));
+    let (nth, count) = (number("nth"), number("count"));
+    if count > 0 {
+        return format!("{words} occurred {} on one node, but nth = {nth}", times(count as u64));
+    }
+    words += &format!(" did not occur on {} while it was armed", nodes.join(", "));
+    let Some(table) = table else { return words };
+    let point = wanted.parse::<Point>().ok();
+    let is_wanted = |recorded: &Point| point.as_ref().is_some_and(|point| point.matches(recorded));
+    let elsewhere = table.rows.iter().filter(|row| is_wanted(&row.point));
+    let (total, starting) =
+        elsewhere.fold((0, 0), |(all, start), row| (all + row.count, start + row.during_start));
+    if total > 0 {
+        words += &match total == starting {
+            true => ", only while nodes started".to_owned(),
+            false => format!(", but {} in the whole run", times(total)),
+        };
+    }
+    let mut recorded = table.points();
+    if recorded.is_empty() {
+        return words + "; no point was recorded: do the nodes write to {data}?";
+    }
+    recorded.sort_by_cached_key(|recorded| {
+        (!is_wanted(recorded), point.as_ref().map(|point| distance(point, recorded)))
+    });
+    let listed: Vec<_> = recorded.iter().take(MAX_LISTED).map(|it| format!("`{it}`")).collect();
+    words += &format!("; recorded: {}", listed.join(", "));
+    if recorded.len() > MAX_LISTED {
+        words += &format!(" and {} more", recorded.len() - MAX_LISTED);
+    }
+    words
+}
+
+fn times(count: u64) -> String {
+    if count == 1 { "once".to_owned() } else { format!("{count} times") }
+}
+
+/// How different two points are: the edit distance of their names, without the directories that
+/// `wanted` leaves out, and a little for another kind of call.
+fn distance(wanted: &Point, recorded: &Point) -> usize {
+    let depth = wanted.name().split('/').count();
+    let start = recorded.name().rmatch_indices('/').nth(depth - 1).map_or(0, |(at, _)| at + 1);
+    let names = strsim::damerau_levenshtein(wanted.name(), &recorded.name()[start..]);
+    2 * names + 3 * usize::from(wanted.call() != recorded.call())
+}
+
+/// The faults that began at a point, in order, each with its source and as a sentence.
+pub(super) fn injected(history: &History) -> Vec<(Time, FaultId, &Note, String)> {
+    let notes = history.notes().filter(|(_, _, n)| n.f != POINT_MISSED && n.f != note::HEAL);
+    notes.filter_map(|(_, time, note)| Some((time, note.fault?, note, began(note)?))).collect()
+}
+
+/// Adds the last faults at points before each anomaly of operations to its explanation.
+pub(super) fn explain(history: &History, findings: &mut [Finding]) {
+    let injected = injected(history);
+    for anomaly in findings.iter_mut().flat_map(|finding| &mut finding.anomalies) {
+        let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
+        let end = ops.map(|op| op.res_time().unwrap_or(op.inv_time())).max();
+        let before = injected.iter().rev().filter(|(time, ..)| end.is_none_or(|end| *time <= end));
+        for (time, id, _, words) in before.take(MAX_EXPLAINED) {
+            anomaly.explain.insert(0, format!("fault {id} at {time}: {words}"));
+        }
+    }
+}
