@@ -1,0 +1,54 @@
+"""Syncs a file in a loop, and prints what each call did and when a second thread last ran."""
+
+import json
+import os
+import sys
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+beats = 0
+
+
+def say(**what):
+    print(json.dumps({"time": time.monotonic(), **what}), flush=True)
+
+
+def beat():
+    global beats
+    while True:
+        beats += 1
+        time.sleep(0.01)
+
+
+def sync(name):
+    descriptor = os.open(name, os.O_WRONLY | os.O_CREAT)
+    while True:
+        since, before, errno = time.monotonic(), beats, 0
+        try:
+            os.fsync(descriptor)
+        except OSError as error:
+            errno = error.errno
+        say(took=time.monotonic() - since, beats=beats - before, errno=errno)
+        time.sleep(0.05)
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(str(time.monotonic_ns()).encode() + sys.argv[3].encode())
+
+    def log_message(self, *_):
+        pass
+
+
+os.chdir(sys.argv[2])
+say(started=True)
+Path("opened").touch()
+say(opened=True)
+threading.Thread(target=beat).start()
+threading.Thread(target=sync, args=("log",)).start()
+host, port = sys.argv[1].rsplit(":", 1)
+ThreadingHTTPServer((host, int(port)), Handler).serve_forever()
