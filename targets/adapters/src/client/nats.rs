@@ -31,7 +31,7 @@ mod session;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -70,6 +70,10 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The default of `ack-wait`.
 const ACK_WAIT: Duration = Duration::from_secs(2);
 
+/// The settings of streams that danso chooses.
+const OWN_STREAM_KEYS: [&str; 6] =
+    ["name", "subjects", "retention", "storage", "num_replicas", "allow_direct"];
+
 /// `[client]` of kind `nats`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -85,6 +89,11 @@ struct NatsConfig {
     /// Where streams keep their messages.
     #[schemars(extend("default" = "file", "examples" = ["memory"]))]
     storage: Option<Storage>,
+    /// More settings of each stream, as in JetStream's API. With limits that remove messages, those
+    /// count as lost.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "max_bytes": 100_000, "discard": "new" }]))]
+    stream: serde_json::Map<String, serde_json::Value>,
     /// The time after which a message that is not acknowledged is delivered again.
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
     ack_wait: Option<Timeout>,
@@ -171,6 +180,7 @@ struct Nats {
 struct Shared {
     replicas: Option<u16>,
     storage: &'static str,
+    stream: BTreeMap<String, Value>,
     ack_wait: u64,
     acks: AckMode,
     reads: Option<ReadMode>,
@@ -185,6 +195,14 @@ struct Shared {
 }
 
 impl Shared {
+    /// These settings of a stream, with those of the test file.
+    fn stream_config(&self, mut config: Value) -> Value {
+        if let Value::Map(config) = &mut config {
+            config.extend(self.stream.clone());
+        }
+        config
+    }
+
     fn created(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.created.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -192,7 +210,12 @@ impl Shared {
 
 impl Nats {
     fn new(table: &Value, settings: &Settings) -> Result<Nats, ConfigError> {
+        let stream = table.get("stream").and_then(Value::map).cloned().unwrap_or_default();
         let table: NatsConfig = config::parse(table)?;
+        if let Some(key) = OWN_STREAM_KEYS.into_iter().find(|key| table.stream.contains_key(*key)) {
+            let why = format!("danso chooses `{key}`: remove it, or set `replicas` or `storage`");
+            return Err(ConfigError::new(why).at(key).at("stream"));
+        }
         let wait = table.ack_wait.map_or(ACK_WAIT, |timeout| timeout.0);
         let shared = Shared {
             response_timeout: table.response_timeout.map_or(RESPONSE_TIMEOUT, |timeout| timeout.0),
@@ -204,6 +227,7 @@ impl Nats {
                 Some(Storage::Memory) => "memory",
                 Some(Storage::File) | None => "file",
             },
+            stream,
             acks: table.acks,
             reads: table.reads,
             ack_wait: u64::try_from(wait.as_nanos()).unwrap_or(u64::MAX),
@@ -341,7 +365,7 @@ impl Connection {
             ("config", consumer),
         ]);
         let steps = [
-            (format!("STREAM.CREATE.{}", queue.stream), stream),
+            (format!("STREAM.CREATE.{}", queue.stream), self.shared.stream_config(stream)),
             (format!("CONSUMER.DURABLE.CREATE.{}.{CONSUMER}", queue.stream), consumer),
         ];
         for (what, config) in steps {

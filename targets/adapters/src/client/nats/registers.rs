@@ -88,6 +88,7 @@ async fn ensure_created(
         ("storage", shared.storage.into()),
         ("num_replicas", Value::Int(replicas.into())),
     ]);
+    let config = shared.stream_config(config);
     let subject = format!("$JS.API.STREAM.CREATE.{STREAM}");
     // Nothing of the operation was sent.
     let Ok(response) = session.request(&subject, &json::to_string(&config)).await else {
