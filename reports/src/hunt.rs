@@ -2,13 +2,16 @@
 //! hunt.json.
 
 mod page;
+mod points;
 mod stored;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
 
 pub use page::html;
+pub use points::{CrashPoint, CrashPoints, PointTrials};
 pub use stored::write;
 
 /// A hunt with its results so far.
@@ -40,6 +43,10 @@ pub struct Hunt {
     pub roles: Vec<String>,
     /// The kinds of faults.
     pub faults: Vec<FaultCoverage>,
+    /// The points that nodes reached, and what was tried at them.
+    pub crash_points: CrashPoints,
+    /// The administrative actions that succeeded in no run, each with its last error.
+    pub failed_actions: BTreeMap<String, String>,
     /// The anomalies.
     pub found: Vec<Found>,
 }
@@ -89,6 +96,10 @@ pub struct Found {
     pub anomalies: Vec<String>,
     /// One sentence: the evidence.
     pub reason: String,
+    /// The settings of its run that differ from their defaults, or those that its test needs.
+    pub settings: Option<String>,
+    /// The fault at a point that it followed, in words.
+    pub trigger: Option<String>,
     /// Time since the start of the hunt.
     pub after: Duration,
     /// The number of the lifetime, from 1.

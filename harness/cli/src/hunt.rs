@@ -1,17 +1,22 @@
 //! `danso hunt`: searches for anomalies without a schedule made by hand. It makes many runs of a
 //! few seconds each, with different faults and loads. Schedules that show new coverage are kept
-//! and changed, as a coverage-guided fuzzer does with its inputs.
+//! and changed, as a coverage-guided fuzzer does with its inputs. Other runs try every action
+//! at every point that the nodes reach.
 
+mod chain;
 mod corpus;
 mod coverage;
 mod faults;
 mod finding;
+mod findings;
 mod jobs;
 mod leader_outage;
 mod mode;
 mod mutate;
 mod novelty;
 mod outcome;
+mod points;
+mod regression;
 mod runner;
 mod search;
 mod selection;
@@ -54,6 +59,8 @@ pub(crate) struct HuntOptions {
     pub(crate) guided: bool,
     /// Whether to end at the first anomaly.
     pub(crate) until_found: bool,
+    /// The hunt ends at the first anomaly with one of these names.
+    pub(crate) until: Vec<String>,
     /// Time to look for a smaller test of each anomaly.
     pub(crate) shrink: Duration,
     pub(crate) out: PathBuf,
@@ -89,6 +96,8 @@ impl PreparedHunt {
     /// If the options are invalid, or this machine cannot run the test.
     pub(crate) fn new(options: HuntOptions) -> anyhow::Result<PreparedHunt> {
         let system = HuntedSystem::new(&options.test)?;
+        let until = system.resolve_anomalies(&options.until)?;
+        let options = HuntOptions { until, ..options };
         let seed = planner::seed_or_random(options.test.seed)?;
         let name = folder_name(&system.name, "hunt");
         let (store, corpus) = match &options.corpus {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_vocab::Verdict;
 use maud::{Markup, html};
 
-use super::{Found, Hunt};
+use super::{Found, Hunt, points};
 use crate::index::{frame, link};
 use crate::inert;
 
@@ -26,12 +26,22 @@ pub fn html(hunt: &Hunt) -> String {
                     @for found in &hunt.found { (anomaly(found)) }
                 }
             }
+            section #points aria-labelledby="points-title" {
+                h2 #points-title { "Crash points" }
+                (points::section(&hunt.crash_points))
+            }
             section #behaviours aria-labelledby="behaviours-title" {
                 h2 #behaviours-title { "Coverage" }
                 (growth(hunt))
             }
             section #faults aria-labelledby="faults-title" {
                 h2 #faults-title { "Faults" }
+                @for (name, error) in &hunt.failed_actions {
+                    p {
+                        "The action " code { (inert::clip(name, 80)) } " succeeded in no run: "
+                        (inert::clip(error, 400))
+                    }
+                }
                 (faults(hunt))
             }
         }
@@ -55,8 +65,10 @@ fn state(hunt: &Hunt) -> (&'static str, String) {
 
 fn head(hunt: &Hunt) -> Markup {
     let (class, words) = state(hunt);
+    let points = &hunt.crash_points;
     let facts = [
         ("Runs", hunt.lifetimes.total().to_string()),
+        ("Crash points tried", format!("{} of {}", points.tried(), points.points.len())),
         ("Coverage points", hunt.behaviours().to_string()),
         ("Duration", seconds(hunt.took)),
         ("Started", inert::clip(&hunt.started, 40)),
@@ -94,6 +106,10 @@ fn anomaly(found: &Found) -> Markup {
                 small { "after " (seconds(found.after)) ", run " (found.lifetime) }
             }
             p .because { (inert::clip(&found.reason, 1000)) }
+            @if let Some(trigger) = &found.trigger { p { "After: " (inert::clip(trigger, 400)) } }
+            @if let Some(settings) = &found.settings {
+                p { "Settings: " (inert::clip(settings, 600)) }
+            }
             p {
                 "Seen in " (found.times) " " (lifetimes) ". "
                 @if let Some(folder) = &found.folder {
@@ -139,8 +155,8 @@ fn growth(hunt: &Hunt) -> Markup {
     html! {
         p {
             "A coverage point is an event, an event during a fault, or two successive events. Events \
-             are node starts and exits, leader changes, log lines, client errors and slow \
-             operations."
+             are node starts and exits, leader changes, crash points, log lines, client errors and \
+             slow operations."
         }
         p { (words) ". " (last) }
         svg viewBox=(format!("0 0 {WIDTH} {HEIGHT}")) width="100%" role="img" aria-label=(words) {

@@ -1,9 +1,11 @@
 //! hunt.json.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::codec::FORMAT;
 use serde::Serialize;
 
-use super::Hunt;
+use super::{CrashPoints, Hunt};
 
 #[derive(Serialize)]
 struct StoredHunt<'a> {
@@ -21,6 +23,8 @@ struct StoredHunt<'a> {
     growth: Vec<StoredGrowth>,
     roles: &'a [String],
     faults: Vec<StoredFault<'a>>,
+    crash_points: &'a CrashPoints,
+    failed_actions: &'a BTreeMap<String, String>,
     found: Vec<StoredFound<'a>>,
 }
 
@@ -48,6 +52,8 @@ struct StoredFault<'a> {
 struct StoredFound<'a> {
     anomalies: &'a [String],
     reason: &'a str,
+    settings: Option<&'a str>,
+    trigger: Option<&'a str>,
     after_ms: u128,
     lifetime: u32,
     times: u32,
@@ -69,6 +75,8 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
     let found = hunt.found.iter().map(|found| StoredFound {
         anomalies: &found.anomalies,
         reason: &found.reason,
+        settings: found.settings.as_deref(),
+        trigger: found.trigger.as_deref(),
         after_ms: found.after.as_millis(),
         lifetime: found.lifetime,
         times: found.times,
@@ -98,6 +106,8 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         growth: growth.collect(),
         roles: &hunt.roles,
         faults: faults.collect(),
+        crash_points: &hunt.crash_points,
+        failed_actions: &hunt.failed_actions,
         found: found.collect(),
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();

@@ -20,6 +20,7 @@ Examples:
   danso hunt raft-kv                        ten minutes, all modes of the target
   danso hunt raft-kv --bug stale-read --budget 1m --until-found
   danso hunt my-system.toml --budget 1h --corpus hunts/corpus
+  danso hunt etcd --until node-crashed      until a node does not start after a crash
 
 Each run takes some seconds, with faults and a load of its own. Ctrl-C ends the hunt.
 Exit codes: 0 no anomaly, 1 an anomaly was found, 2 unknown: interrupted, or too little was tested.";
@@ -32,7 +33,7 @@ pub(crate) struct HuntArgs {
     /// Start no more clusters after this time, not even to shrink an anomaly.
     #[arg(long, value_name = "TIME", default_value = "10m")]
     budget: String,
-    /// Clusters that run at once. Default: as many as do not compete for processors.
+    /// Clusters that run at once. Default: as many as processors and memory allow.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
     /// Keep schedules that showed new coverage in this folder, and continue with those in it.
@@ -44,6 +45,9 @@ pub(crate) struct HuntArgs {
     /// End at the first anomaly.
     #[arg(long)]
     until_found: bool,
+    /// End at the first anomaly with one of these names; others are reported meanwhile.
+    #[arg(long, value_name = "ANOMALY", value_delimiter = ',', conflicts_with = "until_found")]
+    until: Vec<String>,
     /// Time to look for the smallest test of each anomaly, at most half of the budget; 0s for none.
     #[arg(long, value_name = "TIME", default_value = "2m")]
     shrink: String,
@@ -57,7 +61,7 @@ pub(crate) struct HuntArgs {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Guide {
-    /// Change schedules that showed new coverage.
+    /// Change schedules that showed new coverage, and try faults at every crash point.
     #[value(alias = "behaviour")]
     Coverage,
     /// Draw every schedule anew.
@@ -80,6 +84,7 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
         corpus: args.corpus,
         guided: args.guide == Guide::Coverage,
         until_found: args.until_found,
+        until: args.until,
         out: args.out,
         test: args.test.options(),
         command_line: command_line(),

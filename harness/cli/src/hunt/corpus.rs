@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::{Plan, Rng};
+use danso_engine::nemesis::Trigger;
+use danso_vocab::{Injection, Plan, Rng};
 
 use super::coverage::Coverage;
 use super::faults::Combination;
+use super::points::PointTally;
 
 /// The maximum number of schedules.
 const MAX_SCHEDULES: usize = 1_000;
@@ -22,6 +24,8 @@ pub(super) struct Corpus {
     pub(super) points: BTreeMap<String, u32>,
     /// The number of runs in which each kind of fault affected each role.
     pub(super) combinations: BTreeMap<Combination, u32>,
+    /// The points that nodes reached, and what was tried at them.
+    pub(super) crash_points: PointTally,
     /// The schedules.
     pub(super) kept: Vec<CorpusEntry>,
     /// The number of all runs.
@@ -75,8 +79,12 @@ impl Corpus {
     /// A schedule to derive others from, for plans with this name and number of nodes. Those are
     /// preferred that showed what few runs show, and were not used often.
     pub(super) fn pick(&self, like: &Plan, rng: &mut Rng) -> Option<usize> {
+        // Mutations change times, which faults that wait for events do not have.
+        let is_timed = |injection: &Injection| Trigger::from_fault(&injection.fault).is_timed();
         let fits = |kept: &CorpusEntry| {
-            kept.plan.name == like.name && kept.plan.target.nodes() == like.target.nodes()
+            kept.plan.name == like.name
+                && kept.plan.target.nodes() == like.target.nodes()
+                && kept.plan.schedule.injections.iter().all(is_timed)
         };
         let weight = |kept: &CorpusEntry| if fits(kept) { self.weight(kept) } else { 0 };
         let weights: Vec<u64> = self.kept.iter().map(weight).collect();

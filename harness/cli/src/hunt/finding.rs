@@ -11,10 +11,15 @@ use danso_vocab::{Anomaly, Results};
 use super::template::template;
 use crate::check::judge::system;
 use crate::run::child;
+use crate::run::repeat::Frequency;
 
-/// How often the original plan and each smaller one are run, and the smallest one at the end.
+/// How often the original plan and each smaller one are run.
 const TRIES: &str = "2";
-const CONFIRMATIONS: &str = "3";
+/// How often a test must show its anomaly in a row. One that does so in 7 of 10 runs passes this
+/// with a chance of 1 in 6.
+pub(super) const CONFIRMATIONS: u32 = 5;
+/// Words by which a line says why a program ends, in lower case.
+const FATAL_WORDS: [&str; 5] = ["panic", "fatal", "exception:", "error:", "assert"];
 /// The name of the smallest history, in the run folder.
 const SHRUNK_HISTORY: &str = "shrunk.jsonl";
 /// The longest time to look for it, and the time that it gets if the budget is spent.
@@ -39,7 +44,13 @@ fn identity(anomaly: &Anomaly) -> String {
     }
     let from = |line: &String| Some(line[line.find("panicked at ")?..].to_owned());
     let place = anomaly.explain.iter().find_map(from);
-    let cause = place.or_else(|| anomaly.explain.last().map(|line| template(line)));
+    // A stack trace may follow it, whose end is the same for all causes.
+    let is_fatal = |line: &&String| {
+        let text = line.to_lowercase();
+        !line.starts_with(char::is_whitespace) && FATAL_WORDS.iter().any(|word| text.contains(word))
+    };
+    let line = anomaly.explain.iter().rfind(is_fatal).or(anomaly.explain.last());
+    let cause = place.or_else(|| line.map(|line| template(line)));
     format!("{}: {}", anomaly.name, cause.unwrap_or_default())
 }
 
@@ -52,15 +63,24 @@ pub(super) struct Reproducer {
     pub(super) file: Option<PathBuf>,
     /// How often the anomaly recurred, or why there is no smaller test.
     pub(super) words: String,
+    /// Which settings it needs, if that was found out.
+    pub(super) settings: Option<String>,
+    /// The fault at a point that causes it, in words, if that was found out.
+    pub(super) trigger: Option<String>,
+    /// How often it recurred, if that was counted.
+    pub(super) rate: Option<Frequency>,
 }
 
-/// Where the test of an anomaly is written: in `folder`, with a name that is not in use.
-pub(super) fn free_file(folder: &Path, stem: &str) -> PathBuf {
+/// Where the test of an anomaly is written: in `folder`, with a name that is neither in use nor
+/// `reserved`.
+pub(super) fn free_file(folder: &Path, stem: &str, reserved: &[&Path]) -> PathBuf {
     let name = |i: u32| match i {
         1 => format!("{stem}.toml"),
         _ => format!("{stem}-{i}.toml"),
     };
-    let free = |path: &PathBuf| !path.exists() && !path.with_extension("json").exists();
+    let free = |path: &PathBuf| {
+        !path.exists() && !path.with_extension("json").exists() && !reserved.contains(&&**path)
+    };
     let mut files = (1..).map(|i| folder.join(name(i)));
     files.find(free).unwrap_or_else(|| folder.join(name(1)))
 }
@@ -79,30 +99,32 @@ pub(super) fn shrink(
     deadline: Instant,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Reproducer> {
-    std::fs::create_dir_all(out)?;
     let left = || deadline.saturating_duration_since(Instant::now());
-    let history =
-        shrink_history(run, out, left().clamp(MIN_HISTORY_TIME, MAX_HISTORY_TIME), interrupt)?;
+    let confirm = format!("--confirm={CONFIRMATIONS}");
     let limit = format!("--time-limit={}ms", left().as_millis());
     let search = format!("--budget={}ms", budget.as_millis());
-    let flags =
-        ["--schedule", "--tries", TRIES, "--confirm", CONFIRMATIONS, &search, &limit, "--test"];
+    let flags = ["--schedule", "--tries", TRIES, &confirm, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let printed = out.join("shrink.txt");
     child::command(words, &printed, Some(left() + LAST_RUN_TIMEOUT), interrupt)?;
     let output = std::fs::read(&printed).unwrap_or_default();
-    Ok(Reproducer { history, ..smallest(test, &String::from_utf8_lossy(&output)) })
+    Ok(smallest(test, &String::from_utf8_lossy(&output)))
 }
 
 /// Writes the operations that prove the anomaly to a file in the run folder. Only some kinds of
 /// histories can be shrunk.
-fn shrink_history(
+///
+/// # Errors
+/// As [`shrink`].
+pub(super) fn shrink_history(
     run: &Path,
     out: &Path,
-    timeout: Duration,
+    deadline: Instant,
     interrupt: &Interrupt,
 ) -> anyhow::Result<Option<PathBuf>> {
+    let left = deadline.saturating_duration_since(Instant::now());
+    let timeout = left.clamp(MIN_HISTORY_TIME, MAX_HISTORY_TIME);
     let file = run.join(SHRUNK_HISTORY);
     let words = [OsStr::new("shrink"), run.as_os_str(), OsStr::new("--out"), file.as_os_str()];
     child::command(words, &out.join("history.txt"), Some(timeout), interrupt)?;
@@ -118,7 +140,11 @@ fn smallest(test: &Path, output: &str) -> Reproducer {
         Some(_) => last("recurs in").and_then(|rest| rest.split(": ").next()),
         None => output.lines().rev().find(|line| !line.trim().is_empty()),
     };
-    Reproducer { history: None, file, words: words.unwrap_or_default().trim().to_owned() }
+    let words = words.unwrap_or_default().trim().to_owned();
+    let number = |i: usize| words.split(' ').nth(i)?.parse().ok();
+    let rate = number(0).zip(number(2)).map(|(found, of)| Frequency { found, of });
+    let settings = last("settings ").map(|rest| rest.trim().to_owned());
+    Reproducer { file, words, settings, rate, ..Reproducer::default() }
 }
 
 #[cfg(test)]
@@ -144,23 +170,27 @@ mod tests {
             crash("thread 'main' (812) panicked at src/log.rs:88:5"),
             crash("thread 'main' (977) panicked at src/log.rs:88:5"),
             crash("thread 'main' (990) panicked at src/log.rs:91:5"),
+            crash("panic: snapshot 12 not found"),
+            crash("panic: snapshot 15 not found"),
+            crash("java.io.IOException: no log"),
         ];
         let findings = vec![Finding::invalid("x", all)];
         let found = identities(&Results { findings, ..Results::default() });
-        assert_eq!(found.len(), 3, "{found:?}");
+        assert_eq!(found.len(), 5, "{found:?}");
     }
 
     #[test]
     fn what_shrink_says_is_read() {
         let dir = tempfile::tempdir().unwrap();
-        let test = free_file(dir.path(), "stale-read");
+        let test = free_file(dir.path(), "stale-read", &[]);
         let output = "recurs in   1 of 3 runs (33 %, 95 % interval 6–79 %): x\n\
                     recurs in   2 of 3 runs (67 %, 95 % interval 21–94 %): 1 injection\ntest file x\n";
         assert_eq!(smallest(&test, "a\nnot again in 2 runs\n\n").words, "not again in 2 runs");
         std::fs::write(&test, "").unwrap();
         let found = smallest(&test, output);
         assert_eq!(found.words, "2 of 3 runs (67 %, 95 % interval 21–94 %)");
+        assert_eq!(found.rate, Some(Frequency { found: 2, of: 3 }));
         assert_eq!(found.file.as_ref(), Some(&test));
-        assert_eq!(free_file(dir.path(), "stale-read"), dir.path().join("stale-read-2.toml"));
+        assert_eq!(free_file(dir.path(), "stale-read", &[]), dir.path().join("stale-read-2.toml"));
     }
 }

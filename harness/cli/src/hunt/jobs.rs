@@ -1,34 +1,30 @@
-//! [`JobLimiter`]: how many clusters run at once. Clusters that compete for processors distort each
-//! other's timing, so another one starts only if enough processor time is left for it.
+//! [`JobLimiter`]: how many clusters run at once. A cluster mostly waits, so one processor serves
+//! several. But clusters that compete for processors distort each other's timing, so their number
+//! follows the processor time and the memory that are left.
 
 use std::time::{Duration, Instant};
 
-/// The time over which the use of the processors is measured.
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The share of all processors that may be in use.
-const MAX_UTILIZATION: f64 = 0.8;
+/// The time over which the use of the processors is measured. Starts of nodes are short peaks.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(3);
+/// The share of all processors that may be in use with one more cluster.
+const MAX_UTILIZATION: f64 = 0.9;
+/// Above this share, clusters wait for processors.
+const SATURATION: f64 = 0.97;
+/// The number of clusters that run even on a busy machine, and the most for each processor.
+const MIN_JOBS: usize = 2;
+const MAX_JOBS_PER_PROCESSOR: usize = 3;
+/// The share of the memory that must be available for one more cluster.
+const MIN_FREE_MEMORY: f64 = 0.25;
 
-/// Decides whether another cluster may start.
+/// Decides how many clusters may run.
 pub(super) struct JobLimiter {
-    /// As many as the user requests.
-    fixed: Option<usize>,
-    processors: usize,
+    limit: usize,
+    /// The least and the greatest limit.
+    bounds: (usize, usize),
     /// The counters at the beginning of the current span.
     since: Option<(Instant, Counters)>,
-    /// Clusters that started during the current span.
-    started: usize,
-    last: Option<CpuUsage>,
-}
-
-/// The use of the processors during a span.
-#[derive(Clone, Copy, Debug)]
-struct CpuUsage {
-    /// The number of processors in use, whatever for: other programs compete as well.
-    processors: f64,
-    /// That number divided by the number of clusters.
-    each: f64,
-    /// Clusters that started during it or later, which it does not contain in full.
-    new: usize,
+    /// The share of the processors in use, whatever for, as an exponential moving average.
+    utilization: Option<f64>,
 }
 
 /// The time that the machine's processors have spent, in units that do not matter here.
@@ -39,50 +35,57 @@ struct Counters {
 }
 
 impl JobLimiter {
+    /// With `fixed`, as many as the user requests.
     pub(super) fn new(fixed: Option<usize>) -> JobLimiter {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        JobLimiter { fixed, processors, since: None, started: 0, last: None }
+        let free = (MIN_JOBS.min(processors), processors * MAX_JOBS_PER_PROCESSOR);
+        let bounds = fixed.map_or(free, |fixed| (fixed, fixed));
+        // One run shows whether the test works at all.
+        JobLimiter { limit: fixed.unwrap_or(1), bounds, since: None, utilization: None }
     }
 
-    /// Whether another cluster may start while this many are running.
-    pub(super) fn allow(&mut self, running: usize) -> bool {
-        if let Some(fixed) = self.fixed {
-            return running < fixed;
+    /// How many clusters may run, while this many are running.
+    pub(super) fn limit(&mut self, running: usize) -> usize {
+        if self.since.is_some_and(|(since, _)| since.elapsed() < SAMPLE_INTERVAL) {
+            return self.limit;
         }
-        self.measure(running);
-        let room = |last: CpuUsage| room(self.processors, last);
-        running == 0 || running < self.processors && self.last.is_some_and(room)
-    }
-
-    /// A cluster has started.
-    pub(super) fn started(&mut self) {
-        self.started += 1;
-        if let Some(last) = &mut self.last {
-            last.new += 1;
+        let file = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
+        let Some(now) = read(&file("/proc/stat")) else { return self.limit };
+        if let Some((_, before)) = self.since.replace((Instant::now(), now)) {
+            let all = now.all.saturating_sub(before.all).max(1);
+            let busy = all.saturating_sub(now.idle.saturating_sub(before.idle));
+            let free = free_memory(&file("/proc/meminfo"));
+            self.adapt(
+                running,
+                busy as f64 / all as f64,
+                free.is_none_or(|f| f >= MIN_FREE_MEMORY),
+            );
         }
+        self.limit
     }
 
-    fn measure(&mut self, running: usize) {
-        let before = match self.since {
-            Some((since, _)) if since.elapsed() < SAMPLE_INTERVAL => return,
-            Some((_, before)) => Some(before),
-            None => None,
-        };
-        let text = std::fs::read_to_string("/proc/stat");
-        let Some(now) = text.ok().and_then(|text| read(&text)) else { return };
-        let new = std::mem::take(&mut self.started);
-        self.since = Some((Instant::now(), now));
-        let Some(before) = before.filter(|_| running > new) else { return };
-        let all = now.all.saturating_sub(before.all).max(1);
-        let busy = all.saturating_sub(now.idle.saturating_sub(before.idle));
-        let processors = busy as f64 / all as f64 * self.processors as f64;
-        self.last = Some(CpuUsage { processors, each: processors / (running - new) as f64, new });
+    /// Changes the limit by at most one, after a span with this share of the processors in use.
+    fn adapt(&mut self, running: usize, share: f64, has_memory: bool) {
+        let average = self.utilization.map_or(share, |earlier| earlier.midpoint(share));
+        self.utilization = Some(average);
+        let with_another = average.max(share) * (running + 1) as f64 / running.max(1) as f64;
+        // A change shows only when as many clusters run as it allows.
+        if running == self.limit && has_memory && with_another <= MAX_UTILIZATION {
+            self.limit += 1;
+        } else if running <= self.limit && (average > SATURATION || !has_memory) {
+            self.limit -= 1;
+        }
+        self.limit = self.limit.clamp(self.bounds.0, self.bounds.1);
     }
 }
 
-/// Whether a further cluster fits.
-fn room(processors: usize, last: CpuUsage) -> bool {
-    last.processors + last.each * (last.new + 1) as f64 <= MAX_UTILIZATION * processors as f64
+/// The share of the memory that is available, according to /proc/meminfo.
+fn free_memory(text: &str) -> Option<f64> {
+    let field = |name: &str| -> Option<f64> {
+        let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
+        rest.split_whitespace().next()?.parse().ok()
+    };
+    Some(field("MemAvailable:")? / field("MemTotal:")?)
 }
 
 /// Reads the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal.
@@ -99,14 +102,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_busy_machine_runs_one_cluster() {
-        let room = |of, processors, each, new| room(of, CpuUsage { processors, each, new });
-        assert!(room(8, 1.0, 1.0, 0) && room(8, 3.0, 1.5, 1));
-        assert!(!room(2, 1.0, 1.0, 0) && !room(8, 3.0, 1.5, 2));
-        let mut jobs = JobLimiter::new(None);
-        assert!(jobs.allow(0) && !jobs.allow(1), "nothing is measured yet");
-        let mut jobs = JobLimiter::new(Some(2));
-        assert!(jobs.allow(1) && !jobs.allow(2));
+    fn clusters_are_added_until_the_machine_is_busy() {
+        let mut jobs = JobLimiter { bounds: (2, 6), ..JobLimiter::new(None) };
+        let mut settled = |each: f64, has_memory: bool| {
+            for _ in 0..20 {
+                jobs.adapt(jobs.limit, (each * jobs.limit as f64).min(1.0), has_memory);
+            }
+            jobs.limit
+        };
+        assert_eq!([0.05, 0.3, 0.2, 1.0].map(|each| settled(each, true)), [6, 3, 4, 2]);
+        assert_eq!(settled(0.05, false), 2);
+        assert_eq!(JobLimiter::new(None).limit(0), 1, "nothing is measured yet");
+        let mut fixed = JobLimiter::new(Some(4));
+        fixed.adapt(4, 1.0, false);
+        assert_eq!(fixed.limit(4), 4);
+        assert_eq!(free_memory("MemTotal:  400 kB\nMemAvailable: 100 kB\n"), Some(0.25));
     }
 
     #[test]

@@ -34,7 +34,7 @@ pub(super) struct Mode {
 
 /// What is possible with one number of nodes.
 pub(super) struct ClusterSize {
-    nodes: u16,
+    pub(super) nodes: u16,
     pub(super) capabilities: Capabilities,
     /// The kinds of faults that the system tolerates, and that can be injected.
     pub(super) kinds: Vec<String>,

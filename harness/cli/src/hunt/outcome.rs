@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use danso_engine::nemesis;
 use danso_reports::hunt::Hunt;
-use danso_vocab::Verdict;
+use danso_vocab::{Plan, Results, Value, Verdict};
 
 /// The runs of each mode, by the name of their plans.
 #[derive(Debug, Default)]
@@ -29,6 +30,27 @@ impl ModeTallies {
     fn untested(&self) -> Option<(&str, &str)> {
         let (mode, tally) = self.0.iter().find(|(_, tally)| tally.valid == 0)?;
         Some((mode, tally.otherwise.as_deref().unwrap_or_default()))
+    }
+}
+
+/// The administrative actions that were performed: for each its last error, unless it has succeeded.
+#[derive(Debug, Default)]
+pub(super) struct ActionTallies(BTreeMap<String, Option<String>>);
+
+impl ActionTallies {
+    pub(super) fn count(&mut self, plan: &Plan, results: &Results) {
+        for (injection, report) in plan.schedule.injections.iter().zip(&results.faults) {
+            let is_over = nemesis::is_action(&injection.fault) && report.stop.is_some();
+            let name = injection.fault.args.get("name").and_then(Value::str);
+            let Some(name) = name.filter(|_| is_over) else { continue };
+            let error = self.0.entry(name.to_owned()).or_insert(Some(String::new()));
+            *error = (error.is_some() && !report.took_effect()).then(|| report.effect.clone());
+        }
+    }
+
+    /// Those that never succeeded, each with its last error.
+    pub(super) fn never_succeeded(&self) -> BTreeMap<String, String> {
+        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect()
     }
 }
 

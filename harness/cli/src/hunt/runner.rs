@@ -1,20 +1,22 @@
-//! Runs the runs of a hunt, several at once, and makes a small test of each new anomaly while
-//! nothing else is running.
+//! Runs the runs of a hunt, several at once, and beside them makes a test of each new anomaly.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_engine::run_dir::RunDir;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
-use danso_vocab::Verdict;
+use danso_vocab::{Plan, Results, Verdict};
 
 use super::faults::FaultRole;
 use super::finding::{self, Reproducer, free_file};
+use super::findings::Findings;
 use super::jobs::JobLimiter;
-use super::outcome::{self, ModeTallies};
+use super::outcome::{self, ActionTallies, ModeTallies};
+use super::points::{Observation, Suspect};
+use super::regression::{self, Effort, Regression};
 use super::search::PlanSearch;
 use super::sometimes::Sometimes;
 use super::store::CorpusStore;
@@ -24,6 +26,8 @@ use crate::check::record::WARNINGS;
 use crate::common::error::usage;
 use crate::common::files::{folder_name, write_whole};
 use crate::common::shell;
+use crate::plan::settings;
+use crate::run::repeat::anomalies;
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
@@ -65,57 +69,61 @@ pub(super) fn run(
         took: Duration::ZERO,
         modes: ModeTallies::default(),
         sometimes: Sometimes::default(),
-        known: BTreeMap::new(),
-        to_shrink: VecDeque::new(),
+        actions: ActionTallies::default(),
+        findings: Findings::default(),
+        goal: None,
+        stop_runs: Interrupt::default(),
         has_warned: false,
     };
     state.announce();
     state.write()?;
     let (sender, receiver) = mpsc::channel();
-    let mut jobs = JobLimiter::new(options.jobs);
-    let mut broken = None;
+    let mut jobs = JobLimiter::new(options.jobs.or(state.search.system.is_shared().then_some(1)));
+    let (mut broken, stop_runs) = (None, state.stop_runs.clone());
     std::thread::scope(|scope| {
-        let (mut running, mut shrinking) = (0, false);
+        // Each test that is being made counts as running.
+        let (mut running, mut shrinking) = (0, 0);
         loop {
-            if running == 0
+            if let Some(reason) = interrupt.raised() {
+                stop_runs.raise(&reason);
+            }
+            let limit = jobs.limit(running);
+            // Tests get half of the clusters while the search goes on.
+            let for_tests = if state.goes_on() { (limit / 2).max(1) } else { limit };
+            while running < limit
+                && shrinking < for_tests
                 && broken.is_none()
                 && interrupt.raised().is_none()
-                && let Some(i) = state.to_shrink.pop_front()
+                && let Some((i, regression)) = state.findings.next(state.goal)
             {
-                let (sender, run, test) = (sender.clone(), state.run_folder(i), state.test_file(i));
-                let out = run_dir.root().join(format!("s{}", i + 1));
-                let deadline = state.since + options.budget;
+                let (sender, effort) = (sender.clone(), state.effort(i, limit, interrupt));
                 scope.spawn(move || {
-                    let shrunk =
-                        finding::shrink(&run, &test, &out, options.shrink, deadline, interrupt);
                     // The receiver outlives all threads.
-                    let _ = sender.send(match shrunk {
+                    let _ = sender.send(match regression.make(&effort) {
                         Ok(smallest) => WorkerEvent::Shrunk(i, smallest),
                         Err(error) => WorkerEvent::Broken(error),
                     });
                 });
-                (running, shrinking) = (1, true);
+                (running, shrinking) = (running + 1, shrinking + 1);
             }
-            while !shrinking && broken.is_none() && state.goes_on(interrupt) && jobs.allow(running)
-            {
+            while running < limit && broken.is_none() && state.goes_on() {
                 let (number, out) = state.next();
-                let proposal = match state.search.propose() {
+                let proposal = match state.search.next_run(state.left()) {
                     Ok(proposal) => proposal,
                     Err(error) => {
                         broken = Some(error);
                         break;
                     }
                 };
-                let sender = sender.clone();
+                let (sender, stop_runs) = (sender.clone(), &stop_runs);
                 scope.spawn(move || {
-                    let event = match trial::run(proposal, &out, interrupt) {
+                    let event = match trial::run(proposal, &out, stop_runs) {
                         Ok(trial) => WorkerEvent::Ended(number, Box::new(trial)),
                         Err(error) => WorkerEvent::Broken(error),
                     };
                     let _ = sender.send(event);
                 });
                 running += 1;
-                jobs.started();
             }
             if running == 0 {
                 break;
@@ -123,10 +131,10 @@ pub(super) fn run(
             let done = match receiver.recv_timeout(REFRESH_INTERVAL) {
                 Ok(WorkerEvent::Ended(number, trial)) => {
                     running -= 1;
-                    state.ended(number, *trial, interrupt)
+                    state.ended(number, *trial)
                 }
                 Ok(WorkerEvent::Shrunk(i, smallest)) => {
-                    (running, shrinking) = (0, false);
+                    (running, shrinking) = (running - 1, shrinking - 1);
                     state.shrunk(i, smallest)
                 }
                 Ok(WorkerEvent::Broken(error)) => {
@@ -162,14 +170,16 @@ struct HuntState<'a> {
     since: Instant,
     /// The number of runs that have started.
     begun: u32,
-    /// How long the last one took.
+    /// How long the last one with a load of fixed length took.
     took: Duration,
     modes: ModeTallies,
     sometimes: Sometimes,
-    /// The anomalies by identity: their places in `hunt.found`.
-    known: BTreeMap<String, usize>,
-    /// Anomalies without a small test yet.
-    to_shrink: VecDeque<usize>,
+    actions: ActionTallies,
+    findings: Findings,
+    /// The index of the anomaly at which the hunt is to end, once it is found.
+    goal: Option<usize>,
+    /// Ends the runs of the search, but not those that make tests.
+    stop_runs: Interrupt,
     /// Whether the warnings of a run were printed: the others usually have the same.
     has_warned: bool,
 }
@@ -192,6 +202,9 @@ impl HuntState<'_> {
             system.load()
         ));
         system.left_out.iter().for_each(|mode| self.observer.message(&format!("left out: {mode}")));
+        if let Some(why) = &self.search.enumeration.unavailable {
+            self.observer.message(&format!("left out: crash points: {why}"));
+        }
         if self.hunt.known > 0 {
             let (known, kept) = (self.hunt.known, self.search.corpus.kept.len());
             self.observer
@@ -199,11 +212,29 @@ impl HuntState<'_> {
         }
     }
 
+    /// The rest of the budget.
+    fn left(&self) -> Duration {
+        self.options.budget.saturating_sub(self.since.elapsed())
+    }
+
     /// Whether another run starts.
-    fn goes_on(&self, interrupt: &Interrupt) -> bool {
-        let over = self.options.until_found && !self.hunt.found.is_empty();
-        let fits = self.begun == 0 || self.since.elapsed() + self.took < self.options.budget;
-        fits && !over && self.to_shrink.is_empty() && interrupt.raised().is_none()
+    fn goes_on(&self) -> bool {
+        (self.begun == 0 || self.took < self.left()) && self.stop_runs.raised().is_none()
+    }
+
+    /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
+    /// other anomalies, unless the hunt has what it was to find.
+    fn effort<'i>(&self, i: usize, clusters: usize, interrupt: &'i Interrupt) -> Effort<'i> {
+        let (left, waiting) = (self.left(), self.findings.waiting() as u32);
+        let time = match self.goal {
+            Some(goal) if goal == i => left,
+            Some(_) => Duration::ZERO,
+            None if clusters == 1 && self.goes_on() => left / (2 + waiting),
+            None => left * 2 / (2 + waiting),
+        };
+        let (out, deadline) =
+            (self.run_dir.root().join(format!("s{}", i + 1)), Instant::now() + time);
+        Effort { out, budget: self.options.shrink.min(time / 3), deadline, interrupt }
     }
 
     /// The number of the next trial, and a folder for it. The name is short: the folders of
@@ -213,21 +244,29 @@ impl HuntState<'_> {
         (self.begun, self.run_dir.root().join(self.begun.to_string()))
     }
 
-    fn ended(&mut self, number: u32, trial: Trial, interrupt: &Interrupt) -> anyhow::Result<()> {
+    fn ended(&mut self, number: u32, trial: Trial) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let out = self.run_dir.root().join(number.to_string());
         let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == Verdict::Invalid);
-        if interrupt.raised().is_some() && !invalid {
+        if self.stop_runs.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
         }
-        self.took = trial.ended.took;
-        let Trial { plan, ended, seen } = trial;
-        let Some(TrialResult { verdict, reason, observed, sometimes }) = seen else {
+        let Trial { plan, purpose, ended, seen } = trial;
+        if !purpose.is_enumeration() {
+            self.took = ended.took;
+        }
+        let names = ended.results.as_ref().map(anomalies).unwrap_or_default();
+        let nothing = Observation::default();
+        let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
+        self.search.learn_points((&plan, &purpose), points, &names, ended.took);
+        let suspects = purpose.suspects(points);
+        let Some(TrialResult { verdict, reason, observed, sometimes, .. }) = seen else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         self.modes.count(&plan.name, verdict, &reason);
         self.sometimes.add(sometimes);
+        ended.results.iter().for_each(|results| self.actions.count(&plan, results));
         match verdict {
             Verdict::Valid => self.hunt.lifetimes.valid += 1,
             Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
@@ -246,49 +285,76 @@ impl HuntState<'_> {
             self.has_warned = true;
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
-        let identities = results.map(finding::identities).unwrap_or_default();
-        let folder = ended.folder.filter(|_| !identities.is_empty());
-        let new = self.recognise(identities);
-        match folder.filter(|_| !new.is_empty()) {
-            Some(folder) => self.found(number, new, reason, folder),
-            None => remove(&out)?,
+        let is_kept = match results.zip(ended.folder.as_deref()) {
+            Some((results, folder)) => self.found(number, &plan, results, folder, suspects),
+            None => false,
+        };
+        if !is_kept {
+            remove(&out)?;
         }
         self.write()
     }
 
-    /// Counts known anomalies; returns the others.
-    fn recognise(&mut self, identities: BTreeSet<String>) -> Vec<String> {
-        let known: BTreeSet<usize> =
-            identities.iter().filter_map(|name| self.known.get(name)).copied().collect();
-        known.into_iter().for_each(|i| self.hunt.found[i].times += 1);
-        identities.into_iter().filter(|name| !self.known.contains_key(name)).collect()
-    }
-
-    fn found(&mut self, number: u32, new: Vec<String>, reason: String, folder: PathBuf) {
-        let i = self.hunt.found.len();
-        self.known.extend(new.iter().map(|name| (name.clone(), i)));
-        let shown = folder.to_string_lossy();
+    /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
+    fn found(
+        &mut self,
+        number: u32,
+        plan: &Plan,
+        results: &Results,
+        folder: &Path,
+        suspects: Vec<Suspect>,
+    ) -> bool {
+        let (known, new) = self.findings.recognize(finding::identities(results), plan);
+        let system = &self.search.system;
+        let live = system.mode_of(plan).is_some_and(|mode| system.live(mode));
+        let regression = |found: &Found, run: Option<&Path>, test: PathBuf| Regression {
+            run: run.map(Path::to_owned),
+            plan: plan.clone(),
+            // A violation could end a run before its node has crashed.
+            live: live && found.anomalies.iter().all(|name| !name.contains(':')),
+            suspects: suspects.clone(),
+            names: found.anomalies.iter().map(|identity| name_of(identity).to_owned()).collect(),
+            reason: results.reason.clone(),
+            test,
+        };
+        let makes_tests = !self.options.shrink.is_zero();
+        for i in known {
+            let found = &mut self.hunt.found[i];
+            found.times += 1;
+            if makes_tests && !suspects.is_empty() {
+                self.findings.request(i, |test| regression(found, None, test));
+            }
+        }
+        let Some(first) = new.first() else { return false };
+        let stem = folder_name(&format!("{}-{}", self.hunt.name, name_of(first)), "hunt");
+        let tests = tests_folder(self.options, self.run_dir);
+        let file = free_file(&tests, &stem, &self.findings.files());
+        let i = self.findings.add(&new, plan, file);
+        let is_named =
+            |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
+        if self.goal.is_none() && (self.options.until_found || new.iter().any(is_named)) {
+            self.goal = Some(i);
+            self.stop_runs.raise("the hunt has found its anomaly");
+        }
+        let inside = folder.strip_prefix(self.run_dir.root()).unwrap_or(folder);
         let found = Found {
             anomalies: new,
-            reason,
+            reason: results.reason.clone(),
+            settings: settings::described(plan),
+            trigger: suspects.first().and_then(|suspect| suspect.trigger.clone()),
             after: self.hunt.took,
             lifetime: number,
             times: 1,
-            reproduce: shell::quote(["danso", "replay", &shown]),
-            folder: Some(
-                folder
-                    .strip_prefix(self.run_dir.root())
-                    .unwrap_or(&folder)
-                    .to_string_lossy()
-                    .into_owned(),
-            ),
+            reproduce: shell::quote(["danso", "replay", &folder.to_string_lossy()]),
+            folder: Some(inside.to_string_lossy().into_owned()),
             ..Found::default()
         };
         self.observer.found(&found);
-        self.hunt.found.push(found);
-        if !self.options.shrink.is_zero() {
-            self.to_shrink.push_back(i);
+        if makes_tests {
+            self.findings.request(i, |test| regression(&found, Some(folder), test));
         }
+        self.hunt.found.push(found);
+        true
     }
 
     /// A run without a history.
@@ -297,7 +363,7 @@ impl HuntState<'_> {
         mode: &str,
         output: &str,
         code: Option<i32>,
-        out: &std::path::Path,
+        out: &Path,
     ) -> anyhow::Result<()> {
         let lines = || output.lines().rev().filter(|line| !line.is_empty());
         let error =
@@ -318,24 +384,24 @@ impl HuntState<'_> {
         self.write()
     }
 
-    fn run_folder(&self, i: usize) -> PathBuf {
-        self.run_dir.root().join(self.hunt.found[i].folder.as_deref().unwrap_or_default())
-    }
-
-    fn test_file(&self, i: usize) -> PathBuf {
-        let name = self.hunt.found[i].anomalies.first().map_or("anomaly", |name| name);
-        let name = name.split(':').next().unwrap_or(name);
-        let stem = folder_name(&format!("{}-{name}", self.hunt.name), "hunt");
-        free_file(&tests_folder(self.options, self.run_dir), &stem)
-    }
-
     fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
+        self.findings.ended(i, regression::is_reliable(smallest.rate));
+        remove(&self.run_dir.root().join(format!("s{}", i + 1)))?;
         let found = &mut self.hunt.found[i];
+        if found.test.is_some() && smallest.file.is_none() {
+            // Another run has not led to a better test.
+            return Ok(());
+        }
         found.recurs = smallest.words;
+        found.settings = smallest.settings.or(found.settings.take());
+        if smallest.rate.is_some_and(|rate| rate.found > 0) {
+            found.trigger = smallest.trigger;
+        }
         let inside = |file: &PathBuf| Some(file.strip_prefix(self.run_dir.root()).ok()?.to_owned());
         let history = smallest.history.as_ref().and_then(inside);
-        found.history = history.map(|file| file.to_string_lossy().into_owned());
+        let history = history.map(|file| file.to_string_lossy().into_owned());
+        found.history = history.or(found.history.take());
         if let Some(file) = smallest.file {
             let file = file.to_string_lossy().into_owned();
             found.reproduce = shell::quote(["danso", "run", &file]);
@@ -346,15 +412,15 @@ impl HuntState<'_> {
         } else {
             self.observer.message(&format!("no test     {}", found.recurs));
         }
-        remove(&self.run_dir.root().join(format!("s{}", i + 1)))?;
         self.write()
     }
 
-    fn tick(&mut self, running: usize, shrinking: bool) {
+    fn tick(&mut self, running: usize, shrinking: usize) {
         self.hunt.took = self.since.elapsed();
         let doing = match shrinking {
-            true => "looking for the smallest test".to_owned(),
-            false => format!("{running} running"),
+            0 => format!("{running} running"),
+            _ if running == shrinking => "looking for the smallest test".to_owned(),
+            _ => format!("{running} running, {shrinking} of them to make a test"),
         };
         self.observer.tick(&self.hunt, &doing);
     }
@@ -389,14 +455,21 @@ impl HuntState<'_> {
                 .into(),
         };
         self.hunt.faults = kinds.iter().map(row).collect();
+        self.hunt.crash_points = self.search.enumeration.report(&self.search.corpus.crash_points);
+        self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
     }
 }
 
+/// The name of the anomaly with this identity.
+fn name_of(identity: &str) -> &str {
+    identity.split(':').next().unwrap_or(identity)
+}
+
 /// Removes the folder of a run that is no longer needed.
-fn remove(folder: &std::path::Path) -> anyhow::Result<()> {
+fn remove(folder: &Path) -> anyhow::Result<()> {
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(anyhow::anyhow!("{}: cannot be removed: {error}", folder.display()))

@@ -2,30 +2,53 @@
 //! combine faults that were seldom combined. The more runs there were, the more schedules are
 //! derived from one that showed new coverage: at first nearly every run does.
 //! Every second run of a system that danso does not know well loses its leader for long.
+//! These runs share the time with those of the [`Enumeration`] of points.
 
-use danso_vocab::{Injection, Plan, Rng};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_engine::nemesis;
+use danso_vocab::{Injection, Plan, Rng, point};
 
 use super::corpus::Corpus;
 use super::coverage::Coverage;
 use super::mutate::{MutationInput, mutate};
 use super::novelty::Novelty;
+use super::points::{Enumeration, Observation, Purpose};
 use super::system::HuntedSystem;
+use crate::plan::settings::ChosenSettings;
 
 /// How many schedules are drawn for one that is used.
 const CANDIDATES: u32 = 8;
 /// After this many runs two of three schedules are derived from earlier ones, before that fewer.
 const WARM_UP_RUNS: u32 = 40;
+/// The time that the enumeration gets for one second of other runs: at first, after its important
+/// experiments, and in bundled targets, whose few points are soon tried.
+const ENUMERATION_RATIO: f64 = 3.0;
+const LATE_RATIO: f64 = 0.7;
+const BUNDLED_RATIO: f64 = 0.25;
+/// The time that it gets in advance, so that a short hunt makes experiments too.
+const ADVANCE: Duration = Duration::from_secs(20);
+/// The number of runs of a bundled target before it begins.
+const BUNDLED_HEAD_START: usize = 4;
 
 /// The source of the plans of a hunt.
 pub(super) struct PlanSearch {
     pub(super) system: HuntedSystem,
     pub(super) corpus: Corpus,
+    pub(super) enumeration: Enumeration,
     novelty: Novelty,
     guided: bool,
     rng: Rng,
     /// The number of the next run, counted from the first one of the corpus.
     next: u32,
     proposed: usize,
+    /// The number of times that the enumeration was asked for a run.
+    asked: u32,
+    /// The time of its runs and of the others. One that is running counts as long as a usual load.
+    spent: (Duration, Duration),
+    /// The times that the cluster took to serve again after faults, in order of length.
+    recoveries: Vec<Duration>,
 }
 
 /// The plan of a run.
@@ -33,20 +56,70 @@ pub(super) struct Proposal {
     pub(super) plan: Plan,
     /// Whether the history can be checked during the run.
     pub(super) live: bool,
+    pub(super) purpose: Purpose,
 }
 
 impl PlanSearch {
     pub(super) fn new(system: HuntedSystem, corpus: Corpus, guided: bool, seed: u64) -> PlanSearch {
         let next = corpus.runs;
         let novelty = Novelty::new(corpus.kept.iter().map(|kept| &kept.plan));
-        PlanSearch { system, corpus, novelty, guided, rng: Rng::new(seed), next, proposed: 0 }
+        PlanSearch {
+            enumeration: Enumeration::new(&system, guided),
+            system,
+            corpus,
+            novelty,
+            guided,
+            rng: Rng::new(seed),
+            next,
+            proposed: 0,
+            asked: 0,
+            spent: Default::default(),
+            recoveries: Vec::new(),
+        }
     }
 
-    /// The plan of the next run. It depends on the seed and the corpus only.
+    /// The next run; `left` is the rest of the budget.
     ///
     /// # Errors
     /// If none can be drawn.
-    pub(super) fn propose(&mut self) -> anyhow::Result<Proposal> {
+    pub(super) fn next_run(&mut self, left: Duration) -> anyhow::Result<Proposal> {
+        let (ratio, advance, head_start) = match self.system.is_bundled() {
+            true => (BUNDLED_RATIO, Duration::ZERO, BUNDLED_HEAD_START),
+            false if self.enumeration.is_thorough() => (LATE_RATIO, ADVANCE, 1),
+            false => (ENUMERATION_RATIO, ADVANCE, 1),
+        };
+        let mut run = None;
+        if self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio) {
+            let mut rng = self.rng.split(&format!("points-{}-{}", self.next, self.asked));
+            self.asked += 1;
+            run = self.enumeration.propose(&self.system, &mut self.corpus, left, &mut rng)?;
+        }
+        let mut proposal = match run {
+            Some((plan, purpose)) => {
+                let live = self.system.mode_of(&plan).is_some_and(|mode| self.system.live(mode));
+                Proposal { plan, live, purpose }
+            }
+            None => self.propose()?,
+        };
+        let expected = self.system.load();
+        *self.account(&proposal.purpose) += expected;
+        if self.enumeration.unavailable.is_none() {
+            point::record(&mut proposal.plan);
+        }
+        Ok(proposal)
+    }
+
+    /// The time of the runs with this purpose.
+    fn account(&mut self, purpose: &Purpose) -> &mut Duration {
+        if purpose.is_enumeration() { &mut self.spent.0 } else { &mut self.spent.1 }
+    }
+
+    /// The plan of the next run with a schedule of timed faults. It depends on the seed and the
+    /// corpus only.
+    ///
+    /// # Errors
+    /// If none can be drawn.
+    fn propose(&mut self) -> anyhow::Result<Proposal> {
         // The label is that of the first release: another one would change the plans.
         let rng = self.rng.split(&format!("lifetime-{}", self.next));
         let modes = self.system.modes();
@@ -71,12 +144,22 @@ impl PlanSearch {
             }
             _ => None,
         };
-        let plan = match absent {
-            Some(plan) => plan,
+        let mut plan = match absent {
+            Some(plan) => {
+                let faults = [plan.schedule.injections.clone(), split_actions(&fresh).0].concat();
+                self.system.with_faults(mode, plan, faults)?
+            }
             None => self.derived(mode, first, fresh, &rng)?,
         };
+        let mut rng = rng.split("rate");
+        if !first && !self.system.is_bundled() && rng.chance(2, 3) {
+            plan.load.rate = plan.load.rate.min(self.system.low_rate(mode, &mut rng));
+        }
+        if !first {
+            self.system.hold_connections(mode, &mut plan, &mut rng);
+        }
         self.novelty.add(&plan);
-        Ok(Proposal { plan, live: self.system.live(mode) })
+        Ok(Proposal { plan, live: self.system.live(mode), purpose: Purpose::default() })
     }
 
     /// The plan with a schedule derived from earlier ones, or the same plan.
@@ -92,13 +175,20 @@ impl PlanSearch {
         let derived = self.guided && !first && rng.chance(2 * known, 3 * u64::from(WARM_UP_RUNS));
         let parent = derived.then(|| self.corpus.pick(&fresh, &mut rng)).flatten();
         let Some(parent) = parent else { return Ok(fresh) };
-        let faults = self.derive(parent, &fresh, &mut rng);
-        let mut plan = fresh;
+        let earlier = &self.corpus.kept[parent].plan;
+        // Its coverage may depend on its settings.
+        let mut plan = match ChosenSettings::from_plan(earlier).choice.is_empty() {
+            true => fresh,
+            false => self.system.draw_like(mode, earlier, &rng.split("like"))?,
+        };
+        let faults = self.derive(parent, &plan, &mut rng);
         let load = &self.corpus.kept[parent].plan.load;
         if rng.chance(1, 2) && load.rate.is_some() {
             // The same clients as well: some coverage points need their number and rate.
             plan.load.rate = load.rate;
-            let seed = |i: usize| rng.split(&format!("worker-{i}")).seed();
+            // As the planner draws them, so that a test file can express the plan.
+            let streams = Rng::new(plan.seed);
+            let seed = |i: usize| streams.split(&format!("worker-{i}")).seed();
             plan.load.streams = (0..load.streams.len()).map(seed).collect();
         }
         self.system.with_faults(mode, plan, faults)
@@ -108,25 +198,47 @@ impl PlanSearch {
         let other = self.corpus.pick(fresh, rng).unwrap_or(parent);
         self.corpus.kept[parent].used += 1;
         let kept = &self.corpus.kept;
+        let (actions, drawn) = split_actions(fresh);
         let input = MutationInput {
-            parent: &kept[parent].plan.schedule.injections,
-            other: &kept[other].plan.schedule.injections,
-            fresh: &fresh.schedule.injections,
+            parent: &split_actions(&kept[parent].plan).1,
+            other: &split_actions(&kept[other].plan).1,
+            fresh: &drawn,
             moments: &kept[parent].moments,
             texts: &kept[parent].texts,
             load: fresh.load.time,
             nodes: fresh.target.nodes(),
         };
-        mutate(&input, rng)
+        [mutate(&input, rng), actions].concat()
+    }
+
+    /// Adds what a run of this length showed about points, and the names of its anomalies.
+    pub(super) fn learn_points(
+        &mut self,
+        run: (&Plan, &Purpose),
+        observed: &Observation,
+        anomalies: &BTreeSet<String>,
+        took: Duration,
+    ) {
+        let expected = self.system.load();
+        let spent = self.account(run.1);
+        *spent = (*spent + took).saturating_sub(expected);
+        self.enumeration.learn(&mut self.corpus.crash_points, run, observed, anomalies, took);
     }
 
     /// Adds what a run showed. Returns the number of new coverage points.
     pub(super) fn learn(&mut self, plan: &Plan, observed: Coverage) -> usize {
         if let Some(time) = observed.recovery {
             self.system.recovers_in(time);
+            self.recoveries.insert(self.recoveries.partition_point(|known| *known < time), time);
+            self.enumeration.recovery = self.recoveries[(self.recoveries.len() - 1) / 2];
         }
         self.corpus.learn(plan, observed)
     }
+}
+
+/// The administrative actions of a plan, and its faults.
+fn split_actions(plan: &Plan) -> (Vec<Injection>, Vec<Injection>) {
+    plan.schedule.injections.iter().cloned().partition(|i| nemesis::is_action(&i.fault))
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, CorpusEntry};
 use super::faults::FaultRole;
+use super::points::PointTally;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::run::run_lock::RunLock;
@@ -28,6 +29,8 @@ struct StoredCorpus {
     points: BTreeMap<String, u32>,
     faults: Vec<StoredCombination>,
     schedules: Vec<StoredSchedule>,
+    #[serde(default)]
+    crash_points: PointTally,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -121,6 +124,7 @@ impl CorpusStore {
         Ok(Corpus {
             points: stored.points,
             combinations: combinations.collect::<Result<_, _>>()?,
+            crash_points: stored.crash_points,
             kept,
             runs: stored.runs,
         })
@@ -156,6 +160,7 @@ impl CorpusStore {
             points: corpus.points.clone(),
             faults: faults.collect(),
             schedules: schedules.collect(),
+            crash_points: corpus.crash_points.clone(),
         };
         let mut bytes = serde_json::to_vec_pretty(&stored)?;
         bytes.push(b'\n');
@@ -230,5 +235,10 @@ mod tests {
         let later = index.replace("\"format\": 1", "\"format\": 2");
         assert!(refused("corpus.json", &later).contains("format 2"));
         assert!(CorpusStore::open(dir.path(), "x").is_ok());
+        // Released versions wrote no table of points.
+        let released = index.replace(",\n  \"crash_points\": {}", "");
+        assert_ne!(released, index);
+        std::fs::write(dir.path().join("x/corpus.json"), released).unwrap();
+        assert_eq!(CorpusStore::open(dir.path(), "x").unwrap().1, corpus);
     }
 }

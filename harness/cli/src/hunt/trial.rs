@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
+use danso_engine::nemesis::Trigger;
 use danso_engine::progress::Interrupt;
 use danso_engine::run_dir::RunDir;
-use danso_vocab::{Finding, NodeId, Plan, Results, Verdict};
+use danso_vocab::{Finding, Injection, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
+use super::points::{Observation, Purpose};
 use super::search::Proposal;
 use super::sometimes::Sometimes;
 use crate::check::judge;
@@ -15,17 +17,19 @@ use crate::check::load;
 use crate::check::load::Loaded;
 use crate::check::load::read_log;
 use crate::plan::inspection;
-use crate::plan::parts::stored_workload;
+use crate::plan::parts::{Parts, stored_workload};
 use crate::plan::saga;
 use crate::run::child;
 use crate::run::child::ChildSpec;
 
-/// Time besides the load: starting, healing, closing operations, checking within its usual limit.
-const MAX_OVERHEAD: Duration = Duration::from_secs(180);
+/// Time besides the load: starting, the end of a sequence, healing, closing operations, checking
+/// within its usual limit.
+const MAX_OVERHEAD: Duration = Duration::from_secs(240);
 
 /// One run of a hunt.
 pub(super) struct Trial {
     pub(super) plan: Plan,
+    pub(super) purpose: Purpose,
     pub(super) ended: child::ChildResult,
     /// `None` if there is no history.
     pub(super) seen: Option<TrialResult>,
@@ -37,6 +41,7 @@ pub(super) struct TrialResult {
     /// One sentence: the reason.
     pub(super) reason: String,
     pub(super) observed: Coverage,
+    pub(super) points: Observation,
     pub(super) sometimes: Sometimes,
 }
 
@@ -45,26 +50,46 @@ pub(super) struct TrialResult {
 /// # Errors
 /// If it cannot be started, or its results cannot be read.
 pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyhow::Result<Trial> {
-    let Proposal { plan, live } = proposal;
+    let Proposal { plan, live, purpose } = proposal;
+    let ended = run_plan(&plan, live, out, interrupt)?;
+    let mut seen = match (&ended.results, &ended.folder) {
+        (Some(results), Some(folder)) => Some(seen(folder, &plan, results)?),
+        _ => None,
+    };
+    if let Some(TrialResult { observed, points, .. }) = &mut seen {
+        if purpose.is_enumeration() {
+            // No schedule can be derived from it, so its events are left for one that can.
+            (observed.points, observed.recovery) = Default::default();
+        }
+        observed.points.extend(points.coverage());
+    }
+    Ok(Trial { plan, purpose, ended, seen })
+}
+
+/// Runs a plan in its own process; with `live`, only until its first violation.
+///
+/// # Errors
+/// If it cannot be started.
+pub(super) fn run_plan(
+    plan: &Plan,
+    live: bool,
+    out: &Path,
+    interrupt: &Interrupt,
+) -> anyhow::Result<child::ChildResult> {
     let file = out.join("plan.json");
-    child::write_plan(&plan, &file)?;
+    child::write_plan(plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
     let timeout = Some(
-        (plan.load.time * 3 + MAX_OVERHEAD + saga::extra_closing_time(&plan))
-            .saturating_add(inspection::max_time(&plan)),
+        (plan.load.time * 3 + MAX_OVERHEAD + saga::extra_closing_time(plan))
+            .saturating_add(inspection::max_time(plan)),
     );
-    let ended = child::run(&ChildSpec { args: &args, out, timeout }, interrupt)?;
-    let seen = match (&ended.results, &ended.folder) {
-        (Some(results), Some(folder)) => Some(seen(folder, results)?),
-        _ => None,
-    };
-    Ok(Trial { plan, ended, seen })
+    child::run(&ChildSpec { args: &args, out, timeout }, interrupt)
 }
 
-fn seen(folder: &Path, results: &Results) -> anyhow::Result<TrialResult> {
+fn seen(folder: &Path, plan: &Plan, results: &Results) -> anyhow::Result<TrialResult> {
     let loaded = load::load_run(folder)?;
-    let nodes = loaded.plan.as_ref().map_or(0, |plan| plan.target.nodes());
+    let nodes = plan.target.nodes();
     let run_dir = RunDir::open(folder);
     let files = NodeId::all(nodes)
         .into_iter()
@@ -77,7 +102,10 @@ fn seen(folder: &Path, results: &Results) -> anyhow::Result<TrialResult> {
         false => (results.verdict, results.reason.clone()),
     };
     let sometimes = Sometimes::from_history(&loaded.history)?;
-    Ok(TrialResult { verdict, reason, observed, sometimes })
+    let mut services = Parts::new(plan)?.target.roles();
+    services.resize(usize::from(nodes), String::new());
+    let points = Observation::new(&loaded.history, plan, results, services);
+    Ok(TrialResult { verdict, reason, observed, points, sometimes })
 }
 
 /// Whether a run is valid if it is not expected to inject the faults that had no effect. A test asks
@@ -86,6 +114,11 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
     let plan = loaded.plan.as_ref().filter(|_| results.verdict == Verdict::Unknown);
     let Some(mut plan) = plan.cloned() else { return Ok(results.verdict == Verdict::Valid) };
     let planned = plan.schedule.injections.len();
+    let is_ordered = |i: &Injection| !Trigger::from_fault(&i.fault).is_timed();
+    if plan.schedule.injections.iter().any(is_ordered) {
+        // None of its faults is required anyway.
+        return Ok(false);
+    }
     plan.schedule.injections.retain(|injection| {
         let report = results.faults.iter().find(|fault| fault.id == injection.id);
         // One that was never healed may have had any effect.

@@ -101,11 +101,10 @@ pub(crate) fn shrink(
     let smallest = minimize(&plan, at, |plan| runner.answer(plan))?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
-    let Confirmed { plan: mut small, rate, folder } = runner.confirm(smallest, options.confirm)?;
-    expect(&mut small, &wanted);
+    let Confirmed { plan: small, rate, folder } = runner.confirm(smallest, options.confirm)?;
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
-    write_test(&small, options, &heading, observer)?;
+    write_regression(small, &wanted, &options.test, &heading, observer)?;
     Ok(Verdict::Invalid)
 }
 
@@ -353,24 +352,32 @@ fn heading(
     lines
 }
 
-/// Writes the test file, or the plan if a test file cannot express it.
-fn write_test(
-    small: &Plan,
-    options: &RerunOptions,
+/// Writes the test of the `wanted` anomalies, or its plan if a test file cannot express it. Returns
+/// the file.
+///
+/// # Errors
+/// If it cannot be written.
+pub(crate) fn write_regression(
+    mut plan: Plan,
+    wanted: &BTreeSet<String>,
+    test: &Path,
     heading: &[String],
     observer: &dyn Observer,
-) -> anyhow::Result<()> {
-    match test_file::write(small, &options.test, heading) {
+) -> anyhow::Result<PathBuf> {
+    expect(&mut plan, wanted);
+    let small = &plan;
+    match test_file::write(small, test, heading) {
         Ok(text) => {
-            write_whole(&options.test, text.as_bytes())?;
-            observer.message(&format!("test file   {}", options.test.display()));
+            write_whole(test, text.as_bytes())?;
+            observer.message(&format!("test file   {}", test.display()));
             observer.message(&format!(
                 "run         {}",
-                shell::quote(["danso", "run", &options.test.to_string_lossy()])
+                shell::quote(["danso", "run", &test.to_string_lossy()])
             ));
+            Ok(test.to_owned())
         }
         Err(why) => {
-            let file = options.test.with_extension("json");
+            let file = test.with_extension("json");
             child::write_plan(small, &file)?;
             observer.message(&format!("note: no test file: {why:#}"));
             let of_checks = InspectionRequest::from_options(&small.target.options).dir;
@@ -385,7 +392,7 @@ fn write_test(
                 "run         {}",
                 shell::quote(["danso", "run", &file.to_string_lossy()])
             ));
+            Ok(file)
         }
     }
-    Ok(())
 }

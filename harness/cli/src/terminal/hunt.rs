@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use danso_reports::hunt::{Found, Hunt};
+use danso_reports::hunt::{CrashPoints, Found, Hunt};
 use danso_reports::inert_line;
 
 use crate::hunt::HuntObserver;
@@ -17,6 +17,9 @@ const LINE_INTERVAL: Duration = Duration::from_secs(30);
 const MAX_REASON_CHARS: usize = 400;
 /// How many combinations of faults and roles are named.
 const MAX_NAMED: usize = 6;
+/// How many crash points are listed, and how many characters of each.
+const MAX_POINTS: usize = 100;
+const MAX_POINT_CHARS: usize = 60;
 
 /// The display of a running hunt.
 pub(crate) struct HuntScreen(StatusLine);
@@ -38,6 +41,7 @@ impl HuntObserver for HuntScreen {
             (inert_line(&names, MAX_REASON_CHARS), inert_line(&found.reason, MAX_REASON_CHARS));
         self.message(&format!("found       {names} after {after:.1} s, run {}", found.lifetime));
         self.message(&format!("            {reason}"));
+        circumstances(found).for_each(|line| self.message(&line));
     }
 
     fn tick(&mut self, hunt: &Hunt, doing: &str) {
@@ -45,10 +49,23 @@ impl HuntObserver for HuntScreen {
     }
 }
 
+/// The lines about the point and the settings of an anomaly.
+fn circumstances(found: &Found) -> impl Iterator<Item = String> {
+    let lines = [("after", &found.trigger), ("settings", &found.settings)].into_iter();
+    lines.filter_map(|(name, text)| {
+        Some(format!("            {name:<10} {}", inert_line(text.as_ref()?, MAX_REASON_CHARS)))
+    })
+}
+
 fn progress(hunt: &Hunt, doing: &str) -> String {
     let (tried, of) = hunt.combinations();
+    let points = match hunt.crash_points.points.len() {
+        0 => String::new(),
+        all => format!("{} of {all} crash points  ", hunt.crash_points.tried()),
+    };
     format!(
-        "{:>5.0} s  {} runs, {doing}  coverage: {}  {tried} of {of} faults × roles  {} found",
+        "{:>5.0} s  {} runs, {doing}  {points}coverage: {}  {tried} of {of} faults × roles  \
+         {} found",
         hunt.took.as_secs_f64(),
         hunt.lifetimes.total(),
         coverage(hunt),
@@ -69,10 +86,12 @@ fn coverage(hunt: &Hunt) -> String {
 /// The result.
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     super::print("");
+    point_table(&hunt.crash_points);
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
         say!("anomaly     {names}, in {} of {} runs", found.times, hunt.lifetimes.total());
         say!("            {}", inert_line(&found.reason, MAX_REASON_CHARS));
+        circumstances(found).for_each(|line| say!("{line}"));
         if let Some(test) = &found.test {
             say!("            test       {test}");
         }
@@ -97,16 +116,47 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
         counts.unknown,
         counts.failed
     );
+    say!("points      {}", inert_line(&hunt.crash_points.summary(), MAX_REASON_CHARS));
     say!("coverage    {}", coverage(hunt));
     let (tried, of) = hunt.combinations();
     say!(
         "faults      {tried} of {of} combinations of a fault and a role took effect{}",
         missing(hunt)
     );
+    for (name, error) in &hunt.failed_actions {
+        let line = format!("the action {name} succeeded in no run: {error}");
+        say!("warning     {}", inert_line(&line, MAX_REASON_CHARS));
+    }
     say!("verdict     {}", hunt.verdict);
     say!("reason      {}", inert_line(&hunt.reason, MAX_REASON_CHARS));
     say!("reproduce   {}", inert_line(&hunt.reproduce, 2000));
     say!("report      {}", root.join("report.html").display());
+}
+
+/// A line for each point: the runs that reached it, the injections of each action, and the result.
+fn point_table(table: &CrashPoints) {
+    const TITLE: &str = "crash point";
+    if table.points.is_empty() {
+        return;
+    }
+    let shown = &table.points[..table.points.len().min(MAX_POINTS)];
+    let names: Vec<_> = shown.iter().map(|p| inert_line(&p.name(), MAX_POINT_CHARS)).collect();
+    let width = names.iter().map(|name| name.chars().count()).fold(TITLE.len(), usize::max);
+    let titles: String = table.actions.iter().map(|action| format!("  {action}")).collect();
+    say!("{TITLE:<width$}  runs{titles}  result");
+    for (point, name) in shown.iter().zip(names) {
+        let cell = |action: &String| match point.injected(action) {
+            0 => format!("  {:>1$}", "-", action.len()),
+            count => format!("  {count:>0$}", action.len()),
+        };
+        let cells: String = table.actions.iter().map(cell).collect();
+        let result = inert_line(&point.result(), MAX_REASON_CHARS);
+        say!("{name:<width$}  {:>4}{cells}  {result}", point.runs);
+    }
+    if table.points.len() > shown.len() {
+        say!("and {} more in the report", table.points.len() - shown.len());
+    }
+    super::print("");
 }
 
 /// Some of the combinations that did not take effect.

@@ -36,6 +36,57 @@ fn a_planted_bug_is_found_and_becomes_a_test() {
     danso(dir.path(), &["plan", test]).exits(0).says("queue --bug phantom");
 }
 
+/// A folder with the store that loses its log if it is killed between two calls.
+fn store() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples/crash");
+    for name in ["store.py", "store.toml", "fixed.toml"] {
+        std::fs::copy(examples.join(name), dir.path().join(name)).unwrap();
+    }
+    dir
+}
+
+#[test]
+fn a_window_between_two_calls_is_found() {
+    let (_turn, dir) = (turn(), store());
+    let words = "hunt store.toml --until lost-element --budget 10m --shrink 0s --time 2s --seed 1";
+    let words: Vec<&str> = words.split(' ').chain(["--corpus", "kept"]).collect();
+    let said = danso(dir.path(), &words);
+    said.exits(1).says("lost-element").says("crash points tried").says("rename snapshot.new");
+    let hunt = stored(dir.path());
+    let points = hunt["crash_points"]["points"].as_array().unwrap();
+    assert!(points.iter().any(|point| point["point"] == "unlink log"), "{hunt:#}");
+    let page = std::fs::read_to_string(dir.path().join("danso-hunts/latest/report.html")).unwrap();
+    assert!(page.contains("<code>unlink log</code>"));
+    let corpus = std::fs::read_to_string(dir.path().join("kept/store/corpus.json")).unwrap();
+    assert!(corpus.contains("\"unlink log\""), "{corpus}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_window_is_found_within_a_minute_and_its_test_is_reliable() {
+    let (_turn, dir) = (turn(), store());
+    danso(dir.path(), &["hunt", "store.toml", "--until-found", "--seed", "2"]).exits(1);
+    let found = &stored(dir.path())["found"][0];
+    assert!(found["after_ms"].as_u64().unwrap() < 60_000, "{found:#}");
+    assert!(found["trigger"].as_str().unwrap().contains("`rename snapshot.new`"), "{found:#}");
+    for _ in 0..5 {
+        danso(dir.path(), &["run", found["test"].as_str().unwrap()]).exits(1).says("lost-element");
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_corrected_store_is_valid_at_every_point() {
+    let (_turn, dir) = (turn(), store());
+    danso(dir.path(), &["hunt", "fixed.toml", "--budget", "90s", "--seed", "2"]).exits(0);
+    let hunt = stored(dir.path());
+    for point in hunt["crash_points"]["points"].as_array().unwrap() {
+        let trials = point["trials"].as_array().unwrap();
+        assert!(trials.iter().any(|trials| trials["injected"] != 0), "{point:#}");
+    }
+}
+
 #[test]
 fn no_run_starts_after_the_budget_to_shrink_an_anomaly() {
     let _turn = turn();
@@ -135,6 +186,7 @@ fn mistakes_are_refused_before_anything_starts() {
         ("raft-kv --budget 0s", "tests nothing"),
         ("raft-kv --budget soon", "--budget"),
         ("raft-kv --jobs 0", "--jobs"),
+        ("raft-kv --until stale-raed", "did you mean `stale-read`"),
         ("raft-kv --guide luck", "coverage"),
         ("raft-kv --faults kil", "kill"),
         ("plan.json", "danso replay"),

@@ -55,6 +55,22 @@ pub(super) fn resolve(
     Ok(expect)
 }
 
+/// The name by which results of this workload have an anomaly.
+///
+/// # Errors
+/// If no checker of it can report that anomaly: why.
+pub(crate) fn reported_name(
+    name: &str,
+    workload: &Workload,
+    params: &Params,
+) -> Result<String, String> {
+    let anomalies = vec![name.to_owned()];
+    let expect = Expect { verdict: Verdict::Invalid, anomalies, ..Expect::default() };
+    resolve(expect, workload, params)
+        .map(|expect| expect.anomalies.concat())
+        .map_err(|(_, why)| why)
+}
+
 /// Whether a checker can report this anomaly.
 fn can_report(checker: &dyn Checker, name: &str) -> bool {
     // The search reports anomalies of registers for other objects, too.

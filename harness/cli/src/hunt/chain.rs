@@ -1,0 +1,166 @@
+//! Chains: sequences of injections that run one after the other, each when the cluster has
+//! recovered from the previous one.
+//!
+//! The injections of a sequence have labels `NAME-PART` with the same name. The first one is its
+//! root, and the others follow it directly or indirectly.
+
+use std::time::Duration;
+
+use danso_engine::nemesis::{Trigger, When};
+use danso_vocab::{Fault, Injection, Plan, Schedule, Start, Time};
+
+/// The load before the first sequence, so that there is data to lose.
+pub(super) const WARM_UP: Duration = Duration::from_secs(1);
+/// The load between two sequences.
+const GAP: Duration = Duration::from_millis(700);
+
+/// The name of the sequence of a fault, if it belongs to one.
+pub(super) fn sequence_of(fault: &Fault) -> Option<String> {
+    Some(Trigger::from_fault(fault).label?.split_once('-')?.0.to_owned())
+}
+
+/// The name of the sequence with this index in a chain.
+pub(super) fn name(index: usize) -> String {
+    (index + 1).to_string()
+}
+
+/// Changes the trigger of an injection.
+fn edit(injection: &mut Injection, change: impl FnOnce(&mut Trigger)) {
+    let mut trigger = Trigger::from_fault(&injection.fault);
+    change(&mut trigger);
+    trigger.store(&mut injection.fault);
+}
+
+/// Changes all labels that an injection has or refers to.
+fn relabel(injection: &mut Injection, change: &dyn Fn(&str) -> String) {
+    edit(injection, |trigger| {
+        let stages = [&mut trigger.after, &mut trigger.until].into_iter().flatten();
+        for label in stages.map(|(label, _)| label).chain(&mut trigger.label) {
+            *label = change(label);
+        }
+    });
+}
+
+/// Gives a sequence this name, and a start that depends on nothing but the time.
+pub(super) fn detach(mut sequence: Vec<Injection>, name: &str, start: Duration) -> Vec<Injection> {
+    if let Some(root) = sequence.first_mut() {
+        edit(root, |trigger| (trigger.after, trigger.ends_load) = (None, false));
+    }
+    let part = |label: &str| label.split_once('-').map_or(label, |(_, part)| part).to_owned();
+    for injection in &mut sequence {
+        injection.start = Start::At(Time::from(start));
+        relabel(injection, &|label| format!("{name}-{}", part(label)));
+    }
+    sequence
+}
+
+/// The chain of these sequences, from `start` on. The load ends with the last one.
+pub(super) fn link(sequences: Vec<Vec<Injection>>, start: Duration) -> Vec<Injection> {
+    let count = sequences.len();
+    let (mut chain, mut previous) = (Vec::new(), None);
+    for (i, sequence) in sequences.into_iter().enumerate() {
+        let mut sequence = detach(sequence, &name(i), start);
+        let Some(root) = sequence.first_mut() else { continue };
+        edit(root, |trigger| {
+            let previous = std::mem::replace(&mut previous, trigger.label.clone());
+            trigger.after = previous.map(|label| (label, When::Finished));
+            (trigger.delay, trigger.ends_load) = (GAP, i + 1 == count);
+        });
+        chain.extend(sequence);
+    }
+    chain
+}
+
+/// The plan with a chain of the sequences with these names, and at most this much time for it.
+/// Faults that belong to no sequence are kept if they fit.
+pub(super) fn select(plan: &Plan, names: &[&str], time: Duration) -> Plan {
+    let named = |name: Option<&str>| -> Vec<Injection> {
+        let all = plan.schedule.injections.iter();
+        all.filter(|i| sequence_of(&i.fault).as_deref() == name).cloned().collect()
+    };
+    let mut injections = link(names.iter().map(|name| named(Some(name))).collect(), WARM_UP);
+    let fits = |i: &Injection| i.start.earliest().since_start() + i.lasts <= time;
+    injections.extend(named(None).into_iter().filter(fits));
+    let mut plan = Plan { schedule: Schedule::new(injections), ..plan.clone() };
+    plan.load.time = time;
+    plan
+}
+
+/// The plan with its faults this many times, one round after the other, in a load that is as many
+/// times as long. An anomaly that one round shows by chance is then likely.
+pub(super) fn repeat(plan: &Plan, times: u32) -> Plan {
+    let all = &plan.schedule.injections;
+    let mut triggers = all.iter().map(|injection| Trigger::from_fault(&injection.fault));
+    let last = triggers.find(|trigger| trigger.ends_load).and_then(|trigger| trigger.label);
+    let numbered = |label: &str, round: u32| match round {
+        0 => label.to_owned(),
+        round => format!("{label}.{}", round + 1),
+    };
+    let mut injections = Vec::new();
+    for round in 0..times {
+        for mut injection in all.iter().cloned() {
+            let is_timed = Trigger::from_fault(&injection.fault).is_timed();
+            if is_timed || last.is_none() {
+                let (Start::At(at) | Start::OnLog { from: at, .. }) = &mut injection.start;
+                *at = *at + plan.load.time * round;
+            }
+            if !is_timed {
+                relabel(&mut injection, &|label| numbered(label, round));
+                edit(&mut injection, |trigger| {
+                    trigger.ends_load &= round + 1 == times;
+                    if let (Some(last), None, 1..) = (&last, &trigger.after, round) {
+                        trigger.after = Some((numbered(last, round - 1), When::Finished));
+                        trigger.delay = GAP;
+                    }
+                });
+            }
+            injections.push(injection);
+        }
+    }
+    let mut plan = Plan { schedule: Schedule::new(injections), ..plan.clone() };
+    plan.load.time *= times;
+    plan
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::{FaultId, Nodes, Value};
+
+    use super::super::corpus::tests::plan;
+    use super::*;
+
+    fn injection(label: Option<&str>, after: Option<&str>) -> Injection {
+        let args = Value::from_entries([]);
+        let mut fault = Fault { kind: "kill".into(), nodes: Nodes::Primaries, args };
+        let after = after.map(|label| (label.to_owned(), When::Ready));
+        Trigger { label: label.map(str::to_owned), after, ..Trigger::default() }.store(&mut fault);
+        Injection { id: FaultId(0), fault, start: Start::At(Time::from(WARM_UP * 2)), lasts: GAP }
+    }
+
+    /// For each injection: its start in seconds, its label, and the one that it follows.
+    fn described(plan: &Plan) -> Vec<String> {
+        let words = |injection: &Injection| {
+            let Trigger { label, after, ends_load, .. } = Trigger::from_fault(&injection.fault);
+            let after = after.map(|(label, _)| format!(" after {label}")).unwrap_or_default();
+            let at = injection.start.earliest().since_start().as_secs();
+            format!("{at} {}{after}{}", label.unwrap_or_default(), if ends_load { "!" } else { "" })
+        };
+        plan.schedule.injections.iter().map(words).collect()
+    }
+
+    #[test]
+    fn a_sequence_is_taken_from_its_chain_and_repeated() {
+        let sequence = |root| vec![injection(Some(root), None), injection(Some("b"), Some(root))];
+        let mut injections = link(vec![sequence("a"), sequence("x")], WARM_UP);
+        injections.push(injection(None, None));
+        let whole = Plan { schedule: Schedule::new(injections), ..plan("a") };
+        let chain = ["1 1-a", "1 1-b after 1-a", "1 2-x after 1-a!", "1 2-b after 2-x", "2 "];
+        assert_eq!(described(&whole), chain);
+        let part = select(&whole, &["2"], Duration::from_secs(5));
+        assert_eq!(described(&part), ["1 1-x!", "1 1-b after 1-x", "2 "]);
+        let twice = repeat(&part, 2);
+        let rounds = ["1 1-x", "1 1-b after 1-x", "1 1-x.2 after 1-x!", "1 1-b.2 after 1-x.2"];
+        assert_eq!(described(&twice), [&rounds[..], &["2 ", "7 "]].concat());
+        assert_eq!(twice.load.time, Duration::from_secs(10));
+    }
+}

@@ -1,0 +1,283 @@
+//! [`Observation`]: what the history of a run says about points: which were reached, in which
+//! situations, and what became of its experiments.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use danso_engine::nemesis::Trigger;
+use danso_vocab::event::note;
+use danso_vocab::point::{CallKind, POINT_MISSED, Point, PointRow, PointTable, Sample};
+use danso_vocab::{History, NodeId, Plan, Results, Time};
+
+use super::super::chain;
+use super::sequence::{POINT, Sequencer};
+use super::site::{Reach, Role, Site, Situation};
+
+/// A point is frequent if the load alone reaches it this often per second.
+const FREQUENT_PER_SECOND: f64 = 2.0;
+/// A point that is missed this close to the end of the load was cut off by it.
+const END_OF_LOAD: Duration = Duration::from_millis(500);
+
+/// What a run showed.
+#[derive(Clone, Debug, Default)]
+pub(in crate::hunt) struct Observation {
+    pub(super) table: PointTable,
+    /// The service of each node.
+    services: Vec<String>,
+    /// When the load began and ended.
+    load: (Time, Time),
+    /// The leaders from each time on.
+    leaders: Vec<(Time, Vec<NodeId>)>,
+    /// When nodes were started.
+    starts: Vec<(Time, NodeId)>,
+    /// The sequences that have begun, by name.
+    pub(super) sequences: BTreeMap<String, SequenceRun>,
+    /// When anomalies happened, the most telling time first.
+    anomalies: Vec<Time>,
+}
+
+/// A sequence that has begun.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct SequenceRun {
+    /// The times of its first and its last note.
+    pub(super) period: (Time, Time),
+    /// The first node that it affected.
+    subject: Option<NodeId>,
+    /// Whether its fault was injected at the point; `None` if it did not get that far.
+    pub(super) is_injected: Option<bool>,
+}
+
+impl Observation {
+    /// That of a run of `plan`, whose nodes belong to these services.
+    pub(in crate::hunt) fn new(
+        history: &History,
+        plan: &Plan,
+        results: &Results,
+        services: Vec<String>,
+    ) -> Observation {
+        let phase = |name: &str| {
+            let mut phases = history.notes().filter(|(_, _, noted)| noted.f == note::PHASE);
+            phases.find(|(_, _, noted)| noted.value.str() == Some(name)).map(|(_, time, _)| time)
+        };
+        let [load, heal] = ["load", "heal"].map(|name| phase(name).unwrap_or(history.end()));
+        let table = PointTable::from_history(history).unwrap_or_default();
+        let mut seen = Observation { table, services, load: (load, heal), ..Default::default() };
+        for (_, time, noted) in history.notes() {
+            match &*noted.f {
+                note::LEADER => seen.leaders.push((time, noted.nodes.clone())),
+                note::NODE_UP => seen.starts.extend(noted.nodes.iter().map(|node| (time, *node))),
+                note::NODE_CRASHED if seen.anomalies.is_empty() => seen.anomalies.push(time),
+                _ => {}
+            }
+            let injection = noted.fault.and_then(|id| plan.schedule.injections.get(id.0 as usize));
+            let Some(fault) = injection.map(|injection| &injection.fault) else { continue };
+            let is_missed = noted.f == POINT_MISSED || noted.f == note::FAULT_FAILED;
+            let is_cut_off = is_missed && time + END_OF_LOAD >= heal;
+            let Some(name) = chain::sequence_of(fault).filter(|_| !is_cut_off) else { continue };
+            let subject = noted.nodes.first().copied();
+            let new = SequenceRun { period: (time, time), subject, is_injected: None };
+            let sequence = seen.sequences.entry(name).or_insert(new);
+            sequence.period.1 = time;
+            let trigger = Trigger::from_fault(fault);
+            if is_missed && trigger.point.is_some() {
+                sequence.is_injected.get_or_insert(false);
+            } else if trigger.label.is_some_and(|label| label.ends_with(POINT)) {
+                sequence.is_injected = Some(true);
+            }
+        }
+        // The operation that completes an anomaly follows its cause, and the one that was lost
+        // precedes it closely. Closing operations say nothing about the time.
+        let first = results.findings.iter().flat_map(|finding| finding.anomalies.first());
+        for anomaly in first {
+            let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
+            let times: Vec<Time> = ops.filter_map(|op| op.res_time()).collect();
+            let during_load = || times.iter().copied().filter(|time| *time < heal);
+            seen.anomalies.extend(during_load().max().into_iter().chain(during_load().min()));
+        }
+        seen
+    }
+
+    fn service_of(&self, node: NodeId) -> &str {
+        self.services.get(node.index()).map_or("", String::as_str)
+    }
+
+    /// The points that were reached, each with its service, and whether that was during the load.
+    pub(super) fn reached(&self) -> BTreeMap<(&str, &Point), bool> {
+        let mut reached = BTreeMap::new();
+        for row in &self.table.rows {
+            let during_load = within(row, self.load).next().is_some();
+            *reached.entry((self.service_of(row.node), &row.point)).or_default() |= during_load;
+        }
+        reached
+    }
+
+    /// The coverage points of the load, each with the time of an occurrence since its beginning.
+    pub(in crate::hunt) fn coverage(&self) -> BTreeMap<String, Option<Duration>> {
+        let mut points = BTreeMap::new();
+        for row in &self.table.rows {
+            if let Some(first) = within(row, self.load).next() {
+                let name = coverage_name(self.service_of(row.node), &row.point.to_string());
+                points.entry(name).or_insert(Some(first.time - self.load.0));
+            }
+        }
+        points
+    }
+
+    /// The sequences that may have caused the anomalies, the most likely one first.
+    pub(super) fn suspects(&self) -> Vec<&str> {
+        let mut begun: Vec<(&str, &SequenceRun)> =
+            self.sequences.iter().map(|(name, run)| (name.as_str(), run)).collect();
+        begun.sort_by_key(|(_, run)| run.period.0);
+        let distance = |run: &SequenceRun, time: Time| match time < run.period.0 {
+            // A cause seldom comes later.
+            true => (run.period.0 - time) * 4,
+            false => time - run.period.1.min(time),
+        };
+        let mut suspects = Vec::new();
+        for time in &self.anomalies {
+            let nearest = begun.iter().min_by_key(|(_, run)| distance(run, *time));
+            suspects.extend(nearest.map(|(name, _)| *name));
+        }
+        let time = self.anomalies.first().copied().unwrap_or(self.load.1);
+        begun.sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
+        suspects.extend(begun.iter().map(|(name, _)| *name));
+        let mut known = BTreeSet::new();
+        suspects.retain(|name| known.insert(*name));
+        suspects
+    }
+
+    /// The sites of a survey: a run with a load alone, and then a chain that provokes `situations`.
+    pub(super) fn sites(
+        &self,
+        situations: &[Situation],
+        sequencer: &Sequencer,
+    ) -> BTreeMap<Site, Reach> {
+        let begun = situations.iter().enumerate();
+        let begun = begun.filter_map(|(i, s)| Some((s, self.sequences.get(&chain::name(i))?)));
+        let begun: Vec<(&Situation, &SequenceRun)> = begun.collect();
+        let start = |i: usize| begun.get(i).map_or(self.load.1, |(_, run)| run.period.0);
+        let affected =
+            |row: &&PointRow| sequencer.nodes_of(self.service_of(row.node)).contains(&row.node);
+        let rows: Vec<&PointRow> = self.table.rows.iter().filter(affected).collect();
+        let mut sites = BTreeMap::new();
+        let calm = (self.load.0, start(0));
+        for row in &rows {
+            let Some(mut reach) = reach(row, calm) else { continue };
+            let length = calm.1 - calm.0;
+            reach.wait = length / reach.count.min(1_000) as u32;
+            reach.is_frequent = reach.count as f64 >= FREQUENT_PER_SECOND * length.as_secs_f64();
+            self.add(&mut sites, row, (Situation::Load, self.role(row.node, calm.1)), reach);
+        }
+        let of_load = sites.clone();
+        for (i, (situation, run)) in begun.iter().enumerate() {
+            for row in &rows {
+                let same = |(site, _): &(&Site, &Reach)| {
+                    site.point == row.point && site.service == self.service_of(row.node)
+                };
+                let usual = of_load.iter().find(same).map(|(_, reach)| reach.is_frequent);
+                let period = (run.period.0, start(i + 1));
+                let Some((role, from)) = self.part(row, situation, run, usual) else { continue };
+                if let Some(reach) = reach(row, (from, period.1)) {
+                    let reach = Reach { is_frequent: usual == Some(true), ..reach };
+                    self.add(&mut sites, row, ((*situation).clone(), role), reach);
+                }
+            }
+        }
+        let in_new_files: Vec<(Site, Reach)> = first_writes(&sites).collect();
+        sites.extend(in_new_files);
+        sites
+    }
+
+    /// The role of the node of `row` in a situation, and from when its occurrences count. `None` if
+    /// the situation adds nothing to the load; `usual` says whether that reaches the point, and
+    /// whether frequently.
+    fn part(
+        &self,
+        row: &PointRow,
+        situation: &Situation,
+        run: &SequenceRun,
+        usual: Option<bool>,
+    ) -> Option<(Role, Time)> {
+        let (begin, is_send) = (run.period.0, row.point.call() == CallKind::Send);
+        if let Situation::Action(_) = situation {
+            return (usual.is_none() || !is_send).then_some((Role::Any, begin));
+        }
+        let subject = run.subject.filter(|n| self.service_of(*n) == self.service_of(row.node))?;
+        if *situation == Situation::Failover {
+            return (row.node != subject).then_some((Role::Peer, begin));
+        }
+        let (up, _) = self.starts.iter().find(|(time, node)| *node == subject && *time >= begin)?;
+        if row.node == subject {
+            // The program may reach its first point before its start is noted.
+            return Some((Role::Starting, begin.max(Time(up.0.saturating_sub(100_000_000)))));
+        }
+        (usual.is_none() && *situation != Situation::QuorumChange).then_some((Role::Peer, *up))
+    }
+
+    /// Whether a node led before this time.
+    fn role(&self, node: NodeId, time: Time) -> Role {
+        let is_peer = |other: &NodeId| self.service_of(*other) == self.service_of(node);
+        let is_alone = self.services.iter().filter(|s| *s == self.service_of(node)).count() <= 1;
+        let known =
+            self.leaders.iter().rfind(|(at, nodes)| *at <= time && nodes.iter().any(is_peer));
+        match known.filter(|_| !is_alone) {
+            Some((_, leaders)) if leaders.contains(&node) => Role::Leader,
+            Some(_) => Role::Follower,
+            None => Role::Any,
+        }
+    }
+
+    fn add(
+        &self,
+        sites: &mut BTreeMap<Site, Reach>,
+        row: &PointRow,
+        (situation, role): (Situation, Role),
+        reach: Reach,
+    ) {
+        let (service, point) = (self.service_of(row.node).to_owned(), row.point.clone());
+        let site = Site { service, point, situation, role, opened_by: None };
+        let known = sites.entry(site).or_insert(reach);
+        if reach.count > known.count {
+            *known = reach;
+        }
+    }
+}
+
+/// The name of a point as a coverage point.
+pub(super) fn coverage_name(service: &str, point: &str) -> String {
+    match service {
+        "" => format!("point `{point}`"),
+        service => format!("point `{point}` of {service}"),
+    }
+}
+
+/// The recorded occurrences in a period.
+fn within(row: &PointRow, (from, to): (Time, Time)) -> impl Iterator<Item = &Sample> {
+    row.samples.iter().filter(move |sample| (from..to).contains(&sample.time))
+}
+
+/// How a point was reached in a period, if it was.
+fn reach(row: &PointRow, period: (Time, Time)) -> Option<Reach> {
+    let (first, last) = (within(row, period).next()?, within(row, period).last()?);
+    let count = last.nth.saturating_sub(first.nth) + 1;
+    Some(Reach { count, wait: first.time - period.0, is_frequent: false })
+}
+
+/// The first writes to files that are created again and again, such as the segments of a log. They
+/// are too few among all writes to be met by chance.
+fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Reach)> {
+    let opens = |(site, _): &(&Site, &Reach)| {
+        let calls = [CallKind::Create, CallKind::Truncate];
+        site.role != Role::Starting && calls.contains(&site.point.call())
+    };
+    sites.iter().filter(opens).filter_map(|(open, reach)| {
+        let point = Point::file(CallKind::Write, open.point.name());
+        let is_busy = |(site, writes): (&Site, &Reach)| {
+            site.point == point && writes.is_frequent && writes.count > reach.count
+        };
+        sites.iter().any(is_busy).then(|| {
+            let site = Site { point, opened_by: Some(open.point.clone()), ..open.clone() };
+            (site, Reach { count: 2, is_frequent: false, ..*reach })
+        })
+    })
+}

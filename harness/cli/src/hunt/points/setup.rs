@@ -1,0 +1,113 @@
+//! [`Setup`]: a test with its settings and its rate, and the sites that it reaches.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::point::Point;
+use danso_vocab::{Plan, Rng, Schedule};
+
+use super::super::system::HuntedSystem;
+use super::sequence::Sequencer;
+use super::site::{Experiment, Reach, Site};
+use crate::plan::settings::ChosenSettings;
+
+/// How many settings are drawn for one that is used.
+const CANDIDATES: u32 = 12;
+/// After this many misses, a setup no longer counts as provoking a site.
+const MAX_MISSES: u32 = 2;
+
+/// A cluster in which experiments are made.
+pub(super) struct Setup {
+    /// The index of its test.
+    pub(super) mode: usize,
+    /// A plan with its settings and its rate, without faults.
+    pub(super) plan: Plan,
+    pub(super) sequencer: Sequencer,
+    /// Empty until its survey has ended.
+    pub(super) sites: BTreeMap<Site, Reach>,
+    /// How often the first occurrence of a site did not come again.
+    misses: BTreeMap<Site, u32>,
+    /// The number of its runs that ended with an anomaly, or without any experiment.
+    pub(super) setbacks: u32,
+}
+
+impl Setup {
+    /// A setup of a test with the values of settings that `others` have least often. With `single`,
+    /// it has one node, or its usual number. `None` if the test has no new setup of that kind.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(super) fn draw(
+        system: &HuntedSystem,
+        mode: usize,
+        single: Option<bool>,
+        others: &[Setup],
+        rng: &mut Rng,
+    ) -> anyhow::Result<Option<Setup>> {
+        let usual = system.usual_nodes(mode);
+        let choice = |plan: &Plan| ChosenSettings::from_plan(plan).choice;
+        let known: Vec<_> = others.iter().map(|other| (other, choice(&other.plan))).collect();
+        let mut best: Option<(f64, Plan)> = None;
+        for _ in 0..CANDIDATES {
+            let plan = system.draw(mode, false, &Rng::new(rng.bits()))?;
+            let (own, nodes) = (choice(&plan), plan.target.nodes());
+            let is_same = |(other, choice): &&(&Setup, _)| {
+                other.mode == mode && *choice == own && other.plan.target.nodes() == nodes
+            };
+            let repeats = known.iter().filter(is_same).count();
+            let fits = match single {
+                Some(true) => nodes == 1 && usual > 1,
+                Some(false) => nodes == usual,
+                None => repeats < 3,
+            };
+            // Settings have other effects in a cluster than on a single node.
+            let alike =
+                known.iter().filter(|(other, _)| (other.plan.target.nodes() == 1) == (nodes == 1));
+            let changed = ChosenSettings::from_plan(&plan).changed();
+            let novelty = own.iter().map(|(name, value)| {
+                let uses = alike.clone().filter(|(_, choice)| choice.get(name) == Some(value));
+                // A value other than the default is listed because it makes the system do more.
+                let weight = if changed.contains_key(name) && name != "nodes" { 1.0 } else { 0.5 };
+                weight / (uses.count() + 1) as f64
+            });
+            let novelty = novelty.sum::<f64>() - repeats as f64;
+            if fits && best.as_ref().is_none_or(|(best, _)| novelty > *best) {
+                best = Some((novelty, plan));
+            }
+            if own.is_empty() {
+                break;
+            }
+        }
+        let Some((_, plan)) = best else { return Ok(None) };
+        let mut plan = Plan { schedule: Schedule::default(), left_out: Vec::new(), ..plan };
+        plan.load.rate = system.low_rate(mode, rng);
+        let kinds = system.kinds_of(mode, plan.target.nodes());
+        let sequencer = Sequencer::new(&plan, system.spec(mode), kinds)?;
+        let (sites, misses) = Default::default();
+        let setup = Setup { mode, plan, sequencer, sites, misses, setbacks: 0 };
+        Ok(Some(setup).filter(|setup| !setup.sequencer.actions.is_empty()))
+    }
+
+    /// Counts an experiment whose point was not reached.
+    pub(super) fn add_miss(&mut self, experiment: &Experiment) {
+        match self.sites.get_mut(&experiment.site).filter(|_| experiment.nth > 1) {
+            Some(reach) => reach.count = reach.count.min(experiment.nth - 1),
+            None => *self.misses.entry(experiment.site.clone()).or_default() += 1,
+        }
+    }
+
+    /// A factor for the experiments at a site, which falls with each miss.
+    pub(super) fn reliability(&self, site: &Site) -> f64 {
+        0.35_f64.powf(f64::from(self.misses.get(site).copied().unwrap_or_default()))
+    }
+
+    /// A factor for all experiments, which falls with each run that ends early.
+    pub(super) fn health(&self) -> f64 {
+        4.0 / f64::from(4 + self.setbacks)
+    }
+
+    /// Whether one of its situations reaches this point reliably.
+    pub(super) fn provokes(&self, service: &str, point: &Point) -> bool {
+        let mut sites = self.sites.keys().filter(|s| s.service == service && s.point == *point);
+        sites.any(|site| self.misses.get(site).is_none_or(|misses| *misses < MAX_MISSES))
+    }
+}

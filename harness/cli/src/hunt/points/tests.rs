@@ -1,0 +1,171 @@
+use danso_engine::nemesis::Trigger;
+use danso_vocab::event::note;
+use danso_vocab::point::{POINTS, PointRow, PointTable, Sample};
+use danso_vocab::{Event, FaultId, History, NodeId, Note, Results, Time};
+
+use super::*;
+use crate::plan::options::TestOptions;
+use crate::shrink::test_file;
+
+fn system(nodes: u16, faults: &str, set: &[&str]) -> HuntedSystem {
+    let options = TestOptions {
+        test: "raft-kv".to_owned(),
+        faults: Some(faults.to_owned()),
+        nodes: Some(nodes),
+        workload: Some("register".to_owned()),
+        set: set.iter().map(ToString::to_string).collect(),
+        ..TestOptions::default()
+    };
+    HuntedSystem::new(&options).unwrap()
+}
+
+fn setup(system: &HuntedSystem) -> Setup {
+    Setup::draw(system, 0, Some(false), &[], &mut Rng::new(1)).unwrap().unwrap()
+}
+
+fn site(point: &str, situation: Situation, role: Role) -> Site {
+    let point = point.parse().unwrap();
+    Site { service: String::new(), point, situation, role, opened_by: None }
+}
+
+fn sequence(setup: &Setup, site: Site, action: PointAction) -> Vec<Injection> {
+    let experiment = Experiment { site, reach: Reach::default(), action, nth: 2 };
+    setup.sequencer.experiment(&experiment, &[], &mut Rng::new(1)).unwrap()
+}
+
+#[test]
+fn a_test_file_can_express_every_sequence() {
+    let setup = setup(&system(3, "kill,pause", &[]));
+    let opened_by = Some("create log".parse().unwrap());
+    let sites = [
+        (site("write log", Situation::Load, Role::Leader), PointAction::Stall),
+        (site("write log", Situation::Failover, Role::Peer), PointAction::HoldThenKill),
+        (site("write log", Situation::CatchUp, Role::Starting), PointAction::Kill),
+        (site("write log", Situation::QuorumChange, Role::Starting), PointAction::Kill),
+        (
+            Site { opened_by, ..site("write log", Situation::Restart, Role::Peer) },
+            PointAction::Kill,
+        ),
+    ];
+    let sequences = sites.map(|(site, action)| sequence(&setup, site, action));
+    let schedule = Schedule::new(chain::link(sequences.into(), chain::WARM_UP));
+    let plan = Plan { schedule, ..setup.plan };
+    let dir = tempfile::tempdir().unwrap();
+    let text = test_file::write(&plan, &dir.path().join("t.toml"), &[]).unwrap();
+    assert_eq!(text.matches("point = \"write log\"").count(), 5, "{text}");
+}
+
+#[test]
+fn after_a_quorum_change_only_the_crashed_node_is_in_both_quorums() {
+    for count in 3..=6 {
+        let setup = setup(&system(count, "kill", &[]));
+        let site = site("write log", Situation::QuorumChange, Role::Starting);
+        let sequence = sequence(&setup, site, PointAction::Kill);
+        let named = sequence.iter().filter_map(|injection| match &injection.fault.nodes {
+            danso_vocab::Nodes::These(nodes) => Some(nodes.clone()),
+            _ => None,
+        });
+        let named: Vec<Vec<NodeId>> = named.collect();
+        let spare = usize::from(count - (count / 2 + 1));
+        assert_eq!(named.iter().map(Vec::len).collect::<Vec<_>>(), [1, spare, spare]);
+        assert_eq!(BTreeSet::from_iter(named.concat()).len(), 1 + 2 * spare);
+    }
+}
+
+#[test]
+fn experiments_keep_to_what_the_test_allows() {
+    let actions = |faults| setup(&system(3, faults, &[])).sequencer.actions;
+    assert_eq!(actions("kill"), [PointAction::Kill, PointAction::HoldThenKill]);
+    assert_eq!(actions("pause"), [PointAction::Stall]);
+    assert!(setup(&system(3, "pause", &[])).sequencer.situations().is_empty());
+
+    let careful = setup(&system(3, "kill", &["schedule.keep-quorum=true"]));
+    assert_eq!(careful.sequencer.situations(), [(Situation::Restart, String::new())]);
+    let crash =
+        sequence(&careful, site("write log", Situation::Load, Role::Any), PointAction::Kill);
+    let stages = crash.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).after);
+    assert_eq!(stages.map(|(_, when)| when.word()).collect::<Vec<_>>(), ["ready"; 2]);
+
+    let sparing = setup(&system(3, "kill", &["schedule.spare=n1"]));
+    let site = site("write log", Situation::Restart, Role::Starting);
+    for Injection { fault, .. } in sequence(&sparing, site, PointAction::Kill) {
+        assert_eq!(fault.args.get("spare"), Some(&["n1"].into()), "{fault:?}");
+    }
+}
+
+#[test]
+fn rare_points_come_first_and_later_occurrences_follow() {
+    let mut setup = setup(&system(3, "kill", &[]));
+    let frequent = Reach { count: 400, is_frequent: true, ..Reach::default() };
+    setup.sites = [
+        (site("write log", Situation::Load, Role::Leader), frequent),
+        (
+            site("rename snapshot", Situation::Load, Role::Leader),
+            Reach { count: 5, ..Reach::default() },
+        ),
+    ]
+    .into();
+    let (mut tally, mut rng) = (PointTally::default(), Rng::new(1));
+    let mut next = |aim| {
+        let (_, next) = choose(&setup, &tally, aim, &setup.sequencer.actions, &mut rng).unwrap();
+        tally.cell(&next, &setup.plan).injected += 1;
+        next
+    };
+    let made: Vec<Experiment> = (0..20).map(|_| next(Aim::EverySite)).collect();
+    assert_eq!(made[0].to_string(), "kill at `rename snapshot`, during load (leader)");
+    let alike =
+        made.iter().filter(|other| (&other.site, other.action) == (&made[0].site, made[0].action));
+    let occurrences: Vec<u64> = alike.map(|experiment| experiment.nth).collect();
+    assert!(occurrences.starts_with(&[1, 2]) && (3..=5).contains(&occurrences[2]), "{made:?}");
+    assert!(made.iter().any(|experiment| experiment.reach.is_frequent));
+    assert!(next(Aim::EveryTest).reach.is_frequent);
+}
+
+#[test]
+fn a_survey_assigns_points_to_situations_and_roles() {
+    let setup = setup(&system(3, "kill", &[]));
+    let restart = setup.sequencer.provoke(&Situation::Restart, "", &mut Rng::new(1)).unwrap();
+    let schedule = Schedule::new(chain::link(vec![restart], CALM));
+    let plan = Plan { schedule, ..setup.plan.clone() };
+    let at = |ms: u64| Time(ms * 1_000_000);
+    let row = |node, point: &str, samples: &[(u64, u64)]| {
+        let sample =
+            |(nth, ms): &(u64, u64)| Sample { nth: *nth, time: at(*ms), during_start: false };
+        let (point, samples) = (point.parse().unwrap(), samples.iter().map(sample).collect());
+        PointRow { node: NodeId(node), point, count: 0, during_start: 0, samples }
+    };
+    let rows = vec![
+        row(1, "mkdir data", &[(1, 500)]),
+        row(1, "create log.#", &[(1, 2_000)]),
+        row(1, "write log.#", &[(1, 1_100), (90, 4_900), (150, 7_000)]),
+        row(1, "send peer:1", &[(1, 6_500)]),
+        row(2, "rename epoch", &[(1, 600), (2, 6_400)]),
+    ];
+    let notes = [
+        (900, Note::new(note::LEADER, ()).nodes([NodeId(1)])),
+        (1_000, Note::new(note::PHASE, "load")),
+        (5_000, Note::new("kill", ()).nodes([NodeId(2)]).fault(FaultId(0))),
+        (6_000, Note::new(note::NODE_UP, ()).nodes([NodeId(2)])),
+        (8_000, Note::new(note::PHASE, "heal")),
+        (9_000, Note::new(POINTS, PointTable { rows, omitted: 0 }.to_value())),
+    ];
+    let history =
+        History::from_events(notes.map(|(ms, note)| (at(ms), Event::Note(note)))).unwrap();
+    let observed = Observation::new(&history, &plan, &Results::default(), vec![String::new(); 3]);
+    let sites = observed.sites(&[Situation::Restart], &setup.sequencer);
+    let write = site("write log.#", Situation::Load, Role::Leader);
+    let expected = BTreeSet::from([
+        site("create log.#", Situation::Load, Role::Leader),
+        Site { opened_by: "create log.#".parse().ok(), ..write.clone() },
+        write.clone(),
+        site("rename epoch", Situation::Restart, Role::Starting),
+        site("send peer:1", Situation::Restart, Role::Peer),
+    ]);
+    assert_eq!(sites.keys().cloned().collect::<BTreeSet<_>>(), expected);
+    assert!(sites[&write].is_frequent);
+    let outside = observed.reached().into_iter().filter(|(_, during_load)| !during_load);
+    assert_eq!(
+        outside.map(|((_, point), _)| point.to_string()).collect::<Vec<_>>(),
+        ["mkdir data"]
+    );
+}

@@ -1,0 +1,251 @@
+//! [`Regression`]: makes a test of an anomaly that is small, and that fails reliably.
+//!
+//! The anomaly of a chain is caused by one of its sequences, so the suspects are run alone; that of
+//! another schedule is shrunk by `danso shrink`. Either result may show the anomaly only by chance.
+//! The test then repeats its faults, until it has failed several times in a row.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use danso_engine::progress::Interrupt;
+use danso_vocab::{Plan, codec, point};
+
+use super::finding::{self, CONFIRMATIONS, Reproducer};
+use super::points::Suspect;
+use super::{chain, trial};
+use crate::common::observer::Silent;
+use crate::plan::options::TestOptions;
+use crate::plan::spec::Spec;
+use crate::plan::{planner, settings};
+use crate::run::repeat::{Frequency, anomalies};
+use crate::shrink::rerun::write_regression;
+use crate::shrink::schedule::{Recurrence, in_milliseconds, minimize};
+
+/// How often a test has its faults: at first, and if that is not enough.
+const ROUNDS: [u32; 2] = [3, 8];
+/// The longest load of a test whose faults are repeated at fixed times.
+const MAX_LOAD: Duration = Duration::from_secs(120);
+/// The runs of a repeated sequence that confirm it. Its three rounds make up for the fewer runs.
+const CHAIN_CONFIRMATIONS: u32 = 3;
+/// The least time for one round of a sequence.
+const MIN_ROUND: Duration = Duration::from_secs(10);
+
+/// An anomaly, and where its test is to be written.
+pub(super) struct Regression {
+    /// The folder of the run that showed it; `None` if another run has led to a test already.
+    pub(super) run: Option<PathBuf>,
+    pub(super) plan: Plan,
+    /// Whether its runs can end at the first violation.
+    pub(super) live: bool,
+    /// Empty unless the plan is a chain.
+    pub(super) suspects: Vec<Suspect>,
+    /// The names of its anomalies.
+    pub(super) names: BTreeSet<String>,
+    /// The evidence, in one sentence.
+    pub(super) reason: String,
+    pub(super) test: PathBuf,
+}
+
+/// The limits of the work on one anomaly.
+pub(super) struct Effort<'a> {
+    /// A folder for this work alone.
+    pub(super) out: PathBuf,
+    /// The time to look for a smaller test.
+    pub(super) budget: Duration,
+    /// No run starts after this.
+    pub(super) deadline: Instant,
+    pub(super) interrupt: &'a Interrupt,
+}
+
+/// Whether a test has failed in every one of enough runs.
+pub(super) fn is_reliable(rate: Option<Frequency>) -> bool {
+    rate.is_some_and(|rate| rate.found == rate.of && rate.of >= CHAIN_CONFIRMATIONS)
+}
+
+impl Effort<'_> {
+    fn is_over(&self) -> bool {
+        Instant::now() >= self.deadline || self.interrupt.raised().is_some()
+    }
+}
+
+impl Regression {
+    /// Writes the test. If there is one already, only a reliable one replaces it.
+    ///
+    /// # Errors
+    /// If danso cannot start itself, or a file cannot be written.
+    pub(super) fn make(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
+        let Effort { out, budget, deadline, interrupt } = effort;
+        std::fs::create_dir_all(out)?;
+        let Some(run) = &self.run else {
+            return Ok(self.isolate(effort)?.unwrap_or_default());
+        };
+        let history = finding::shrink_history(run, out, *deadline, interrupt)?;
+        if !self.suspects.is_empty() {
+            let test = match self.isolate(effort)? {
+                Some(test) => test,
+                None => self.reinforce(&self.plan, Reproducer::default(), effort)?,
+            };
+            return Ok(Reproducer { history, ..test });
+        }
+        let mut test = finding::shrink(run, &self.test, out, *budget, *deadline, interrupt)?;
+        if !is_reliable(test.rate) && !effort.is_over() {
+            let plan = test.file.as_deref().map(read).transpose()?;
+            test = self.reinforce(plan.as_ref().unwrap_or(&self.plan), test, effort)?;
+        }
+        Ok(Reproducer { history, ..test })
+    }
+
+    /// The test that repeats the first suspect with which the anomaly recurs.
+    fn isolate(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
+        for suspect in &self.suspects {
+            let time = Duration::from_secs((suspect.took * 2).max(MIN_ROUND).as_secs());
+            let mut round = chain::select(&self.plan, &[&suspect.name], time);
+            let mut rounds = ROUNDS[0];
+            if self.recurs(&chain::repeat(&round, rounds), effort)? != Recurrence::Recurs {
+                continue;
+            }
+            let once = Frequency { found: 1, of: 1 };
+            let mut rate = self.confirm(&round, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
+            if rate.found < rate.of && !effort.is_over() {
+                let none = Frequency { found: 0, of: 0 };
+                let again = self.confirm(&round, ROUNDS[1], none, CHAIN_CONFIRMATIONS, effort)?;
+                (rounds, rate) = (ROUNDS[1], if again.of > 0 { again } else { rate });
+            }
+            if self.run.is_none() && !is_reliable(Some(rate)) {
+                return Ok(None);
+            }
+            let mut settings = None;
+            if is_reliable(Some(rate)) {
+                let smaller = self.smaller_round(&round, rounds, effort)?;
+                if let Some((plan, confirmed)) = smaller {
+                    (round, rate) = (plan, confirmed);
+                    settings = settings::described(&round);
+                }
+            }
+            let test = self.write(&chain::repeat(&round, rounds), Some(rate))?;
+            return Ok(Some(Reproducer { settings, trigger: suspect.trigger.clone(), ..test }));
+        }
+        Ok(None)
+    }
+
+    /// The smallest round that the budget allows to find, and how often the anomaly recurs with
+    /// it. `None` unless that is smaller and reliable.
+    fn smaller_round(
+        &self,
+        round: &Plan,
+        rounds: u32,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<Option<(Plan, Frequency)>> {
+        let until = Instant::now() + effort.budget;
+        let smaller = minimize(round, None, |plan| match Instant::now() < until {
+            true => self.recurs(&chain::repeat(plan, rounds), effort),
+            false => Ok(Recurrence::Over),
+        })?;
+        if smaller == *round {
+            return Ok(None);
+        }
+        let once = Frequency { found: 1, of: 1 };
+        let rate = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
+        Ok(is_reliable(Some(rate)).then_some((smaller, rate)))
+    }
+
+    /// Replaces a test by one that repeats the faults of `plan`, if the anomaly recurs more often
+    /// with that.
+    fn reinforce(
+        &self,
+        plan: &Plan,
+        mut test: Reproducer,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<Reproducer> {
+        let plan = &in_milliseconds(plan);
+        let most = (MAX_LOAD.as_millis() / plan.load.time.as_millis().max(1)) as u32;
+        let mut all = Vec::from(ROUNDS.map(|rounds| rounds.min(most).max(2)));
+        all.dedup();
+        for rounds in all {
+            let none = Frequency { found: 0, of: 0 };
+            let rate = self.confirm(plan, rounds, none, CONFIRMATIONS, effort)?;
+            // Repetition cannot make the anomaly rarer, so one recurrence is reason enough.
+            if rate.found > 0 {
+                let written = self.write(&chain::repeat(plan, rounds), Some(rate))?;
+                test = Reproducer { settings: test.settings, ..written };
+            }
+            if rate.found == rate.of {
+                break;
+            }
+        }
+        match test.file {
+            Some(_) => Ok(test),
+            None if effort.is_over() => self.write(plan, None),
+            None => self.write(plan, Some(Frequency { found: 0, of: 2 })),
+        }
+    }
+
+    /// Runs this many rounds until `rate` has `times` runs, or two of them have not shown the anomaly.
+    fn confirm(
+        &self,
+        round: &Plan,
+        rounds: u32,
+        mut rate: Frequency,
+        times: u32,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<Frequency> {
+        let plan = chain::repeat(round, rounds);
+        while rate.of < times && rate.of < rate.found + 2 {
+            match self.recurs(&plan, effort)? {
+                Recurrence::Recurs => rate.found += 1,
+                Recurrence::Gone => {}
+                Recurrence::Over => break,
+            }
+            rate.of += 1;
+        }
+        Ok(rate)
+    }
+
+    /// Runs a plan once.
+    fn recurs(&self, plan: &Plan, effort: &Effort<'_>) -> anyhow::Result<Recurrence> {
+        if effort.is_over() {
+            return Ok(Recurrence::Over);
+        }
+        let out = effort.out.join("r");
+        let ended = trial::run_plan(&unrecorded(plan), self.live, &out, effort.interrupt)?;
+        std::fs::remove_dir_all(&out)?;
+        Ok(match ended.results.as_ref().map(anomalies) {
+            Some(names) if !names.is_disjoint(&self.names) => Recurrence::Recurs,
+            _ if effort.interrupt.raised().is_some() => Recurrence::Over,
+            _ => Recurrence::Gone,
+        })
+    }
+
+    fn write(&self, plan: &Plan, rate: Option<Frequency>) -> anyhow::Result<Reproducer> {
+        let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
+        let heading = [
+            format!("{names}: {}.", self.reason),
+            match rate {
+                Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
+                None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),
+            },
+        ];
+        let plan = unrecorded(plan);
+        let file = write_regression(plan, &self.names, &self.test, &heading, &Silent)?;
+        let words = rate.map(|rate| rate.to_string()).unwrap_or_default();
+        Ok(Reproducer { file: Some(file), words, rate, ..Reproducer::default() })
+    }
+}
+
+/// The plan without the request to record points: those of its faults are recorded anyway.
+fn unrecorded(plan: &Plan) -> Plan {
+    let mut plan = plan.clone();
+    plan.target.options.remove(point::OPTION);
+    plan
+}
+
+/// The plan of a test that `danso shrink` has written.
+fn read(file: &Path) -> anyhow::Result<Plan> {
+    if file.extension().is_some_and(|extension| extension == "json") {
+        return Ok(codec::plan::read(&std::fs::read(file)?)?);
+    }
+    let test = file.to_string_lossy().into_owned();
+    let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() })?;
+    planner::draw(&spec, spec.seed.unwrap_or_default())
+}

@@ -1,0 +1,94 @@
+//! What the tests of a [`HuntedSystem`] and this machine allow a hunt to do.
+
+use danso_engine::capabilities::Need;
+use danso_engine::network::Ability;
+use danso_vocab::{Plan, Rng, Value};
+
+use super::{DEFAULT_RATE, HuntedSystem};
+use crate::common::error::usage;
+use crate::plan::parts::stored_workload;
+use crate::plan::planner;
+use crate::plan::spec::Spec;
+
+/// A rate is not lowered below this: too few operations would be at risk during a fault.
+const MIN_RATE: u32 = 50;
+
+impl HuntedSystem {
+    /// The test of a mode.
+    pub(in crate::hunt) fn spec(&self, mode: usize) -> &Spec {
+        &self.modes[mode].spec
+    }
+
+    /// The default number of nodes of a mode.
+    pub(in crate::hunt) fn usual_nodes(&self, mode: usize) -> u16 {
+        self.modes[mode].sizes[0].nodes
+    }
+
+    /// The kinds of faults that a mode tolerates with that number.
+    pub(in crate::hunt) fn usual_kinds(&self, mode: usize) -> &[String] {
+        &self.modes[mode].sizes[0].kinds
+    }
+
+    /// Whether it is one of danso's own targets.
+    pub(in crate::hunt) fn is_bundled(&self) -> bool {
+        !self.spec(0).declared
+    }
+
+    /// Whether all runs use the same nodes or machines, so that they would disturb each other.
+    pub(in crate::hunt) fn is_shared(&self) -> bool {
+        !self.is_bundled() && self.modes[0].sizes[0].capabilities.have(Need::Here).is_err()
+    }
+
+    /// Why points cannot be recorded, if they cannot.
+    pub(in crate::hunt) fn points_unavailable(&self) -> Option<String> {
+        let have = |mode| self.capabilities(mode, self.usual_nodes(mode)).have(Need::Points);
+        (0..self.modes()).find_map(|mode| have(mode).err()).map(|why| why.to_string())
+    }
+
+    /// These names of anomalies as results have them.
+    ///
+    /// # Errors
+    /// If no test can report one of them.
+    pub(in crate::hunt) fn resolve_anomalies(
+        &self,
+        names: &[String],
+    ) -> anyhow::Result<Vec<String>> {
+        let resolve = |name: &String| {
+            let mut why = String::new();
+            for mode in 0..self.modes() {
+                let (workload, params) = stored_workload(&self.draw(mode, true, &Rng::new(0))?)?;
+                match planner::expect::reported_name(name, workload, &params) {
+                    Ok(name) => return Ok(name),
+                    Err(reason) if mode == 0 => why = reason,
+                    Err(_) => {}
+                }
+            }
+            Err(usage(format!("--until: {why}")))
+        };
+        names.iter().map(resolve).collect()
+    }
+
+    /// Makes half of the faults that hold links hold one connection instead, if the network can.
+    pub(in crate::hunt) fn hold_connections(&self, mode: usize, plan: &mut Plan, rng: &mut Rng) {
+        let capabilities = self.capabilities(mode, plan.target.nodes());
+        if capabilities.have(Need::Link(Ability::HoldConnection)).is_err() {
+            return;
+        }
+        for injection in &mut plan.schedule.injections {
+            if let ("hold", Value::Map(args)) = (&*injection.fault.kind, &mut injection.fault.args)
+                && rng.chance(1, 2)
+            {
+                args.insert("connection".to_owned(), "random".into());
+                args.insert("seed".to_owned(), rng.below(1_000).cast_signed().into());
+            }
+        }
+    }
+
+    /// The rate of the test, or a half or a quarter of it unless the user has chosen it. Most of
+    /// the processor time of a run goes to operations that no fault affects.
+    pub(in crate::hunt) fn low_rate(&self, mode: usize, rng: &mut Rng) -> Option<u32> {
+        let usual = self.spec(mode).rate.unwrap_or(DEFAULT_RATE);
+        let divisor = rng.pick(&[1, 2, 2, 4]).copied().filter(|_| self.free_rate).unwrap_or(1);
+        Some((usual / divisor).max(usual.min(MIN_RATE)))
+    }
+}

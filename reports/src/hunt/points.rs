@@ -1,0 +1,218 @@
+//! [`CrashPoints`]: the points that the nodes of a hunt reached, and the faults injected at them.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use serde::Serialize;
+
+use crate::inert;
+
+/// The table of all points.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct CrashPoints {
+    /// Why points are not recorded, if they are not.
+    pub unavailable: Option<String>,
+    /// The actions that the test allows at a point.
+    pub actions: Vec<String>,
+    /// The points, by service and name.
+    pub points: Vec<CrashPoint>,
+}
+
+/// A point of one service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct CrashPoint {
+    /// The role of the nodes in the test file; empty if it has no roles.
+    pub service: String,
+    /// The kind of call and the file, as in `fsync wal/#.wal`.
+    pub point: String,
+    /// The number of runs that reached it.
+    pub runs: u32,
+    /// Whether it was reached during a load, when a fault can begin at it.
+    pub during_load: bool,
+    /// What was tried at it.
+    pub trials: Vec<PointTrials>,
+}
+
+/// The trials of one action at a point.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct PointTrials {
+    /// One of [`CrashPoints::actions`].
+    pub action: String,
+    /// What the node was, as in `leader`.
+    pub role: String,
+    /// What provoked the point, as in `restart`.
+    pub situation: String,
+    /// How often the fault was injected.
+    pub injected: u32,
+    /// How often the point was not reached again.
+    pub missed: u32,
+    /// The anomalies that followed.
+    pub anomalies: Vec<String>,
+}
+
+impl CrashPoint {
+    /// The point, with its service if it has one.
+    pub fn name(&self) -> String {
+        match self.service.as_str() {
+            "" => self.point.clone(),
+            service => format!("{service}: {}", self.point),
+        }
+    }
+
+    /// How often this action was injected at it.
+    pub fn injected(&self, action: &str) -> u32 {
+        self.trials.iter().filter(|trials| trials.action == action).map(|t| t.injected).sum()
+    }
+
+    /// Whether any fault was injected at it.
+    pub fn is_tried(&self) -> bool {
+        self.trials.iter().any(|trials| trials.injected > 0)
+    }
+
+    fn is_missed(&self) -> bool {
+        !self.is_tried() && self.trials.iter().any(|trials| trials.missed > 0)
+    }
+
+    /// What happened, in a few words.
+    pub fn result(&self) -> String {
+        let failed = self.trials.iter().filter(|trials| !trials.anomalies.is_empty());
+        let failed: BTreeSet<String> =
+            failed.map(|t| format!("{} after {}", t.anomalies.join(", "), t.action)).collect();
+        match () {
+            () if !failed.is_empty() => Vec::from_iter(failed).join("; "),
+            () if self.is_tried() => "no anomaly".to_owned(),
+            () if self.is_missed() => "not reached again".to_owned(),
+            () if self.during_load => "not tried yet".to_owned(),
+            () => "only before or after the load".to_owned(),
+        }
+    }
+
+    /// The roles and situations in which faults were injected at it.
+    fn circumstances(&self) -> String {
+        let tried = self.trials.iter().filter(|trials| trials.injected > 0);
+        let each: BTreeSet<String> = tried
+            .map(|trials| match trials.role.as_str() {
+                "any" => trials.situation.clone(),
+                role => format!("{} ({role})", trials.situation),
+            })
+            .collect();
+        Vec::from_iter(each).join(", ")
+    }
+}
+
+impl CrashPoints {
+    /// The number of points at which a fault was injected.
+    pub fn tried(&self) -> usize {
+        self.points.iter().filter(|point| point.is_tried()).count()
+    }
+
+    /// How thorough the hunt was, as in `29 of 33 crash points tried, 4 not reached again`.
+    pub fn summary(&self) -> String {
+        if let Some(why) = &self.unavailable {
+            return format!("no crash points were recorded: {why}");
+        }
+        if self.points.is_empty() {
+            return "no crash points: no node changed its data directory or wrote to a peer".into();
+        }
+        let mut words = format!("{} of {} crash points tried", self.tried(), self.points.len());
+        let missed = self.points.iter().filter(|point| point.is_missed()).count();
+        if missed > 0 {
+            words += &format!(", {missed} not reached again");
+        }
+        let outside = self.points.iter().filter(|point| !point.during_load).count();
+        if outside > 0 {
+            words += &format!(", {outside} only before or after the load");
+        }
+        if self.actions.is_empty() {
+            words += "; the options of this hunt allow no fault at a point";
+        }
+        words
+    }
+}
+
+/// The section of the page.
+pub(super) fn section(table: &CrashPoints) -> Markup {
+    let has_anomaly = |point: &CrashPoint| point.trials.iter().any(|t| !t.anomalies.is_empty());
+    let mut points: Vec<&CrashPoint> = table.points.iter().collect();
+    points.sort_by_key(|point| (!has_anomaly(point), !point.during_load));
+    html! {
+        p { strong { (inert::clip(table.summary(), 600)) } }
+        @if !points.is_empty() {
+            p {
+                "A crash point is a kind of call and its file or peer. A fault begins there before \
+                 the call takes effect. The column of each action counts its injections."
+            }
+            div .scroller tabindex="0" role="region" aria-labelledby="points-title" {
+                table {
+                    thead { tr {
+                        th scope="col" { "Point" }
+                        th .num scope="col" { "Reached in runs" }
+                        @for action in &table.actions {
+                            th .num scope="col" { (inert::clip(action, 40)) }
+                        }
+                        th scope="col" { "Result" }
+                        th scope="col" { "Tried during" }
+                    } }
+                    tbody {
+                        @for point in points {
+                            @let result = inert::clip(point.result(), 300);
+                            tr {
+                                th scope="row" { code { (inert::clip(point.name(), 200)) } }
+                                td .num { (point.runs) }
+                                @for action in &table.actions {
+                                    @let count = point.injected(action);
+                                    td .num { @if count == 0 { small { "–" } } @else { (count) } }
+                                }
+                                td {
+                                    @if has_anomaly(point) { strong { (result) } }
+                                    @else if point.is_tried() { (result) }
+                                    @else { small { (result) } }
+                                }
+                                td { small { (inert::clip(point.circumstances(), 400)) } }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_point_says_what_happened() {
+        let point = |name: &str, during_load, injected, missed, anomalies: &[&str]| CrashPoint {
+            point: name.to_owned(),
+            during_load,
+            trials: vec![PointTrials {
+                action: "kill".to_owned(),
+                injected,
+                missed,
+                anomalies: anomalies.iter().map(ToString::to_string).collect(),
+                ..PointTrials::default()
+            }],
+            ..CrashPoint::default()
+        };
+        let points = vec![
+            point("write <img>", true, 2, 1, &[]),
+            point("rename a", true, 1, 0, &["lost-element"]),
+            point("unlink a", true, 0, 2, &[]),
+            point("fsync a", true, 0, 0, &[]),
+            point("mkdir a", false, 0, 0, &[]),
+        ];
+        let table = CrashPoints { unavailable: None, actions: vec!["kill".to_owned()], points };
+        let results: Vec<String> = table.points.iter().map(CrashPoint::result).collect();
+        let outside = "only before or after the load";
+        let failed = "lost-element after kill";
+        assert_eq!(results, ["no anomaly", failed, "not reached again", "not tried yet", outside]);
+        let summary = format!("2 of 5 crash points tried, 1 not reached again, 1 {outside}");
+        assert_eq!(table.summary(), summary);
+        let page = section(&table).into_string();
+        assert!(page.find("rename a") < page.find("write &lt;img") && !page.contains("<img"));
+        let unavailable = CrashPoints { unavailable: Some("no seccomp".to_owned()), ..table };
+        assert!(unavailable.summary().ends_with("recorded: no seccomp"));
+    }
+}
