@@ -4,4 +4,5 @@ pub(crate) mod history;
 pub(crate) mod rerun;
 pub(crate) mod schedule;
 mod sequence;
+pub(crate) mod settings;
 pub(crate) mod test_file;

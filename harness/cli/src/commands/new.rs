@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
-use crate::plan::embedded;
+use crate::plan::embedded::{self, TestCopy};
 use crate::plan::spec::no_such;
 
 const TARGET: &str = include_str!("new/target.toml");
@@ -208,7 +208,7 @@ fn create_parent(path: &Path) -> anyhow::Result<()> {
 /// Copies the test of a system with its scripts. Copies of other tests may share these.
 fn copy(system: &str, name: &str) -> anyhow::Result<()> {
     let system = system.strip_suffix(".toml").unwrap_or(system);
-    let Some((test, parts)) = embedded::parts(system) else {
+    let Some(TestCopy { tests, parts }) = embedded::copy(system, name) else {
         if danso_targets::find(system).is_ok() {
             return Err(usage(format!(
                 "--from {system}: this target is built into danso and has no files; `danso list \
@@ -220,8 +220,16 @@ fn copy(system: &str, name: &str) -> anyhow::Result<()> {
         return Err(usage(format!("--from: {}", no_such("system", system, &known))));
     };
     let file = format!("{name}.toml");
-    write(&file, test.as_bytes(), 0o644)?;
-    println!("{file}: the test of {system}");
+    if let Some((taken, _)) = tests.iter().find(|(path, _)| Path::new(path).exists()) {
+        return Err(usage(format!("{taken} exists already: choose another name")));
+    }
+    for (path, text) in &tests {
+        write(path, text.as_bytes(), 0o644)?;
+        match *path == file {
+            true => println!("{path}: the test of {system}"),
+            false => println!("{path}: used by it, through `extends` or `hunt.also`"),
+        }
+    }
     for (path, contents, mode) in parts {
         let shown = path.display();
         match std::fs::read(path) {

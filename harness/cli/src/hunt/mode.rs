@@ -21,6 +21,9 @@ use crate::plan::settings::{ChosenSettings, listed};
 use crate::plan::spec::{Faults, Spec};
 use crate::run::live_check::LiveCheck;
 
+/// The kind of faults that restarts nodes with another version.
+const UPGRADE: &str = "upgrade";
+
 /// A way to use the system.
 pub(super) struct Mode {
     pub(super) spec: Spec,
@@ -38,6 +41,8 @@ pub(super) struct ClusterSize {
     pub(super) capabilities: Capabilities,
     /// The kinds of faults that the system tolerates, and that can be injected.
     pub(super) kinds: Vec<String>,
+    /// Those of them that a hunt adds because the test declares actions or versions.
+    pub(super) declared: Vec<String>,
 }
 
 impl Mode {
@@ -48,7 +53,7 @@ impl Mode {
     pub(super) fn new(test: &HuntedTest) -> anyhow::Result<Mode> {
         let spec = test.spec.clone();
         let mut mode = Mode { spec, sizes: Vec::new(), live: false, left_out: Vec::new() };
-        let parts = mode.try_settings(&Choice::new(), test.has_optional_faults)?;
+        let parts = mode.try_settings(&Choice::new(), test)?;
         mode.live = LiveCheck::from_parts(&parts, &Budget::with_defaults(&Silent)).is_ok();
         Ok(mode)
     }
@@ -61,7 +66,7 @@ impl Mode {
         for (name, setting) in &test.spec.settings {
             for value in setting.values.iter().skip(1) {
                 let choice = [(name.clone(), value.clone())].into();
-                let tried = self.try_settings(&choice, test.has_optional_faults);
+                let tried = self.try_settings(&choice, test);
                 tried.map_err(|why| usage(format!("{why} (with {})", listed(&choice))))?;
             }
         }
@@ -69,7 +74,8 @@ impl Mode {
     }
 
     /// Plans a run with these settings, and records what its number of nodes allows.
-    fn try_settings(&mut self, choice: &Choice, are_optional: bool) -> anyhow::Result<Parts> {
+    fn try_settings(&mut self, choice: &Choice, test: &HuntedTest) -> anyhow::Result<Parts> {
+        let are_optional = test.has_optional_faults;
         let mut spec = self.spec.clone();
         spec.pin(choice);
         let mut calm = spec.clone();
@@ -106,7 +112,15 @@ impl Mode {
             }
         }
         let has_kinds = !kinds.is_empty();
-        self.sizes.push(ClusterSize { nodes: count, capabilities, kinds });
+        let is_added = |kind: &&str| {
+            let is_possible = nemesis::find(kind).is_some_and(|it| available(it).is_ok());
+            let is_wanted = has_kinds && (*kind != UPGRADE || !test.has_typed_faults);
+            is_possible && is_wanted && kinds.iter().all(|known| known != kind)
+        };
+        let declared = nemesis::declared_kinds(&capabilities).into_iter().filter(is_added);
+        let declared: Vec<String> = declared.map(str::to_owned).collect();
+        kinds.extend(declared.clone());
+        self.sizes.push(ClusterSize { nodes: count, capabilities, kinds, declared });
         // If no kind is left, this says why the first one is impossible.
         planner::draw(&if has_kinds { self.spec_with(choice) } else { spec }, 0)?;
         Ok(parts)
@@ -125,6 +139,17 @@ impl Mode {
         spec.more_faults.retain(|kind| possible.contains(kind));
         if let Faults::Kinds(kinds) = &mut spec.faults {
             kinds.retain(|kind| possible.contains(kind));
+        }
+        spec
+    }
+
+    /// Adds the actions of the test to a request, and in three of four runs its upgrades.
+    pub(super) fn with_declared(&self, mut spec: Spec, rng: &mut Rng) -> Spec {
+        let declared = self.size(spec.nodes.unwrap_or_default()).declared.iter();
+        let declared = declared.filter(|kind| *kind != UPGRADE || rng.chance(3, 4)).cloned();
+        match &mut spec.faults {
+            Faults::Kinds(kinds) => kinds.extend(declared),
+            Faults::Auto | Faults::Requests(_) => spec.more_faults.extend(declared),
         }
         spec
     }

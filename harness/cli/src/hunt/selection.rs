@@ -27,6 +27,8 @@ pub(super) struct HuntedTest {
     /// Whether its kinds of faults are those of `hunt.faults`: the hunt uses those that this machine
     /// supports.
     pub(super) has_optional_faults: bool,
+    /// Whether the command line chooses the faults.
+    pub(super) has_typed_faults: bool,
 }
 
 impl HuntedTest {
@@ -38,7 +40,7 @@ impl HuntedTest {
         if matches!(spec.faults, Faults::Requests(_)) {
             spec.faults = Faults::Auto;
         }
-        HuntedTest { spec, has_optional_faults }
+        HuntedTest { spec, has_optional_faults, has_typed_faults: has_faults(options) }
     }
 }
 
@@ -148,7 +150,7 @@ fn modes(test: HuntedTest, options: &TestOptions) -> Vec<HuntedTest> {
         if i > 0 {
             spec.name = format!("{}-{}", spec.name, mode.name);
         }
-        HuntedTest { spec, has_optional_faults: false }
+        HuntedTest { spec, ..test }
     };
     target.modes.iter().enumerate().map(of).collect()
 }

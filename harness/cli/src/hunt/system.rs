@@ -178,12 +178,15 @@ impl HuntedSystem {
         let usual = self.modes[mode].spec_with(choice);
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
+        let draw = |spec| {
+            planner::draw(&self.modes[mode].with_declared(spec, &mut rng.split("declared")), seed)
+        };
         if plain {
-            return planner::draw(&usual, seed);
+            return draw(usual);
         }
         let varied = self.varied(mode, usual.clone(), &mut rng.split("load"));
         // The load may be too short for the faults that were chosen.
-        planner::draw(&varied, seed).or_else(|_| planner::draw(&usual, seed))
+        draw(varied).or_else(|_| draw(usual))
     }
 
     /// Gives a plan long faults of the leader instead of its faults; the kinds take turns. `None` if
@@ -226,8 +229,10 @@ impl HuntedSystem {
             match rng.below(4) {
                 0 => drop(spec.schedule.insert("swarm".to_owned(), true.into())),
                 1 => {
-                    let kinds = self.kinds_of(mode, spec.nodes.unwrap_or_default());
-                    spec.faults = Faults::Kinds(few(kinds, &spec.more_faults, rng));
+                    let size = self.modes[mode].size(spec.nodes.unwrap_or_default());
+                    let mut kinds = size.kinds.clone();
+                    kinds.retain(|kind| !size.declared.contains(kind));
+                    spec.faults = Faults::Kinds(few(&kinds, &spec.more_faults, rng));
                 }
                 // Sequences of faults need several kinds.
                 _ => {}

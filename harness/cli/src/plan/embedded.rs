@@ -63,14 +63,66 @@ pub(crate) fn tests() -> Vec<EmbeddedTest> {
 /// A file of a system: its path beside the test file, its contents and its mode.
 pub(crate) type EmbeddedFile = (&'static Path, &'static [u8], u32);
 
-/// The test file of a system, and the files beside it that it names: scripts come with all files of
-/// their folder, since they may use each other. `None` if there is no such system.
-pub(crate) fn parts(name: &str) -> Option<(&'static str, Vec<EmbeddedFile>)> {
-    let test = FILES.get_file(format!("{name}.toml"))?.contents_utf8()?;
-    let named = FILES.dirs().filter(|dir| test.contains(&format!("{}/", dir.path().display())));
+/// A copy of a bundled test that works in any folder.
+pub(crate) struct TestCopy {
+    /// The names and texts of its test files: the test, those that a hunt of it draws from, and
+    /// those that they extend.
+    pub(crate) tests: Vec<(String, String)>,
+    /// The files that they name. Scripts come with all files of their folder, since they may use
+    /// each other.
+    pub(crate) parts: Vec<EmbeddedFile>,
+}
+
+/// Copies the test of a system as `NAME.toml`, and the test files that it needs as
+/// `NAME.OTHER.toml`. `None` if there is no such system.
+pub(crate) fn copy(system: &str, name: &str) -> Option<TestCopy> {
+    let text = |file: &str| FILES.get_file(file)?.contents_utf8();
+    let mut files = vec![format!("{system}.toml")];
+    // The `hunt.also` of a file that is only extended has no effect.
+    for path in [&["hunt", "also"][..], &["extends"]] {
+        let mut done = 0;
+        while done < files.len() {
+            for other in named_files(text(&files[done])?, path) {
+                if !files.contains(&other) {
+                    files.push(other);
+                }
+            }
+            done += 1;
+        }
+    }
+    let new_name = |file: &String| match files.iter().position(|it| it == file) {
+        Some(0) => format!("{name}.toml"),
+        Some(_) => format!("{name}.{file}"),
+        None => file.trim_end_matches(".toml").to_owned(),
+    };
+    let mut tests = Vec::new();
+    for file in &files {
+        let old = text(file)?;
+        let named = [named_files(old, &["extends"]), named_files(old, &["hunt", "also"])].concat();
+        let rename = |text: String, other: &String| {
+            text.replace(&format!("\"{other}\""), &format!("\"{}\"", new_name(other)))
+        };
+        tests.push((new_name(file), named.iter().fold(old.to_owned(), rename)));
+    }
     let mut parts = Vec::new();
-    named.for_each(|dir| all(dir, &mut parts));
-    Some((test, parts))
+    for dir in FILES.dirs() {
+        if tests.iter().any(|(_, text)| text.contains(&format!("{}/", dir.path().display()))) {
+            all(dir, &mut parts);
+        }
+    }
+    Some(TestCopy { tests, parts })
+}
+
+/// The test files that a test names in the key with this path.
+fn named_files(test: &str, path: &[&str]) -> Vec<String> {
+    let test = toml::from_str::<toml::Table>(test).ok().map(toml::Value::Table);
+    let value = test.as_ref().and_then(|test| path.iter().try_fold(test, |it, key| it.get(*key)));
+    let names = match value {
+        Some(toml::Value::Array(names)) => names.as_slice(),
+        one => one.map(std::slice::from_ref).unwrap_or_default(),
+    };
+    let names = names.iter().filter_map(toml::Value::as_str);
+    names.filter(|name| FILES.get_file(name).is_some()).map(str::to_owned).collect()
 }
 
 fn all(dir: &'static Dir<'_>, parts: &mut Vec<EmbeddedFile>) {
@@ -90,6 +142,11 @@ pub(crate) fn unpacked(name: &str) -> Result<Option<PathBuf>, UnpackError> {
     let folder = folder();
     unpack(&folder)?;
     Ok(Some(folder.join(file)))
+}
+
+/// Whether there is a bundled test of this name, and `dir` is its folder.
+pub(crate) fn is_unpacked_in(name: &str, dir: &str) -> bool {
+    Path::new(dir) == folder() && FILES.get_file(format!("{name}.toml")).is_some()
 }
 
 /// Unpacks the files that a stored plan needs again, if their path is the one this binary uses.

@@ -184,7 +184,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     if let Some(rate) = spec.fault_ok_rate {
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }
-    let seeds = nodes.iter().map(|n| rng.split(&format!("node-{n}")).seed()).collect();
+    let seeds = node_seeds(&rng, count);
     let mut target_plan = TargetPlan { name: spec.target.clone(), options, seeds };
     spec.inspection_request().store(&mut target_plan.options);
     inspection::build(&target_plan, &*target)
@@ -212,6 +212,11 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         left_out,
         expect,
     })
+}
+
+/// The seed of each of `count` nodes.
+pub(crate) fn node_seeds(rng: &Rng, count: u16) -> Vec<u64> {
+    NodeId::all(count).iter().map(|n| rng.split(&format!("node-{n}")).seed()).collect()
 }
 
 /// The given seed, or else a random one.

@@ -10,6 +10,7 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
 use super::schedule::{Recurrence, described, in_milliseconds, minimize};
+use super::settings::{Relevance, to_defaults};
 use super::test_file;
 use crate::check::load;
 use crate::common::clock::now;
@@ -17,7 +18,7 @@ use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
-use crate::plan::headline;
+use crate::plan::{headline, settings};
 use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use crate::run::{child, stored};
 
@@ -98,12 +99,16 @@ pub(crate) fn shrink(
     let search_ends = limit.map(|limit| began + limit * 2 / 3);
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
-    let smallest = minimize(&plan, at, |plan| runner.answer(plan))?;
+    let (smallest, relevance) = runner.search(&plan, at)?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let Confirmed { plan: small, rate, folder } = runner.confirm(smallest, options.confirm)?;
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
-    let heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
+    let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
+    if let Some(settings) = relevance.described(&small) {
+        observer.message(&format!("settings    {settings}"));
+        heading.push(format!("Settings {settings}."));
+    }
     write_regression(small, &wanted, &options.test, &heading, observer)?;
     Ok(Verdict::Invalid)
 }
@@ -152,6 +157,23 @@ impl Runner<'_> {
         Ok(found > 0)
     }
 
+    /// The smallest plan, and which of its settings matter. These are tried when the schedule is
+    /// small, which makes their runs short, or else when half of the time is spent.
+    fn search(&mut self, plan: &Plan, at: Option<Duration>) -> anyhow::Result<(Plan, Relevance)> {
+        let until = self.until;
+        if !Relevance::new(plan).is_empty() {
+            self.until -= until.saturating_duration_since(Instant::now()) / 2;
+        }
+        let smaller = minimize(plan, at, |plan| self.answer(plan))?;
+        let is_unfinished = self.over().is_some();
+        self.until = until;
+        let (mut smallest, relevance) = to_defaults(&smaller, &mut |plan| self.answer(plan))?;
+        if is_unfinished {
+            smallest = minimize(&smallest, None, |plan| self.answer(plan))?;
+        }
+        Ok((smallest, relevance))
+    }
+
     fn answer(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
         if self.over().is_some() {
             return Ok(Recurrence::Over);
@@ -186,7 +208,8 @@ impl Runner<'_> {
             },
         )?;
         let hit: Vec<&Attempt> = attempts.iter().filter(|attempt| found(attempt)).collect();
-        let (what, runs) = (described(plan), attempts.len());
+        let (mut what, runs) = (described(plan), attempts.len());
+        what.extend(settings::described(plan).map(|settings| format!(", {settings}")));
         let took = since.elapsed().as_secs_f64();
         let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect();
         let recurring: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();

@@ -2,6 +2,8 @@
 //!
 //! Nothing is taken on trust: whatever is written is drawn again, and compared with the plan.
 
+mod settings;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,6 +24,8 @@ use crate::plan::{lookup, model_program, planner};
 struct TestFile {
     /// The lines before the first table.
     top: Vec<(&'static str, Value)>,
+    /// The lines of `[settings]`.
+    settings: String,
     params: BTreeMap<String, Value>,
     /// The table that has the parameters, if they describe the workload.
     workload_table: Option<&'static str>,
@@ -42,7 +46,8 @@ struct TestFile {
 /// If no test file draws it, with the reason: then the plan itself must be used.
 pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Result<String> {
     let trial = Trial { plan, path: path.with_extension("try.toml") };
-    let mut file = without_faults(plan);
+    let mut file = settings::with_settings(plan);
+    settings::extend_bundled(&mut file, plan)?;
     if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
         let file = std::path::absolute(path)?;
         *model =
@@ -66,6 +71,7 @@ pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Res
         file.faults.push((kind, args));
     }
     trial.draws(&file)?;
+    trial.leave_out_inherited(&mut file);
     trial.leave_out(&mut file, |file| &mut file.params);
     trial.leave_out(&mut file, |file| &mut file.load);
     for i in 0..file.faults.len() {
@@ -97,8 +103,11 @@ impl Trial<'_> {
     /// Fails unless this draws the plan.
     fn draws(&self, file: &TestFile) -> anyhow::Result<()> {
         let (drawn, plan) = (self.drawn(file)?, self.plan);
+        // The values of the settings are filled in; their defaults may differ.
+        let mut targets = [drawn.target.clone(), plan.target.clone()];
+        targets.iter_mut().for_each(|target| crate::plan::settings::remove(&mut target.options));
         let differs = [
-            ("the target", drawn.target != plan.target),
+            ("the target", targets[0] != targets[1]),
             ("the workload", drawn.workload != plan.workload),
             ("the load", drawn.load != plan.load),
             ("the network", (drawn.network != plan.network) || drawn.ipv6 != plan.ipv6),
@@ -341,6 +350,9 @@ fn text(file: &TestFile) -> String {
         if !table.is_empty() && (name == "load" || file.workload_table.is_none()) {
             line(name, &Value::Map(table.clone()));
         }
+    }
+    if !file.settings.is_empty() {
+        text += &format!("\n[settings]\n{}", file.settings);
     }
     if let Some(name) = file.workload_table {
         put_table(&mut text, name, &file.params);
