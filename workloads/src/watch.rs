@@ -19,7 +19,7 @@ mod writer;
 use danso_checkers::watch::Watch;
 use danso_vocab::{
     Call, Generator, NodeId, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
-    WorkerInfo, Workload,
+    Workload,
 };
 
 use self::closing::FinalWatch;
