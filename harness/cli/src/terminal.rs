@@ -5,6 +5,7 @@ pub(crate) mod github;
 pub(crate) mod hunt;
 pub(crate) mod json;
 pub(crate) mod markdown;
+pub(crate) mod points;
 mod progress;
 mod status_line;
 pub(crate) mod suite;

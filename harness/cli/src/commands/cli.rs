@@ -41,6 +41,7 @@ Examples:
   danso run raft-kv --time 60s --seed 7     the same operations and faults each time
   danso run raft-kv --bug stale-read        a planted bug: danso should find it
   danso run raft-kv --time 1h --check-live  ends at the first violation
+  danso run etcd --points                   lists the calls at which faults can begin
   danso run raft-kv --faults swarm          a random half of the faults at random intervals
   danso run raft-kv --faults kill --nodes 5 --set params.keys=2
   danso run raft-kv --json > results.json   for programs; progress goes to stderr

@@ -37,6 +37,7 @@ struct Diagnosis {
     networks: Vec<Feature>,
     isolation: Vec<Feature>,
     disks: Vec<Feature>,
+    points: Vec<Feature>,
     /// What each network backend can do to links.
     links: BTreeMap<&'static str, Vec<&'static str>>,
     /// The backend that `--network auto` selects.
@@ -96,6 +97,10 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let disks: Vec<_> = disks.map(|(name, tried)| Feature::new(name, tried.err())).collect();
     show(&section("disks", &disks));
 
+    let unavailable = Capabilities::new(Backend::None, true, Vec::new()).have(Need::Points).err();
+    let points = vec![Feature::new("seccomp notifications", unavailable)];
+    show(&section("points, for faults that begin at a system call", &points));
+
     show(&format!("\nwhat can be done to links\n{}", network::table_text()));
     let links = Backend::ALL.into_iter().map(|backend| {
         let abilities = Ability::ALL.into_iter().filter(|ability| backend.can(*ability));
@@ -105,7 +110,8 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let backend = network::choose(Choice::Auto).map_err(usage)?;
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
-    Ok(Diagnosis { machine, networks, isolation, disks, links: links.collect(), network, faults })
+    let links = links.collect();
+    Ok(Diagnosis { machine, networks, isolation, disks, points, links, network, faults })
 }
 
 fn section(title: &str, features: &[Feature]) -> String {

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use danso_engine::network::{self, Choice};
+use danso_engine::capabilities::{Capabilities, Need};
+use danso_engine::network::{self, Backend, Choice};
 use danso_engine::run_dir::RunDir;
+use danso_vocab::point::{self, PointTable};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -19,7 +21,7 @@ use crate::plan::{headline, planner};
 use crate::run::junit;
 use crate::run::launch::Launch;
 use crate::run::live_check::LiveCheck;
-use crate::terminal::{Terminal, github, json, say, summary};
+use crate::terminal::{Terminal, github, json, points, say, summary};
 
 #[derive(Args, Clone, Default)]
 pub(crate) struct RunArgs {
@@ -34,6 +36,9 @@ pub(crate) struct RunArgs {
     /// Record the sender, receiver, size and fate of messages in traffic.jsonl.
     #[arg(long)]
     pub(crate) traffic: bool,
+    /// List the file operations and writes to peers at which faults can begin.
+    #[arg(long)]
+    pub(crate) points: bool,
     /// Check during the run and end the load at the first violation. The complete history is
     /// checked again after the run.
     #[arg(long)]
@@ -51,7 +56,10 @@ pub(crate) struct RunArgs {
 /// Runs a test.
 pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let budget = args.limits.budget()?;
-    let plan = plan(&args.test.options())?;
+    let mut plan = plan(&args.test.options())?;
+    if args.points {
+        point::record(&mut plan);
+    }
     let parts = Parts::new(&plan)?;
     say!("{}", headline(&plan));
     parts.target.fits().map_err(usage)?;
@@ -61,6 +69,11 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     // Before any thread is started: a rootless network moves this process into a namespace.
     let choice: Choice = plan.network.parse().map_err(usage)?;
     let prepared = network::prepare(choice).map_err(usage)?;
+    if args.points {
+        // Points do not depend on the network.
+        let capabilities = Capabilities::for_target(Backend::None, &*parts.target);
+        capabilities.have(Need::Points).map_err(|why| usage(format!("--points: {why}")))?;
+    }
     let live_check = args.check_live.then(|| LiveCheck::from_parts(&parts, &budget)).transpose()?;
     let interrupt = signals::listen()?;
     let mut ended = Launch {
@@ -77,6 +90,9 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         observer: &Terminal,
     }
     .run(&prepared)?;
+    if let Some(table) = PointTable::from_history(&ended.loaded.history).filter(|_| args.points) {
+        points::print(&table);
+    }
     summary::print(&ended.loaded, &ended.results);
     ended.ensure_complete()?;
     say!("report      {}", ended.run_dir.report().display());

@@ -236,10 +236,13 @@ fn lists_have_all_details() {
 fn the_doctor_gives_the_same_answers_as_in_text() {
     let dir = tempfile::tempdir().unwrap();
     let diagnosis = document(&danso(dir.path(), &["doctor", "--json"]), 0);
-    let features =
-        ["networks[]", "isolation[]", "disks[]", "faults[]"].map(|path| (path, "Features"));
+    let features = ["networks[]", "isolation[]", "disks[]", "points[]", "faults[]"]
+        .map(|path| (path, "Features"));
     let unseen = documented(&diagnosis, &nested("doctor", &features));
-    assert_eq!(unseen, ["networks[].about", "isolation[].about", "disks[].about"]);
+    assert_eq!(
+        unseen,
+        ["networks[].about", "isolation[].about", "disks[].about", "points[].about"]
+    );
     let text = danso(dir.path(), &["doctor"]);
     for fault in diagnosis["faults"].as_array().unwrap() {
         let answer = if fault["available"] == true { "yes" } else { "no" };
