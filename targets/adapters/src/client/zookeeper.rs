@@ -61,13 +61,14 @@ struct ZooKeeperConfig {
     #[serde(default)]
     #[schemars(extend("default" = "local", "examples" = ["sync"]))]
     reads: ReadMode,
-    /// The znode of a key. With `children`, the default is `/set`.
+    /// The znode of a key. For a set, the default is `/set`.
     #[schemars(extend("default" = "/{key}", "examples" = ["/test-{key}"]))]
     path: Option<String>,
-    /// Whether the znode is a set: `add` creates a child, and `read` lists the children.
+    /// What a znode is: a `register`, a `set` whose elements are its children, or the ephemeral
+    /// znode of a `lease`, which is a session.
     #[serde(default)]
-    #[schemars(extend("default" = false, "examples" = [true]))]
-    children: bool,
+    #[schemars(extend("default" = "register", "examples" = ["set"]))]
+    object: Object,
     /// Whether registers support `delete`. A `cas` then also checks that no znode was deleted
     /// since it read the value.
     #[serde(default)]
@@ -94,10 +95,21 @@ enum ReadMode {
     Write,
 }
 
+/// What a znode represents.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+enum Object {
+    #[default]
+    Register,
+    Set,
+    Lease,
+}
+
 struct ZooKeeper {
     reads: ReadMode,
     path: Template,
-    children: bool,
+    object: Object,
     deletes: bool,
     port: Option<u16>,
     tls: Option<Connector>,
@@ -106,33 +118,32 @@ struct ZooKeeper {
 impl ZooKeeper {
     fn new(table: &Value, settings: &Settings) -> Result<ZooKeeper, ConfigError> {
         let table: ZooKeeperConfig = config::parse(table)?;
-        let usual = if table.children { "/set" } else { "/{key}" };
+        let usual = if table.object == Object::Set { "/set" } else { "/{key}" };
         let path = table.path.unwrap_or_else(|| usual.to_owned());
         let wrong = |why: String| ConfigError::new(why).at("path");
         if !path.starts_with('/') {
             return Err(wrong(format!("`{path}`: a path begins with a slash, as in /{{key}}")));
         }
-        if table.children && table.deletes {
-            let why = "`deletes` applies to registers: remove it or `children`";
+        if table.object != Object::Register && table.deletes {
+            let why = "`deletes` applies to registers: remove it or `object`";
             return Err(ConfigError::new(why).at("deletes"));
         }
         let path = op::template(&path, &|_| false).map_err(wrong)?;
         let tls = table.tls.connector(&split_settings(settings).0)?;
-        let ZooKeeperConfig { reads, children, deletes, port, .. } = table;
-        Ok(ZooKeeper { reads, path, children, deletes, port, tls })
+        let ZooKeeperConfig { reads, object, deletes, port, .. } = table;
+        Ok(ZooKeeper { reads, path, object, deletes, port, tls })
     }
 }
 
 impl ClientProtocol for ZooKeeper {
     fn supported_ops(&self) -> Option<Vec<String>> {
         let mut ops = vec!["read"];
-        if self.children {
-            ops.push("add");
-        } else {
-            ops.extend(["write", "cas"]);
-            ops.extend(self.deletes.then_some("delete"));
-            ops.extend(lease::OPS);
+        match self.object {
+            Object::Register => ops.extend(["write", "cas"]),
+            Object::Set => ops.push("add"),
+            Object::Lease => ops.extend(lease::OPS),
         }
+        ops.extend(self.deletes.then_some("delete"));
         Some(ops.into_iter().map(str::to_owned).collect())
     }
 
@@ -142,7 +153,7 @@ impl ClientProtocol for ZooKeeper {
             address: address.unwrap_or_default(),
             path: self.path.clone(),
             reads: self.reads,
-            children: self.children,
+            object: self.object,
             deletes: self.deletes,
             tls: self.tls.clone(),
             cluster,
@@ -155,7 +166,7 @@ struct Connection {
     address: String,
     path: Template,
     reads: ReadMode,
-    children: bool,
+    object: Object,
     deletes: bool,
     tls: Option<Connector>,
     cluster: ClusterView,
@@ -182,8 +193,8 @@ impl Client for Connection {
                 Err(why) => return Outcome::Fail(why.into()),
             };
             let done = match &*call.f {
-                "read" if self.children => session.elements(&path, self.reads).await,
-                "add" if self.children => session.add(&path, &call.arg).await,
+                "read" if self.object == Object::Set => session.elements(&path, self.reads).await,
+                "add" => session.add(&path, &call.arg).await,
                 "read" => session.read(&path, self.reads).await,
                 "write" => session.write(&path, &call.arg).await,
                 "cas" => session.cas(&path, &call.arg, self.deletes).await,

@@ -165,7 +165,7 @@ async fn deletes() {
 
 #[tokio::test]
 async fn sets() {
-    let outcome = |call, lines| outcome_with(("children", true.into()), call, lines);
+    let outcome = |call, lines| outcome_with(("object", "set".into()), call, lines);
     let create = |number, error| response(number, CREATE, error, &[]);
     let lines = vec![welcome(9_000), create(1, NO_NODE), create(2, NODE_EXISTS), create(3, 0)];
     assert_eq!(outcome(Call::new("add", 7), lines).await, Outcome::Ok(Value::Nil));
