@@ -36,6 +36,7 @@ impl HuntedTest {
         // Whatever the file expects of its own schedule.
         spec.verdict = Verdict::Valid;
         spec.anomalies.clear();
+        spec.choose_hunt_settings();
         let has_optional_faults = !has_faults(options) && spec.choose_hunt_faults();
         if matches!(spec.faults, Faults::Requests(_)) {
             spec.faults = Faults::Auto;

@@ -52,6 +52,7 @@ impl Spec {
         let mut file = merged.tables()?;
         let MergedFile { places, target_file, own_settings, .. } = merged;
         let settings = std::mem::take(&mut file.settings);
+        let hunt_settings = std::mem::take(&mut file.hunt.settings);
         let stem = Path::new(path).file_stem().map(|s| s.to_string_lossy().into_owned());
         let mut spec = Spec::bundled("");
         spec.name = stem.unwrap_or_default();
@@ -66,6 +67,7 @@ impl Spec {
         spec.take_target_assertions();
         spec.take(file)?;
         spec.take_settings(&settings, &own_settings)?;
+        spec.take_hunt_settings(&hunt_settings)?;
         Ok(spec)
     }
 
@@ -86,7 +88,8 @@ impl Spec {
             let file = &typed.file;
             return Err(usage(format!("{file}: set one field at a time, as in target.nodes=5")));
         }
-        if file.extends.is_some() || !file.without.is_empty() || !file.settings.is_empty() {
+        let has_settings = !file.settings.is_empty() || !file.hunt.settings.is_empty();
+        if file.extends.is_some() || !file.without.is_empty() || has_settings {
             let why = "only a test file can say this; for a setting write settings.NAME=VALUE";
             return Err(usage(format!("{}: {why}", typed.file)));
         }

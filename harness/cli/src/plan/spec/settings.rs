@@ -22,6 +22,14 @@ pub(crate) struct Setting {
     default: Value,
     /// What a hunt draws from; never empty. A single run uses the first.
     pub(crate) values: Vec<Value>,
+    /// The values of `hunt.settings`, unless the command line gives others.
+    of_hunts: Option<Vec<Value>>,
+}
+
+impl Setting {
+    fn new(values: Vec<Value>) -> Setting {
+        Setting { default: values[0].clone(), values, of_hunts: None }
+    }
 }
 
 impl Spec {
@@ -34,7 +42,7 @@ impl Spec {
     ) -> anyhow::Result<()> {
         for (name, values) in table {
             let values = parse(name, values).map_err(|m| self.mistaken(m, &["settings", name]))?;
-            self.settings.insert(name.clone(), Setting { default: values[0].clone(), values });
+            self.settings.insert(name.clone(), Setting::new(values));
         }
         if let Some(first) = self.settings.get(NODES).map(|nodes| nodes.default.clone())
             && self.nodes.take().is_some_and(|nodes| first.int() != Some(nodes.into()))
@@ -57,6 +65,31 @@ impl Spec {
         Ok(())
     }
 
+    /// Applies `hunt.settings`, after `[settings]`.
+    pub(super) fn take_hunt_settings(&mut self, table: &toml::Table) -> anyhow::Result<()> {
+        for (name, values) in table {
+            let path = ["hunt", "settings", name];
+            let values = parse(name, values).map_err(|m| self.mistaken(m, &path))?;
+            let Some(known) = self.settings.get_mut(name) else {
+                let why = format!("[settings] has no `{name}`: list its default there");
+                return Err(self.blame(Some(setting(&path)), &why));
+            };
+            known.of_hunts = Some(values);
+        }
+        Ok(())
+    }
+
+    /// Replaces the values of settings, and their defaults, by those of `hunt.settings`.
+    pub(crate) fn choose_hunt_settings(&mut self) {
+        for (name, setting) in &mut self.settings {
+            let Some(values) = setting.of_hunts.take() else { continue };
+            *setting = Setting::new(values);
+            if name == NODES {
+                self.nodes = node_count(&setting.default);
+            }
+        }
+    }
+
     /// Applies `--set settings.NAME=VALUE`. A list replaces the values, as in the file.
     ///
     /// # Errors
@@ -65,14 +98,15 @@ impl Spec {
         let values = parse(name, values).map_err(|mistake| mistake.why)?;
         if name == NODES {
             let default = self.nodes.take().map_or(values[0].clone(), |n| Value::Int(n.into()));
-            self.settings.entry(name.to_owned()).or_insert(Setting { default, values: Vec::new() });
+            self.settings.entry(name.to_owned()).or_insert(Setting::new(vec![default]));
         }
         let known: Vec<&str> = self.settings.keys().map(String::as_str).collect();
         let unknown = match known.is_empty() {
             true => "the test has no table [settings]".to_owned(),
             false => no_such("setting", name, &known),
         };
-        self.settings.get_mut(name).ok_or(unknown)?.values = values;
+        let setting = self.settings.get_mut(name).ok_or(unknown)?;
+        (setting.values, setting.of_hunts) = (values, None);
         Ok(())
     }
 
@@ -97,7 +131,8 @@ impl Spec {
             }
             for placeholder in placeholders(&template.text, &choice) {
                 let name = setting_of(&placeholder);
-                for value in &self.settings[name].values {
+                let Setting { values, of_hunts, .. } = &self.settings[name];
+                for value in values.iter().chain(of_hunts.iter().flatten()) {
                     let one = [(name.to_owned(), value.clone())].into();
                     fill::text_of(&placeholder, &one).map_err(|why| blame(&why))?;
                 }
@@ -115,7 +150,7 @@ impl Spec {
     pub(crate) fn pin(&mut self, values: &Choice) {
         for (name, value) in values {
             let Some(setting) = self.settings.get_mut(name) else { continue };
-            setting.values = vec![value.clone()];
+            (setting.values, setting.of_hunts) = (vec![value.clone()], None);
             if name == NODES {
                 self.nodes = node_count(value);
             }

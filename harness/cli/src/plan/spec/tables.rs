@@ -117,6 +117,11 @@ pub(super) struct HuntTable {
     /// those that the machine supports. Default: the kinds in `faults`, or else `auto`.
     #[schemars(example = &"kill,pause,power-failure")]
     pub(super) faults: Option<String>,
+    /// Values that replace those of `[settings]` in a hunt, for a test that tolerates these faults
+    /// only with other values than its default.
+    #[serde(default)]
+    #[schemars(with = "AnyTable", example = json!({ "failover": [false] }))]
+    pub(super) settings: toml::Table,
 }
 
 /// The clients and their pace.
