@@ -1,5 +1,6 @@
 #!/bin/sh
-# Watches PostgreSQL nodes and promotes a standby when no primary has answered for two seconds:
+# Watches PostgreSQL nodes and promotes a standby when no primary has answered for two seconds,
+# or for $PROMOTE_AFTER:
 #
 #     monitor.sh PORT IP IP
 #
@@ -22,7 +23,7 @@ while sleep 0.3; do
     done
     if [ -n "$primary" ]; then
         seen=$(now)
-    elif [ -n "$standby" ] && [ "$seen" -gt 0 ] && [ $(($(now) - seen)) -gt 2 ]; then
+    elif [ -n "$standby" ] && [ "$seen" -gt 0 ] && [ $(($(now) - seen)) -gt "${PROMOTE_AFTER-2}" ]; then
         echo "monitor.sh: no primary since $seen: promoting $standby"
         ask "$standby" 'SELECT pg_promote(false)'
         seen=$(now)

@@ -9,7 +9,9 @@
 set -u
 home=$1 name=$2 ip=$3 port=$4 peer=$5 sync=${6-}
 data=$home/db
-bin=$(ls -d /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+# The server in $PATH, or else Debian's newest.
+server=$(command -v postgres || ls -d /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)
+bin=$(dirname "$(readlink -f "$server")")
 say() { echo "node.sh: $*" >&2; }
 
 # An answer to SQL from a node, or nothing within a second.
@@ -28,7 +30,8 @@ complete() {
 
 found() {
     rm -rf "$data"
-    "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync >/dev/null || exit 1
+    "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync ${INITDB_OPTIONS-} \
+        >/dev/null || exit 1
     {
         echo "host all all all trust"
         echo "host replication all all trust"
@@ -41,6 +44,7 @@ synchronous_standby_names = '$sync'
 wal_sender_timeout = 5s
 wal_receiver_timeout = 5s
 wal_retrieve_retry_interval = 500ms
+${POSTGRESQL_CONF-}
 CONF
     complete || exit 1
 }

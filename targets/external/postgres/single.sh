@@ -6,13 +6,16 @@ set -eu
 home=$1 ip=$2 port=$3
 shift 3
 data=$home/db
-bin=$(ls -d /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+# The server in $PATH, or else Debian's newest.
+server=$(command -v postgres || ls -d /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)
+bin=$(dirname "$(readlink -f "$server")")
 if [ ! -e "$home/made" ]; then
     rm -rf "$data"
-    "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync >/dev/null
+    "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync ${INITDB_OPTIONS-} >/dev/null
     cat >>"$data/postgresql.conf" <<CONF
 unix_socket_directories = ''
 shared_buffers = 32MB
+${POSTGRESQL_CONF-}
 CONF
     echo "host all all all trust" >>"$data/pg_hba.conf"
     "$bin/initdb" -D "$data" --sync-only >/dev/null

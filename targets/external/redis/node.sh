@@ -6,7 +6,8 @@
 # primary's replicas sentinels hear every 10 s, so they are started when there are some.
 set -eu
 if [ ! -e redis.conf ]; then
-    cp "$2/redis.conf" .
+    cat "$2/redis.conf" "$2/replica.conf" >redis.conf
+    if redis-server --version | grep -q Valkey; then cat "$2/valkey.conf" >>redis.conf; fi
     [ "$1" = 1 ] || echo "replicaof $3 $4" >>redis.conf
 fi
 (
