@@ -38,8 +38,10 @@ const TIME_PER_SITUATION: Duration = Duration::from_secs(20);
 /// How long a chain should take. A longer one saves starts of clusters, but an anomaly that only the
 /// closing operations show is found later and has more possible causes.
 const CHAIN_TIME: Duration = Duration::from_secs(25);
-/// The bounds of the number of its experiments. The first chain is the shortest.
+/// The bounds of the number of its experiments.
 const CHAIN_LENGTH: (u32, u32) = (3, 10);
+/// The least time that the follow-ups of a crash take.
+const FOLLOW_UP_TIME: Duration = Duration::from_secs(1);
 /// The aims of successive experiments.
 const AIMS: [Aim; 5] =
     [Aim::EverySite, Aim::EverySite, Aim::EveryTest, Aim::EverySite, Aim::EveryTest];
@@ -109,8 +111,6 @@ pub(super) struct Enumeration {
     /// The number of runs of experiments, and that of their experiments.
     chains: usize,
     chosen: usize,
-    /// The mean time of an experiment.
-    pace: Duration,
     /// The value of the best experiment at the last choice.
     best: f64,
     /// The time to replace a leader, as it was measured.
@@ -132,7 +132,6 @@ impl Enumeration {
             spent: Default::default(),
             chains: 0,
             chosen: 0,
-            pace: CHAIN_TIME / CHAIN_LENGTH.0,
             best: f64::MAX,
             recovery: Duration::ZERO,
         }
@@ -256,13 +255,15 @@ impl Enumeration {
         let fails = |action: &PointAction| *action == PointAction::FailCall;
         let mut actions = setup.sequencer.actions.clone();
         actions.retain(|action| fails(action) == fails(&first.action));
-        let length = (CHAIN_TIME.as_millis() / self.pace.as_millis().max(1)) as u32;
+        let length = (CHAIN_TIME.as_millis() / setup.pace.as_millis().max(1)) as u32;
         let length = if fails(&first.action) { length / 2 } else { length };
         let (mut sequences, mut experiments, mut next) = (Vec::new(), Vec::new(), Some(first));
         let points = points_of(tally);
         for _ in 0..length.clamp(CHAIN_LENGTH.0, CHAIN_LENGTH.1) {
             let mut best = |aim: Aim| choose(setup, tally, aim, &actions, rng);
-            let aim = AIMS[self.chosen % AIMS.len()];
+            // A short hunt should at least try the rare points.
+            let aim =
+                if self.chains == 0 { Aim::EverySite } else { AIMS[self.chosen % AIMS.len()] };
             let later = || best(aim).or_else(|| best(Aim::EverySite)).map(|(_, next)| next);
             let Some(experiment) = next.take().or_else(later) else { break };
             self.chosen += 1;
@@ -376,6 +377,9 @@ impl Enumeration {
         let mut setup = purpose.setup.map(|index| &mut self.setups[index]);
         if let (Some(setup), Some(situations)) = (&mut setup, &purpose.survey) {
             setup.sites = observed.sites(situations, &setup.sequencer);
+            // An experiment adds a crash and its follow-ups to a situation.
+            let situations = observed.sequences.len().max(1) as u32;
+            setup.pace = took.saturating_sub(CALM) / situations + FOLLOW_UP_TIME;
             self.surveying -= 1;
             self.spent.0 = (self.spent.0 + took).saturating_sub(CHAIN_TIME);
         } else if purpose.is_enumeration() {
@@ -403,7 +407,7 @@ impl Enumeration {
         if !anomalies.is_empty() || made == 0 && purpose.survey.is_none() {
             setup.setbacks += 1;
         } else if made > 0 {
-            self.pace = (self.pace + took * 2 / made) / 3;
+            setup.pace = (setup.pace + took / made) / 2;
         }
     }
 }

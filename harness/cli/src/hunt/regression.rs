@@ -16,11 +16,12 @@ use super::points::Suspect;
 use super::{chain, trial};
 use crate::common::observer::Silent;
 use crate::plan::options::TestOptions;
+use crate::plan::planner;
 use crate::plan::spec::Spec;
-use crate::plan::{planner, settings};
 use crate::run::repeat::{Frequency, anomalies};
 use crate::shrink::rerun::write_regression;
 use crate::shrink::schedule::{Recurrence, in_milliseconds, minimize};
+use crate::shrink::settings::{Relevance, to_defaults};
 
 /// How often a test has its faults: at first, and if that is not enough.
 const ROUNDS: [u32; 2] = [3, 8];
@@ -115,39 +116,40 @@ impl Regression {
             if self.run.is_none() && !is_reliable(Some(rate)) {
                 return Ok(None);
             }
-            let mut settings = None;
+            let mut relevance = Relevance::new(&round);
             if is_reliable(Some(rate)) {
-                let smaller = self.smaller_round(&round, rounds, effort)?;
-                if let Some((plan, confirmed)) = smaller {
-                    (round, rate) = (plan, confirmed);
-                    settings = settings::described(&round);
-                }
+                (round, rate, relevance) = self.smaller_round((round, rate), rounds, effort)?;
             }
-            let test = self.write(&chain::repeat(&round, rounds), Some(rate))?;
-            return Ok(Some(Reproducer { settings, trigger: suspect.trigger.clone(), ..test }));
+            let settings = relevance.described(&round);
+            let test = self.write(&chain::repeat(&round, rounds), Some(rate), settings)?;
+            return Ok(Some(Reproducer { trigger: suspect.trigger.clone(), ..test }));
         }
         Ok(None)
     }
 
-    /// The smallest round that the budget allows to find, and how often the anomaly recurs with
-    /// it. `None` unless that is smaller and reliable.
+    /// The smallest reliable round that the budget allows to find, how often the anomaly recurs with
+    /// it, and which settings matter.
     fn smaller_round(
         &self,
-        round: &Plan,
+        (round, rate): (Plan, Frequency),
         rounds: u32,
         effort: &Effort<'_>,
-    ) -> anyhow::Result<Option<(Plan, Frequency)>> {
+    ) -> anyhow::Result<(Plan, Frequency, Relevance)> {
         let until = Instant::now() + effort.budget;
-        let smaller = minimize(round, None, |plan| match Instant::now() < until {
+        let mut recurs = |plan: &Plan| match Instant::now() < until {
             true => self.recurs(&chain::repeat(plan, rounds), effort),
             false => Ok(Recurrence::Over),
-        })?;
-        if smaller == *round {
-            return Ok(None);
+        };
+        let (usual, relevance) = to_defaults(&round, &mut recurs)?;
+        let smaller = minimize(&usual, None, recurs)?;
+        if smaller != round {
+            let once = Frequency { found: 1, of: 1 };
+            let again = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS + 1, effort)?;
+            if is_reliable(Some(again)) {
+                return Ok((smaller, again, relevance));
+            }
         }
-        let once = Frequency { found: 1, of: 1 };
-        let rate = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
-        Ok(is_reliable(Some(rate)).then_some((smaller, rate)))
+        Ok((round, rate, relevance))
     }
 
     /// Replaces a test by one that repeats the faults of `plan`, if the anomaly recurs more often
@@ -167,8 +169,7 @@ impl Regression {
             let rate = self.confirm(plan, rounds, none, CONFIRMATIONS, effort)?;
             // Repetition cannot make the anomaly rarer, so one recurrence is reason enough.
             if rate.found > 0 {
-                let written = self.write(&chain::repeat(plan, rounds), Some(rate))?;
-                test = Reproducer { settings: test.settings, ..written };
+                test = self.write(&chain::repeat(plan, rounds), Some(rate), test.settings)?;
             }
             if rate.found == rate.of {
                 break;
@@ -176,8 +177,8 @@ impl Regression {
         }
         match test.file {
             Some(_) => Ok(test),
-            None if effort.is_over() => self.write(plan, None),
-            None => self.write(plan, Some(Frequency { found: 0, of: 2 })),
+            None if effort.is_over() => self.write(plan, None, None),
+            None => self.write(plan, Some(Frequency { found: 0, of: 2 }), None),
         }
     }
 
@@ -217,19 +218,25 @@ impl Regression {
         })
     }
 
-    fn write(&self, plan: &Plan, rate: Option<Frequency>) -> anyhow::Result<Reproducer> {
+    fn write(
+        &self,
+        plan: &Plan,
+        rate: Option<Frequency>,
+        settings: Option<String>,
+    ) -> anyhow::Result<Reproducer> {
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
-        let heading = [
+        let mut heading = vec![
             format!("{names}: {}.", self.reason),
             match rate {
                 Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),
             },
         ];
+        heading.extend(settings.iter().map(|line| format!("Settings {line}.")));
         let plan = unrecorded(plan);
         let file = write_regression(plan, &self.names, &self.test, &heading, &Silent)?;
         let words = rate.map(|rate| rate.to_string()).unwrap_or_default();
-        Ok(Reproducer { file: Some(file), words, rate, ..Reproducer::default() })
+        Ok(Reproducer { file: Some(file), words, rate, settings, ..Reproducer::default() })
     }
 }
 

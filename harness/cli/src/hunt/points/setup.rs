@@ -1,6 +1,7 @@
 //! [`Setup`]: a test with its settings and its rate, and the sites that it reaches.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use danso_vocab::point::Point;
 use danso_vocab::{Plan, Rng, Schedule};
@@ -28,6 +29,8 @@ pub(super) struct Setup {
     misses: BTreeMap<Site, u32>,
     /// The number of its runs that ended with an anomaly, or without any experiment.
     pub(super) setbacks: u32,
+    /// The mean time of an experiment.
+    pub(super) pace: Duration,
 }
 
 impl Setup {
@@ -83,7 +86,8 @@ impl Setup {
         let kinds = system.kinds_of(mode, plan.target.nodes());
         let sequencer = Sequencer::new(&plan, system.spec(mode), kinds)?;
         let (sites, misses) = Default::default();
-        let setup = Setup { mode, plan, sequencer, sites, misses, setbacks: 0 };
+        let setup =
+            Setup { mode, plan, sequencer, sites, misses, setbacks: 0, pace: Duration::ZERO };
         Ok(Some(setup).filter(|setup| !setup.sequencer.actions.is_empty()))
     }
 
