@@ -141,11 +141,11 @@ fn mistakes_name_their_line_and_their_fix() {
 fn a_plan_shows_points_and_repeats_follow_ups() {
     let dir = tempfile::tempdir().unwrap();
     let faults = [
-        ("pause", "after = 'a', nodes = 'others', delay = '1s'"),
         (
             "kill",
             "point = 'fdatasync wal/12.wal', nth = 2, hold = '50ms', at = ['1s', '4s'], label = 'a'",
         ),
+        ("pause", "after = 'a', nodes = 'others', delay = '1s'"),
     ];
     write(dir.path(), "[target]\nkind = 'raft-kv'\n", &faults);
     danso(dir.path(), &["plan", "t.toml"])

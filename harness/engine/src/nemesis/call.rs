@@ -113,9 +113,13 @@ impl Nemesis {
         let stops = self.kind == "stop" || fault.args.get("how") == Some(&"stop".into());
         let kills_later = ["crash-loop", "kill-on-start", "restart-rolling"].contains(&self.kind);
         if !is_affected || !(stops || kills_later) {
-            let injected = inject(cluster.clone(), nodes).await;
-            drop(hit);
-            return injected;
+            let active = inject(cluster.clone(), nodes).await?;
+            // The kernel would complete the call of a paused process.
+            let hit = hit.filter(|_| is_affected && self.kind == "pause");
+            return Ok(Active::new(active.nodes.clone(), active.detail.clone(), async move {
+                drop(hit);
+                active.heal().await
+            }));
         }
         let watched = cluster.clone();
         task::spawn(async move {

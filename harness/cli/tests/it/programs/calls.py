@@ -6,7 +6,6 @@ import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 beats = 0
 
@@ -46,7 +45,7 @@ class Handler(BaseHTTPRequestHandler):
 
 os.chdir(sys.argv[2])
 say(started=True)
-Path("opened").touch()
+os.close(os.open("opened", os.O_CREAT))
 say(opened=True)
 threading.Thread(target=beat).start()
 threading.Thread(target=sync, args=("log",)).start()
