@@ -73,3 +73,47 @@ pub(super) fn ending_load(injections: &[Injection]) -> Option<Vec<Injection>> {
     Trigger { ends_load: true, ..triggers[last].clone() }.store(&mut ending[last].fault);
     Some(ending)
 }
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::{Fault, FaultId, Nodes, Start, Time, Value};
+
+    use super::*;
+
+    /// Injections with these labels, each after the given one.
+    fn injections(all: &[(&str, Option<(&str, When)>)]) -> Vec<Injection> {
+        let injection = |(label, after): &(&str, Option<(&str, When)>)| {
+            let args = Value::from_entries([]);
+            let mut fault = Fault { kind: (*label).to_owned().into(), nodes: Nodes::Speaker, args };
+            let after = after.map(|(label, when)| (label.to_owned(), when));
+            let (ends_load, label) = (*label == "c", Some((*label).to_owned()));
+            Trigger { label, after, ends_load, ..Trigger::default() }.store(&mut fault);
+            Injection { id: FaultId(0), fault, start: Start::At(Time::ZERO), lasts: Duration::ZERO }
+        };
+        all.iter().map(injection).collect()
+    }
+
+    #[test]
+    fn follow_ups_go_with_their_fault_and_later_sequences_move_up() {
+        let all = injections(&[
+            ("a", None),
+            ("b", Some(("a", When::Finished))),
+            ("b2", Some(("b", When::Injected))),
+            ("b3", Some(("b2", When::Ready))),
+            ("c", Some(("b", When::Finished))),
+        ]);
+        let left = |removed| {
+            let words = |injection: &Injection| {
+                let Trigger { after, ends_load, .. } = Trigger::from_fault(&injection.fault);
+                let after = after.map_or_else(String::new, |(label, _)| format!("<{label}"));
+                format!("{}{after}{}", injection.fault.kind, if ends_load { "." } else { "" })
+            };
+            without(&all, removed).iter().map(words).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(left(1..2), "a c<a.");
+        assert_eq!(left(0..2), "c.");
+        assert_eq!(left(2..3), "a b<a c<b.");
+        assert_eq!(left(4..5), "a b<a. b2<b b3<b2");
+        assert_eq!(left(1..5), "a.");
+    }
+}

@@ -71,7 +71,7 @@ pub(super) fn judge(
             match run.not_recovered(node, time) {
                 Some(anomaly) => anomalies.push(anomaly),
                 // A node that has exited has an anomaly or a finding of its own.
-                None if run.last_turn(node, time).is_some_and(|(_, n)| n.f != note::NODE_UP) => {}
+                None if run.has_exited(node, time) => {}
                 None => doubts.push(format!(
                     "{node} may not have recovered from its crash: {}",
                     note.value.str().unwrap_or_default()
@@ -120,8 +120,10 @@ impl Run<'_> {
         own.map(|(_, time, note)| (time, note))
     }
 
-    fn last_turn(&self, node: NodeId, time: Time) -> Option<(Time, &Note)> {
-        self.turns(node, time).last()
+    /// Whether `node` had exited on its own between its last crash and `time`.
+    fn has_exited(&self, node: NodeId, time: Time) -> bool {
+        let ends = self.turns(node, time).filter(|(_, note)| note.f != note::NODE_UP);
+        ends.last().is_some_and(|(_, note)| note.f != note::NODE_DOWN)
     }
 
     /// The times at which `node` started, until `time`.
@@ -262,7 +264,10 @@ impl Run<'_> {
             );
             return Some(anomaly(NOT_RECOVERED, because, text(stuck, "output")));
         }
-        let turns: Vec<_> = self.turns(node, time).collect();
+        // The closing operations leave time for more attempts. Then all nodes are stopped.
+        let is_end = |n: &Note| n.f == note::PHASE && n.value.str() == Some("end");
+        let end = self.history.notes().find(|(_, _, note)| is_end(note));
+        let turns: Vec<_> = self.turns(node, end.map_or(time, |(_, end, _)| end)).collect();
         let crash = turns.iter().rposition(|(_, note)| note.f == note::NODE_DOWN)?;
         let exits: Vec<_> = turns[crash..].iter().filter(|(_, n)| n.f == NODE_EXITED).collect();
         let (_, last) = exits.last()?;
@@ -276,3 +281,6 @@ impl Run<'_> {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,6 @@
 //! The faults of a run: when each was in force, and whether it had an effect.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis::{self, Trigger};
 use danso_vocab::event::note;
@@ -18,9 +18,12 @@ pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
             notes.entry(id).or_default().push((time, note));
         }
     }
+    let labels = notes.values().flatten().filter_map(|(_, note)| note.value.get("label")?.str());
+    let injected: BTreeSet<_> = labels.collect();
     let table = PointTable::from_history(history);
-    let report =
-        |i: &Injection| report(history, i, notes.get(&i.id).map_or(&[][..], |n| n), table.as_ref());
+    let report = |i: &Injection| {
+        report(history, i, notes.get(&i.id).map_or(&[][..], |n| n), table.as_ref(), &injected)
+    };
     plan.schedule.injections.iter().map(report).collect()
 }
 
@@ -29,6 +32,7 @@ fn report(
     injection: &Injection,
     notes: &[(Time, &Note)],
     table: Option<&PointTable>,
+    injected: &BTreeSet<&str>,
 ) -> FaultReport {
     let trigger = Trigger::from_fault(&injection.fault);
     let mut at_point = None;
@@ -39,7 +43,7 @@ fn report(
         start: None,
         stop: None,
         bit: false,
-        effect: points::never_began(&trigger).unwrap_or_else(|| "never began".to_owned()),
+        effect: points::never_began(&trigger, injected).unwrap_or_else(|| "never began".to_owned()),
     };
     if let Start::OnLog { text, .. } = &injection.start {
         report.effect = format!("never began: no node printed `{text}`");

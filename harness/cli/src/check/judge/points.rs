@@ -1,6 +1,8 @@
 //! Faults that begin at a point, in words: where they began, or why they did not.
 
-use danso_engine::nemesis::Trigger;
+use std::collections::BTreeSet;
+
+use danso_engine::nemesis::{Trigger, When};
 use danso_vocab::event::note;
 use danso_vocab::point::{POINT_MISSED, Point, PointTable};
 use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
@@ -43,12 +45,16 @@ pub(super) fn began(note: &Note) -> Option<String> {
 }
 
 /// Why an injection with this trigger and no note of its own never began; `None` if it waits only
-/// for its time.
-pub(super) fn never_began(trigger: &Trigger) -> Option<String> {
+/// for its time. `injected` has the labels of those that did.
+pub(super) fn never_began(trigger: &Trigger, injected: &BTreeSet<&str>) -> Option<String> {
     Some(match (&trigger.after, &trigger.point) {
-        (Some((label, _)), _) => {
-            format!("{SKIPPED}: `{label}` did not happen, a node crashed, or it selects no node")
+        (Some((_, When::Finished)), _) => {
+            format!("{SKIPPED}: the load ended or a node crashed first")
         }
+        (Some((label, _)), _) if injected.contains(label.as_str()) => {
+            format!("{SKIPPED}: it selects no node, or the load ended first")
+        }
+        (Some((label, _)), _) => format!("{SKIPPED}: `{label}` did not happen"),
         (None, Some(at)) => format!("{NOT_REACHED}: the load ended before `{}`", at.point),
         (None, None) => return None,
     })
@@ -107,7 +113,7 @@ fn distance(wanted: &Point, recorded: &Point) -> usize {
     2 * names + 3 * usize::from(wanted.call() != recorded.call())
 }
 
-/// The faults that began at a point, in order, each with its source and as a sentence.
+/// The faults that began at a point, in order, each also as a sentence.
 pub(super) fn injected(history: &History) -> Vec<(Time, FaultId, &Note, String)> {
     let notes = history.notes().filter(|(_, _, n)| n.f != POINT_MISSED && n.f != note::HEAL);
     notes.filter_map(|(_, time, note)| Some((time, note.fault?, note, began(note)?))).collect()
