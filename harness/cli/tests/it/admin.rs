@@ -90,7 +90,7 @@ args = { name = "slow", at = "0s", for = "100ms", effect = "optional" }
     assert!(!dir.join("injected").exists());
     let first = &results(&latest(dir))["faults"][0];
     assert_eq!(first["kind"], "action move");
-    assert_eq!(first["effect"], "succeeded on n2: \"compacted\"; reverted");
+    assert_eq!(first["effect"], "succeeded on back/n2: \"compacted\"; reverted");
 }
 
 #[test]
@@ -126,10 +126,10 @@ kind = "upgrade"
 args = { label = "try", nodes = "n2", rollback = true, at = "0s", for = "10ms" }
 [[fault]]
 kind = "upgrade"
-args = { label = "all", after = "try", for = "10ms" }
+args = { label = "all", nodes = "all", after = "try", when = "ready", for = "10ms" }
 [[fault]]
 kind = "kill"
-args = { nodes = "n2", after = "all", for = "10ms", ends-load = true }
+args = { nodes = "n2", after = "all", when = "ready", for = "10ms", ends-load = true }
 "#,
     );
     let dir = dir.path();
@@ -140,7 +140,7 @@ args = { nodes = "n2", after = "all", for = "10ms", ends-load = true }
     assert_eq!(versions(dir, "n3"), ["first", "two"]);
     assert_eq!(printed(dir, "n1"), ["format 1"]);
     assert_eq!(printed(dir, "n3"), ["format 1", "format 2"]);
-    assert!(printed(dir, "n2").ends_with(&["format 2".to_owned(), "format 2".to_owned()]));
+    assert_eq!(printed(dir, "n2"), [1, 2, 1, 2, 2].map(|format| format!("format {format}")));
 }
 
 #[test]

@@ -136,25 +136,28 @@ async fn upgrade(
             words: format!("no node can change to {to}: {runs}"),
         });
     }
-    let mut words = rollout.apply(&cluster, &changes, &mut over).await?;
+    // Before a rollback the new version must have run.
+    let mut words = rollout.apply(&cluster, &changes, &mut over, rollback).await?;
     if rollback {
         over.wait_for_heal().await;
         let changed = changes.iter().filter(|change| cluster.version(change.node) == change.to);
         let back = changed.map(|&Change { node, from, to }| Change { node, from: to, to: from });
         let back: Vec<_> = back.collect();
-        words.extend(rollout.apply(&cluster, &back, &mut over).await?);
+        words.extend(rollout.apply(&cluster, &back, &mut over, false).await?);
     }
     Ok(Effect { observed: true, words: words.join(", ") })
 }
 
 impl Rollout {
     /// Makes these changes, also after the end of the window, and describes them. As an administrator
-    /// would, it leaves the other nodes alone if one does not serve with its new version.
+    /// would, it leaves the other nodes alone if one does not serve with its new version. It waits for
+    /// the last nodes only until the window ends, unless `awaits_last`.
     async fn apply(
         self,
         cluster: &Cluster,
         changes: &[Change],
         over: &mut HealSignal,
+        awaits_last: bool,
     ) -> Result<Vec<String>, String> {
         let (mut words, mut left) = (Vec::new(), changes.len());
         for batch in changes.chunks(if self.at_once { changes.len().max(1) } else { 1 }) {
@@ -172,7 +175,7 @@ impl Rollout {
                 nodes.iter().map(|n| cluster.ready(*n, cluster.target.node_ready_timeout(*n)));
             let served = tokio::select! {
                 served = join_all(ready) => served,
-                () = over.wait_for_heal(), if left == 0 => break,
+                () = over.wait_for_heal(), if left == 0 && !awaits_last => break,
             };
             // A node that another fault keeps down starts with its new version later.
             let failed =
