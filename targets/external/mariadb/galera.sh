@@ -1,5 +1,6 @@
 #!/bin/sh
 # Runs a node of a Galera cluster: galera.sh DATA NAME IP PORT ALL_IPS [SERVER OPTION...]
+# $PROVIDER_OPTIONS has more options of Galera.
 #
 # n1 creates the cluster when it has never run. A node that has run before looks for its last
 # position first, so that the others only send what it missed; if its data is damaged, they send all
@@ -28,7 +29,8 @@ member() {
         --wsrep-cluster-name=danso --wsrep-cluster-address="gcomm://$all" \
         --wsrep-node-address="$ip" --wsrep-node-name="$name" --wsrep-sst-method=rsync \
         --wsrep-provider-options="gmcast.listen_addr=tcp://$ip:4567;evs.keepalive_period=PT0.5S;\
-evs.suspect_timeout=PT2S;evs.inactive_timeout=PT4S;evs.install_timeout=PT4S;gcache.size=32M" "$@"
+evs.suspect_timeout=PT2S;evs.inactive_timeout=PT4S;evs.install_timeout=PT4S;\
+${PROVIDER_OPTIONS:-gcache.size=32M}" "$@"
 }
 
 found() {

@@ -148,6 +148,7 @@ async def main() -> None:
             workflow_runner=UnsandboxedWorkflowRunner(),
             activities=activities,
             activity_executor=ThreadPoolExecutor(MAX_ACTIVITIES),
+            max_cached_workflows=int(os.environ.get("CACHED_WORKFLOWS", "1000")),
             max_concurrent_activities=MAX_ACTIVITIES,
             sticky_queue_schedule_to_start_timeout=timedelta(seconds=1),
             # A paused process must not look like a deadlock in the workflow.
