@@ -46,6 +46,8 @@ const CASES: &[Case] = &[
     case("g-set", nil, histories::set),
     case("or-set", nil, histories::set),
     case("hash-chain", nil, histories::chain),
+    case("watch", nil, histories::watch),
+    case("lease", nil, histories::lease),
 ];
 
 const OPS: usize = 1_000_000;

@@ -41,6 +41,8 @@ pub mod saga;
 pub mod saga_orders;
 pub mod set;
 pub mod shop;
+#[cfg(test)]
+mod simulation;
 pub mod txn_list_append;
 pub mod txn_rw_register;
 mod txns;

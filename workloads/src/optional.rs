@@ -52,3 +52,86 @@ pub fn stored_params(workload: &Workload, params: &Params) -> BTreeMap<String, V
 pub fn promises_final_reads(params: &BTreeMap<String, Value>) -> bool {
     PARAMS.iter().any(|spec| params.get(spec.name).is_some_and(|on| *on != (spec.default)()))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use danso_vocab::{Call, Finding, History, NodeId, Outcome, Time, Verdict};
+
+    use super::*;
+    use crate::simulation::Simulation;
+    use crate::{WORKLOADS, cache, files, register};
+
+    /// Registers, whose third node fails every second call. After the load, that node lacks the
+    /// key `lost`.
+    fn run(simulation: &Simulation, lost: &str) -> (History, Finding) {
+        let (mut values, mut fails) = (BTreeMap::<Option<Value>, Value>::new(), false);
+        simulation.run(1, &mut |call: &Call, node: NodeId, now: Time| {
+            fails ^= node == NodeId(3);
+            if node == NodeId(3) && fails {
+                return Outcome::Fail("unavailable".into());
+            }
+            let is_lost = node == NodeId(3) && now.secs() > 1.0 && call.key == Some(lost.into());
+            let value = values.entry(call.key.clone()).or_default();
+            match (&*call.f, call.arg.pair()) {
+                ("read", _) => {
+                    return Outcome::Ok(if is_lost { Value::Nil } else { value.clone() });
+                }
+                ("cas", Some((old, new))) if old == value => *value = new.clone(),
+                ("cas", _) => return Outcome::Fail("mismatch".into()),
+                _ => *value = call.arg.clone(),
+            }
+            Outcome::Ok(Value::Nil)
+        })
+    }
+
+    #[test]
+    fn plans_store_these_parameters_only_if_they_are_on() {
+        for workload in WORKLOADS {
+            let params = Params::complete(workload.params, &BTreeMap::new()).unwrap();
+            let stored = stored_params(workload, &params);
+            assert!(PARAMS.iter().all(|spec| !stored.contains_key(spec.name)), "{}", workload.name);
+            assert!(!promises_final_reads(&stored));
+        }
+        let given = [("write-once".to_owned(), true.into())].into();
+        let params = Params::complete(register::WORKLOAD.params, &given).unwrap();
+        assert!(promises_final_reads(&stored_params(&register::WORKLOAD, &params)));
+    }
+
+    #[test]
+    fn key_value_workloads_delete_on_request() {
+        let mix = Value::from_entries(["read", "write", "delete"].map(|f| (f, Value::Int(1))));
+        for workload in [&register::WORKLOAD, &cache::WORKLOAD, &files::WORKLOAD] {
+            let (history, finding) =
+                run(&Simulation::new(workload, &[("mix", mix.clone())], 2), "");
+            assert!(history.counts()["delete"].ok > 20, "{}", workload.name);
+            assert_eq!(finding.verdict, Verdict::Valid, "{}: {}", workload.name, finding.reason);
+        }
+    }
+
+    #[test]
+    fn final_reads_reach_a_node_without_workers() {
+        let every_node = ("final-reads", Value::from("every-node"));
+        for more in [("keys", Value::Int(3)), ("write-once", true.into())] {
+            let of = |given: &[(&str, Value)]| Simulation::new(&register::WORKLOAD, given, 2);
+            let simulation = of(&[every_node.clone(), more.clone()]);
+            assert_eq!(run(&simulation, "").1.verdict, Verdict::Valid, "{more:?}");
+            assert_eq!(run(&simulation, "k1").1.verdict, Verdict::Invalid, "{more:?}");
+            assert_eq!(run(&of(&[more]), "k1").1.verdict, Verdict::Valid);
+        }
+    }
+
+    #[test]
+    fn each_key_is_written_once_and_read_at_the_end() {
+        let simulation = Simulation::new(&register::WORKLOAD, &[("write-once", true.into())], 3);
+        let (history, _) = run(&simulation, "");
+        let succeeded = || history.ops().filter(|op| op.is_ok());
+        let written: Vec<_> =
+            succeeded().filter(|op| op.f() != "read").map(|op| op.key_id()).collect();
+        let read: BTreeSet<_> =
+            succeeded().filter(|op| op.inv_time().secs() > 1.0).map(|op| op.key_id()).collect();
+        assert!(written.len() > 50 && written.iter().all(|key| read.contains(key)));
+        assert_eq!(written.iter().collect::<BTreeSet<_>>().len(), written.len());
+    }
+}

@@ -90,7 +90,7 @@ const PARAMS: &[ParamSpec] = &[
         about: "how often writers put, batch, delete, read and compact, and how often watchers \
                 watch and poll, relative to each other",
         default: || {
-            let weights = OPS.iter().zip([20, 8, 10, 4, 1, 1, 6]);
+            let weights = OPS.iter().zip([20, 8, 10, 4, 2, 1, 6]);
             Value::Map(weights.map(|(op, weight)| (op.f.to_owned(), Value::Int(weight))).collect())
         },
     },

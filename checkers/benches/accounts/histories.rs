@@ -262,3 +262,42 @@ pub(crate) fn kafka(ops: usize) -> History {
     }
     turns.finish()
 }
+
+/// Nine puts for each poll of one watch, which delivers them.
+pub(crate) fn watch(ops: usize) -> History {
+    let mut turns = Turns::new();
+    let id = || Value::from_entries([("id", 1.into())]);
+    turns.call(Call::new("watch", id()), 0);
+    turns.quiet();
+    let mut events = Vec::new();
+    for n in 0..=ops as i64 {
+        if n % i64::from(PROCESSES) == 0 {
+            let response = Value::from_entries([("events", std::mem::take(&mut events).into())]);
+            turns.call(Call::new("poll", id()), [response]);
+        } else {
+            let key = Value::from(format!("k{}", turns.rng.below(8)));
+            events.push(Value::from([n.into(), key.clone(), n.into()]));
+            turns.call(Call::new("put", n).on(key), n);
+        }
+    }
+    turns.finish()
+}
+
+/// Leases that are renewed eight times, with a read after each renewal.
+pub(crate) fn lease(ops: usize) -> History {
+    let mut turns = Turns::new();
+    let steps = [&["grant", "attach"][..], &["renew", "read"].repeat(8), &["revoke"]].concat();
+    for first in (0..(ops / steps.len()) as i64).step_by(PROCESSES as usize) {
+        for f in &steps {
+            for id in first..first + i64::from(PROCESSES) {
+                let (arg, ret) = match *f {
+                    "grant" => (Value::from_entries([("ttl-ms", 2_000.into())]), id),
+                    "read" => (Value::Nil, 1),
+                    _ => (Value::from_entries([("lease", id.into()), ("value", 1.into())]), 1),
+                };
+                turns.call(Call::new(*f, arg).on(id), ret);
+            }
+        }
+    }
+    turns.finish()
+}

@@ -141,6 +141,29 @@ fn known(check: &str) -> (History, Vec<Done>) {
             let leads = map([("term", 1.into()), ("leader", "a".into())]);
             (row([did("campaign", (), leads)]), vec![did("leader", (), "a")])
         }
+        "watch" => {
+            let id = || map([("id", 1.into())]);
+            let events = map([("events", list([list([2.into(), "k".into(), 5.into()])]))]);
+            let put = (Call::new("put", 5).on("k"), 2.into());
+            (
+                row([did("watch", id(), 1), put, did("poll", id(), list([events]))]),
+                vec![
+                    did("put", 6, 3),
+                    did("poll", id(), 7),
+                    did("watch", id(), ()),
+                    read(7.into()),
+                ],
+            )
+        }
+        "lease" => {
+            let on_key = |(call, ret): Done| (call.on("k"), ret);
+            let grant = did("grant", map([("ttl-ms", 1_000.into())]), 1);
+            let attach = did("attach", map([("lease", 1.into()), ("value", 5.into())]), ());
+            (
+                row([grant, on_key(attach), on_key(read(5.into()))]),
+                vec![did("grant", 7, 2), did("renew", map([("lease", 1.into())]), ())],
+            )
+        }
         "hash-chain" => {
             let blocks = || {
                 let block = [

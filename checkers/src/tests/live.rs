@@ -97,12 +97,13 @@ fn events(rng: &mut Rng, (calls, rets): &Alphabet) -> Vec<Event> {
     events
 }
 
-/// For every checker that declares its violations final, except those of transactions, which are
-/// tested beside them.
+/// For every checker that declares its violations final, except those of transactions, watches
+/// and leases, which are tested beside them.
 #[test]
 fn a_violation_of_the_beginning_is_one_of_the_whole() {
     let all = CHECKERS.iter().map(|spec| (spec.name, checker(spec.name)));
-    let all = all.filter(|(name, _)| !matches!(*name, "list-append" | "rw-register"));
+    let all =
+        all.filter(|(name, _)| !matches!(*name, "list-append" | "rw-register" | "watch" | "lease"));
     let models = all.clone().filter(|(_, checker)| checker.object().is_some()).count();
     let all = all.filter(|(_, checker)| checker.violations_are_final().is_ok());
     let mut count = 0;

@@ -1,1 +1,79 @@
-//! Tests of the workload `lease`.
+//! The workload `lease` against a store in memory.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_vocab::{Call, Finding, History, NodeId, Outcome, Time, Value, Verdict};
+
+use super::WORKLOAD;
+use crate::simulation::Simulation;
+
+/// The seconds during which the first node does not answer.
+const OUTAGE: std::ops::Range<f64> = 4.0..10.0;
+
+/// Runs the workload. With `has_stale_leader`, the first node misses the renewals during its outage,
+/// and afterwards ends the leases that it knew before. Leases last `factor` times their TTL.
+fn run(has_stale_leader: bool, factor: u32) -> (History, Finding) {
+    // The expiry of each lease, in the cluster and on the first node.
+    let (mut leases, mut stale) = (BTreeMap::<Value, Time>::new(), BTreeMap::new());
+    let (mut keys, mut granted) = (BTreeMap::<Option<Value>, (Value, Value)>::new(), 0_i64);
+    let mut store = |call: &Call, node: NodeId, now: Time| {
+        if now.secs() < OUTAGE.start {
+            stale = leases.clone();
+        } else if OUTAGE.contains(&now.secs()) && node == NodeId(1) {
+            return Outcome::Info("timeout".into());
+        }
+        let is_back = has_stale_leader && now.secs() >= OUTAGE.end;
+        leases.retain(|id, expiry| now < *expiry && !(is_back && stale.contains_key(id)));
+        let expiry = now + Duration::from_secs(2) * factor;
+        let lease = call.arg.get("lease").filter(|id| leases.contains_key(id)).cloned();
+        Outcome::Ok(match (&*call.f, lease) {
+            ("grant", _) => {
+                granted += 1;
+                leases.insert(granted.into(), expiry);
+                granted.into()
+            }
+            ("read", _) => {
+                let alive = keys.get(&call.key).filter(|(lease, _)| leases.contains_key(lease));
+                alive.map_or(Value::Nil, |(_, value)| value.clone())
+            }
+            ("renew", lease) => {
+                lease.and_then(|lease| leases.insert(lease, expiry)).is_some().into()
+            }
+            ("attach", Some(lease)) => {
+                keys.insert(call.key.clone(), (lease, call.arg.get("value").unwrap().clone()));
+                Value::Nil
+            }
+            (_, Some(lease)) => leases.remove(&lease).is_some().into(),
+            (_, None) => return Outcome::Fail("no-lease".into()),
+        })
+    };
+    Simulation::new(&WORKLOAD, &[], 6).run(12, &mut store)
+}
+
+#[test]
+fn holders_renew_through_other_nodes_and_keep_their_leases() {
+    let (history, finding) = run(false, 1);
+    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
+    assert!(finding.stats["expired"] > 0, "{}", finding.reason);
+    // The home of the first worker is the node with the outage.
+    let of_first =
+        history.ops().filter(|op| op.process().0 % 6 == 0 && op.inv_time().secs() < 12.0);
+    assert_eq!(of_first.filter(|op| op.f() == "grant").count(), 1);
+    let is_move = |op: &danso_vocab::Op<'_>| op.f() == "attach" && op.is_ok();
+    let attached: Vec<_> = history.ops().filter(is_move).map(|op| op.key_id()).collect();
+    assert!((1..attached.len()).any(|i| attached[..i].contains(&attached[i])), "a key moves");
+}
+
+#[test]
+fn a_former_leader_that_ends_renewed_leases_is_found() {
+    let (_, finding) = run(true, 1);
+    assert!(finding.stats["early-expiry"] >= 3, "{}", finding.reason);
+}
+
+#[test]
+fn leases_that_never_expire_are_not_valid() {
+    let (_, finding) = run(false, 100);
+    assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.reason);
+    assert!(finding.reason.contains("may never expire"), "{}", finding.reason);
+}

@@ -9,7 +9,7 @@ use danso_vocab::{Anomaly, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
 use super::MAX_EXPIRY_DELAY;
-use super::lives::{Leases, Life, Promise, later};
+use super::lives::{Leases, Life, Promise};
 
 /// Checks the attaches and reads of one key.
 ///
@@ -146,7 +146,7 @@ impl<'b, 'h> Key<'b, 'h> {
                 && self.reads.last().is_some_and(|last| last.id() == read.id())
             {
                 let since = life.last_attempt.res_time().unwrap_or(read.inv_time());
-                if later(later(since, life.ttl), MAX_EXPIRY_DELAY) < read.inv_time() {
+                if since + life.ttl + MAX_EXPIRY_DELAY < read.inv_time() {
                     builder.undecided(|| {
                         format!(
                             "{} at {}, although its lease of {} was last renewed at {since}: it \

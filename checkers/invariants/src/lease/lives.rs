@@ -36,7 +36,7 @@ pub(super) struct Life<'h> {
 impl<'h> Life<'h> {
     /// How long it certainly lives.
     pub(super) fn promise(&self) -> Promise {
-        Promise { time: later(self.renewed.inv_time(), self.certain), rank: self.revoking }
+        Promise { time: self.renewed.inv_time() + self.certain, rank: self.revoking }
     }
 
     /// The anomaly of `op`, which shows that the lease had ended. `more` belong to it as well.
@@ -50,7 +50,7 @@ impl<'h> Life<'h> {
             on(op),
             op.res_time().unwrap_or_default(),
             of_key(key.as_ref()),
-            later(renewed.inv_time(), self.ttl),
+            renewed.inv_time() + self.ttl,
             human(self.ttl),
             describe(renewed),
             on(renewed),
@@ -151,11 +151,6 @@ impl<'h> Leases<'h> {
     pub(super) fn of_attach(&self, attach: Op<'_>) -> Option<&Life<'h>> {
         self.attached.get(&attach.row()).map(|lease| &self.lives[*lease])
     }
-}
-
-/// A time plus a duration, or the greatest time.
-pub(super) fn later(time: Time, by: Duration) -> Time {
-    Time(time.0.saturating_add(u64::try_from(by.as_nanos()).unwrap_or(u64::MAX)))
 }
 
 /// A lease is alive before this time and before the event of this rank.

@@ -1,1 +1,117 @@
-//! Tests of the checker `lease`.
+//! Tests of the checker `lease`: each anomaly by hand, and random histories in `random`.
+
+mod random;
+
+use std::time::Duration;
+
+use danso_checkers_common::testing::history;
+use danso_vocab::{Call, Checker, Event, Finding, Limits, Outcome, Process, Time, Value, Verdict};
+
+use super::Lease;
+
+const MS: u64 = 1_000_000;
+
+/// The times of an operation in ms, its call and its outcome.
+type Timed = (u64, u64, Call, Outcome);
+
+fn call(f: &'static str, lease: i64) -> Call {
+    let arg = match f {
+        "grant" => Value::from_entries([("ttl-ms", 1_000.into())]),
+        "attach" => Value::from_entries([("lease", lease.into()), ("value", lease.into())]),
+        "read" => Value::Nil,
+        _ => Value::from_entries([("lease", lease.into())]),
+    };
+    Call::new(f, arg).on("k")
+}
+
+fn ok(begin: u64, end: u64, f: &'static str, lease: i64, ret: impl Into<Value>) -> Timed {
+    (begin, end, call(f, lease), Outcome::Ok(ret.into()))
+}
+
+fn info(begin: u64, f: &'static str, lease: i64) -> Timed {
+    (begin, begin + 1, call(f, lease), Outcome::Info("timeout".into()))
+}
+
+fn read(begin: u64, end: u64, ret: impl Into<Value>) -> Timed {
+    ok(begin, end, "read", 0, ret)
+}
+
+/// Checks these operations, after a key was attached to lease 1, which has a TTL of 1 s.
+fn check_with(checker: Lease, ops: Vec<Timed>) -> Finding {
+    let first = [ok(0, 10, "grant", 0, 1), ok(20, 30, "attach", 1, ()), read(40, 50, 1)];
+    let mut events = Vec::new();
+    for (process, (begin, end, call, outcome)) in
+        (0..).map(Process).zip(first.into_iter().chain(ops))
+    {
+        events.push((Time(begin * MS), Event::Invoke { process, node: None, call }));
+        events.push((Time(end * MS), Event::Complete { process, outcome }));
+    }
+    events.sort_by_key(|(time, _)| *time);
+    checker.check(&history(events), &Limits::default())
+}
+
+fn names(ops: Vec<Timed>) -> Vec<String> {
+    let finding = check_with(Lease::default(), ops);
+    assert_ne!(finding.verdict, Verdict::Unknown, "{}", finding.reason);
+    finding.anomalies.iter().map(|anomaly| anomaly.name.to_string()).collect()
+}
+
+#[test]
+fn a_lease_lives_from_the_invocation_of_its_last_acknowledged_renewal() {
+    let renew = || ok(500, 900, "renew", 1, true);
+    let finding = check_with(Lease::default(), vec![renew(), read(1_400, 1_490, ())]);
+    assert_eq!(
+        finding.reason,
+        "p4's read (#8) found no key at 1.490 s, but the lease of k had to live until 1.500 s: its \
+         TTL is 1.000 s, and p3's renew (#6) began at 0.500 s and succeeded"
+    );
+    // A slow read, a renewal of unknown outcome and a tolerance each allow it.
+    assert!(names(vec![renew(), read(1_400, 1_510, ())]).is_empty());
+    assert!(names(vec![info(500, "renew", 1), read(1_400, 1_490, ())]).is_empty());
+    let tolerant = Lease::new(Duration::from_millis(20));
+    assert_eq!(check_with(tolerant, vec![renew(), read(1_400, 1_490, ())]).verdict, Verdict::Valid);
+}
+
+#[test]
+fn a_revocation_may_take_effect_once_it_has_begun() {
+    assert!(names(vec![info(100, "revoke", 1), read(200, 210, 1), read(300, 310, ())]).is_empty());
+    assert_eq!(names(vec![read(100, 110, ()), info(200, "revoke", 1)]), ["early-expiry"]);
+}
+
+#[test]
+fn a_key_that_has_moved_outlives_its_former_lease() {
+    let moved = |attach| {
+        vec![ok(100, 110, "grant", 0, 2), attach, ok(200, 210, "revoke", 1, ()), read(300, 310, ())]
+    };
+    assert_eq!(names(moved(ok(120, 130, "attach", 2, ()))), ["early-expiry"]);
+    assert!(names(moved(info(120, "attach", 2))).is_empty());
+}
+
+#[test]
+fn each_anomaly_has_its_name() {
+    for (ops, name) in [
+        (vec![read(2_000, 2_010, ()), ok(2_100, 2_110, "renew", 1, 1)], "early-expiry"),
+        (vec![ok(100, 110, "renew", 1, 0)], "renewal-refused"),
+        (vec![ok(100, 110, "revoke", 1, ()), read(200, 210, 1)], "key-outlived-lease"),
+        (vec![read(2_000, 2_010, ()), read(2_100, 2_110, 1)], "stale-read"),
+        (vec![read(100, 110, 7)], "unexpected-value"),
+    ] {
+        assert_eq!(names(ops), [name]);
+    }
+}
+
+#[test]
+fn what_cannot_be_decided_is_unknown() {
+    for (ops, reason) in [
+        (vec![read(12_000, 12_010, 1)], "may never expire"),
+        (vec![ok(100, 110, "renew", 9, true)], "which no grant returned"),
+        (vec![read(100, 110, "1")], "as text"),
+    ] {
+        let finding = check_with(Lease::default(), ops);
+        assert_eq!(finding.verdict, Verdict::Unknown);
+        assert!(finding.reason.contains(reason), "{}", finding.reason);
+    }
+    assert!(names(vec![read(12_000, 12_010, 1), read(13_000, 13_010, ())]).is_empty());
+    let unread = check_with(Lease::new(Duration::from_millis(990)), Vec::new());
+    assert_eq!(unread.reason, "no key was read while its lease had to be alive");
+}

@@ -103,7 +103,7 @@ fn compactions<'a>(ops: &'a [(Op<'a>, Parsed)]) -> BTreeMap<i64, Op<'a>> {
     compactions
 }
 
-/// A watch that stops delivering cannot be told from a slow one. So the verdict is unknown if no
+/// A watch that stops delivering looks like a slow one. So the verdict is unknown if no
 /// watch reached a revision that its client waited for.
 fn awaited(ops: &[(Op<'_>, Parsed)], streams: &[Stream<'_>], builder: &mut FindingBuilder) {
     let mut waiting = BTreeMap::new();

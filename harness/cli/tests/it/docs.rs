@@ -84,6 +84,7 @@ const NIGHTLY_RUNS: &[&str] = &[
     "maelstrom.md",
     "services.md",
     "testing-your-system.md",
+    "watches-and-leases.md",
     "writing-workloads.md",
 ];
 

@@ -51,3 +51,4 @@ mod systems;
 mod transactions;
 mod tutorial;
 mod usage;
+mod watches;
