@@ -345,7 +345,7 @@ impl Enumeration {
             *own == entry && !sequencer.nodes_of(&site.service).is_empty()
         });
         for ((tries, ..), _, site) in candidates.into_iter().take(MAX_REPLAYED_POINTS) {
-            let reach = Reach { count: 1, wait: plan.load.time, is_frequent: false };
+            let reach = Reach { count: 1, wait: plan.load.time, ..Reach::default() };
             let (action, nth) =
                 (actions[tries % actions.len()], 1 + (tries / actions.len()) as u64);
             let experiment = Experiment { site, reach, action, nth };

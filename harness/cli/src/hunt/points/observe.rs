@@ -162,7 +162,7 @@ impl Observation {
         let mut sites = BTreeMap::new();
         let calm = (self.load.0, start(0));
         for row in &rows {
-            let Some(mut reach) = reach(row, calm) else { continue };
+            let Some(mut reach) = self.reach(row, calm) else { continue };
             let length = calm.1 - calm.0;
             reach.wait = length / reach.count.min(1_000) as u32;
             reach.is_frequent = reach.count as f64 >= FREQUENT_PER_SECOND * length.as_secs_f64();
@@ -177,7 +177,7 @@ impl Observation {
                 let usual = of_load.iter().find(same).map(|(_, reach)| reach.is_frequent);
                 let period = (run.period.0, start(i + 1));
                 let Some((role, from)) = self.part(row, situation, run, usual) else { continue };
-                if let Some(reach) = reach(row, (from, period.1)) {
+                if let Some(reach) = self.reach(row, (from, period.1)) {
                     let reach = Reach { is_frequent: usual == Some(true), ..reach };
                     self.add(&mut sites, row, ((*situation).clone(), role), reach);
                 }
@@ -212,6 +212,32 @@ impl Observation {
             return Some((Role::Starting, begin.max(Time(up.0.saturating_sub(100_000_000)))));
         }
         (usual.is_none() && *situation != Situation::QuorumChange).then_some((Role::Peer, *up))
+    }
+
+    /// How a point was reached in a period, if it was.
+    fn reach(&self, row: &PointRow, period: (Time, Time)) -> Option<Reach> {
+        let (first, last) = (within(row, period).next()?, within(row, period).last()?);
+        let count = last.nth.saturating_sub(first.nth) + 1;
+        let follows_change = row.point.call() != CallKind::Send
+            && self.follows_change(row.node, (period.0, first.time));
+        Some(Reach { count, wait: first.time - period.0, is_frequent: false, follows_change })
+    }
+
+    /// Whether the last recorded change of a node's files in a period added, replaced or removed a
+    /// file that is not temporary. A file is temporary if it is renamed.
+    fn follows_change(&self, node: NodeId, period: (Time, Time)) -> bool {
+        let rows = || self.table.rows.iter().filter(|row| row.node == node);
+        let changes = rows().filter(|row| row.point.call() != CallKind::Send);
+        let times = changes.filter_map(|row| Some((within(row, period).last()?.time, &row.point)));
+        let Some((_, last)) = times.max() else { return false };
+        match last.call() {
+            CallKind::Rename | CallKind::Link | CallKind::Unlink | CallKind::Truncate => true,
+            CallKind::Create => {
+                let renamed = Point::file(CallKind::Rename, last.name());
+                !rows().any(|row| row.point == renamed)
+            }
+            _ => false,
+        }
     }
 
     /// Whether a node led before this time.
@@ -256,13 +282,6 @@ fn within(row: &PointRow, (from, to): (Time, Time)) -> impl Iterator<Item = &Sam
     row.samples.iter().filter(move |sample| (from..to).contains(&sample.time))
 }
 
-/// How a point was reached in a period, if it was.
-fn reach(row: &PointRow, period: (Time, Time)) -> Option<Reach> {
-    let (first, last) = (within(row, period).next()?, within(row, period).last()?);
-    let count = last.nth.saturating_sub(first.nth) + 1;
-    Some(Reach { count, wait: first.time - period.0, is_frequent: false })
-}
-
 /// The first writes to files that are created again and again, such as the segments of a log. They
 /// are too few among all writes to be met by chance.
 fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Reach)> {
@@ -277,7 +296,7 @@ fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Re
         };
         sites.iter().any(is_busy).then(|| {
             let site = Site { point, opened_by: Some(open.point.clone()), ..open.clone() };
-            (site, Reach { count: 2, is_frequent: false, ..*reach })
+            (site, Reach { count: 2, is_frequent: false, follows_change: true, ..*reach })
         })
     })
 }

@@ -138,7 +138,17 @@ impl<'a> Priorities<'a> {
         // A point that occurs once has no later occurrences to try.
         let repeated = decay(tries(here, action)).powi(if reach.count > 1 { 1 } else { 2 });
         let weight = site_weight(action, site.point.call());
-        weight * situation * rarity * breadth * variety * repeated
+        let is_temporary = || {
+            matches!(site.point.call(), CallKind::Write | CallKind::Fsync)
+                && self.spread.contains_key(&Point::file(CallKind::Rename, site.point.name()))
+        };
+        // Crashes while a temporary file is written differ only in that file.
+        let state = match action {
+            PointAction::Kill if reach.follows_change && tries(here, action) == 0 => 2.0,
+            _ if action.is_crash() && is_temporary() => 0.3,
+            _ => 1.0,
+        };
+        weight * state * situation * rarity * breadth * variety * repeated
     }
 
     fn of_test(&self, site: &Site, reach: Reach, action: PointAction, here: &[&Cell]) -> f64 {

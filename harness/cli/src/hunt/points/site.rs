@@ -122,6 +122,9 @@ pub(super) struct Reach {
     pub(super) wait: Duration,
     /// Whether the load alone reaches the point several times per second.
     pub(super) is_frequent: bool,
+    /// Whether the first occurrence directly follows a call that adds, replaces or removes a file
+    /// that is not temporary. A crash then leaves a set of files that no earlier point leaves.
+    pub(super) follows_change: bool,
 }
 
 /// One action at one occurrence of a site.

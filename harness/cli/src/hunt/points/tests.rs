@@ -122,6 +122,25 @@ fn rare_points_come_first_and_later_occurrences_follow() {
 }
 
 #[test]
+fn crashes_between_changes_of_files_come_before_those_in_a_temporary_file() {
+    let mut setup = setup(&system(3, "kill", &[]));
+    let at = |point, follows_change| {
+        let reach = Reach { count: 1, follows_change, ..Reach::default() };
+        (site(point, Situation::Load, Role::Leader), reach)
+    };
+    setup.sites =
+        [at("write a.tmp", false), at("rename a.tmp", false), at("create b", true)].into();
+    let (mut tally, mut rng) = (PointTally::default(), Rng::new(1));
+    let mut next = || {
+        let kill = [PointAction::Kill];
+        let (_, next) = choose(&setup, &tally, Aim::EverySite, &kill, &mut rng).unwrap();
+        tally.cell(&next, &setup.plan).injected += 1;
+        next.site.point.to_string()
+    };
+    assert_eq!([next(), next(), next()], ["create b", "rename a.tmp", "write a.tmp"]);
+}
+
+#[test]
 fn a_survey_assigns_points_to_situations_and_roles() {
     let setup = setup(&system(3, "kill", &[]));
     let restart = setup.sequencer.provoke(&Situation::Restart, "", &mut Rng::new(1)).unwrap();
