@@ -71,16 +71,11 @@ pub(super) fn link(sequences: Vec<Vec<Injection>>, start: Duration) -> Vec<Injec
     chain
 }
 
-/// The plan with a chain of the sequences with these names, and at most this much time for it.
-/// Faults that belong to no sequence are kept if they fit.
-pub(super) fn select(plan: &Plan, names: &[&str], time: Duration) -> Plan {
-    let named = |name: Option<&str>| -> Vec<Injection> {
-        let all = plan.schedule.injections.iter();
-        all.filter(|i| sequence_of(&i.fault).as_deref() == name).cloned().collect()
-    };
-    let mut injections = link(names.iter().map(|name| named(Some(name))).collect(), WARM_UP);
-    let fits = |i: &Injection| i.start.earliest().since_start() + i.lasts <= time;
-    injections.extend(named(None).into_iter().filter(fits));
+/// The plan with only the sequence with this name, and at most this much time for it.
+pub(super) fn select(plan: &Plan, name: &str, time: Duration) -> Plan {
+    let mut sequence = plan.schedule.injections.clone();
+    sequence.retain(|injection| sequence_of(&injection.fault).as_deref() == Some(name));
+    let injections = link(vec![sequence], WARM_UP);
     let mut plan = Plan { schedule: Schedule::new(injections), ..plan.clone() };
     plan.load.time = time;
     plan
@@ -156,8 +151,9 @@ mod tests {
         let whole = Plan { schedule: Schedule::new(injections), ..plan("a") };
         let chain = ["1 1-a", "1 1-b after 1-a", "1 2-x after 1-a!", "1 2-b after 2-x", "2 "];
         assert_eq!(described(&whole), chain);
-        let part = select(&whole, &["2"], Duration::from_secs(5));
-        assert_eq!(described(&part), ["1 1-x!", "1 1-b after 1-x", "2 "]);
+        let mut part = select(&whole, "2", Duration::from_secs(5));
+        assert_eq!(described(&part), ["1 1-x!", "1 1-b after 1-x"]);
+        part.schedule.injections.push(injection(None, None));
         let twice = repeat(&part, 2);
         let rounds = ["1 1-x", "1 1-b after 1-x", "1 1-x.2 after 1-x!", "1 1-b.2 after 1-x.2"];
         assert_eq!(described(&twice), [&rounds[..], &["2 ", "7 "]].concat());

@@ -19,7 +19,8 @@ const TRIES: &str = "2";
 /// with a chance of 1 in 6.
 pub(super) const CONFIRMATIONS: u32 = 5;
 /// Words by which a line says why a program ends, in lower case.
-const FATAL_WORDS: [&str; 5] = ["panic", "fatal", "exception:", "error:", "assert"];
+const FATAL_WORDS: [&str; 7] =
+    ["panic:", "fatal:", "\"fatal\"", "caused by:", "exception:", "error:", "assertion"];
 /// The name of the smallest history, in the run folder.
 const SHRUNK_HISTORY: &str = "shrunk.jsonl";
 /// The longest time to look for it, and the time that it gets if the budget is spent.
@@ -33,6 +34,16 @@ const LAST_RUN_TIMEOUT: Duration = Duration::from_secs(300);
 pub(super) fn identities(results: &Results) -> BTreeSet<String> {
     let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
     all.map(identity).collect()
+}
+
+/// The evidence of an anomaly with one of these names. The reason of the run may be another one.
+pub(super) fn reason(results: &Results, names: &BTreeSet<String>) -> String {
+    let all = || results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let is_named = |anomaly: &&Anomaly| names.contains(&*anomaly.name);
+    match all().find(is_named).filter(|_| !all().all(|anomaly| is_named(&anomaly))) {
+        Some(anomaly) => anomaly.because.clone(),
+        None => results.reason.clone(),
+    }
 }
 
 fn identity(anomaly: &Anomaly) -> String {
@@ -49,9 +60,15 @@ fn identity(anomaly: &Anomaly) -> String {
         let text = line.to_lowercase();
         !line.starts_with(char::is_whitespace) && FATAL_WORDS.iter().any(|word| text.contains(word))
     };
-    let line = anomaly.explain.iter().rfind(is_fatal).or(anomaly.explain.last());
-    let cause = place.or_else(|| line.map(|line| template(line)));
-    format!("{}: {}", anomaly.name, cause.unwrap_or_default())
+    let cause = place.or_else(|| anomaly.explain.iter().rfind(is_fatal).map(|line| template(line)));
+    let cause = cause.unwrap_or_else(|| {
+        // The last line may say little, so the point of an earlier crash counts too.
+        let last = anomaly.explain.last().map(|line| template(line)).unwrap_or_default();
+        let point =
+            anomaly.because.split_once(" before `").and_then(|(_, rest)| rest.split_once('`'));
+        point.map_or(last.clone(), |(point, _)| format!("{last} (after a fault at {point})"))
+    });
+    format!("{}: {cause}", anomaly.name)
 }
 
 /// The smallest test of an anomaly.

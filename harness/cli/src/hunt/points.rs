@@ -1,9 +1,10 @@
 //! [`Enumeration`]: tries every action at every point, in every role.
 //!
 //! A *survey* draws a setup, which is a test with its settings and its rate, and provokes each
-//! situation once to learn the points that it reaches. Later runs return to a setup and make a chain
-//! of *experiments*: each provokes one situation, injects a fault at one point, and reveals the
-//! damage. A point that no survey reaches is tried in the schedule that first reached it.
+//! situation once to learn the points that it reaches. Other tests of the same program share the
+//! result. Later runs return to a setup and make a chain of *experiments*: each provokes one
+//! situation, injects a fault at one point, and reveals the damage. A point that no survey reaches is
+//! tried in the schedule that first reached it.
 
 mod observe;
 mod priority;
@@ -12,13 +13,12 @@ mod setup;
 mod site;
 mod table;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_engine::nemesis;
 use danso_reports::hunt::{CrashPoint, CrashPoints};
 use danso_vocab::point::Point;
-use danso_vocab::{Injection, Plan, Rng, Schedule};
+use danso_vocab::{Plan, Rng, Schedule};
 
 pub(super) use self::observe::Observation;
 use self::observe::coverage_name;
@@ -35,20 +35,27 @@ use super::system::HuntedSystem;
 const CALM: Duration = Duration::from_secs(4);
 /// The time limit of a survey, for each situation.
 const TIME_PER_SITUATION: Duration = Duration::from_secs(20);
+/// How many surveys may run before the first one has ended, and how many come early if a test has
+/// settings.
+const FIRST_SURVEYS: usize = 3;
+const EARLY_SURVEYS: usize = 5;
 /// How long a chain should take. A longer one saves starts of clusters, but an anomaly that only the
 /// closing operations show is found later and has more possible causes.
 const CHAIN_TIME: Duration = Duration::from_secs(25);
 /// The bounds of the number of its experiments.
 const CHAIN_LENGTH: (u32, u32) = (3, 10);
 /// The least time that the follow-ups of a crash take.
-const FOLLOW_UP_TIME: Duration = Duration::from_secs(1);
+const FOLLOW_UP_TIME: Duration = Duration::from_millis(1_500);
+/// If no leader is known, the time to serve again stands for the failover. It includes timeouts of
+/// clients, so it is limited.
+const MAX_GUESSED_FAILOVER: Duration = Duration::from_secs(3);
 /// The aims of successive experiments.
 const AIMS: [Aim; 5] =
     [Aim::EverySite, Aim::EverySite, Aim::EveryTest, Aim::EverySite, Aim::EveryTest];
 /// Below this value, the important experiments have been made.
 const LOW_VALUE: f64 = 0.25;
 /// One of this many runs of experiments repeats an earlier schedule, if a point needs that.
-const REPLAY_PERIOD: usize = 4;
+const REPLAY_PERIOD: usize = 6;
 /// The maximum of points in such a run, and of such runs for one point.
 const MAX_REPLAYED_POINTS: usize = 3;
 const MAX_REPLAYS: usize = 4;
@@ -72,8 +79,17 @@ impl Purpose {
         self.setup.is_some() || !self.experiments.is_empty()
     }
 
-    /// The sequences that may have caused the anomalies of the run, the most likely one first.
-    pub(super) fn suspects(&self, observed: &Observation) -> Vec<Suspect> {
+    /// Whether the run has faults at points.
+    pub(super) fn has_experiments(&self) -> bool {
+        !self.experiments.is_empty()
+    }
+
+    /// The sequences that may have caused the anomalies with these names, the most likely one first.
+    pub(super) fn suspects(
+        &self,
+        observed: &Observation,
+        anomalies: &BTreeSet<String>,
+    ) -> Vec<Suspect> {
         let suspect = |name: &str| {
             let run = observed.sequences.get(name)?;
             let experiment = self.experiments.iter().find(|(own, _)| own == name);
@@ -81,7 +97,7 @@ impl Purpose {
             let trigger = experiment.map(|(_, experiment)| experiment.to_string());
             Some(Suspect { name: name.to_owned(), took: run.period.1 - run.period.0, trigger })
         };
-        let suspects = observed.suspects().into_iter().filter(|_| self.setup.is_some());
+        let suspects = observed.suspects(anomalies).into_iter().filter(|_| self.setup.is_some());
         suspects.filter_map(suspect).take(MAX_SUSPECTS).collect()
     }
 }
@@ -104,8 +120,11 @@ pub(super) struct Enumeration {
     setups: Vec<Setup>,
     /// The tests that have no setup yet with one node (`true`), or with their usual number.
     missing: VecDeque<(usize, bool)>,
-    /// The number of surveys that are running.
+    /// The number of surveys that have begun, and of those that are running.
+    surveys: usize,
     surveying: usize,
+    /// The number of chains by test, and by whether the cluster had one node.
+    uses: BTreeMap<(usize, bool), u32>,
     /// The time of the surveys, and that of the runs of experiments.
     spent: (Duration, Duration),
     /// The number of runs of experiments, and that of their experiments.
@@ -128,7 +147,9 @@ impl Enumeration {
             actions: modes().flat_map(allowed).collect(),
             setups: Vec::new(),
             missing: sizes.collect(),
+            surveys: 0,
             surveying: 0,
+            uses: BTreeMap::new(),
             spent: Default::default(),
             chains: 0,
             chosen: 0,
@@ -166,20 +187,25 @@ impl Enumeration {
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let has_no_points = corpus.runs > 0 && corpus.crash_points.is_empty();
-        let is_surveyed = self.setups.len() > self.surveying;
+        let is_surveyed = self.surveys > self.surveying;
         if self.unavailable.is_some() || self.actions.is_empty() || has_no_points && is_surveyed {
             return Ok(None);
         }
-        // Surveys get half of the time until every test has its setups, and then a sixth.
-        let weight = if self.missing.is_empty() { 5 } else { 1 };
+        // Surveys get a third of the time until there are enough setups, and then a seventh.
+        let has_settings = !system.spec(0).settings.is_empty();
+        let is_early = !self.missing.is_empty() || has_settings && self.surveys < EARLY_SURVEYS;
+        let weight = if is_early { 2 } else { 6 };
         let has_sites = self.setups.iter().any(|setup| !setup.sites.is_empty());
         let is_first = self.chains == 0 && has_sites;
-        let needs_survey = !has_sites && (self.surveying == 0 || !self.missing.is_empty());
+        let needs_survey = !has_sites && self.surveying < if is_early { FIRST_SURVEYS } else { 1 };
         let mut run = None;
         if needs_survey || !is_first && self.spent.0 * weight < self.spent.1 {
             run = self.survey(system, left, rng)?;
         }
-        if run.is_none() && self.missing.is_empty() && self.chains % REPLAY_PERIOD == 1 {
+        if run.is_none()
+            && self.missing.is_empty()
+            && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1
+        {
             run = self.replay(system, corpus, rng)?;
         }
         if run.is_none() {
@@ -203,13 +229,15 @@ impl Enumeration {
         let mut setup = loop {
             let next = self.missing.pop_front();
             let mode = next.map_or_else(|| rng.below(system.modes() as u64) as usize, |(m, _)| m);
-            match Setup::draw(system, mode, next.map(|(_, single)| single), &self.setups, rng)? {
+            // A single node has far fewer situations, so most setups have the usual number.
+            let single = next.map(|(_, single)| single).or((!rng.chance(1, 3)).then_some(false));
+            match Setup::draw(system, mode, single, &self.setups, rng)? {
                 Some(setup) => break setup,
                 None if next.is_none() => return Ok(None),
                 None => {}
             }
         };
-        setup.sequencer.recovery = setup.sequencer.recovery.max(self.recovery);
+        setup.survey = self.setups.len();
         let provoked =
             setup.sequencer.situations().into_iter().filter_map(|(situation, service)| {
                 // Not every action fits every number of nodes.
@@ -222,8 +250,18 @@ impl Enumeration {
         plan.load.time = calm + (TIME_PER_SITUATION * situations.len() as u32).min(left);
         plan.schedule = Schedule::new(chain::link(sequences, calm));
         let (index, survey) = (Some(self.setups.len()), Some(situations));
+        let others = (0..system.modes()).filter(|mode| *mode != setup.mode);
+        let mut siblings = Vec::new();
+        for mode in others {
+            siblings.extend(setup.sibling(system, mode, rng)?);
+        }
+        let is_single = plan.target.nodes() == 1;
+        self.missing.retain(|(mode, single)| {
+            *single != is_single || siblings.iter().all(|other| other.mode != *mode)
+        });
         self.setups.push(setup);
-        self.surveying += 1;
+        self.setups.extend(siblings);
+        (self.surveys, self.surveying) = (self.surveys + 1, self.surveying + 1);
         Ok(Some((plan, Purpose { setup: index, survey, experiments: Vec::new() })))
     }
 
@@ -239,18 +277,20 @@ impl Enumeration {
         let mut best = |aim: Aim| {
             let each = self.setups.iter().enumerate().filter_map(|(i, setup)| {
                 let (value, first) = choose(setup, tally, aim, &setup.sequencer.actions, rng)?;
-                Some((value * setup.health(), i, first))
+                let uses = self.uses.get(&setup.class()).copied().unwrap_or_default();
+                Some((value * setup.efficiency() / f64::from(uses + 1).sqrt(), value, i, first))
             });
             each.max_by(|a, b| a.0.total_cmp(&b.0))
         };
-        let Some((value, index, first)) = best(aim).or_else(|| best(Aim::EverySite)) else {
+        let Some((_, value, index, first)) = best(aim).or_else(|| best(Aim::EverySite)) else {
             return Ok(None);
         };
         if aim == Aim::EverySite {
             self.best = value;
         }
         let setup = &mut self.setups[index];
-        setup.sequencer.recovery = setup.sequencer.recovery.max(self.recovery);
+        *self.uses.entry(setup.class()).or_default() += 1;
+        setup.sequencer.failover.get_or_insert(self.recovery.min(MAX_GUESSED_FAILOVER));
         // A failed call excuses later failures of its node, which would hide those after crashes.
         let fails = |action: &PointAction| *action == PointAction::FailCall;
         let mut actions = setup.sequencer.actions.clone();
@@ -279,16 +319,7 @@ impl Enumeration {
         let mut plan = system.draw_like(setup.mode, &setup.plan, &rng.split("plan"))?;
         plan.load.rate = setup.plan.load.rate;
         plan.load.time = chain::WARM_UP * 2 + (CHAIN_TIME * 2).min(left);
-        // In half of the runs, administrative actions go on beside the chain.
-        let has_actions = rng.chance(1, 2);
-        let is_kept = |injection: &Injection| {
-            has_actions
-                && nemesis::is_action(&injection.fault)
-                && injection.start.earliest().since_start() + injection.lasts <= plan.load.time
-        };
-        let mut injections = chain::link(sequences, chain::WARM_UP);
-        injections
-            .extend(std::mem::take(&mut plan.schedule.injections).into_iter().filter(is_kept));
+        let injections = chain::link(sequences, chain::WARM_UP);
         let plan = Plan { schedule: Schedule::new(injections), left_out: Vec::new(), ..plan };
         Ok(Some((plan, Purpose { setup: Some(index), survey: None, experiments })))
     }
@@ -361,8 +392,8 @@ impl Enumeration {
         Ok(Some((plan, purpose)).filter(|(_, purpose)| purpose.is_enumeration()))
     }
 
-    /// Adds what a run showed, which is nothing if it failed. `anomalies` are the names of its
-    /// anomalies.
+    /// Adds what a run showed, which is nothing if it failed. `anomalies` are the names of those
+    /// that its experiments may have caused.
     pub(super) fn learn(
         &mut self,
         tally: &mut PointTally,
@@ -374,19 +405,23 @@ impl Enumeration {
         for ((service, point), during_load) in observed.reached() {
             tally.add_reached(service, point.to_string(), during_load);
         }
-        let mut setup = purpose.setup.map(|index| &mut self.setups[index]);
-        if let (Some(setup), Some(situations)) = (&mut setup, &purpose.survey) {
-            setup.sites = observed.sites(situations, &setup.sequencer);
+        // Those that share the survey of the run's setup.
+        let survey = purpose.setup.map(|index| self.setups[index].survey);
+        let is_related = |setup: &&mut Setup| Some(setup.survey) == survey;
+        if let (Some(index), Some(situations)) = (purpose.setup, &purpose.survey) {
+            let sites = observed.sites(situations, &self.setups[index].sequencer);
             // An experiment adds a crash and its follow-ups to a situation.
-            let situations = observed.sequences.len().max(1) as u32;
-            setup.pace = took.saturating_sub(CALM) / situations + FOLLOW_UP_TIME;
+            let pace = observed.mean_sequence() + FOLLOW_UP_TIME;
+            for setup in self.setups.iter_mut().filter(is_related) {
+                setup.adopt(&sites, pace, observed.failover());
+            }
             self.surveying -= 1;
             self.spent.0 = (self.spent.0 + took).saturating_sub(CHAIN_TIME);
         } else if purpose.is_enumeration() {
             self.spent.1 = (self.spent.1 + took).saturating_sub(CHAIN_TIME);
         }
         let mut made = 0;
-        let suspect = observed.suspects().first().copied();
+        let suspect = observed.suspects(anomalies).first().copied();
         for (name, experiment) in &purpose.experiments {
             let cell = tally.cell(experiment, plan);
             cell.pending = cell.pending.saturating_sub(1);
@@ -399,15 +434,18 @@ impl Enumeration {
             if is_injected && suspect == Some(name) {
                 cell.anomalies.extend(anomalies.iter().cloned());
             }
-            if let Some(setup) = setup.as_mut().filter(|_| !is_injected) {
-                setup.add_miss(experiment);
+            if !is_injected {
+                self.setups
+                    .iter_mut()
+                    .filter(is_related)
+                    .for_each(|setup| setup.add_miss(experiment));
             }
         }
-        let Some(setup) = setup else { return };
+        let Some(setup) = purpose.setup.map(|index| &mut self.setups[index]) else { return };
         if !anomalies.is_empty() || made == 0 && purpose.survey.is_none() {
             setup.setbacks += 1;
         } else if made > 0 {
-            setup.pace = (setup.pace + took / made) / 2;
+            setup.pace = (setup.pace + observed.mean_sequence()) / 2;
         }
     }
 }

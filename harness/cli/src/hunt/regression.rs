@@ -101,7 +101,7 @@ impl Regression {
     fn isolate(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
         for suspect in &self.suspects {
             let time = Duration::from_secs((suspect.took * 2).max(MIN_ROUND).as_secs());
-            let mut round = chain::select(&self.plan, &[&suspect.name], time);
+            let mut round = chain::select(&self.plan, &suspect.name, time);
             let mut rounds = ROUNDS[0];
             if self.recurs(&chain::repeat(&round, rounds), effort)? != Recurrence::Recurs {
                 continue;

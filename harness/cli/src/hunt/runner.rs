@@ -159,6 +159,18 @@ pub(super) fn run(
     }
 }
 
+/// A run with anomalies.
+struct InvalidRun<'a> {
+    number: u32,
+    plan: &'a Plan,
+    /// Whether its test had shown no anomaly before, so that its runs may end at the first one.
+    live: bool,
+    results: &'a Results,
+    folder: &'a Path,
+    /// The sequences that may have caused the anomalies with these names.
+    suspects: &'a dyn Fn(&BTreeSet<String>) -> Vec<Suspect>,
+}
+
 /// A hunt that is running.
 struct HuntState<'a> {
     options: &'a HuntOptions,
@@ -259,9 +271,9 @@ impl HuntState<'_> {
         let names = ended.results.as_ref().map(anomalies).unwrap_or_default();
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
+        let live = self.search.is_live(&plan);
         self.search.learn_points((&plan, &purpose), points, &names, ended.took);
-        let suspects = purpose.suspects(points);
-        let Some(TrialResult { verdict, reason, observed, sometimes, .. }) = seen else {
+        let Some(TrialResult { verdict, reason, observed, points, sometimes }) = seen else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         self.modes.count(&plan.name, verdict, &reason);
@@ -286,7 +298,17 @@ impl HuntState<'_> {
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
         let is_kept = match results.zip(ended.folder.as_deref()) {
-            Some((results, folder)) => self.found(number, &plan, results, folder, suspects),
+            Some((results, folder)) => {
+                let suspects = |names: &BTreeSet<String>| purpose.suspects(&points, names);
+                self.found(InvalidRun {
+                    number,
+                    plan: &plan,
+                    live,
+                    results,
+                    folder,
+                    suspects: &suspects,
+                })
+            }
             None => false,
         };
         if !is_kept {
@@ -296,32 +318,24 @@ impl HuntState<'_> {
     }
 
     /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
-    fn found(
-        &mut self,
-        number: u32,
-        plan: &Plan,
-        results: &Results,
-        folder: &Path,
-        suspects: Vec<Suspect>,
-    ) -> bool {
+    fn found(&mut self, run: InvalidRun<'_>) -> bool {
+        let InvalidRun { number, plan, live, results, folder, suspects } = run;
         let (known, new) = self.findings.recognize(finding::identities(results), plan);
-        let system = &self.search.system;
-        let live = system.mode_of(plan).is_some_and(|mode| system.live(mode));
         let regression = |found: &Found, run: Option<&Path>, test: PathBuf| Regression {
             run: run.map(Path::to_owned),
             plan: plan.clone(),
             // A violation could end a run before its node has crashed.
             live: live && found.anomalies.iter().all(|name| !name.contains(':')),
-            suspects: suspects.clone(),
-            names: found.anomalies.iter().map(|identity| name_of(identity).to_owned()).collect(),
-            reason: results.reason.clone(),
+            suspects: suspects(&names_of(&found.anomalies)),
+            names: names_of(&found.anomalies),
+            reason: finding::reason(results, &names_of(&found.anomalies)),
             test,
         };
         let makes_tests = !self.options.shrink.is_zero();
         for i in known {
             let found = &mut self.hunt.found[i];
             found.times += 1;
-            if makes_tests && !suspects.is_empty() {
+            if makes_tests && !suspects(&names_of(&found.anomalies)).is_empty() {
                 self.findings.request(i, |test| regression(found, None, test));
             }
         }
@@ -338,10 +352,10 @@ impl HuntState<'_> {
         }
         let inside = folder.strip_prefix(self.run_dir.root()).unwrap_or(folder);
         let found = Found {
-            anomalies: new,
-            reason: results.reason.clone(),
+            reason: finding::reason(results, &names_of(&new)),
             settings: settings::described(plan),
-            trigger: suspects.first().and_then(|suspect| suspect.trigger.clone()),
+            trigger: suspects(&names_of(&new)).into_iter().next().and_then(|first| first.trigger),
+            anomalies: new,
             after: self.hunt.took,
             lifetime: number,
             times: 1,
@@ -466,6 +480,10 @@ impl HuntState<'_> {
 /// The name of the anomaly with this identity.
 fn name_of(identity: &str) -> &str {
     identity.split(':').next().unwrap_or(identity)
+}
+
+fn names_of(identities: &[String]) -> BTreeSet<String> {
+    identities.iter().map(|identity| name_of(identity).to_owned()).collect()
 }
 
 /// Removes the folder of a run that is no longer needed.

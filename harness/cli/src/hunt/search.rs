@@ -4,7 +4,7 @@
 //! Every second run of a system that danso does not know well loses its leader for long.
 //! These runs share the time with those of the [`Enumeration`] of points.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis;
@@ -49,6 +49,9 @@ pub(super) struct PlanSearch {
     spent: (Duration, Duration),
     /// The times that the cluster took to serve again after faults, in order of length.
     recoveries: Vec<Duration>,
+    /// For each test the anomalies that it has shown, each with the number of runs that showed it
+    /// without a fault at a point.
+    anomalies: BTreeMap<String, BTreeMap<String, u32>>,
 }
 
 /// The plan of a run.
@@ -75,6 +78,7 @@ impl PlanSearch {
             asked: 0,
             spent: Default::default(),
             recoveries: Vec::new(),
+            anomalies: BTreeMap::new(),
         }
     }
 
@@ -85,6 +89,8 @@ impl PlanSearch {
     pub(super) fn next_run(&mut self, left: Duration) -> anyhow::Result<Proposal> {
         let (ratio, advance, head_start) = match self.system.is_bundled() {
             true => (BUNDLED_RATIO, Duration::ZERO, BUNDLED_HEAD_START),
+            // Every test gets a run early.
+            false if self.proposed < self.system.modes() => (1.0, ADVANCE, 1),
             false if self.enumeration.is_thorough() => (LATE_RATIO, ADVANCE, 1),
             false => (ENUMERATION_RATIO, ADVANCE, 1),
         };
@@ -95,10 +101,7 @@ impl PlanSearch {
             run = self.enumeration.propose(&self.system, &mut self.corpus, left, &mut rng)?;
         }
         let mut proposal = match run {
-            Some((plan, purpose)) => {
-                let live = self.system.mode_of(&plan).is_some_and(|mode| self.system.live(mode));
-                Proposal { plan, live, purpose }
-            }
+            Some((plan, purpose)) => Proposal { live: self.is_live(&plan), plan, purpose },
             None => self.propose()?,
         };
         let expected = self.system.load();
@@ -107,6 +110,13 @@ impl PlanSearch {
             point::record(&mut proposal.plan);
         }
         Ok(proposal)
+    }
+
+    /// Whether a run of this plan is to end at its first violation. One that is known would hide
+    /// the others.
+    pub(super) fn is_live(&self, plan: &Plan) -> bool {
+        let is_possible = self.system.mode_of(plan).is_some_and(|mode| self.system.live(mode));
+        is_possible && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
     }
 
     /// The time of the runs with this purpose.
@@ -159,7 +169,7 @@ impl PlanSearch {
             self.system.hold_connections(mode, &mut plan, &mut rng);
         }
         self.novelty.add(&plan);
-        Ok(Proposal { plan, live: self.system.live(mode), purpose: Purpose::default() })
+        Ok(Proposal { live: self.is_live(&plan), plan, purpose: Purpose::default() })
     }
 
     /// The plan with a schedule derived from earlier ones, or the same plan.
@@ -222,7 +232,14 @@ impl PlanSearch {
         let expected = self.system.load();
         let spent = self.account(run.1);
         *spent = (*spent + took).saturating_sub(expected);
-        self.enumeration.learn(&mut self.corpus.crash_points, run, observed, anomalies, took);
+        let known = self.anomalies.entry(run.0.name.clone()).or_default();
+        let mut caused = anomalies.clone();
+        // An anomaly that keeps occurring anyway says nothing about a point.
+        caused.retain(|name| known.get(name).is_none_or(|runs| *runs < 2));
+        for name in anomalies {
+            *known.entry(name.clone()).or_default() += u32::from(!run.1.has_experiments());
+        }
+        self.enumeration.learn(&mut self.corpus.crash_points, run, observed, &caused, took);
     }
 
     /// Adds what a run showed. Returns the number of new coverage points.

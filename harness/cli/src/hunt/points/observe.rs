@@ -12,6 +12,7 @@ use danso_vocab::{History, NodeId, Plan, Results, Time};
 use super::super::chain;
 use super::sequence::{POINT, Sequencer};
 use super::site::{Reach, Role, Site, Situation};
+use crate::plan::planner::expect::CRASHED;
 
 /// A point is frequent if the load alone reaches it this often per second.
 const FREQUENT_PER_SECOND: f64 = 2.0;
@@ -32,8 +33,8 @@ pub(in crate::hunt) struct Observation {
     starts: Vec<(Time, NodeId)>,
     /// The sequences that have begun, by name.
     pub(super) sequences: BTreeMap<String, SequenceRun>,
-    /// When anomalies happened, the most telling time first.
-    anomalies: Vec<Time>,
+    /// When the first anomaly of each name happened, the most telling time first.
+    anomalies: BTreeMap<String, Vec<Time>>,
 }
 
 /// A sequence that has begun.
@@ -66,7 +67,9 @@ impl Observation {
             match &*noted.f {
                 note::LEADER => seen.leaders.push((time, noted.nodes.clone())),
                 note::NODE_UP => seen.starts.extend(noted.nodes.iter().map(|node| (time, *node))),
-                note::NODE_CRASHED if seen.anomalies.is_empty() => seen.anomalies.push(time),
+                note::NODE_CRASHED => {
+                    drop(seen.anomalies.entry(CRASHED.to_owned()).or_insert(vec![time]))
+                }
                 _ => {}
             }
             let injection = noted.fault.and_then(|id| plan.schedule.injections.get(id.0 as usize));
@@ -87,12 +90,12 @@ impl Observation {
         }
         // The operation that completes an anomaly follows its cause, and the one that was lost
         // precedes it closely. Closing operations say nothing about the time.
-        let first = results.findings.iter().flat_map(|finding| finding.anomalies.first());
-        for anomaly in first {
+        for anomaly in results.findings.iter().flat_map(|finding| &finding.anomalies) {
             let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
             let times: Vec<Time> = ops.filter_map(|op| op.res_time()).collect();
             let during_load = || times.iter().copied().filter(|time| *time < heal);
-            seen.anomalies.extend(during_load().max().into_iter().chain(during_load().min()));
+            let times = during_load().max().into_iter().chain(during_load().min());
+            seen.anomalies.entry(anomaly.name.to_string()).or_insert(times.collect());
         }
         seen
     }
@@ -123,8 +126,25 @@ impl Observation {
         points
     }
 
-    /// The sequences that may have caused the anomalies, the most likely one first.
-    pub(super) fn suspects(&self) -> Vec<&str> {
+    /// The mean time from one sequence to the next.
+    pub(super) fn mean_sequence(&self) -> Duration {
+        let first = self.sequences.values().map(|run| run.period.0).min().unwrap_or(self.load.1);
+        (self.load.1 - first) / self.sequences.len().max(1) as u32
+    }
+
+    /// The median time from the loss of a leader to the next one.
+    pub(super) fn failover(&self) -> Option<Duration> {
+        let gaps =
+            self.leaders.windows(2).filter(|pair| pair[0].0 > self.load.0 && pair[0].1.is_empty());
+        let mut gaps: Vec<Duration> = gaps.map(|pair| pair[1].0 - pair[0].0).collect();
+        gaps.sort_unstable();
+        gaps.get(gaps.len().checked_sub(1)? / 2).copied()
+    }
+
+    /// The sequences that may have caused the anomalies with these names, the most likely one first.
+    pub(super) fn suspects(&self, names: &BTreeSet<String>) -> Vec<&str> {
+        let times = names.iter().filter_map(|name| self.anomalies.get(name)).flatten();
+        let times: Vec<Time> = times.copied().collect();
         let mut begun: Vec<(&str, &SequenceRun)> =
             self.sequences.iter().map(|(name, run)| (name.as_str(), run)).collect();
         begun.sort_by_key(|(_, run)| run.period.0);
@@ -134,11 +154,11 @@ impl Observation {
             false => time - run.period.1.min(time),
         };
         let mut suspects = Vec::new();
-        for time in &self.anomalies {
+        for time in &times {
             let nearest = begun.iter().min_by_key(|(_, run)| distance(run, *time));
             suspects.extend(nearest.map(|(name, _)| *name));
         }
-        let time = self.anomalies.first().copied().unwrap_or(self.load.1);
+        let time = times.first().copied().unwrap_or(self.load.1);
         begun.sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
         suspects.extend(begun.iter().map(|(name, _)| *name));
         let mut known = BTreeSet::new();

@@ -34,6 +34,10 @@ pub(super) struct Priorities<'a> {
     special: BTreeSet<&'a Situation>,
     /// The number of situations that reach each point.
     spread: BTreeMap<&'a Point, usize>,
+    /// The files that are removed again, and neither synced nor renamed: no start will read them.
+    scratch: BTreeSet<&'a str>,
+    /// The tries at files with each name, in any folder.
+    by_file: BTreeMap<&'a str, u32>,
     /// The tries of each action anywhere.
     by_action: BTreeMap<PointAction, u32>,
     /// The tries of each action and role during the load of this test, with this size of cluster.
@@ -65,7 +69,20 @@ impl<'a> Priorities<'a> {
                 *in_test.entry((cell.action, cell.role)).or_default() += cell.tries();
             }
         }
-        Priorities { tally, plan, sites, special, spread, by_action, in_test }
+        let mut by_file = BTreeMap::new();
+        for (_, point, row) in tally.rows() {
+            *by_file.entry(base_name(point)).or_default() +=
+                row.cells.iter().map(Cell::tries).sum::<u32>();
+        }
+        let files = |calls: &[CallKind]| -> BTreeSet<&str> {
+            let points = sites.keys().map(|site| &site.point);
+            points.filter(|point| calls.contains(&point.call())).map(Point::name).collect()
+        };
+        let kept = files(&[CallKind::Fsync, CallKind::Rename, CallKind::Link]);
+        let scratch = &(&files(&[CallKind::Create]) & &files(&[CallKind::Unlink])) - &kept;
+        // A system that never syncs relies on the page cache for all its files.
+        let scratch = if files(&[CallKind::Fsync]).is_empty() { BTreeSet::new() } else { scratch };
+        Priorities { tally, plan, sites, special, spread, scratch, by_file, by_action, in_test }
     }
 
     /// The most valuable experiment with one of these actions, and its value. `factor` scales the
@@ -133,7 +150,10 @@ impl<'a> Priorities<'a> {
         };
         let rarity = if self.spread.get(&site.point) == Some(&1) { 1.3 } else { 1.0 };
         let at_point: u32 = cells.iter().map(Cell::tries).sum();
-        let breadth = 0.5 + decay(at_point);
+        let at_file = self.by_file.get(base_name(site.point.name())).copied().unwrap_or_default();
+        let breadth = (0.5 + decay(at_point)) * (0.7 + 0.3 * decay(at_file));
+        let breadth =
+            if self.scratch.contains(site.point.name()) { breadth * 0.25 } else { breadth };
         let variety = 1.0 + 2.0 * decay(self.by_action.get(&action).copied().unwrap_or_default());
         // A point that occurs once has no later occurrences to try.
         let repeated = decay(tries(here, action)).powi(if reach.count > 1 { 1 } else { 2 });
@@ -170,6 +190,11 @@ impl<'a> Priorities<'a> {
     }
 }
 
+/// The name of the file of a point, without the call and the folders.
+fn base_name(point: &str) -> &str {
+    point.rsplit(['/', ' ']).next().unwrap_or(point)
+}
+
 /// How often an action was tried in these cells.
 fn tries(cells: &[&Cell], action: PointAction) -> u32 {
     cells.iter().filter(|cell| cell.action == action).map(|cell| cell.tries()).sum()
@@ -181,6 +206,8 @@ fn site_weight(action: PointAction, call: CallKind) -> f64 {
     match (action, call) {
         (PointAction::FailCall, CallKind::Send) => 0.0,
         (PointAction::Kill, CallKind::Fsync | CallKind::Send) => 0.5,
+        (PointAction::Kill, CallKind::Rename) => 1.2,
+        (PointAction::Kill, CallKind::Fallocate | CallKind::Mkdir) => 0.6,
         (PointAction::Kill, _) => 1.0,
         (PointAction::PowerFailure, CallKind::Fsync | CallKind::Rename | CallKind::Unlink) => 0.5,
         (PointAction::HoldThenKill, CallKind::Write | CallKind::Create) => 0.35,

@@ -34,9 +34,12 @@ const SERVICE: Duration = Duration::from_millis(700);
 /// How long the others acknowledge operations that a node misses.
 const LAG: Duration = Duration::from_millis(1_500);
 /// The bounds of the time to replace a leader, where it is measured.
-const FAILOVER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(5));
+const FAILOVER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(6));
 /// The bounds of a stall. It must outlast the failover, and the leases that began before it.
 const STALL: (Duration, Duration) = (Duration::from_millis(1_500), Duration::from_secs(12));
+/// How long a call is held before a crash. The other threads need a moment to acknowledge, but many
+/// systems also have a thread that saves their state every 100 ms or so.
+const HOLDS_MS: [u64; 8] = [10, 15, 20, 20, 30, 30, 60, 200];
 /// The bounds of the wait for a point.
 const ARMED: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(20));
 /// A load into which every injection fits.
@@ -84,10 +87,8 @@ pub(super) struct Sequencer {
     outage: Option<&'static str>,
     /// Whether the test allows any faults at the same time.
     pub(super) overlaps: bool,
-    /// The time to replace a leader, if the user or the target states it.
-    known_failover: Option<Duration>,
-    /// That time as it was measured.
-    pub(super) recovery: Duration,
+    /// The time to replace a leader, if the user states it or it has been measured.
+    pub(super) failover: Option<Duration>,
     /// The timeout of operations.
     timeout: Duration,
 }
@@ -129,8 +130,7 @@ impl Sequencer {
             overlaps: !style.keep_quorum
                 && style.at_once.is_none_or(|most| most >= 3)
                 && style.exclusive.is_empty(),
-            known_failover: capabilities.failure_timeout,
-            recovery: style.failover.unwrap_or_default(),
+            failover: style.failover,
             timeout: plan.load.timeout,
             capabilities,
             nodes,
@@ -182,10 +182,8 @@ impl Sequencer {
     }
 
     fn failover(&self) -> Duration {
-        match self.known_failover {
-            Some(known) => known.max(self.recovery),
-            None => self.recovery.clamp(FAILOVER.0, FAILOVER.1),
-        }
+        let least = self.capabilities.failure_timeout.unwrap_or(FAILOVER.0);
+        self.failover.unwrap_or_default().min(FAILOVER.1).max(least)
     }
 
     /// The sequence that provokes a situation, without a fault at a point.
@@ -247,7 +245,20 @@ impl Sequencer {
             (_, _) => steps.push(armed.after(FIRST, "healed").with("reached-by", "others")),
         }
         steps.extend(opened);
-        steps.extend(self.follow_ups(site, &nodes).into_iter().filter(|_| has_follow_ups));
+        if has_follow_ups
+            && nodes.len() == 1
+            && reach.is_frequent
+            && site.situation == Situation::Load
+        {
+            // What such a crash loses is a matter of chance, so the second restart is another one.
+            let again =
+                self.fault(experiment, rng).with("point", name(&site.point)).with("label", AGAIN);
+            steps.push(
+                again.after(POINT, "ready").time("delay", SERVICE).time("armed-for", ARMED.0),
+            );
+        } else if has_follow_ups {
+            steps.extend(self.follow_ups(site, &nodes));
+        }
         self.draw(steps, &nodes, rng)
     }
 
@@ -271,9 +282,9 @@ impl Sequencer {
     ) -> Vec<Step> {
         let subject = names(&nodes[..nodes.len().min(1)]);
         let first = |lasts| self.outage(FIRST, lasts).with("nodes", subject.clone());
-        // The node may have been the leader.
-        let lag = self.failover() + self.known_failover.map_or(LAG, |known| known.min(LAG));
-        let others = self.outage(OTHERS, SHORT_OUTAGE).after(FIRST, "injected").time("delay", lag);
+        let lag = self.capabilities.failure_timeout.map_or(LAG, |known| known.min(LAG));
+        let others = self.outage(OTHERS, SHORT_OUTAGE).after(FIRST, "injected");
+        let instead = nodes.first().map(ToString::to_string).unwrap_or_default();
         match situation {
             Situation::Load | Situation::Schedule => Vec::new(),
             Situation::Action(name) => {
@@ -282,17 +293,22 @@ impl Sequencer {
                 vec![Step::new("action", FIRST, lasts).with("name", name.as_str())]
             }
             Situation::Failover => {
-                let instead = nodes.first().map(ToString::to_string).unwrap_or_default();
                 let leader = self.outage(FIRST, self.failover() * 2).with("nodes", "primaries");
                 vec![leader.with("primary", Value::Int(1)).with("without-leader", instead)]
             }
             Situation::Restart if nodes.len() == 1 => vec![first(SHORT_OUTAGE)],
-            Situation::Restart => vec![first(lag / 2)],
+            Situation::Restart => vec![first(lag)],
             Situation::CatchUp => {
-                vec![first(SHORT_OUTAGE).until(OTHERS, "ready"), others.with("nodes", "others")]
+                let follower =
+                    first(SHORT_OUTAGE).with("nodes", "follower").with("without-leader", instead);
+                let others = others.with("nodes", "others").time("delay", lag);
+                vec![follower.until(OTHERS, "ready"), others]
             }
             Situation::QuorumChange => {
-                let away = others.with("nodes", names(&nodes[1..=minority(nodes)]));
+                // The first node may have been the leader.
+                let away = others
+                    .with("nodes", names(&nodes[1..=minority(nodes)]))
+                    .time("delay", self.failover() + lag / 2);
                 let away = match changes_quorum {
                     true => away.until(QUORUM, "injected"),
                     false => away.until(FIRST, "ready").time("for", SERVICE),
@@ -306,13 +322,13 @@ impl Sequencer {
     fn fault(&self, experiment: &Experiment, rng: &mut Rng) -> Step {
         let Experiment { site, action, nth, .. } = experiment;
         let step = |lasts| Step::new(action.kind(), POINT, lasts).with("nth", nth.cast_signed());
-        let hold = Duration::from_millis(rng.between(30, 200));
+        let hold = Duration::from_millis(rng.pick(&HOLDS_MS).copied().unwrap_or_default());
         match action {
             PointAction::HoldThenKill => step(SHORT_OUTAGE).time("hold", hold),
             PointAction::PowerFailure if rng.chance(2, 3) => step(SHORT_OUTAGE).time("hold", hold),
             PointAction::Kill | PointAction::PowerFailure => step(SHORT_OUTAGE),
             PointAction::Stall => {
-                let timeout = self.known_failover.unwrap_or(self.timeout);
+                let timeout = self.capabilities.failure_timeout.unwrap_or(self.timeout);
                 step((self.failover().max(timeout) * 4).clamp(STALL.0, STALL.1))
             }
             PointAction::FailCall => {

@@ -8,11 +8,15 @@ use danso_vocab::{Plan, Rng, Schedule};
 
 use super::super::system::HuntedSystem;
 use super::sequence::Sequencer;
-use super::site::{Experiment, Reach, Site};
+use super::site::{Experiment, Reach, Site, Situation};
 use crate::plan::settings::ChosenSettings;
 
 /// How many settings are drawn for one that is used.
 const CANDIDATES: u32 = 12;
+/// How often the same settings are surveyed: each time may show other rare points.
+const MAX_REPEATS: usize = 3;
+/// The time of an experiment that is neither cheap nor expensive.
+const USUAL_PACE: Duration = Duration::from_secs(5);
 /// After this many misses, a setup no longer counts as provoking a site.
 const MAX_MISSES: u32 = 2;
 
@@ -20,6 +24,8 @@ const MAX_MISSES: u32 = 2;
 pub(super) struct Setup {
     /// The index of its test.
     pub(super) mode: usize,
+    /// The index of the setup whose survey it shares.
+    pub(super) survey: usize,
     /// A plan with its settings and its rate, without faults.
     pub(super) plan: Plan,
     pub(super) sequencer: Sequencer,
@@ -48,7 +54,8 @@ impl Setup {
     ) -> anyhow::Result<Option<Setup>> {
         let usual = system.usual_nodes(mode);
         let choice = |plan: &Plan| ChosenSettings::from_plan(plan).choice;
-        let known: Vec<_> = others.iter().map(|other| (other, choice(&other.plan))).collect();
+        let surveyed = others.iter().enumerate().filter(|(i, other)| other.survey == *i);
+        let known: Vec<_> = surveyed.map(|(_, other)| (other, choice(&other.plan))).collect();
         let mut best: Option<(f64, Plan)> = None;
         for _ in 0..CANDIDATES {
             let plan = system.draw(mode, false, &Rng::new(rng.bits()))?;
@@ -59,8 +66,8 @@ impl Setup {
             let repeats = known.iter().filter(is_same).count();
             let fits = match single {
                 Some(true) => nodes == 1 && usual > 1,
-                Some(false) => nodes == usual,
-                None => repeats < 3,
+                Some(false) => nodes == usual && repeats < MAX_REPEATS,
+                None => repeats < MAX_REPEATS,
             };
             // Settings have other effects in a cluster than on a single node.
             let alike =
@@ -80,15 +87,76 @@ impl Setup {
                 break;
             }
         }
-        let Some((_, plan)) = best else { return Ok(None) };
+        best.map_or(Ok(None), |(_, plan)| Setup::new(system, mode, plan, rng))
+    }
+
+    /// `None` if the test allows no fault at a point.
+    fn new(
+        system: &HuntedSystem,
+        mode: usize,
+        plan: Plan,
+        rng: &mut Rng,
+    ) -> anyhow::Result<Option<Setup>> {
         let mut plan = Plan { schedule: Schedule::default(), left_out: Vec::new(), ..plan };
         plan.load.rate = system.low_rate(mode, rng);
         let kinds = system.kinds_of(mode, plan.target.nodes());
         let sequencer = Sequencer::new(&plan, system.spec(mode), kinds)?;
-        let (sites, misses) = Default::default();
-        let setup =
-            Setup { mode, plan, sequencer, sites, misses, setbacks: 0, pace: Duration::ZERO };
+        let (sites, misses, pace) = Default::default();
+        let setup = Setup { mode, survey: 0, plan, sequencer, sites, misses, setbacks: 0, pace };
         Ok(Some(setup).filter(|setup| !setup.sequencer.actions.is_empty()))
+    }
+
+    /// The setup of another test with the same settings, if that runs the same programs: it will
+    /// reach the same points.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(super) fn sibling(
+        &self,
+        system: &HuntedSystem,
+        mode: usize,
+        rng: &mut Rng,
+    ) -> anyhow::Result<Option<Setup>> {
+        let plan = system.draw_across(mode, &self.plan, &Rng::new(rng.bits()))?;
+        let (own, other) = (&self.plan.target, &plan.target);
+        let is_same = |name: &&str| own.options.get(*name) == other.options.get(*name);
+        if own.nodes() != other.nodes() || !["command", "role"].iter().all(is_same) {
+            return Ok(None);
+        }
+        let Some(mut sibling) = Setup::new(system, mode, plan, rng)? else { return Ok(None) };
+        // Some points occur after a number of operations.
+        let rates = system.spec(mode).rate.zip(self.plan.load.rate);
+        sibling.plan.load.rate = sibling.plan.load.rate.max(rates.map(|(a, b)| a.min(b)));
+        Ok(Some(Setup { survey: self.survey, ..sibling }))
+    }
+
+    /// Takes the results of its survey, as far as its own test has these situations.
+    pub(super) fn adopt(
+        &mut self,
+        sites: &BTreeMap<Site, Reach>,
+        pace: Duration,
+        failover: Option<Duration>,
+    ) {
+        let mut possible = self.sequencer.situations();
+        possible.retain(|(situation, service)| {
+            self.sequencer.provoke(situation, service, &mut Rng::new(0)).is_ok()
+        });
+        let is_possible = |site: &Site| {
+            let is_own = |service: &String| service.is_empty() || *service == site.service;
+            site.situation == Situation::Load
+                || possible.iter().any(|(situation, of)| *situation == site.situation && is_own(of))
+        };
+        self.sites = sites.clone();
+        self.sites.retain(|site, _| {
+            is_possible(site) && !self.sequencer.nodes_of(&site.service).is_empty()
+        });
+        self.pace = pace;
+        self.sequencer.failover = self.sequencer.failover.or(failover);
+    }
+
+    /// Its test, and whether it has one node.
+    pub(super) fn class(&self) -> (usize, bool) {
+        (self.mode, self.plan.target.nodes() == 1)
     }
 
     /// Counts an experiment whose point was not reached.
@@ -104,9 +172,10 @@ impl Setup {
         0.35_f64.powf(f64::from(self.misses.get(site).copied().unwrap_or_default()))
     }
 
-    /// A factor for all experiments, which falls with each run that ends early.
-    pub(super) fn health(&self) -> f64 {
-        4.0 / f64::from(4 + self.setbacks)
+    /// A factor for all experiments, which falls with their time and with each run that ends early.
+    pub(super) fn efficiency(&self) -> f64 {
+        let speed = USUAL_PACE.div_duration_f64(self.pace.max(USUAL_PACE / 4)).sqrt();
+        speed * 4.0 / f64::from(4 + self.setbacks)
     }
 
     /// Whether one of its situations reaches this point reliably.

@@ -1,7 +1,7 @@
 use danso_engine::nemesis::Trigger;
 use danso_vocab::event::note;
 use danso_vocab::point::{POINTS, PointRow, PointTable, Sample};
-use danso_vocab::{Event, FaultId, History, NodeId, Note, Results, Time};
+use danso_vocab::{Event, FaultId, History, Injection, NodeId, Note, Results, Time};
 
 use super::*;
 use crate::plan::options::TestOptions;

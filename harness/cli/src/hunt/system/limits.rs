@@ -68,6 +68,21 @@ impl HuntedSystem {
         names.iter().map(resolve).collect()
     }
 
+    /// Draws a plan of a mode with the settings that it shares with the plan of another one.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(in crate::hunt) fn draw_across(
+        &self,
+        mode: usize,
+        other: &Plan,
+        rng: &Rng,
+    ) -> anyhow::Result<Plan> {
+        let mut choice = self.modes[mode].draw_settings(&rng.split("settings"));
+        choice.extend(self.modes[mode].settings_of(other));
+        self.draw_with(mode, &choice, false, rng)
+    }
+
     /// Makes half of the faults that hold links hold one connection instead, if the network can.
     pub(in crate::hunt) fn hold_connections(&self, mode: usize, plan: &mut Plan, rng: &mut Rng) {
         let capabilities = self.capabilities(mode, plan.target.nodes());
