@@ -155,3 +155,6 @@ fn modes(test: HuntedTest, options: &TestOptions) -> Vec<HuntedTest> {
     };
     target.modes.iter().enumerate().map(of).collect()
 }
+
+#[cfg(test)]
+mod tests;

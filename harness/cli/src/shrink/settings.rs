@@ -164,3 +164,6 @@ fn renamed(value: &Value, new_names: &BTreeMap<NodeId, NodeId>) -> Option<Value>
         _ => value.clone(),
     })
 }
+
+#[cfg(test)]
+mod tests;

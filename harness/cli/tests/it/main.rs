@@ -43,6 +43,7 @@ mod runs;
 mod saga_runs;
 mod schema;
 mod serve;
+mod settings;
 mod shrink;
 mod sql;
 mod ssh;
