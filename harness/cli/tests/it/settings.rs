@@ -35,7 +35,8 @@ cas = { send = "POST /{key} {old} {new}", ok = { 200 = "nil" } }
 fn folder(files: &[(&str, &str)]) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     std::fs::create_dir(dir.path().join("sub")).unwrap();
-    for (name, text) in [("base.toml", BASE), ("a.conf", "{ip} {timing.vote}")].iter().chain(files) {
+    for (name, text) in [("base.toml", BASE), ("a.conf", "{ip} {timing.vote}")].iter().chain(files)
+    {
         std::fs::write(dir.path().join(name), text).unwrap();
     }
     dir
@@ -63,7 +64,10 @@ fn a_run_has_the_defaults_unless_the_command_line_chooses() {
     let other = plan(dir.path(), &args);
     let target = &other["target"]["params"];
     assert_eq!(target["command"], json!(["sh", "--count=33", "--a", "1", "${count}"]));
-    assert_eq!((&target["settings"]["count"], &target["settings"]["nodes"]), (&json!(33), &json!(5)));
+    assert_eq!(
+        (&target["settings"]["count"], &target["settings"]["nodes"]),
+        (&json!(33), &json!(5))
+    );
     assert_eq!(other["node_seeds"].as_array().unwrap().len(), 5);
     danso(dir.path(), &[&["plan"], &args[..]].concat())
         .says(r#"; count = 33, flags = ["--a", 1], nodes = 5"#);
@@ -87,7 +91,10 @@ fn a_file_takes_over_the_tables_of_another() {
     assert_eq!(target["files"], json!({}));
     assert_eq!(target["client"]["ops"].as_object().unwrap().len(), 2);
     assert_eq!(target["client"]["ops"]["read"]["ok"], json!({ "204": "json" }));
-    assert_eq!(Vec::from_iter(target["settings"].as_object().unwrap().keys()), ["count", "flags", "timing"]);
+    assert_eq!(
+        Vec::from_iter(target["settings"].as_object().unwrap().keys()),
+        ["count", "flags", "timing"]
+    );
     assert_eq!(child["node_seeds"].as_array().unwrap().len(), 2);
     assert_eq!(child["schedule"].as_array().unwrap().len(), 1);
 
