@@ -14,6 +14,7 @@ mod custom;
 mod declared;
 mod docs;
 mod earlier;
+mod etcd;
 mod faults;
 mod field;
 mod harness;
