@@ -83,7 +83,8 @@ impl Points {
     /// If `data` does not exist, or no descriptors or threads are left.
     pub fn equip(&self, node: NodeId, data: &Path, peers: Peers) -> io::Result<Option<Equipment>> {
         let Some(shared) = &self.0 else { return Ok(None) };
-        let mut data = vec![data.canonicalize()?, std::path::absolute(data)?];
+        let mut data =
+            vec![data.canonicalize()?, std::path::absolute(data)?.components().collect()];
         data.dedup();
         let (ours, theirs) =
             socketpair(AddressFamily::Unix, SockType::SeqPacket, None, SockFlag::SOCK_CLOEXEC)?;
@@ -92,6 +93,7 @@ impl Points {
         state.receive(node, QUEUED_REPORTS);
         let arms = state.arms.iter().filter(|(_, armed)| armed.arm.nodes.contains(&node));
         let arms = arms.map(|(number, armed)| armed.command(*number)).collect();
+        let is_first = !state.nodes.contains_key(&node);
         let points = match state.nodes.entry(node) {
             Entry::Occupied(points) => points.into_mut(),
             Entry::Vacant(place) => {
@@ -106,6 +108,7 @@ impl Points {
             known: points.points.iter().map(|(point, _)| point.to_string()).collect(),
             socket: theirs.as_raw_fd(),
             counters: points.counters.0.as_raw_fd(),
+            is_first,
             arms,
         };
         let shared = Arc::downgrade(shared);

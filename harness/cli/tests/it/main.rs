@@ -21,6 +21,7 @@ mod harness;
 mod help;
 mod hostile;
 mod hunt;
+mod intercept;
 mod json;
 mod killed;
 mod kubernetes;

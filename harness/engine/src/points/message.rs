@@ -31,6 +31,8 @@ pub struct PointSpec {
     pub(super) peers: Peers,
     /// The points of earlier starts, in the order of their counters.
     pub(super) known: Vec<String>,
+    /// Whether this is the node's first start, at whose end [`Command::Ready`] is sure to follow.
+    pub(super) is_first: bool,
     /// The commands for the points that are armed already.
     pub(super) arms: Vec<Command>,
     /// The supervisor's end of the [`Channel`].

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use danso_vocab::point::{CallKind, Point, normalize};
@@ -104,8 +105,15 @@ impl Namer {
 
     /// The path of `file` relative to the data directory; `None` if it is elsewhere.
     fn inside(&self, file: &Path) -> Option<String> {
-        let relative = self.data.iter().find_map(|data| file.strip_prefix(data).ok())?;
-        Some(relative.to_string_lossy().into_owned())
+        let file = file.as_os_str().as_bytes();
+        let relative = self.data.iter().find_map(|data| {
+            match file.strip_prefix(data.as_os_str().as_bytes())? {
+                [b'/', relative @ ..] => Some(relative),
+                [] => Some(&[][..]),
+                _ => None,
+            }
+        })?;
+        Some(String::from_utf8_lossy(relative).into_owned())
     }
 
     fn point(&mut self, call: CallKind, path: Option<String>) -> Meaning {

@@ -18,8 +18,8 @@ use super::message::{Channel, Command, Counters, PRECEDING, PointSpec, Report};
 use super::naming::{Meaning, Namer};
 use crate::seccomp::{Listener, Notification};
 
-/// A start is over after this time, even if the node was not seen to serve.
-const MAX_START: Duration = Duration::from_secs(5);
+/// No probe may follow a restart. It is over when the node answers a client, or after this time.
+const MAX_RESTART: Duration = Duration::from_secs(10);
 /// The number of different warnings of one start.
 const MAX_WARNINGS: usize = 5;
 
@@ -33,8 +33,9 @@ pub(crate) struct Tracker {
     arms: Vec<(u64, Point, Option<Point>)>,
     /// The last points on files, oldest first.
     preceding: VecDeque<Point>,
-    /// The latest end of the start; `None` once the node serves.
-    starting_until: Option<Instant>,
+    is_starting: bool,
+    /// The latest end of a restart; `None` in the first start.
+    restart_deadline: Option<Instant>,
     warnings: BTreeSet<String>,
 }
 
@@ -53,7 +54,8 @@ impl Tracker {
             catalog: Catalog::new(Counters(counters.into()), known)?,
             arms: Vec::new(),
             preceding: VecDeque::new(),
-            starting_until: Some(Instant::now() + MAX_START),
+            is_starting: true,
+            restart_deadline: (!spec.is_first).then(|| Instant::now() + MAX_RESTART),
             warnings: BTreeSet::new(),
         };
         spec.arms.iter().try_for_each(|command| tracker.run(listener, command))?;
@@ -85,7 +87,7 @@ impl Tracker {
             Command::Disarm { arm } => self.arms.retain(|armed| armed.0 != *arm),
             Command::Resume { call } => listener.resume(*call)?,
             Command::Fail { call, errno } => listener.fail(*call, *errno)?,
-            Command::Ready => self.starting_until = None,
+            Command::Ready => self.is_starting = false,
         }
         Ok(())
     }
@@ -100,7 +102,7 @@ impl Tracker {
         let warning = match meaning {
             Some(Ok(Meaning::Point(point))) => return self.reached(listener, call.id, point),
             Some(Ok(Meaning::Reply)) => {
-                self.starting_until = None;
+                self.is_starting &= self.restart_deadline.is_none();
                 None
             }
             Some(Ok(Meaning::Mapping(file))) => {
@@ -129,7 +131,7 @@ impl Tracker {
 
     fn reached(&mut self, listener: &Listener, call: u64, point: Point) -> io::Result<()> {
         let now = Instant::now();
-        let during_start = self.starting_until.is_some_and(|until| now < until);
+        let during_start = self.is_starting && self.restart_deadline.is_none_or(|end| now < end);
         for report in self.catalog.count(&point, during_start, now)? {
             self.report(listener, &report)?;
         }

@@ -11,6 +11,7 @@ use nix::unistd::Pid;
 const FLAG_CONTINUE: u32 = 1;
 /// `SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP`.
 const SYNC_WAKE_UP: u64 = 1;
+const SHORTEST_SLICE_NS: u64 = 100_000;
 const READ: u32 = 2;
 const WRITE: u32 = 1;
 const NOTIF_RECV: libc::Ioctl = request(READ | WRITE, 0, size_of::<Notification>());
@@ -73,11 +74,22 @@ impl Listener {
         Listener(fd)
     }
 
-    /// Lets caller and listener wake each other on the same processor, which is several times as
-    /// fast. Kernels before 6.6 do not support it, and work without it.
-    pub(crate) fn wake_synchronously(&self) {
+    /// Shortens the wait of stopped calls. To be called by the thread that answers them, which
+    /// starts no further processes. Older kernels ignore either request.
+    pub(crate) fn lower_latency(&self) {
+        // Caller and listener wake each other on the same processor. Since Linux 6.6.
         // SAFETY: this request takes its argument by value.
         unsafe { libc::ioctl(self.0.as_raw_fd(), NOTIF_SET_FLAGS, SYNC_WAKE_UP) };
+        // A thread with a short time slice runs sooner after it wakes, but gets no larger share. On
+        // a busy machine this halves the wait. Since Linux 6.12.
+        // SAFETY: all zero is a valid `sched_attr`, and the kernel only reads it.
+        unsafe {
+            let mut scheduling: libc::sched_attr = std::mem::zeroed();
+            scheduling.sched_flags = libc::SCHED_FLAG_KEEP_POLICY as u64;
+            scheduling.sched_nice = libc::getpriority(libc::PRIO_PROCESS, 0);
+            scheduling.sched_runtime = SHORTEST_SLICE_NS;
+            libc::syscall(libc::SYS_sched_setattr, 0, &raw const scheduling, 0);
+        }
     }
 
     /// The next stopped call, if there is one.
@@ -85,20 +97,20 @@ impl Listener {
     /// # Errors
     /// `UnexpectedEof` if no process with the filter is left.
     pub(crate) fn receive(&self) -> io::Result<Option<Notification>> {
-        // Some kernels block forever in the receive call if no process is left.
         let mut ready = [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)];
         match poll(&mut ready, PollTimeout::ZERO) {
-            Ok(0) | Err(Errno::EINTR) => return Ok(None),
-            Ok(_) => {}
-            Err(error) => return Err(error.into()),
+            Ok(_) => self.receive_after(ready[0].revents().unwrap_or(PollFlags::empty())),
+            Err(Errno::EINTR) => Ok(None),
+            Err(error) => Err(error.into()),
         }
-        match ready[0].revents() {
-            Some(events) if events.contains(PollFlags::POLLIN) => {}
-            Some(events) if events.contains(PollFlags::POLLHUP) => {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            // POLLERR: a signal has interrupted the poll.
-            _ => return Ok(None),
+    }
+
+    /// Like [`Listener::receive`], after a poll that has returned these events.
+    pub(crate) fn receive_after(&self, events: PollFlags) -> io::Result<Option<Notification>> {
+        // Some kernels block forever in the receive call if no process is left.
+        if !events.contains(PollFlags::POLLIN) {
+            let has_ended = events.contains(PollFlags::POLLHUP);
+            return if has_ended { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(None) };
         }
         let mut call = Notification::default();
         match self.ioctl(NOTIF_RECV, &mut call) {

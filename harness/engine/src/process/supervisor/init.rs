@@ -91,14 +91,18 @@ impl Init<'_> {
     /// Waits for an event and handles it.
     fn poll_once(&mut self, signals: &mut Signals, due: Instant) -> Result<NextStep, LaunchError> {
         let interceptor = self.interceptor.as_ref();
-        let sources = [
-            Some(signals.as_fd()),
-            (self.mode == InitMode::Tree).then(|| self.sender.as_fd()),
-            interceptor.and_then(Interceptor::commands),
-            interceptor.map(Interceptor::calls),
+        let commands = interceptor.and_then(Interceptor::commands);
+        // This runs for every stopped call. A source that is missing is watched for no event.
+        let watch = |fd| match fd {
+            Some(fd) => PollFd::new(fd, PollFlags::POLLIN),
+            None => PollFd::new(signals.as_fd(), PollFlags::empty()),
+        };
+        let mut watched = [
+            watch(Some(signals.as_fd())),
+            watch((self.mode == InitMode::Tree).then(|| self.sender.as_fd())),
+            watch(commands),
+            watch(interceptor.map(Interceptor::calls)),
         ];
-        let mut watched: Vec<_> =
-            sources.iter().flatten().map(|fd| PollFd::new(*fd, PollFlags::POLLIN)).collect();
         let timeout = match self.main {
             Some(_) => PollTimeout::NONE,
             None => {
@@ -111,14 +115,16 @@ impl Init<'_> {
             Err(Errno::EINTR) => return Ok(NextStep::Continue),
             Err(errno) => return Err(LaunchError::at_step("wait")(errno)),
         }
-        let mut ready = watched.iter().map(is_readable);
-        let [signalled, kill_requested, commands, call] =
-            sources.map(|source| source.is_some() && ready.next() == Some(true));
-        if kill_requested {
+        let [signalled, kill_requested, commands, calls] = &watched;
+        if is_readable(kill_requested) {
             return Ok(NextStep::End);
         }
-        match self.intercept(commands, call) {
-            Ok(()) if !signalled && (commands || call) => return Ok(NextStep::Continue),
+        let (signalled, commands) = (is_readable(signalled), is_readable(commands));
+        let calls = calls.revents().unwrap_or(PollFlags::empty());
+        match self.intercept(commands, calls) {
+            Ok(()) if !signalled && (commands || !calls.is_empty()) => {
+                return Ok(NextStep::Continue);
+            }
             Ok(()) => {}
             Err(error) if is_closed(&error) => return Ok(NextStep::End),
             Err(error) => return Err(LaunchError::at_step("intercept its system calls")(error)),
@@ -137,12 +143,12 @@ impl Init<'_> {
     }
 
     /// Handles commands first, so that a point is armed for every call that is made afterwards.
-    fn intercept(&mut self, commands: bool, call: bool) -> io::Result<()> {
+    fn intercept(&mut self, commands: bool, calls: PollFlags) -> io::Result<()> {
         let Some(interceptor) = &mut self.interceptor else { return Ok(()) };
         if commands {
             interceptor.run_commands()?;
         }
-        if call && !interceptor.handle_call(self.sender)? {
+        if !calls.is_empty() && !interceptor.handle_call(calls, self.sender)? {
             self.interceptor = None;
         }
         Ok(())

@@ -5,6 +5,8 @@ use std::io;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 
+use nix::poll::PollFlags;
+
 use crate::clock::PatchError;
 use crate::clock::exec::{ExecFollower, ExecResult, is_exec};
 use crate::points::{PointSpec, Tracker};
@@ -45,7 +47,7 @@ impl Interceptor {
         let mut interceptor = Interceptor { listener, clock, points: None };
         if let Some((spec, PointFiles { descriptors, keeper })) = points {
             let listener = &interceptor.listener;
-            listener.wake_synchronously();
+            listener.lower_latency();
             handover::send(keeper.0.as_raw_fd(), 0, Some(listener.as_fd().as_raw_fd()))?;
             let descriptors = [descriptors[0].try_clone()?, descriptors[1].try_clone()?];
             interceptor.points = Some(Tracker::new(spec, descriptors, listener)?);
@@ -68,9 +70,13 @@ impl Interceptor {
         self.points.as_mut().map_or(Ok(()), |points| points.run_commands(&self.listener))
     }
 
-    /// Handles one stopped call. Returns whether more can follow.
-    pub(super) fn handle_call(&mut self, sender: &EventSender) -> io::Result<bool> {
-        let call = match self.listener.receive() {
+    /// Handles the events of a poll of [`Interceptor::calls`]. Returns whether more can follow.
+    pub(super) fn handle_call(
+        &mut self,
+        events: PollFlags,
+        sender: &EventSender,
+    ) -> io::Result<bool> {
+        let call = match self.listener.receive_after(events) {
             Ok(Some(call)) => call,
             Ok(None) => return Ok(true),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(false),
