@@ -144,6 +144,8 @@ const ON_HOSTS: &[&str] = &[
     "custom",
     "membership",
     "byzantine",
+    "upgrade",
+    "action",
     "stop",
     "restart-rolling",
     "crash-loop",

@@ -80,11 +80,13 @@ fn faults_show_inside_hosts_and_end_with_the_controller() {
 const PROBE: &str = r#"
 name = "matrix"
 workload = "register"
+actions.health.run = "GET http://{addr}/health"
 [target]
 kind = "ssh"
 hosts = ["root@10.0.0.1", "root@10.0.0.2", "root@10.0.0.3"]
 ssh = ["-F", "ssh_config"]
 ports = [7500, 7501]
+upgrade = [{ version = "second", program = "DANSO" }]
 command = ["DANSO", "node", "probe", "--id", "{name}", "--listen", "{addr}", "--echo", "{addr:7501}",
            "--peers", "{echoes}", "--data", "{data}", "--fsync", "true", "--tick-ms", "50"]
 ready = "GET http://{addr}/health"
