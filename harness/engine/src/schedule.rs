@@ -216,6 +216,7 @@ impl InjectionContext {
                 let at_point = at_point.into_iter().flatten();
                 detail.extend(at_point.map(|(name, value)| (name.to_owned(), value)));
                 if nemesis.may_crash_nodes() {
+                    active.nodes.iter().for_each(|node| self.cluster.may_crash(*node));
                     // The fault may have terminated a node before the injection was complete.
                     let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
                     detail.insert(note::TOOK.to_owned(), took.into());

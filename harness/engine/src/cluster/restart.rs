@@ -42,6 +42,8 @@ struct Exits {
     /// Whether it has exited and waits for its restart.
     pending: bool,
     starts: u32,
+    /// Whether a fault that may crash nodes has affected it.
+    may_crash: bool,
     count: u32,
     /// The exits in a row that came within [`MAX_UPTIME`] of a start.
     in_a_row: u32,
@@ -143,6 +145,27 @@ impl Cluster {
     /// Whether `node` has exited and would be restarted if no fault kept it down.
     pub(crate) fn awaits_restart(&self, node: NodeId) -> bool {
         self.exits(node, |exits| exits.pending)
+    }
+
+    /// Notes that a fault has affected `node` after which it may crash.
+    pub(crate) fn may_crash(&self, node: NodeId) {
+        self.exits(node, |exits| exits.may_crash = true);
+    }
+
+    /// Whether `node` is down although no fault keeps it down, and is not started again.
+    pub(crate) fn has_crashed(&self, node: NodeId) -> bool {
+        self.processes.pid(node).is_none()
+            && !self.is_held(node, Hold::Down)
+            && self.exits(node, |exits| exits.starts > 0 && !exits.pending)
+            && self.member(node).is_ok_and(|it| matches!(self.target.command(it), Ok(Some(_))))
+    }
+
+    /// Whether more time cannot make a run valid: a node has crashed that no fault allows to, or
+    /// no node is left for clients.
+    pub(crate) fn is_broken(&self) -> bool {
+        let is_anomaly = |node| self.has_crashed(node) && !self.exits(node, |it| it.may_crash);
+        self.nodes().into_iter().any(is_anomaly)
+            || self.homes().into_iter().all(|node| self.has_crashed(node))
     }
 
     /// How often `node` has exited and been restarted, and why the last time; `None` if never.

@@ -18,6 +18,9 @@ use crate::task;
 
 /// How long operations may still run after the end of the load, even if their timeout is longer.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the closing operations of a run with points retry if a node did not start again. Hunts
+/// and their replays make many such runs.
+const FUTILE_CLOSING: Duration = Duration::from_secs(3);
 
 impl Controller {
     /// Creates the workers of the plan.
@@ -131,11 +134,13 @@ impl Controller {
         self.phase("closing");
         let (end, over) = watch::channel(false);
         let pace = Pace { rate: None, over, grace: None };
+        let is_futile = self.cluster.points.are_recorded() && self.cluster.is_broken();
+        let timeout = if is_futile { FUTILE_CLOSING } else { self.setup.closing_timeout };
         let working = self.run_workers(workers, &self.setup.closing, "closing", pace);
         tokio::pin!(working);
         tokio::select! {
             done = &mut working => return done.map(drop),
-            () = tokio::time::sleep(self.setup.closing_timeout) => {}
+            () = tokio::time::sleep(timeout) => {}
             () = self.setup.interrupt.wait() => {}
         }
         end.send_replace(true);

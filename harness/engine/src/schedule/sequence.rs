@@ -163,8 +163,12 @@ impl Sequences {
         if !self.steps[earlier].reached(when).await {
             return false;
         }
-        if when == When::Finished && !recovers(cluster).await {
-            return false;
+        if when == When::Finished {
+            serve(cluster, &cluster.nodes()).await;
+            // Further faults would only hide the cause.
+            if has_crashed(cluster).await {
+                return false;
+            }
         }
         sleep(step.trigger.delay).await;
         true
@@ -221,34 +225,35 @@ impl Sequences {
     }
 }
 
-/// Waits until each of these nodes that no fault stops serves or has exited, for a limited time.
+/// Waits until each of these nodes that no fault stops serves, for a limited time. If any node has
+/// crashed, the others may lack a quorum, and the wait ends.
 async fn serve(cluster: &Cluster, nodes: &[NodeId]) {
     let is_free = |node: &&NodeId| {
         !cluster.is_held(**node, Hold::Down) && !cluster.is_held(**node, Hold::Paused)
     };
     let waits = nodes.iter().filter(is_free).map(|node| cluster.ready(*node, READY_TIMEOUT));
-    let results = timeout(READY_TIMEOUT, join_all(waits)).await;
-    if !results.is_ok_and(|results| results.iter().all(Result::is_ok)) {
-        tracing::info!("a sequence of faults continues although not all nodes serve");
+    let crash = async {
+        while !has_crashed(cluster).await {
+            sleep(START_GAP).await;
+        }
+    };
+    let all_serve = tokio::select! {
+        results = join_all(waits) => results.iter().all(Result::is_ok),
+        () = crash => false,
+        () = sleep(READY_TIMEOUT) => false,
+    };
+    if !all_serve {
+        tracing::info!("a sequence of faults stops waiting although not all nodes serve");
     }
 }
 
-/// Waits until all nodes serve. Returns false if one has crashed: further faults would only hide
-/// the cause.
-async fn recovers(cluster: &Cluster) -> bool {
-    let has_crashed = || {
-        cluster.members.iter().any(|member| {
-            cluster.processes.pid(member.id).is_none()
-                && !cluster.is_held(member.id, Hold::Down)
-                && !cluster.awaits_restart(member.id)
-                && cluster.target.command(member).is_ok_and(|command| command.is_some())
-        })
+/// Whether any node has crashed.
+async fn has_crashed(cluster: &Cluster) -> bool {
+    let Some(node) = cluster.nodes().into_iter().find(|node| cluster.has_crashed(*node)) else {
+        return false;
     };
-    if !has_crashed() {
-        serve(cluster, &cluster.nodes()).await;
-    }
-    if has_crashed() {
-        sleep(START_GAP).await;
-    }
-    !has_crashed()
+    sleep(START_GAP).await;
+    // Waits for a start in progress.
+    drop(cluster.starts(node).read().await);
+    cluster.has_crashed(node)
 }
