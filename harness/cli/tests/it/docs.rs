@@ -79,6 +79,7 @@ curl() {
 
 /// The runs of these pages take minutes, and other tests run the same features.
 const NIGHTLY_RUNS: &[&str] = &[
+    "crash-points.md",
     "faults.md",
     "hunting.md",
     "maelstrom.md",
