@@ -42,13 +42,13 @@ class Watch:
 watches: dict[int, Watch] = {}
 
 
-def one(query: str, *args: Any) -> Any:
+def one(query: str, *args: object) -> int | None:
     row = db.execute(query, args).fetchone()
-    return row[0] if row else None
+    return int(row[0]) if row else None
 
 
 def revision() -> int:
-    return int(one("SELECT revision FROM meta"))
+    return one("SELECT revision FROM meta") or 0
 
 
 def batch(_: None, entries: list[Any]) -> dict[str, Any]:
@@ -66,16 +66,16 @@ def batch(_: None, entries: list[Any]) -> dict[str, Any]:
     return {"revision": revision(), "deleted": deleted}
 
 
-def put(key: str, value: int) -> Any:
+def put(key: str, value: int) -> object:
     return batch(None, [(key, value)])["revision"]
 
 
-def delete(key: str, _: None) -> Any:
+def delete(key: str, _: None) -> object:
     result = batch(None, [(key, None)])
     return result["revision"] if result["deleted"] else None
 
 
-def read(key: str | None, _: None) -> Any:
+def read(key: str | None, _: None) -> object:
     if key is not None:
         return one("SELECT value FROM kv WHERE key = ?", key)
     rows = db.execute("SELECT key, value, revision FROM kv")
@@ -96,7 +96,7 @@ def watch(key: str | None, request: dict[str, Any]) -> int:
 
 
 def poll(_: None, request: dict[str, Any]) -> list[Any]:
-    stream, oldest = watches[request["id"]], one("SELECT oldest FROM meta")
+    stream, oldest = watches[request["id"]], one("SELECT oldest FROM meta") or 0
     if stream.next < oldest:
         return [{"compacted": oldest}]
     query = "SELECT * FROM log WHERE revision >= ? AND key = coalesce(?, key) ORDER BY revision"
