@@ -82,6 +82,7 @@ impl Lease {
         for object in objects(history, &|f| matches!(f, "attach" | "read"))? {
             key::judge(&object, &leases, limits, builder)?;
         }
+        leases.judge_refusals(builder);
         Ok(())
     }
 }

@@ -92,7 +92,8 @@ impl<'b, 'h> Key<'b, 'h> {
         let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
         let mut possible: Vec<_> = possible.filter_map(|it| Some((it.op, it.lease?))).collect();
         possible.sort_by_key(|(_, life)| life.promise().time);
-        let others = possible.iter().flat_map(|(op, life)| [*op, life.renewed, life.grant]);
+        let others =
+            possible.iter().flat_map(|(op, life)| [*op, life.renewal_for(read), life.grant]);
         possible[0].1.ended_early(read, "found no key", others.collect())
     }
 

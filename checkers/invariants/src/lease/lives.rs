@@ -23,8 +23,8 @@ pub(super) struct Life<'h> {
     pub(super) ttl: Duration,
     /// The part of the TTL that is certain.
     certain: Duration,
-    /// The acknowledged grant or renewal that began last.
-    pub(super) renewed: Op<'h>,
+    /// The acknowledged renewals, by invocation.
+    renewals: Vec<Op<'h>>,
     /// The last renewal that may have happened, or the grant.
     pub(super) last_attempt: Op<'h>,
     /// The rank of the invocation of the first revocation that may have happened.
@@ -36,12 +36,24 @@ pub(super) struct Life<'h> {
 impl<'h> Life<'h> {
     /// How long it certainly lives.
     pub(super) fn promise(&self) -> Promise {
-        Promise { time: self.renewed.inv_time() + self.certain, rank: self.revoking }
+        let last = self.renewals.last().unwrap_or(&self.grant);
+        Promise { time: last.inv_time() + self.certain, rank: self.revoking }
+    }
+
+    /// The grant or renewal that promises the lease to `op`: the last one before the end of `op` if
+    /// that suffices, or else the next one.
+    pub(super) fn renewal_for(&self, op: Op<'_>) -> Op<'h> {
+        let (earlier, later) = self
+            .renewals
+            .split_at(self.renewals.partition_point(|it| it.inv_rank() < op.res_rank()));
+        let last = earlier.last().unwrap_or(&self.grant);
+        let suffices = op.res_time() < Some(last.inv_time() + self.certain);
+        *later.first().filter(|_| !suffices).unwrap_or(last)
     }
 
     /// The anomaly of `op`, which shows that the lease had ended. `more` belong to it as well.
     pub(super) fn ended_early(&self, op: Op<'h>, what: &str, more: Vec<Op<'h>>) -> Anomaly {
-        let (renewed, key) = (self.renewed, op.key().map(|key| key.into_owned()));
+        let (renewed, key) = (self.renewal_for(op), op.key().map(|key| key.into_owned()));
         let on = |op: Op<'_>| op.node().map_or_else(String::new, |node| format!(" on {node}"));
         let because = format!(
             "{}{} {what} at {}, but the lease{} had to live until {}: its TTL is {}, and {}{} \
@@ -59,10 +71,13 @@ impl<'h> Life<'h> {
         let mut ops: Vec<_> = [renewed, self.grant].into_iter().chain(more).collect();
         ops.sort_by_key(|op| Reverse(op.row()));
         ops.dedup_by_key(|op| op.row());
-        let explain = vec![
+        let mut explain = vec![
             "no client had asked to revoke the lease".to_owned(),
             "this assumes that no node's clock ran fast or jumped forward".to_owned(),
         ];
+        if renewed.inv_rank() > op.res_rank() {
+            explain.insert(0, "a lease that has ended cannot be renewed".to_owned());
+        }
         Anomaly { explain, ..anomaly(key, [op].into_iter().chain(ops), because) }
     }
 }
@@ -73,10 +88,12 @@ pub(super) struct Leases<'h> {
     lives: Vec<Life<'h>>,
     /// The lease of each attach, by its row.
     attached: FxHashMap<usize, usize>,
+    /// The renewals that did not find their lease.
+    refusals: Vec<(Op<'h>, usize)>,
 }
 
 impl<'h> Leases<'h> {
-    /// Collects the leases, and reports renewals that did not find a lease that had to be alive.
+    /// Collects the leases.
     ///
     /// # Errors
     /// If time is up.
@@ -86,7 +103,7 @@ impl<'h> Leases<'h> {
         limits: &Limits,
         builder: &mut FindingBuilder,
     ) -> Result<Leases<'h>, CheckError> {
-        let (mut leases, mut refusals) = (Leases::default(), Vec::new());
+        let mut leases = Leases::default();
         let mut by_id = FxHashMap::<Value, usize>::default();
         for op in history.ops() {
             poll_stop(op.row(), limits)?;
@@ -101,7 +118,7 @@ impl<'h> Leases<'h> {
                     grant: op,
                     ttl,
                     certain: (ttl - ttl / DRIFT_DIVISOR).saturating_sub(tolerance),
-                    renewed: op,
+                    renewals: Vec::new(),
                     last_attempt: op,
                     revoking: History::NEVER,
                     revoked: None,
@@ -123,9 +140,10 @@ impl<'h> Leases<'h> {
             match (op.f(), op.ret().and_then(|ret| is_renewed(&ret))) {
                 ("renew", Some(true)) => {
                     builder.count("renewals", 1);
-                    (life.renewed, life.last_attempt) = (op, op);
+                    life.renewals.push(op);
+                    life.last_attempt = op;
                 }
-                ("renew", Some(false)) => refusals.push((op, lease)),
+                ("renew", Some(false)) => leases.refusals.push((op, lease)),
                 ("renew", None) => life.last_attempt = op,
                 ("revoke", _) => {
                     life.revoking = life.revoking.min(op.inv_rank());
@@ -136,15 +154,19 @@ impl<'h> Leases<'h> {
             }
         }
         builder.count("leases", leases.lives.len() as u64);
-        for (renew, lease) in refusals {
-            let life = &leases.lives[lease];
+        Ok(leases)
+    }
+
+    /// Reports renewals that did not find a lease that had to be alive.
+    pub(super) fn judge_refusals(&self, builder: &mut FindingBuilder) {
+        for &(renew, lease) in &self.refusals {
+            let life = &self.lives[lease];
             if life.grant.res_rank() < renew.inv_rank() && life.promise().covers(renew) {
                 builder.anomaly("renewal-refused", || {
                     life.ended_early(renew, "found no lease", Vec::new())
                 });
             }
         }
-        Ok(leases)
     }
 
     /// The lease that an attach names, if its grant is in the history.
