@@ -4,14 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::NodeId;
 use danso_vocab::suggest::no_such;
+use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
+use tokio::sync::oneshot;
 
-use super::active::{Effect, Inject};
+use super::active::{Effect, Inject, inject};
 use super::choices::Choices;
 use super::kill::GRACE;
-use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, task};
+use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, working};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 use crate::need::Need;
@@ -52,11 +53,12 @@ pub(super) static UPGRADE: Nemesis = Nemesis {
 };
 
 /// How nodes are restarted.
-#[derive(Clone, Copy)]
 struct Rollout {
     at_once: bool,
     interval: Duration,
     termination: Termination,
+    /// Dropped when the first nodes are down.
+    begun: Option<oneshot::Sender<()>>,
 }
 
 /// A node, and the positions of its versions.
@@ -80,9 +82,17 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let interval = args.time("interval", |_| Duration::from_millis(100))?;
     let kill = args.option("kill", false)?;
     let termination = if kill { Termination::Kill } else { Termination::Stop(GRACE) };
-    let (rollout, to) = (Rollout { at_once, interval, termination }, to.to_owned());
-    let rollback = args.option("rollback", false)?;
-    task(move |cluster, nodes, over| upgrade(cluster, nodes, to, rollout, rollback, over))
+    let (rollback, to) = (args.option("rollback", false)?, to.to_owned());
+    inject(async move |cluster, nodes: Vec<NodeId>| {
+        let (begun, has_begun) = oneshot::channel();
+        let rollout = Rollout { at_once, interval, termination, begun: Some(begun) };
+        let active = working(nodes.clone(), Value::from_entries([]), |over| {
+            upgrade(cluster, nodes, to, rollout, rollback, over)
+        });
+        // A call that is held at a point continues when this returns.
+        let _dropped = has_begun.await;
+        Ok(active)
+    })
 }
 
 /// The position of the version that `to` names; `None` for the next one.
@@ -115,7 +125,7 @@ async fn upgrade(
     cluster: Arc<Cluster>,
     nodes: Vec<NodeId>,
     to: String,
-    rollout: Rollout,
+    mut rollout: Rollout,
     rollback: bool,
     mut over: HealSignal,
 ) -> Result<Effect, String> {
@@ -153,7 +163,7 @@ impl Rollout {
     /// would, it leaves the other nodes alone if one does not serve with its new version. It waits for
     /// the last nodes only until the window ends, unless `awaits_last`.
     async fn apply(
-        self,
+        &mut self,
         cluster: &Cluster,
         changes: &[Change],
         over: &mut HealSignal,
@@ -163,6 +173,7 @@ impl Rollout {
         for batch in changes.chunks(if self.at_once { changes.len().max(1) } else { 1 }) {
             let nodes: Vec<_> = batch.iter().map(|change| change.node).collect();
             take_down(cluster, &nodes, self.termination).await;
+            self.begun = None;
             let down = all_down(cluster, &nodes);
             for Change { node, from, to } in batch.iter().filter(|_| down.is_ok()) {
                 cluster.set_version(*node, *to);
