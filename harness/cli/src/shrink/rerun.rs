@@ -85,7 +85,9 @@ pub(crate) fn shrink(
         recurred: None,
         accepted: Vec::new(),
     };
-    let plan = in_milliseconds(&original);
+    let mut plan = in_milliseconds(&original);
+    // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
+    plan.target.options.remove(danso_vocab::point::OPTION);
     // Without the time to find out, the plan of the run is still a test.
     if !runner.begin(&plan)? && !runner.is_late() {
         observer.message(&format!(
