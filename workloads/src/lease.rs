@@ -114,7 +114,7 @@ enum Stage {
     Revoke,
     /// Reads until the key is gone, at most this many times.
     AwaitExpiry(u32),
-    /// Renews a lease whose key is gone, which must not succeed.
+    /// Renews a lease whose key is gone. That must not succeed; if it does, the lease is revoked.
     RenewExpired,
     /// Reads a key whose lease has ended.
     LastRead,
@@ -229,6 +229,7 @@ impl Holder {
             }
             Stage::Read | Stage::AwaitExpiry(_) if result.is_nil() => Stage::RenewExpired,
             Stage::Read => self.after_round(),
+            Stage::RenewExpired if is_renewed(result) != Some(false) => Stage::Revoke,
             Stage::Revoke => Stage::LastRead,
             Stage::AwaitExpiry(left) if left > 0 => {
                 self.pause = Some(self.interval());
