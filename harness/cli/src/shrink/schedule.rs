@@ -105,7 +105,10 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
     /// so durations stay as they are, and the load ends with the last injection instead.
     fn minimize_sequences(&mut self) -> anyhow::Result<()> {
         self.drop_injections()?;
-        if !sequence::has_events(&self.best.schedule.injections) {
+        // Timed faults may cause the anomaly on their own.
+        let mut timed = self.best.schedule.injections.clone();
+        timed.retain(|injection| Trigger::from_fault(&injection.fault).is_timed());
+        if !timed.is_empty() && self.consider(with(&self.best, timed))? {
             return Ok(());
         }
         if let Some(ending) = sequence::ending_load(&self.best.schedule.injections) {
@@ -134,7 +137,9 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
             while from < self.count() && !self.over {
                 let to = (from + size).min(self.count());
                 let fewer = sequence::without(&self.best.schedule.injections, from..to);
-                if !self.consider(with(&self.best, fewer))? {
+                let loses_points = sequence::has_point(&self.best.schedule.injections)
+                    && !sequence::has_point(&fewer);
+                if loses_points || !self.consider(with(&self.best, fewer))? {
                     from = to;
                 }
             }

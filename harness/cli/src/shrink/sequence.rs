@@ -11,6 +11,11 @@ pub(super) fn has_events(injections: &[Injection]) -> bool {
     injections.iter().any(|injection| !Trigger::from_fault(&injection.fault).is_timed())
 }
 
+/// Whether any injection begins at a point.
+pub(super) fn has_point(injections: &[Injection]) -> bool {
+    injections.iter().any(|injection| Trigger::from_fault(&injection.fault).point.is_some())
+}
+
 /// The injections without those in `removed`, and without their follow-ups. One that waited for a
 /// removed sequence to finish takes its place, and the last sequence still ends the load.
 pub(super) fn without(injections: &[Injection], removed: Range<usize>) -> Vec<Injection> {
