@@ -271,18 +271,13 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
     };
     timing.insert("at".to_owned(), vec![time(at.since_start())].into());
     let trigger = nemesis::Trigger::from_fault(&injection.fault);
-    let Fault { nodes, args, .. } = &injection.fault;
-    let nodes: Value = match nodes {
+    let nodes: Value = match &injection.fault.nodes {
         Nodes::These(nodes) => {
             Value::List(nodes.iter().map(|node| node.to_string().into()).collect())
         }
         role => role.word().unwrap_or_default().into(),
     };
-    let mut drawn = args.map().cloned().unwrap_or_default();
-    if let Some(nemesis) = nemesis::find(&injection.fault.kind) {
-        drawn = nemesis.current_names(&drawn);
-    }
-    drawn.retain(|_, value| !value.is_nil());
+    let mut drawn = written_args(&injection.fault);
     let cut = drawn.remove("cut");
     let with = |args: &BTreeMap<String, Value>, nodes: bool, own: Value| {
         let mut all = timing.clone();
@@ -303,6 +298,18 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
     candidates
 }
 
+/// The arguments of a fault by their current names. The seed of the choices that it makes while it
+/// is in force is left out unless test files can set it: any other one serves as well.
+fn written_args(fault: &Fault) -> BTreeMap<String, Value> {
+    let mut args = fault.args.map().cloned().unwrap_or_default();
+    if let Some(nemesis) = nemesis::find(&fault.kind) {
+        args = nemesis.current_names(&args);
+        args.retain(|name, _| name != "seed" || nemesis.arg(name).is_some());
+    }
+    args.retain(|_, value| !value.is_nil());
+    args
+}
+
 fn same_schedule(one: &Plan, other: &Plan) -> bool {
     let (one, other) = (&one.schedule.injections, &other.schedule.injections);
     one.len() == other.len() && one.iter().zip(other).all(|(one, other)| same(one, other))
@@ -313,7 +320,12 @@ fn same_schedule(one: &Plan, other: &Plan) -> bool {
 fn same(one: &Injection, other: &Injection) -> bool {
     let timing = one.start == other.start && one.lasts == other.lasts;
     let (one, other) = (&one.fault, &other.fault);
-    if !timing || one.kind != other.kind {
+    let trigger = nemesis::Trigger::from_fault(one);
+    if !timing || one.kind != other.kind || trigger != nemesis::Trigger::from_fault(other) {
+        return false;
+    }
+    // By default, a point is watched on the nodes of its fault.
+    if trigger.point.is_some_and(|at| at.reached_by.is_none()) && one.nodes != other.nodes {
         return false;
     }
     match (one.args.get("cut"), other.args.get("cut")) {
@@ -325,7 +337,7 @@ fn same(one: &Injection, other: &Injection) -> bool {
             };
             sorted(cut) == sorted(same) && one.args.get("mode") == other.args.get("mode")
         }
-        _ => one == other,
+        _ => one.nodes == other.nodes && written_args(one) == written_args(other),
     }
 }
 
