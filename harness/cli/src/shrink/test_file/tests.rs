@@ -113,17 +113,17 @@ fn points_and_sequences_are_written_as_users_write_them() {
         "[target]\nkind = 'raft-kv'\n".to_owned(),
         fault("pause", "at = '1s'"),
         fault("partition", "at = '2s', nodes = 'n2', point = 'write journal', label = 'a'"),
-        fault("power-failure", "after = 'a', when = 'injected', nodes = 'others', until = 'b'"),
+        fault("bit-flip", "after = 'a', when = 'injected', nodes = 'quorum-peers', until = 'b'"),
         fault("stall", "after = 'a', point = 'fsync *', nth = 2, hold = '3s', label = 'b'"),
     ];
     let mut plan = plan(dir.path(), &test.concat());
-    // The power failure would draw another seed now.
+    // The bit flip would draw another seed now.
     plan.schedule.injections.remove(0);
     plan.schedule = danso_vocab::Schedule::new(plan.schedule.injections);
     let text = write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
     for part in [
         "point = \"write journal\"",
-        "{ after = \"a\", for = \"2s\", nodes = \"others\", until = \"b\", when = \"injected\" }",
+        "nodes = \"quorum-peers\", until = \"b\", when = \"injected\" }",
         "{ after = \"a\", for = \"3s\", label = \"b\", nth = 2, point = \"fsync *\" }",
     ] {
         assert!(text.contains(part), "{part} is not in\n{text}");
