@@ -1,6 +1,6 @@
 //! The advice for a client that lacks an operation of its workload.
 
-use danso::workloads::WORKLOADS;
+use danso::workloads::{WORKLOADS, is_optional};
 
 use crate::harness::danso;
 
@@ -22,7 +22,13 @@ fn the_advice_to_leave_out_an_operation_can_be_followed() {
                 std::fs::write(dir.path().join("test.toml"), test).unwrap();
                 danso(dir.path(), &["plan", "test.toml"])
             };
-            let refused = plan("");
+            let refused = match is_optional(workload, missing.f) {
+                false => plan(""),
+                true => {
+                    plan("").exits(0);
+                    plan("params.mix = { read = 1, write = 1, delete = 1 }")
+                }
+            };
             refused.exits(254).says(&format!("say how to {}", missing.f));
             let advice = refused.err.lines().find_map(|line| line.split_once("leave it out with "));
             if let Some((_, params)) = advice {
