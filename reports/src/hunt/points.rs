@@ -140,18 +140,18 @@ pub(super) fn section(table: &CrashPoints) -> Markup {
         @if !points.is_empty() {
             p {
                 "A crash point is a kind of call and its file or peer. A fault begins there before \
-                 the call takes effect. The column of each action counts its injections."
+                 the call takes effect. The columns count the runs that reached it, and the \
+                 injections of each action."
             }
             div .scroller tabindex="0" role="region" aria-labelledby="points-title" {
                 table {
                     thead { tr {
                         th scope="col" { "Point" }
-                        th .num scope="col" { "Reached in runs" }
+                        th .num scope="col" { "Runs" }
                         @for action in &table.actions {
                             th .num scope="col" { (inert::clip(action, 40)) }
                         }
                         th scope="col" { "Result" }
-                        th scope="col" { "Tried during" }
                     } }
                     tbody {
                         @for point in points {
@@ -163,12 +163,15 @@ pub(super) fn section(table: &CrashPoints) -> Markup {
                                     @let count = point.injected(action);
                                     td .num { @if count == 0 { small { "–" } } @else { (count) } }
                                 }
-                                td {
+                                td .how {
                                     @if has_anomaly(point) { strong { (result) } }
                                     @else if point.is_tried() { (result) }
                                     @else { small { (result) } }
+                                    @if point.is_tried() {
+                                        @let tried = inert::clip(point.circumstances(), 400);
+                                        br; small { "tried during " (tried) }
+                                    }
                                 }
-                                td { small { (inert::clip(point.circumstances(), 400)) } }
                             }
                         }
                     }

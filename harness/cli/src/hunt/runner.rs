@@ -241,6 +241,7 @@ impl HuntState<'_> {
         let time = match self.goal {
             Some(goal) if goal == i => left,
             Some(_) => Duration::ZERO,
+            None if !self.options.until.is_empty() && self.goes_on() => Duration::ZERO,
             None if clusters == 1 && self.goes_on() => left / (2 + waiting),
             None => left * 2 / (2 + waiting),
         };

@@ -52,6 +52,8 @@ pub(super) struct PlanSearch {
     /// For each test the anomalies that it has shown, each with the number of runs that showed it
     /// without a fault at a point.
     anomalies: BTreeMap<String, BTreeMap<String, u32>>,
+    /// The modes whose first anomaly may have ended a run before others could show.
+    cut_short: Vec<usize>,
 }
 
 /// The plan of a run.
@@ -79,6 +81,7 @@ impl PlanSearch {
             spent: Default::default(),
             recoveries: Vec::new(),
             anomalies: BTreeMap::new(),
+            cut_short: Vec::new(),
         }
     }
 
@@ -95,7 +98,12 @@ impl PlanSearch {
             false => (ENUMERATION_RATIO, ADVANCE, 1),
         };
         let mut run = None;
-        if self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio) {
+        if let Some(mode) = self.cut_short.pop() {
+            let rng = self.rng.split(&format!("again-{mode}"));
+            run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
+        } else if self.proposed >= head_start
+            && self.spent.0 < advance + self.spent.1.mul_f64(ratio)
+        {
             let mut rng = self.rng.split(&format!("points-{}-{}", self.next, self.asked));
             self.asked += 1;
             run = self.enumeration.propose(&self.system, &mut self.corpus, left, &mut rng)?;
@@ -232,6 +240,9 @@ impl PlanSearch {
         let expected = self.system.load();
         let spent = self.account(run.1);
         *spent = (*spent + took).saturating_sub(expected);
+        if !anomalies.is_empty() && self.is_live(run.0) {
+            self.cut_short.extend(self.system.mode_of(run.0));
+        }
         let known = self.anomalies.entry(run.0.name.clone()).or_default();
         let mut caused = anomalies.clone();
         // An anomaly that keeps occurring anyway says nothing about a point.

@@ -181,6 +181,8 @@ impl<'a> Priorities<'a> {
             (Role::Follower, _) => 0.35,
             // There is no other node that could take over.
             (_, PointAction::Stall) if self.plan.target.nodes() == 1 => 0.2,
+            // The followers usually have what a leader loses.
+            (Role::Leader, action) if action.is_crash() => 0.7,
             _ => 1.0,
         };
         let in_test = self.in_test.get(&(action, site.role)).copied().unwrap_or_default();
