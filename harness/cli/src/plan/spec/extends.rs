@@ -118,7 +118,8 @@ pub(super) fn locate(name: &str, from: &str) -> Result<String, String> {
     let known: Vec<&str> = tests.iter().map(|test| test.name.as_str()).collect();
     if !is_test_file(name) {
         let file = embedded::unpacked(name).map_err(|error| error.to_string())?;
-        let unknown = || format!("{}; a file ends in .toml", no_such("bundled test", name, &known));
+        let unknown =
+            || format!("files end in .toml, and {}", no_such("bundled test", name, &known));
         return Ok(file.ok_or_else(unknown)?.to_string_lossy().into_owned());
     }
     let file = Path::new(from).with_file_name("").join(name);
