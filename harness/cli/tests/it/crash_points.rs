@@ -50,7 +50,7 @@ fn a_kill_between_two_calls_loses_data_unless_the_store_is_correct() {
 /// What a node of `calls.py` printed.
 fn printed(run: &Path, node: &str) -> Vec<Value> {
     let text = std::fs::read_to_string(run.join("nodes").join(node).join("stdout.log")).unwrap();
-    text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+    text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
 }
 
 #[test]

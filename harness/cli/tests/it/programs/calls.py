@@ -11,7 +11,8 @@ beats = 0
 
 
 def say(**what):
-    print(json.dumps({"time": time.monotonic(), **what}), flush=True)
+    # One call, so that a kill cannot separate a line from its end.
+    os.write(1, json.dumps({"time": time.monotonic(), **what}).encode() + b"\n")
 
 
 def beat():
