@@ -119,7 +119,7 @@ fn each_mistake_has_one_message_at_its_place() {
         ("plan", "settings.Count = [1]", "t.toml:2:18: invalid setting name `Count`"),
         ("plan", "settings.nodes = [3, 0]", "t.toml:2:22: 0 is not a number of nodes"),
         ("plan", "settings.timing = [{ a = 1 }, 2]", "t.toml:2:31: the values of `timing` must"),
-        ("plan", "settings.timing = [1]", "base.toml:15:16: the setting `timing` is no table"),
+        ("plan", "settings.timing = [1]", "base.toml:15:16: the setting `timing` is not a table"),
         ("plan", "target.ready = \"log {timing}\"", "t.toml:2:16: the setting `timing` is a table"),
         ("plan", "target.ready = \"log {count|jsn}\"", "t.toml:2:16: there is no filter `jsn`"),
         ("plan", "target.lists.count.each = \"{ip}\"", "base.toml:8:9: `{count}` is a placeholder"),

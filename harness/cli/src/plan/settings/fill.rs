@@ -107,7 +107,9 @@ fn value_of<'c>(name: &str, choice: &'c Choice) -> Result<&'c Value, String> {
             table.get(key).ok_or_else(|| format!("`{{{name}}}`: {}", no_such("key", key, &known)))
         }
         (value, None) => Ok(value),
-        (_, Some(_)) => Err(format!("the setting `{setting}` is no table: write `{{{setting}}}`")),
+        (_, Some(_)) => {
+            Err(format!("the setting `{setting}` is not a table: write `{{{setting}}}`"))
+        }
     }
 }
 
