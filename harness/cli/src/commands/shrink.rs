@@ -92,6 +92,9 @@ struct RerunArgs {
     /// then takes at most two thirds of it.
     #[arg(long, value_name = "TIME", requires = "schedule")]
     time_limit: Option<String>,
+    /// With --schedule: keep only anomalies with these names. Default: any that the run has.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "schedule")]
+    anomaly: Vec<String>,
     /// With --schedule: the test file to write.
     #[arg(long, value_name = "FILE.toml", default_value = "shrunk.toml", requires = "schedule")]
     test: PathBuf,
@@ -108,6 +111,7 @@ fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         confirm: args.confirm,
         budget: duration("--budget", &args.budget).map_err(usage)?,
         time_limit: time_limit.transpose().map_err(usage)?,
+        anomalies: args.anomaly.clone(),
         test: args.test.clone(),
         runs: args.runs.clone(),
     };

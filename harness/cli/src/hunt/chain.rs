@@ -81,6 +81,17 @@ pub(super) fn select(plan: &Plan, name: &str, time: Duration) -> Plan {
     plan
 }
 
+/// The chain of a plan with the sequence of this name some more times before it, each within `time`.
+pub(super) fn prefix(plan: &Plan, name: &str, times: u32, time: Duration) -> Plan {
+    let all = &plan.schedule.injections;
+    let sequences = all.chunk_by(|a, b| sequence_of(&a.fault) == sequence_of(&b.fault));
+    let first = vec![select(plan, name, time).schedule.injections; times as usize];
+    let injections = link(first.into_iter().chain(sequences.map(<[_]>::to_vec)).collect(), WARM_UP);
+    let mut plan = Plan { schedule: Schedule::new(injections), ..plan.clone() };
+    plan.load.time += time * times;
+    plan
+}
+
 /// The plan with its faults this many times, one round after the other, in a load that is as many
 /// times as long. An anomaly that one round shows by chance is then likely.
 pub(super) fn repeat(plan: &Plan, times: u32) -> Plan {
@@ -151,6 +162,8 @@ mod tests {
         let whole = Plan { schedule: Schedule::new(injections), ..plan("a") };
         let chain = ["1 1-a", "1 1-b after 1-a", "1 2-x after 1-a!", "1 2-b after 2-x", "2 "];
         assert_eq!(described(&whole), chain);
+        let longer = prefix(&whole, "2", 1, GAP);
+        assert_eq!(described(&longer)[..3], ["1 1-x", "1 1-b after 1-x", "1 2-a after 1-x"]);
         let mut part = select(&whole, "2", Duration::from_secs(5));
         assert_eq!(described(&part), ["1 1-x!", "1 1-b after 1-x"]);
         part.schedule.injections.push(injection(None, None));

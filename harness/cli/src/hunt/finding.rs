@@ -46,6 +46,11 @@ pub(super) fn reason(results: &Results, names: &BTreeSet<String>) -> String {
     }
 }
 
+/// The name of the anomaly with this identity.
+pub(super) fn name_of(identity: &str) -> &str {
+    identity.split(':').next().unwrap_or(identity)
+}
+
 fn identity(anomaly: &Anomaly) -> String {
     if let Some(subject) = system::subject(anomaly) {
         return format!("{}: {subject}", anomaly.name);
@@ -86,6 +91,8 @@ pub(super) struct Reproducer {
     pub(super) trigger: Option<String>,
     /// How often it recurred, if that was counted.
     pub(super) rate: Option<Frequency>,
+    /// The names of the anomalies of the same run that it does not show: they may have another cause.
+    pub(super) unshown: BTreeSet<String>,
 }
 
 /// Where the test of an anomaly is written: in `folder`, with a name that is neither in use nor
@@ -103,13 +110,14 @@ pub(super) fn free_file(folder: &Path, stem: &str, reserved: &[&Path]) -> PathBu
 }
 
 /// Repeats a run with smaller and smaller plans, by `danso shrink --schedule`, and writes the
-/// smallest one that still shows its anomaly to `test`. `out` is a folder for this alone. The
+/// smallest one that still shows one of `names` to `test`. `out` is a folder for this alone. The
 /// search takes at most `budget`, and no run starts after `deadline`.
 ///
 /// # Errors
 /// If danso cannot start itself, or `out` cannot be written.
 pub(super) fn shrink(
     run: &Path,
+    names: &BTreeSet<String>,
     test: &Path,
     out: &Path,
     budget: Duration,
@@ -117,10 +125,11 @@ pub(super) fn shrink(
     interrupt: &Interrupt,
 ) -> anyhow::Result<Reproducer> {
     let left = || deadline.saturating_duration_since(Instant::now());
+    let kept = format!("--anomaly={}", Vec::from_iter(names.iter().cloned()).join(","));
     let confirm = format!("--confirm={CONFIRMATIONS}");
     let limit = format!("--time-limit={}ms", left().as_millis());
     let search = format!("--budget={}ms", budget.as_millis());
-    let flags = ["--schedule", "--tries", TRIES, &confirm, &search, &limit, "--test"];
+    let flags = ["--schedule", "--tries", TRIES, &confirm, &kept, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let printed = out.join("shrink.txt");

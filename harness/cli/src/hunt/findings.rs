@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use danso_vocab::Plan;
 
+use super::finding::name_of;
 use super::regression::Regression;
 
 /// How many runs are made into a test of one anomaly, if the tests are not reliable.
@@ -77,8 +78,12 @@ impl Findings {
         self.queue.remove(at.unwrap_or(0))
     }
 
-    /// The work on a test has ended.
-    pub(super) fn ended(&mut self, i: usize, is_reliable: bool) {
+    /// The work on a test has ended. The anomalies that it does not show count as new again.
+    pub(super) fn ended(&mut self, i: usize, is_reliable: bool, unshown: &BTreeSet<String>) {
+        if is_reliable {
+            self.known
+                .retain(|(identity, _), own| *own != i || !unshown.contains(name_of(identity)));
+        }
         self.tests[i].is_settled = is_reliable;
     }
 }

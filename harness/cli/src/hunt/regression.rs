@@ -82,26 +82,45 @@ impl Regression {
             return Ok(self.isolate(effort)?.unwrap_or_default());
         };
         let history = finding::shrink_history(run, out, *deadline, interrupt)?;
-        if !self.suspects.is_empty() {
-            let test = match self.isolate(effort)? {
-                Some(test) => test,
-                None => self.reinforce(&self.plan, Reproducer::default(), effort)?,
-            };
-            return Ok(Reproducer { history, ..test });
+        let test = match (self.suspects.first(), self.isolate(effort)?) {
+            (_, Some(test)) => test,
+            (Some(suspect), None) if effort.is_over() => {
+                let plan = chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect));
+                self.write(&plan, None, None)?
+            }
+            (Some(_), None) => self.reinforce(&self.plan, Reproducer::default(), effort)?,
+            (None, None) => {
+                let test = finding::shrink(
+                    run,
+                    &self.names,
+                    &self.test,
+                    out,
+                    *budget,
+                    *deadline,
+                    interrupt,
+                )?;
+                match is_reliable(test.rate) || effort.is_over() {
+                    true => test,
+                    false => {
+                        let plan = test.file.as_deref().map(read).transpose()?;
+                        self.reinforce(plan.as_ref().unwrap_or(&self.plan), test, effort)?
+                    }
+                }
+            }
+        };
+        let mut unshown = BTreeSet::new();
+        if let Some(file) = test.file.as_ref().filter(|_| self.names.len() > 1 && !effort.is_over())
+        {
+            let shown = self.shown(&read(file)?, false, effort)?;
+            unshown.extend(self.names.difference(&shown).cloned());
         }
-        let mut test = finding::shrink(run, &self.test, out, *budget, *deadline, interrupt)?;
-        if !is_reliable(test.rate) && !effort.is_over() {
-            let plan = test.file.as_deref().map(read).transpose()?;
-            test = self.reinforce(plan.as_ref().unwrap_or(&self.plan), test, effort)?;
-        }
-        Ok(Reproducer { history, ..test })
+        Ok(Reproducer { history, unshown, ..test })
     }
 
     /// The test that repeats the first suspect with which the anomaly recurs.
     fn isolate(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
         for suspect in &self.suspects {
-            let time = Duration::from_secs((suspect.took * 2).max(MIN_ROUND).as_secs());
-            let mut round = chain::select(&self.plan, &suspect.name, time);
+            let mut round = chain::select(&self.plan, &suspect.name, round_time(suspect));
             let mut rounds = ROUNDS[0];
             if self.recurs(&chain::repeat(&round, rounds), effort)? != Recurrence::Recurs {
                 continue;
@@ -208,14 +227,24 @@ impl Regression {
         if effort.is_over() {
             return Ok(Recurrence::Over);
         }
-        let out = effort.out.join("r");
-        let ended = trial::run_plan(&unrecorded(plan), self.live, &out, effort.interrupt)?;
-        std::fs::remove_dir_all(&out)?;
-        Ok(match ended.results.as_ref().map(anomalies) {
-            Some(names) if !names.is_disjoint(&self.names) => Recurrence::Recurs,
-            _ if effort.interrupt.raised().is_some() => Recurrence::Over,
-            _ => Recurrence::Gone,
+        Ok(match self.shown(plan, self.live, effort)?.is_disjoint(&self.names) {
+            false => Recurrence::Recurs,
+            true if effort.interrupt.raised().is_some() => Recurrence::Over,
+            true => Recurrence::Gone,
         })
+    }
+
+    /// The names of the anomalies in a run of a plan.
+    fn shown(
+        &self,
+        plan: &Plan,
+        live: bool,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<BTreeSet<String>> {
+        let out = effort.out.join("r");
+        let ended = trial::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
+        std::fs::remove_dir_all(&out)?;
+        Ok(ended.results.as_ref().map(anomalies).unwrap_or_default())
     }
 
     fn write(
@@ -240,6 +269,11 @@ impl Regression {
     }
 }
 
+/// The time limit of one round of a sequence.
+fn round_time(suspect: &Suspect) -> Duration {
+    Duration::from_secs((suspect.took * 2).max(MIN_ROUND).as_secs())
+}
+
 /// The plan without the request to record points: those of its faults are recorded anyway.
 fn unrecorded(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
@@ -247,7 +281,7 @@ fn unrecorded(plan: &Plan) -> Plan {
     plan
 }
 
-/// The plan of a test that `danso shrink` has written.
+/// The plan of a regression test.
 fn read(file: &Path) -> anyhow::Result<Plan> {
     if file.extension().is_some_and(|extension| extension == "json") {
         return Ok(codec::plan::read(&std::fs::read(file)?)?);

@@ -11,7 +11,7 @@ use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
 use danso_vocab::{Plan, Results, Verdict};
 
 use super::faults::FaultRole;
-use super::finding::{self, Reproducer, free_file};
+use super::finding::{self, Reproducer, free_file, name_of};
 use super::findings::Findings;
 use super::jobs::JobLimiter;
 use super::outcome::{self, ActionTallies, ModeTallies};
@@ -321,7 +321,14 @@ impl HuntState<'_> {
     /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
     fn found(&mut self, run: InvalidRun<'_>) -> bool {
         let InvalidRun { number, plan, live, results, folder, suspects } = run;
-        let (known, new) = self.findings.recognize(finding::identities(results), plan);
+        let (known, mut new) = self.findings.recognize(finding::identities(results), plan);
+        let is_named =
+            |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
+        let is_goal = self.options.until_found || new.iter().any(is_named);
+        // The test is to show the anomaly that the user has named.
+        let is_alone = is_goal && !self.options.until_found;
+
+        new.retain(|identity| !is_alone || is_named(identity));
         let regression = |found: &Found, run: Option<&Path>, test: PathBuf| Regression {
             run: run.map(Path::to_owned),
             plan: plan.clone(),
@@ -345,9 +352,7 @@ impl HuntState<'_> {
         let tests = tests_folder(self.options, self.run_dir);
         let file = free_file(&tests, &stem, &self.findings.files());
         let i = self.findings.add(&new, plan, file);
-        let is_named =
-            |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
-        if self.goal.is_none() && (self.options.until_found || new.iter().any(is_named)) {
+        if self.goal.is_none() && is_goal {
             self.goal = Some(i);
             self.stop_runs.raise("the hunt has found its anomaly");
         }
@@ -401,7 +406,7 @@ impl HuntState<'_> {
 
     fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
-        self.findings.ended(i, regression::is_reliable(smallest.rate));
+        self.findings.ended(i, regression::is_reliable(smallest.rate), &smallest.unshown);
         remove(&self.run_dir.root().join(format!("s{}", i + 1)))?;
         let found = &mut self.hunt.found[i];
         if found.test.is_some() && smallest.file.is_none() {
@@ -476,11 +481,6 @@ impl HuntState<'_> {
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
     }
-}
-
-/// The name of the anomaly with this identity.
-fn name_of(identity: &str) -> &str {
-    identity.split(':').next().unwrap_or(identity)
 }
 
 fn names_of(identities: &[String]) -> BTreeSet<String> {

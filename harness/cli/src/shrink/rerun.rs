@@ -32,6 +32,8 @@ pub(crate) struct RerunOptions {
     pub(crate) budget: Duration,
     /// The time after which no run starts.
     pub(crate) time_limit: Option<Duration>,
+    /// The names of the anomalies to keep; empty for all of the run.
+    pub(crate) anomalies: Vec<String>,
     /// The test file to write.
     pub(crate) test: PathBuf,
     /// The parent of run folders.
@@ -59,11 +61,16 @@ pub(crate) fn shrink(
         let run = run.display();
         usage(format!("{run}: its result is unknown; `danso report {run}` checks it again"))
     })?;
-    let wanted = anomalies(&results);
+    let mut wanted = anomalies(&results);
     if wanted.is_empty() {
         let (run, verdict) = (run.display(), results.verdict);
         return Err(usage(format!("{run}: its verdict is {verdict}: there is no anomaly to keep")));
     }
+    if let Some(name) = options.anomalies.iter().find(|name| !wanted.contains(*name)) {
+        let known = Vec::from_iter(wanted).join(", ");
+        return Err(usage(format!("--anomaly {name}: the run does not have it; it has {known}")));
+    }
+    wanted.retain(|name| options.anomalies.is_empty() || options.anomalies.contains(name));
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
     observer.message(&format!(

@@ -30,6 +30,11 @@ fn a_planted_bug_is_found_and_becomes_a_test() {
     let root = dir.path().join("danso-hunts/latest");
     let run = root.join(found["folder"].as_str().unwrap());
     assert!(run.join("report.html").is_file(), "{found}");
+    let words = ["shrink", run.to_str().unwrap(), "--schedule", "--anomaly", "stale-read"];
+    danso(dir.path(), &words)
+        .exits(254)
+        .says("the run does not have it")
+        .says("unexpected-message");
     let page = std::fs::read_to_string(root.join("report.html")).unwrap();
     assert!(page.contains("unexpected-message") && page.contains("/report.html\""));
     let test = found["test"].as_str().unwrap_or_else(|| panic!("{}{hunt:#}", said.out));
