@@ -220,12 +220,12 @@ async fn a_held_call_neither_happens_nor_returns_after_a_kill() {
 #[tokio::test]
 async fn only_calls_after_the_given_point_count() {
     let node = Node::new(best());
-    let mut armed = node.arm("write log", 2, Some("mkdir d#"));
-    let script = "exec >>log; mkdir d1; echo 1; echo 2; echo 3; mkdir d2; echo 4; echo 5";
+    let mut armed = node.arm("write log", 2, Some("mkdir dir#"));
+    let script = "exec >>log; mkdir dir1; echo 1; echo 2; echo 3; mkdir dir2; echo 4; echo 5";
     node.start(&["/bin/sh", "-c", script]).unwrap();
     let held = hit(&mut armed).await;
     let preceding: Vec<_> = held.preceding.iter().map(ToString::to_string).collect();
-    assert_eq!(preceding, ["create log", "mkdir d#", "write log", "mkdir d#"]);
+    assert_eq!(preceding, ["create log", "mkdir dir#", "write log", "mkdir dir#"]);
     assert_eq!(node.read("log"), "1\n2\n3\n");
 }
 
