@@ -12,9 +12,7 @@ pub(crate) fn print(table: &PointTable) {
         .map(|point| table.rows.iter().filter(|row| row.point == *point).collect())
         .collect();
     if points.is_empty() {
-        return say!(
-            "points      none: no node changed a file in {{data}} or wrote to another node"
-        );
+        return say!("points      none: no call was seen on a file in {{data}} or to another node");
     }
     let first = |rows: &[&PointRow]| rows.iter().map(|row| row.first()).min().unwrap_or_default();
     points.sort_by_key(|rows| first(rows));

@@ -111,12 +111,11 @@ impl Tracker {
             Some(Ok(Meaning::Ring)) => Some(
                 "uses io_uring: the writes and syncs that it submits there are not points".into(),
             ),
-            Some(Err(error)) if is_refusal(&error) && listener.is_stopped(call.id) => {
-                Some(format!(
-                    "has calls that danso may not inspect, which are not points ({error}); give danso \
+            Some(Err(error)) if is_refusal(&error) && listener.is_stopped(call.id) => Some(
+                "has calls that danso may not inspect, so they are not points; give danso \
                  CAP_SYS_PTRACE (in a container: --cap-add SYS_PTRACE)"
-                ))
-            }
+                    .into(),
+            ),
             // The kernel rejects invalid arguments itself.
             Some(Ok(Meaning::Nothing) | Err(_)) | None => None,
         };
