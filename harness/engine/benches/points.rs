@@ -23,7 +23,7 @@ const CALLS: usize = 2_000;
 const ROUNDS: usize = 5;
 const NAMES: [&str; 5] = [
     "a call that is not intercepted",
-    "a write that is no point",
+    "a write that is not a point",
     "a write to a file",
     "a write to a peer",
     "a call with a path",

@@ -67,7 +67,7 @@ impl Caller {
         if read == remote.len { Ok(()) } else { Err(Errno::EFAULT.into()) }
     }
 
-    /// Two 64-bit numbers in its memory.
+    /// Two numbers of eight bytes in its memory.
     pub(super) fn pair(&self, address: u64) -> io::Result<[u64; 2]> {
         let mut bytes = [0; 16];
         self.read(address, &mut bytes)?;

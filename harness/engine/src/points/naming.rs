@@ -29,7 +29,7 @@ pub(super) enum Meaning {
     Nothing,
 }
 
-/// See the [module](self). A write that is no point costs one `readlink`.
+/// See the [module](self). A write that is not a point costs one `readlink`.
 #[derive(Debug)]
 pub(super) struct Namer {
     data: Vec<PathBuf>,

@@ -31,7 +31,7 @@ pub struct Peers {
 pub(super) enum Receiver {
     /// The node at this index of [`Peers::addresses`]; the port is that of the accepting side.
     Peer(usize, Option<u16>),
-    /// A process that is no node and has connected to a declared port.
+    /// A process that is not a node and has connected to a declared port.
     Client,
     Other,
 }

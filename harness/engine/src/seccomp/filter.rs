@@ -20,7 +20,7 @@ const AUDIT_ARCH: Option<u32> = if cfg!(target_arch = "x86_64") {
 
 const LOAD: u16 = (libc::BPF_LD | libc::BPF_W | libc::BPF_ABS) as u16;
 const EQUAL: u16 = (libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K) as u16;
-const ANY_BIT: u16 = (libc::BPF_JMP | libc::BPF_JSET | libc::BPF_K) as u16;
+const ANY_FLAG: u16 = (libc::BPF_JMP | libc::BPF_JSET | libc::BPF_K) as u16;
 const RETURN: u16 = (libc::BPF_RET | libc::BPF_K) as u16;
 /// Offsets in `struct seccomp_data`, the input of a filter.
 const NUMBER_AT: u32 = 0;
@@ -73,7 +73,7 @@ impl Filter {
                     Condition::Lacks(position, flags) => (position, flags, left - 1, 0),
                 };
                 program.push(statement(LOAD, ARGS_AT + 8 * position));
-                program.push(jump(ANY_BIT, flags.cast_unsigned(), if_set, if_clear));
+                program.push(jump(ANY_FLAG, flags.cast_unsigned(), if_set, if_clear));
             }
             program.extend([statement(RETURN, libc::SECCOMP_RET_USER_NOTIF), allow]);
         }

@@ -55,7 +55,7 @@ fn points_work_without_root() {
     }
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let _turn = turn();
-    let dir = tempfile::Builder::new().prefix("danso-nobody").tempdir_in("/tmp").unwrap();
+    let dir = tempfile::Builder::new().prefix("danso-rootless").tempdir_in("/tmp").unwrap();
     ends_with_a_wrong_clock(dir.path(), "kill", |args| unprivileged(dir.path(), args));
 }
 
