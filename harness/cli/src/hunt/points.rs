@@ -299,11 +299,15 @@ impl Enumeration {
         let length = if fails(&first.action) { length / 2 } else { length };
         let (mut sequences, mut experiments, mut next) = (Vec::new(), Vec::new(), Some(first));
         let points = points_of(tally);
-        for _ in 0..length.clamp(CHAIN_LENGTH.0, CHAIN_LENGTH.1) {
+        for position in 0..length.clamp(CHAIN_LENGTH.0, CHAIN_LENGTH.1) {
             let mut best = |aim: Aim| choose(setup, tally, aim, &actions, rng);
-            // A short hunt should at least try the rare points.
-            let aim =
-                if self.chains == 0 { Aim::EverySite } else { AIMS[self.chosen % AIMS.len()] };
+            let aim = match (self.chains, position, aim) {
+                // A short hunt should at least try the rare points.
+                (0, ..) | (_, 1, Aim::EveryTest) => Aim::EverySite,
+                // Even a short chain serves both aims.
+                (_, 1, Aim::EverySite) => Aim::EveryTest,
+                _ => AIMS[self.chosen % AIMS.len()],
+            };
             let later = || best(aim).or_else(|| best(Aim::EverySite)).map(|(_, next)| next);
             let Some(experiment) = next.take().or_else(later) else { break };
             self.chosen += 1;
