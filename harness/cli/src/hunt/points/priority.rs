@@ -14,6 +14,8 @@ use super::table::{Cell, PointTally, situation_name};
 const MAX_NTH: u64 = 12;
 /// Words in the names of the files that a system must write before it acknowledges an operation.
 const LOG_WORDS: [&str; 4] = ["wal", "log", "journal", "aof"];
+/// Workloads whose data expires or is replaced within seconds, so that they seldom show lost writes.
+const TRANSIENT: [&str; 3] = ["lease", "lock", "leader"];
 
 /// What a choice is to achieve. Each aim would leave no time for the other, so they take turns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,6 +144,7 @@ impl<'a> Priorities<'a> {
         let situation = match (&site.situation, site.role) {
             (Situation::Load, _) if reach.is_frequent => 0.3,
             (Situation::Action(_) | Situation::Failover, _) if reach.is_frequent => 0.25,
+            (Situation::QuorumChange, _) if TRANSIENT.contains(&&*self.plan.workload.name) => 0.3,
             (Situation::QuorumChange, _) => 1.3,
             (Situation::CatchUp, Role::Starting) if self.special.contains(&site.situation) => 1.5,
             (Situation::Restart | Situation::CatchUp, _) if changes_quorum() => 0.4,
@@ -151,7 +154,11 @@ impl<'a> Priorities<'a> {
         let rarity = if self.spread.get(&site.point) == Some(&1) { 1.3 } else { 1.0 };
         let at_point: u32 = cells.iter().map(Cell::tries).sum();
         let at_file = self.by_file.get(base_name(site.point.name())).copied().unwrap_or_default();
-        let breadth = (0.5 + decay(at_point)) * (0.7 + 0.3 * decay(at_file));
+        let breadth = match site.situation {
+            // No other situation lets a node that has crashed outvote one with more data.
+            Situation::QuorumChange => 0.5 + decay(here.iter().map(|cell| cell.tries()).sum()),
+            _ => (0.5 + decay(at_point)) * (0.7 + 0.3 * decay(at_file)),
+        };
         let breadth =
             if self.scratch.contains(site.point.name()) { breadth * 0.25 } else { breadth };
         let variety = 1.0 + 2.0 * decay(self.by_action.get(&action).copied().unwrap_or_default());

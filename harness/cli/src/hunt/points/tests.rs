@@ -141,6 +141,25 @@ fn crashes_between_changes_of_files_come_before_those_in_a_temporary_file() {
 }
 
 #[test]
+fn a_quorum_change_is_tried_at_a_point_that_other_situations_have_tried() {
+    let mut setup = setup(&system(3, "kill", &[]));
+    let reach = Reach { count: 1, ..Reach::default() };
+    let changed = site("create log", Situation::QuorumChange, Role::Starting);
+    let untried = site("create other", Situation::Failover, Role::Peer);
+    setup.sites = [(changed.clone(), reach), (untried.clone(), reach)].into();
+    let (mut tally, action) = (PointTally::default(), PointAction::Kill);
+    let site = site("create log", Situation::Load, Role::Leader);
+    tally.cell(&Experiment { site, reach, action, nth: 1 }, &setup.plan).injected += 9;
+    let first = |setup: &Setup| {
+        choose(setup, &tally, Aim::EverySite, &[action], &mut Rng::new(1)).unwrap().1.site
+    };
+    assert_eq!(first(&setup), changed);
+    // Leases would not show the writes that are lost.
+    setup.plan.workload.name = "lease".to_owned();
+    assert_eq!(first(&setup), untried);
+}
+
+#[test]
 fn a_survey_assigns_points_to_situations_and_roles() {
     let setup = setup(&system(3, "kill", &[]));
     let restart = setup.sequencer.provoke(&Situation::Restart, "", &mut Rng::new(1)).unwrap();
