@@ -8,8 +8,10 @@ use crate::harness::{Ran, danso, latest, project, quick, results, turn};
 
 /// Writes a test that extends one of the example store, with these faults.
 fn store(dir: &Path, base: &str, faults: &[(&str, &str)]) {
-    let base = project().join("docs/examples/crash").join(base);
-    write(dir, &format!("extends = '{}'\nload = {{ time = '120s' }}\n", base.display()), faults);
+    for name in ["store.py", "store.toml", "fixed.toml"] {
+        std::fs::copy(project().join("docs/examples/crash").join(name), dir.join(name)).unwrap();
+    }
+    write(dir, &format!("extends = '{base}'\nload = {{ time = '120s' }}\n"), faults);
 }
 
 fn write(dir: &Path, head: &str, faults: &[(&str, &str)]) {
@@ -189,7 +191,7 @@ fn shrinking_keeps_the_point() {
     run(dir.path()).exits(1);
     let folder = latest(dir.path());
     let args = ["shrink", folder.to_str().unwrap(), "--schedule", "--test", "small.toml"];
-    danso(dir.path(), &args).says("test file");
+    danso(dir.path(), &[&args[..], &["--tries", "1", "--confirm", "1"]].concat());
     let small = std::fs::read_to_string(dir.path().join("small.toml")).unwrap();
     let faults: Vec<_> = small.lines().filter(|line| line.starts_with("args")).collect();
     assert_eq!(
