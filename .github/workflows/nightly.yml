@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, docs, canaries, hunts, models, levels]
+        part: [tests, docs, canaries, hunts, real-bugs, models, levels]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
@@ -23,5 +23,8 @@ jobs:
       - name: Install the real systems
         if: matrix.part == 'tests'
         run: ci/external/install && sudo apt-get install -y python3-pytest
+      - name: Install micromamba, for older versions of real systems
+        if: matrix.part == 'real-bugs'
+        uses: mamba-org/setup-micromamba@v2
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/nightly ${{ matrix.part }}
