@@ -298,13 +298,16 @@ fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
     candidates
 }
 
-/// The arguments of a fault by their current names. The seed of the choices that it makes while it
-/// is in force is left out unless test files can set it: any other one serves as well.
+/// The arguments of a fault by their current names. Test files cannot set the seed of a fault of
+/// disks, so that is left out where it decides nothing, or only the jitter of delays.
 fn written_args(fault: &Fault) -> BTreeMap<String, Value> {
     let mut args = fault.args.map().cloned().unwrap_or_default();
     if let Some(nemesis) = nemesis::find(&fault.kind) {
         args = nemesis.current_names(&args);
-        args.retain(|name, _| name != "seed" || nemesis.arg(name).is_some());
+    }
+    let keeps_nothing = args.get("keep") == Some(&"0%".into());
+    if fault.kind == "disk-slow" || fault.kind == "power-failure" && keeps_nothing {
+        args.remove("seed");
     }
     args.retain(|_, value| !value.is_nil());
     args

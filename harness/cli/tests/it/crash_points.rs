@@ -161,6 +161,7 @@ fn a_plan_shows_points_and_repeats_follow_ups() {
 fn other_faults_begin_at_a_point() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     for (kind, args, code) in [
+        // With this test's seed, the removal of the log reaches the disk.
         ("power-failure", "keep = '100%'", 1),
         ("crash-loop", "period = '10s'", 1),
         ("pause", "hold = '50ms'", 0),

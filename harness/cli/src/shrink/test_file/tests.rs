@@ -111,15 +111,11 @@ fn points_and_sequences_are_written_as_users_write_them() {
     let fault = |kind, args| format!("[[fault]]\nkind = '{kind}'\nargs = {{ {args} }}\n");
     let test = [
         "[target]\nkind = 'raft-kv'\n".to_owned(),
-        fault("pause", "at = '1s'"),
         fault("partition", "at = '2s', nodes = 'n2', point = 'write journal', label = 'a'"),
-        fault("bit-flip", "after = 'a', when = 'injected', nodes = 'quorum-peers', until = 'b'"),
+        fault("kill", "after = 'a', when = 'injected', nodes = 'quorum-peers', until = 'b'"),
         fault("stall", "after = 'a', point = 'fsync *', nth = 2, hold = '3s', label = 'b'"),
     ];
-    let mut plan = plan(dir.path(), &test.concat());
-    // The bit flip would draw another seed now.
-    plan.schedule.injections.remove(0);
-    plan.schedule = danso_vocab::Schedule::new(plan.schedule.injections);
+    let plan = plan(dir.path(), &test.concat());
     let text = write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
     for part in [
         "point = \"write journal\"",
