@@ -47,6 +47,8 @@ pub struct Hunt {
     pub crash_points: CrashPoints,
     /// The administrative actions that succeeded in no run, each with its last error.
     pub failed_actions: BTreeMap<String, String>,
+    /// Why runs were `unknown` or failed.
+    pub undecided: Vec<Undecided>,
     /// The anomalies.
     pub found: Vec<Found>,
 }
@@ -69,6 +71,17 @@ impl Lifetimes {
     pub fn total(self) -> u32 {
         self.valid + self.unknown + self.invalid + self.failed
     }
+}
+
+/// Runs that were `unknown`, or failed, for one kind of reason.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+pub struct Undecided {
+    /// The reason of the first one.
+    pub reason: String,
+    /// Their number.
+    pub times: u32,
+    /// The run folder of the first one, relative to that of the hunt, if it was kept.
+    pub folder: Option<String>,
 }
 
 /// The number of known behaviours at a time.

@@ -26,6 +26,19 @@ pub fn html(hunt: &Hunt) -> String {
                     @for found in &hunt.found { (anomaly(found)) }
                 }
             }
+            @if !hunt.undecided.is_empty() {
+                section #undecided aria-labelledby="undecided-title" {
+                    h2 #undecided-title { "Runs without a verdict" }
+                    @for runs in &hunt.undecided {
+                        p {
+                            (runs.times) " × " (inert::clip(&runs.reason, 600)) ". "
+                            @if let Some(folder) = &runs.folder {
+                                a href=(link(&format!("{folder}/report.html"))) { "Report" }
+                            }
+                        }
+                    }
+                }
+            }
             section #points aria-labelledby="points-title" {
                 h2 #points-title { "Crash points" }
                 (points::section(&hunt.crash_points))

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use danso_vocab::codec::FORMAT;
 use serde::Serialize;
 
-use super::{CrashPoints, Hunt};
+use super::{CrashPoints, Hunt, Undecided};
 
 #[derive(Serialize)]
 struct StoredHunt<'a> {
@@ -25,6 +25,7 @@ struct StoredHunt<'a> {
     faults: Vec<StoredFault<'a>>,
     crash_points: &'a CrashPoints,
     failed_actions: &'a BTreeMap<String, String>,
+    undecided: &'a [Undecided],
     found: Vec<StoredFound<'a>>,
 }
 
@@ -108,6 +109,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         faults: faults.collect(),
         crash_points: &hunt.crash_points,
         failed_actions: &hunt.failed_actions,
+        undecided: &hunt.undecided,
         found: found.collect(),
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();

@@ -3,8 +3,35 @@
 use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
-use danso_reports::hunt::Hunt;
+use danso_reports::hunt::{Hunt, Undecided};
 use danso_vocab::{Plan, Results, Value, Verdict};
+
+use super::template::template;
+
+/// How many kinds of reasons of undecided runs are listed; the last entry counts all further ones.
+const MAX_REASONS: usize = 6;
+/// Reasons are of one kind if this many characters are equal, apart from numbers.
+const REASON_PREFIX: usize = 40;
+
+/// Counts a run that is `unknown` or has failed. Returns whether its folder is to be kept.
+pub(super) fn count_undecided(
+    all: &mut Vec<Undecided>,
+    reason: &str,
+    folder: Option<String>,
+) -> bool {
+    let kind = |reason: &str| template(reason).chars().take(REASON_PREFIX).collect::<String>();
+    let known = all.iter().position(|runs| kind(&runs.reason) == kind(reason));
+    if let Some(i) = known.or((all.len() > MAX_REASONS).then_some(MAX_REASONS)) {
+        all[i].times += 1;
+        return false;
+    }
+    let is_listed = all.len() < MAX_REASONS;
+    let reason = if is_listed { reason } else { "other reasons" }.to_owned();
+    let folder = folder.filter(|_| is_listed);
+    let is_kept = folder.is_some();
+    all.push(Undecided { reason, times: 1, folder });
+    is_kept
+}
 
 /// The runs of each mode, by the name of their plans.
 #[derive(Debug, Default)]
@@ -124,6 +151,16 @@ mod tests {
         assert_eq!(verdict_of(9, 0, 0, Some("SIGINT")).0, Verdict::Unknown);
         assert_eq!(verdict_of(5, 2, 0, None).0, Verdict::Valid);
         assert_eq!(verdict_of(5, 2, 1, Some("SIGINT")).0, Verdict::Invalid);
+    }
+
+    #[test]
+    fn the_first_run_of_each_reason_is_kept_up_to_a_limit() {
+        let mut all = Vec::new();
+        let reasons = ["n1 is down", "n2 is down", "a", "b", "c", "d", "e", "f", "g", "a"];
+        let kept =
+            reasons.iter().filter(|why| count_undecided(&mut all, why, Some("1".to_owned())));
+        assert_eq!(kept.count(), MAX_REASONS);
+        assert_eq!(all.iter().map(|runs| runs.times).collect::<Vec<_>>(), [2, 2, 1, 1, 1, 1, 2]);
     }
 
     #[test]

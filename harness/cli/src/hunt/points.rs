@@ -49,13 +49,18 @@ const FOLLOW_UP_TIME: Duration = Duration::from_millis(1_500);
 /// If no leader is known, the time to serve again stands for the failover. It includes timeouts of
 /// clients, so it is limited.
 const MAX_GUESSED_FAILOVER: Duration = Duration::from_secs(3);
+/// A single node has few points, so clusters get this many chains for each one that it gets.
+const CLUSTER_CHAINS: u32 = 3;
+/// One of this many chains may have power failures, even if it does not begin with one. The disk
+/// that they need makes all file operations of the run slower.
+const POWER_FAILURE_PERIOD: usize = 3;
 /// The aims of successive experiments.
 const AIMS: [Aim; 5] =
     [Aim::EverySite, Aim::EverySite, Aim::EveryTest, Aim::EverySite, Aim::EveryTest];
 /// Below this value, the important experiments have been made.
 const LOW_VALUE: f64 = 0.25;
 /// One of this many runs of experiments repeats an earlier schedule, if a point needs that.
-const REPLAY_PERIOD: usize = 6;
+const REPLAY_PERIOD: usize = 8;
 /// The maximum of points in such a run, and of such runs for one point.
 const MAX_REPLAYED_POINTS: usize = 3;
 const MAX_REPLAYS: usize = 4;
@@ -163,6 +168,11 @@ impl Enumeration {
         self.missing.is_empty() && self.best < LOW_VALUE
     }
 
+    /// Whether sites are known, and no experiment has been made yet.
+    pub(super) fn awaits_first_chain(&self) -> bool {
+        self.chains == 0 && self.setups.iter().any(|setup| !setup.sites.is_empty())
+    }
+
     /// The table of all points.
     pub(super) fn report(&self, tally: &PointTally) -> CrashPoints {
         let points = tally.report();
@@ -196,16 +206,13 @@ impl Enumeration {
         let is_early = !self.missing.is_empty() || has_settings && self.surveys < EARLY_SURVEYS;
         let weight = if is_early { 2 } else { 6 };
         let has_sites = self.setups.iter().any(|setup| !setup.sites.is_empty());
-        let is_first = self.chains == 0 && has_sites;
+        let is_first = self.awaits_first_chain();
         let needs_survey = !has_sites && self.surveying < if is_early { FIRST_SURVEYS } else { 1 };
         let mut run = None;
         if needs_survey || !is_first && self.spent.0 * weight < self.spent.1 {
             run = self.survey(system, left, rng)?;
         }
-        if run.is_none()
-            && self.missing.is_empty()
-            && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1
-        {
+        if run.is_none() && !is_early && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1 {
             run = self.replay(system, corpus, rng)?;
         }
         if run.is_none() {
@@ -230,7 +237,7 @@ impl Enumeration {
             let next = self.missing.pop_front();
             let mode = next.map_or_else(|| rng.below(system.modes() as u64) as usize, |(m, _)| m);
             // A single node has far fewer situations, so most setups have the usual number.
-            let single = next.map(|(_, single)| single).or((!rng.chance(1, 3)).then_some(false));
+            let single = next.map(|(_, single)| single).or((!rng.chance(1, 5)).then_some(false));
             match Setup::draw(system, mode, single, &self.setups, rng)? {
                 Some(setup) => break setup,
                 None if next.is_none() => return Ok(None),
@@ -274,8 +281,15 @@ impl Enumeration {
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let aim = AIMS[self.chains % AIMS.len()];
+        let chains = |single: bool| -> u32 {
+            self.uses.iter().filter(|((_, own), _)| *own == single).map(|(_, count)| count).sum()
+        };
+        let has_cluster =
+            self.setups.iter().any(|setup| !setup.class().1 && !setup.sites.is_empty());
+        let needs_cluster = has_cluster && chains(true) * CLUSTER_CHAINS > chains(false);
         let mut best = |aim: Aim| {
-            let each = self.setups.iter().enumerate().filter_map(|(i, setup)| {
+            let fits = |(_, setup): &(usize, &Setup)| !(needs_cluster && setup.class().1);
+            let each = self.setups.iter().enumerate().filter(fits).filter_map(|(i, setup)| {
                 let (value, first) = choose(setup, tally, aim, &setup.sequencer.actions, rng)?;
                 let uses = self.uses.get(&setup.class()).copied().unwrap_or_default();
                 Some((value * setup.efficiency() / f64::from(uses + 1).sqrt(), value, i, first))
@@ -295,6 +309,9 @@ impl Enumeration {
         let fails = |action: &PointAction| *action == PointAction::FailCall;
         let mut actions = setup.sequencer.actions.clone();
         actions.retain(|action| fails(action) == fails(&first.action));
+        if first.action != PointAction::PowerFailure && self.chains % POWER_FAILURE_PERIOD != 1 {
+            actions.retain(|action| *action != PointAction::PowerFailure);
+        }
         let length = (CHAIN_TIME.as_millis() / setup.pace.as_millis().max(1)) as u32;
         let length = if fails(&first.action) { length / 2 } else { length };
         let (mut sequences, mut experiments, mut next) = (Vec::new(), Vec::new(), Some(first));

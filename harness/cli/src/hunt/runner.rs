@@ -310,6 +310,10 @@ impl HuntState<'_> {
                     suspects: &suspects,
                 })
             }
+            None if verdict == Verdict::Unknown => {
+                let folder = ended.folder.as_deref().map(|folder| self.relative(folder));
+                outcome::count_undecided(&mut self.hunt.undecided, &reason, folder)
+            }
             None => false,
         };
         if !is_kept {
@@ -329,6 +333,11 @@ impl HuntState<'_> {
         let is_alone = is_goal && !self.options.until_found;
 
         new.retain(|identity| !is_alone || is_named(identity));
+        // Nor is it to show one that is known from a cluster of another size, if there are others.
+        let is_known = |name: &String| self.hunt.found.iter().any(|f| f.anomalies.contains(name));
+        if !new.iter().all(is_known) {
+            new.retain(|identity| !is_known(identity));
+        }
         let regression = |found: &Found, run: Option<&Path>, test: PathBuf| Regression {
             run: run.map(Path::to_owned),
             plan: plan.clone(),
@@ -356,7 +365,7 @@ impl HuntState<'_> {
             self.goal = Some(i);
             self.stop_runs.raise("the hunt has found its anomaly");
         }
-        let inside = folder.strip_prefix(self.run_dir.root()).unwrap_or(folder);
+
         let found = Found {
             reason: finding::reason(results, &names_of(&new)),
             settings: settings::described(plan),
@@ -366,7 +375,7 @@ impl HuntState<'_> {
             lifetime: number,
             times: 1,
             reproduce: shell::quote(["danso", "replay", &folder.to_string_lossy()]),
-            folder: Some(inside.to_string_lossy().into_owned()),
+            folder: Some(self.relative(folder)),
             ..Found::default()
         };
         self.observer.found(&found);
@@ -375,6 +384,11 @@ impl HuntState<'_> {
         }
         self.hunt.found.push(found);
         true
+    }
+
+    /// A run folder as the results name it.
+    fn relative(&self, folder: &Path) -> String {
+        folder.strip_prefix(self.run_dir.root()).unwrap_or(folder).to_string_lossy().into_owned()
     }
 
     /// A run without a history.
@@ -390,6 +404,7 @@ impl HuntState<'_> {
             lines().find_map(|line| line.strip_prefix("error: ")).or_else(|| lines().next());
         let error = error.unwrap_or("the run printed nothing").to_owned();
         self.hunt.lifetimes.failed += 1;
+        outcome::count_undecided(&mut self.hunt.undecided, &error, None);
         self.modes.count(mode, Verdict::Unknown, &error);
         let counts = self.hunt.lifetimes;
         if counts.failed == counts.total()

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis;
-use danso_vocab::{Injection, Plan, Rng, point};
+use danso_vocab::{Injection, Plan, Rng, Schedule, point};
 
 use super::corpus::Corpus;
 use super::coverage::Coverage;
@@ -101,8 +101,8 @@ impl PlanSearch {
         if let Some(mode) = self.cut_short.pop() {
             let rng = self.rng.split(&format!("again-{mode}"));
             run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
-        } else if self.proposed >= head_start
-            && self.spent.0 < advance + self.spent.1.mul_f64(ratio)
+        } else if self.enumeration.awaits_first_chain()
+            || self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio)
         {
             let mut rng = self.rng.split(&format!("points-{}-{}", self.next, self.asked));
             self.asked += 1;
@@ -172,6 +172,13 @@ impl PlanSearch {
         let mut rng = rng.split("rate");
         if !first && !self.system.is_bundled() && rng.chance(2, 3) {
             plan.load.rate = plan.load.rate.min(self.system.low_rate(mode, &mut rng));
+        }
+        // The disk that power failures need makes all file operations of the run slower.
+        let mut others = plan.schedule.injections.clone();
+        others.retain(|injection| &*injection.fault.kind != "power-failure");
+        let has_faults = others.iter().any(|injection| !nemesis::is_action(&injection.fault));
+        if !first && !self.system.is_bundled() && has_faults && rng.chance(1, 2) {
+            plan.schedule = Schedule::new(others);
         }
         if !first {
             self.system.hold_connections(mode, &mut plan, &mut rng);

@@ -53,7 +53,9 @@ pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
     let Proposal { plan, live, purpose } = proposal;
     let ended = run_plan(&plan, live, out, interrupt)?;
     let mut seen = match (&ended.results, &ended.folder) {
-        (Some(results), Some(folder)) => Some(seen(folder, &plan, results)?),
+        (Some(results), Some(folder)) => {
+            Some(seen(folder, &plan, results, !purpose.is_enumeration())?)
+        }
         _ => None,
     };
     if let Some(TrialResult { observed, points, .. }) = &mut seen {
@@ -87,7 +89,12 @@ pub(super) fn run_plan(
     child::run(&ChildSpec { args: &args, out, timeout }, interrupt)
 }
 
-fn seen(folder: &Path, plan: &Plan, results: &Results) -> anyhow::Result<TrialResult> {
+fn seen(
+    folder: &Path,
+    plan: &Plan,
+    results: &Results,
+    with_logs: bool,
+) -> anyhow::Result<TrialResult> {
     let loaded = load::load_run(folder)?;
     let nodes = plan.target.nodes();
     let run_dir = RunDir::open(folder);
@@ -95,7 +102,8 @@ fn seen(folder: &Path, plan: &Plan, results: &Results) -> anyhow::Result<TrialRe
         .into_iter()
         .flat_map(|node| ["stderr.log", "stdout.log"].map(|name| run_dir.node(node).join(name)));
     // A node without a log has printed nothing.
-    let logs: Vec<String> = files.filter_map(|file| read_log(&file).ok()).collect();
+    let logs: Vec<String> =
+        files.filter(|_| with_logs).filter_map(|file| read_log(&file).ok()).collect();
     let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);
     let (verdict, reason) = match tested(&loaded, results)? {
         true => (Verdict::Valid, results.reason.clone()),

@@ -116,6 +116,12 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
         counts.unknown,
         counts.failed
     );
+    for runs in &hunt.undecided {
+        say!("unknown     {} × {}", runs.times, inert_line(&runs.reason, MAX_REASON_CHARS));
+        if let Some(folder) = &runs.folder {
+            say!("            report     {}", root.join(folder).join("report.html").display());
+        }
+    }
     say!("points      {}", inert_line(&hunt.crash_points.summary(), MAX_REASON_CHARS));
     say!("coverage    {}", coverage(hunt));
     let (tried, of) = hunt.combinations();

@@ -16,6 +16,8 @@ use crate::plan::planner::expect::CRASHED;
 
 /// A point is frequent if the load alone reaches it this often per second.
 const FREQUENT_PER_SECOND: f64 = 2.0;
+/// A point that occurs in this many unrelated situations is caused by none of them.
+const MIN_PERIODIC_SITUATIONS: usize = 3;
 /// A point that is missed this close to the end of the load was cut off by it.
 const END_OF_LOAD: Duration = Duration::from_millis(500);
 
@@ -203,6 +205,7 @@ impl Observation {
                 }
             }
         }
+        merge_periodic(&mut sites, calm.1 - calm.0);
         let in_new_files: Vec<(Site, Reach)> = first_writes(&sites).collect();
         sites.extend(in_new_files);
         sites
@@ -300,6 +303,28 @@ pub(super) fn coverage_name(service: &str, point: &str) -> String {
 /// The recorded occurrences in a period.
 fn within(row: &PointRow, (from, to): (Time, Time)) -> impl Iterator<Item = &Sample> {
     row.samples.iter().filter(move |sample| (from..to).contains(&sample.time))
+}
+
+/// Leaves the points that occur from time to time, whatever happens, with their sites under load.
+/// `calm` is how long the load ran alone.
+fn merge_periodic(sites: &mut BTreeMap<Site, Reach>, calm: Duration) {
+    let is_incidental = |site: &Site, reach: &Reach| {
+        matches!(site.situation, Situation::Action(_) | Situation::Failover) && !reach.is_frequent
+    };
+    let all = sites.clone();
+    for (site, reach) in all.iter().filter(|(site, reach)| is_incidental(site, reach)) {
+        let same =
+            || all.iter().filter(|(s, _)| (&s.service, &s.point) == (&site.service, &site.point));
+        let is_of_load = same().any(|(other, _)| other.situation == Situation::Load);
+        let incidents = same().filter(|(other, reach)| is_incidental(other, reach)).count();
+        if is_of_load || incidents >= MIN_PERIODIC_SITUATIONS {
+            sites.remove(site);
+        }
+        if !is_of_load && incidents >= MIN_PERIODIC_SITUATIONS {
+            let site = Site { situation: Situation::Load, role: Role::Any, ..site.clone() };
+            sites.insert(site, Reach { wait: calm, ..*reach });
+        }
+    }
 }
 
 /// The first writes to files that are created again and again, such as the segments of a log. They

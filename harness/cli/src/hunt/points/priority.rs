@@ -157,6 +157,12 @@ impl<'a> Priorities<'a> {
         let breadth = match site.situation {
             // No other situation lets a node that has crashed outvote one with more data.
             Situation::QuorumChange => 0.5 + decay(here.iter().map(|cell| cell.tries()).sum()),
+            // The same calls have other callers when a node receives the state of another one.
+            Situation::CatchUp
+                if site.role == Role::Starting && self.special.contains(&site.situation) =>
+            {
+                0.5 + decay(here.iter().map(|cell| cell.tries()).sum())
+            }
             _ => (0.5 + decay(at_point)) * (0.7 + 0.3 * decay(at_file)),
         };
         let breadth =

@@ -401,6 +401,6 @@ fn armed_for(experiment: &Experiment) -> Duration {
     match site.situation {
         Situation::Schedule => reach.wait,
         Situation::Load => (reach.wait * 2 * (*nth).min(8) as u32).clamp(ARMED.0, ARMED.1 / 2),
-        _ => (reach.wait * 2 + ARMED.0).min(ARMED.1),
+        _ => (reach.wait * 3 + ARMED.0).min(ARMED.1),
     }
 }

@@ -175,7 +175,9 @@ impl Setup {
     /// A factor for all experiments, which falls with their time and with each run that ends early.
     pub(super) fn efficiency(&self) -> f64 {
         let speed = USUAL_PACE.div_duration_f64(self.pace.max(USUAL_PACE / 4)).sqrt();
-        speed * 4.0 / f64::from(4 + self.setbacks)
+        // Each further node costs processor time, and seldom has other points.
+        let size = 3.0 / f64::from(self.plan.target.nodes().max(3));
+        speed * size * 4.0 / f64::from(4 + self.setbacks)
     }
 
     /// Whether one of its situations reaches this point reliably.
