@@ -39,6 +39,8 @@ const TIME_PER_SITUATION: Duration = Duration::from_secs(20);
 /// settings.
 const FIRST_SURVEYS: usize = 3;
 const EARLY_SURVEYS: usize = 5;
+/// Up to this many surveys, settings with which other runs reached further points come first.
+const MAX_EXAMPLE_SURVEYS: usize = 7;
 /// How long a chain should take. A longer one saves starts of clusters, but an anomaly that only the
 /// closing operations show is found later and has more possible causes.
 const CHAIN_TIME: Duration = Duration::from_secs(25);
@@ -209,8 +211,11 @@ impl Enumeration {
         let is_first = self.awaits_first_chain();
         let needs_survey = !has_sites && self.surveying < if is_early { FIRST_SURVEYS } else { 1 };
         let mut run = None;
+        let example =
+            self.unsurveyed(system, corpus).filter(|_| self.surveys < MAX_EXAMPLE_SURVEYS);
+        let weight = if example.is_some() { 1 } else { weight };
         if needs_survey || !is_first && self.spent.0 * weight < self.spent.1 {
-            run = self.survey(system, left, rng)?;
+            run = self.survey(system, example, left, rng)?;
         }
         if run.is_none() && !is_early && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1 {
             run = self.replay(system, corpus, rng)?;
@@ -226,14 +231,44 @@ impl Enumeration {
         Ok(run)
     }
 
-    /// Draws a setup, and the plan that surveys it.
+    /// The plan that first reached the most points which no setup provokes, among those whose settings
+    /// no setup has.
+    fn unsurveyed<'c>(&self, system: &HuntedSystem, corpus: &'c Corpus) -> Option<&'c Plan> {
+        let mut names = BTreeSet::new();
+        for (service, name, _) in corpus.crash_points.rows().filter(|_| self.surveying == 0) {
+            let is_provoked =
+                |point: Point| self.setups.iter().any(|setup| setup.provokes(service, &point));
+            if !name.parse().is_ok_and(is_provoked) {
+                names.insert(coverage_name(service, name));
+            }
+        }
+        let is_new = |plan: &Plan| {
+            system.mode_of(plan).is_some()
+                && !self.setups.iter().any(|setup| setup.has_settings_of(plan))
+        };
+        let counted = corpus.kept.iter().map(|kept| {
+            (kept.first.iter().filter(|name| names.contains(*name)).count(), &kept.plan)
+        });
+        let best = counted
+            .filter(|(count, plan)| *count > 0 && is_new(plan))
+            .max_by_key(|(count, _)| *count);
+        best.map(|(_, plan)| plan)
+    }
+
+    /// Draws a setup, with the settings of `example` if there is one, and the plan that surveys it.
     fn survey(
         &mut self,
         system: &HuntedSystem,
+        mut example: Option<&Plan>,
         left: Duration,
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let mut setup = loop {
+            if let Some(example) = example.take()
+                && let Some(setup) = Setup::like(system, example, rng)?
+            {
+                break setup;
+            }
             let next = self.missing.pop_front();
             let mode = next.map_or_else(|| rng.below(system.modes() as u64) as usize, |(m, _)| m);
             // A single node has far fewer situations, so most setups have the usual number.
@@ -456,10 +491,10 @@ impl Enumeration {
                 cell.anomalies.extend(anomalies.iter().cloned());
             }
             if !is_injected {
-                self.setups
-                    .iter_mut()
-                    .filter(is_related)
-                    .for_each(|setup| setup.add_miss(experiment));
+                for setup in self.setups.iter_mut().filter(is_related) {
+                    let is_own = setup.plan.name == plan.name;
+                    setup.add_miss(experiment, is_own);
+                }
             }
         }
         let Some(setup) = purpose.setup.map(|index| &mut self.setups[index]) else { return };

@@ -301,7 +301,7 @@ impl Sequencer {
             Situation::CatchUp => {
                 let follower =
                     first(SHORT_OUTAGE).with("nodes", "follower").with("without-leader", instead);
-                let others = others.with("nodes", "others").time("delay", lag);
+                let others = others.with("nodes", "others").time("delay", lag * 2);
                 vec![follower.until(OTHERS, "ready"), others]
             }
             Situation::QuorumChange => {

@@ -18,7 +18,7 @@ const MAX_REPEATS: usize = 3;
 /// The time of an experiment that is neither cheap nor expensive.
 const USUAL_PACE: Duration = Duration::from_secs(5);
 /// After this many misses, a setup no longer counts as provoking a site.
-const MAX_MISSES: u32 = 2;
+const MAX_MISSES: u32 = 4;
 
 /// A cluster in which experiments are made.
 pub(super) struct Setup {
@@ -90,6 +90,29 @@ impl Setup {
         best.map_or(Ok(None), |(_, plan)| Setup::new(system, mode, plan, rng))
     }
 
+    /// The setup with the test, the settings and the rate of an earlier plan.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(super) fn like(
+        system: &HuntedSystem,
+        earlier: &Plan,
+        rng: &mut Rng,
+    ) -> anyhow::Result<Option<Setup>> {
+        let Some(mode) = system.mode_of(earlier) else { return Ok(None) };
+        let plan = system.draw_like(mode, earlier, &Rng::new(rng.bits()))?;
+        let mut setup = Setup::new(system, mode, plan, rng)?;
+        if let Some(Setup { plan, .. }) = &mut setup {
+            plan.load.rate = plan.load.rate.max(earlier.load.rate);
+        }
+        Ok(setup)
+    }
+
+    /// Whether a plan has its settings.
+    pub(super) fn has_settings_of(&self, plan: &Plan) -> bool {
+        ChosenSettings::from_plan(&self.plan).choice == ChosenSettings::from_plan(plan).choice
+    }
+
     /// `None` if the test allows no fault at a point.
     fn new(
         system: &HuntedSystem,
@@ -159,17 +182,20 @@ impl Setup {
         (self.mode, self.plan.target.nodes() == 1)
     }
 
-    /// Counts an experiment whose point was not reached.
-    pub(super) fn add_miss(&mut self, experiment: &Experiment) {
+    /// Counts an experiment whose point was not reached: twice with `is_own`, and once if it was made
+    /// in another test, whose load may be the reason.
+    pub(super) fn add_miss(&mut self, experiment: &Experiment, is_own: bool) {
         match self.sites.get_mut(&experiment.site).filter(|_| experiment.nth > 1) {
             Some(reach) => reach.count = reach.count.min(experiment.nth - 1),
-            None => *self.misses.entry(experiment.site.clone()).or_default() += 1,
+            None => {
+                *self.misses.entry(experiment.site.clone()).or_default() += 1 + u32::from(is_own)
+            }
         }
     }
 
     /// A factor for the experiments at a site, which falls with each miss.
     pub(super) fn reliability(&self, site: &Site) -> f64 {
-        0.35_f64.powf(f64::from(self.misses.get(site).copied().unwrap_or_default()))
+        0.6_f64.powf(f64::from(self.misses.get(site).copied().unwrap_or_default()))
     }
 
     /// A factor for all experiments, which falls with their time and with each run that ends early.
