@@ -238,7 +238,7 @@ impl Enumeration {
         for (service, name, _) in corpus.crash_points.rows().filter(|_| self.surveying == 0) {
             let is_provoked =
                 |point: Point| self.setups.iter().any(|setup| setup.provokes(service, &point));
-            if !name.parse().is_ok_and(is_provoked) {
+            if !name.parse::<Point>().is_ok_and(is_provoked) {
                 names.insert(coverage_name(service, name));
             }
         }

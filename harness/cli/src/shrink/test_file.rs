@@ -126,8 +126,10 @@ impl Trial<'_> {
         file: &mut TestFile,
         table: impl Fn(&mut TestFile) -> &mut BTreeMap<String, Value>,
     ) {
-        // The duration of a fault is worth reading, even if it is the default.
-        let names: Vec<String> = table(file).keys().filter(|n| *n != "for").cloned().collect();
+        // The duration of a fault is worth reading, even if it is the default. So is the name of an
+        // action, which the seed may draw by chance.
+        let is_optional = |name: &&String| !["for", "name"].contains(&name.as_str());
+        let names: Vec<String> = table(file).keys().filter(is_optional).cloned().collect();
         for name in names {
             let mut less = file.clone();
             table(&mut less).remove(&name);
