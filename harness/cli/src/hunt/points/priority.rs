@@ -145,7 +145,7 @@ impl<'a> Priorities<'a> {
             (Situation::Load, _) if reach.is_frequent => 0.3,
             (Situation::Action(_) | Situation::Failover, _) if reach.is_frequent => 0.25,
             (Situation::QuorumChange, _) if TRANSIENT.contains(&&*self.plan.workload.name) => 0.3,
-            (Situation::QuorumChange, _) => 1.3,
+            (Situation::QuorumChange, _) => 1.6,
             (Situation::CatchUp, Role::Starting) if self.special.contains(&site.situation) => 1.5,
             (Situation::Restart | Situation::CatchUp, _) if changes_quorum() => 0.4,
             (Situation::Failover | Situation::Schedule, _) => 0.6,
