@@ -214,7 +214,9 @@ impl Enumeration {
         let example =
             self.unsurveyed(system, corpus).filter(|_| self.surveys < MAX_EXAMPLE_SURVEYS);
         let weight = if example.is_some() { 1 } else { weight };
-        if needs_survey || !is_first && self.spent.0 * weight < self.spent.1 {
+        // The time of a survey is known only at its end, so optional ones do not overlap.
+        let is_free = self.surveying == 0 || !self.missing.is_empty();
+        if needs_survey || !is_first && is_free && self.spent.0 * weight < self.spent.1 {
             run = self.survey(system, example, left, rng)?;
         }
         if run.is_none() && !is_early && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1 {
