@@ -70,7 +70,7 @@ impl Observation {
                 note::LEADER => seen.leaders.push((time, noted.nodes.clone())),
                 note::NODE_UP => seen.starts.extend(noted.nodes.iter().map(|node| (time, *node))),
                 note::NODE_CRASHED => {
-                    drop(seen.anomalies.entry(CRASHED.to_owned()).or_insert(vec![time]))
+                    seen.anomalies.entry(CRASHED.to_owned()).or_insert(vec![time]);
                 }
                 _ => {}
             }
