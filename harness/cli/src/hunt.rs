@@ -20,9 +20,11 @@ mod regression;
 mod runner;
 mod search;
 mod selection;
+mod site;
 mod sometimes;
 mod store;
 mod system;
+mod tally;
 mod template;
 mod trial;
 

@@ -8,7 +8,7 @@ use danso_vocab::{Injection, Plan, Rng};
 
 use super::coverage::Coverage;
 use super::faults::Combination;
-use super::points::PointTally;
+use super::tally::PointTally;
 
 /// The maximum number of schedules.
 const MAX_SCHEDULES: usize = 1_000;

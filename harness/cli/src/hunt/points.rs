@@ -10,8 +10,6 @@ mod observe;
 mod priority;
 mod sequence;
 mod setup;
-mod site;
-mod table;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -25,11 +23,11 @@ use self::observe::coverage_name;
 use self::priority::{Aim, Priorities};
 use self::sequence::{Sequencer, allowed_actions};
 use self::setup::Setup;
-use self::site::{Experiment, PointAction, Reach, Role, Site, Situation};
-pub(super) use self::table::PointTally;
 use super::chain;
 use super::corpus::Corpus;
+use super::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use super::system::HuntedSystem;
+use super::tally::PointTally;
 
 /// How long a survey runs the load alone.
 const CALM: Duration = Duration::from_secs(4);

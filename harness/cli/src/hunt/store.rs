@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, CorpusEntry};
 use super::faults::FaultRole;
-use super::points::PointTally;
+use super::tally::PointTally;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::run::run_lock::RunLock;

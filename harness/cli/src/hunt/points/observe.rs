@@ -11,7 +11,7 @@ use danso_vocab::{History, NodeId, Plan, Results, Time};
 
 use super::super::chain;
 use super::sequence::{POINT, Sequencer};
-use super::site::{Reach, Role, Site, Situation};
+use crate::hunt::site::{Reach, Role, Site, Situation};
 use crate::plan::planner::expect::CRASHED;
 
 /// A point is frequent if the load alone reaches it this often per second.

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng};
 
-use super::site::{Experiment, PointAction, Reach, Role, Site, Situation};
-use super::table::{Cell, PointTally, situation_name};
+use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+use crate::hunt::tally::{Cell, PointTally, situation_name};
 
 /// The latest occurrence that is tried.
 const MAX_NTH: u64 = 12;

@@ -11,8 +11,8 @@ use danso_engine::network::{self, Choice};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Value};
 
-use super::site::{Experiment, PointAction, Role, Site, Situation};
 use crate::common::error::usage;
+use crate::hunt::site::{Experiment, PointAction, Role, Site, Situation};
 use crate::plan::parts::Parts;
 use crate::plan::spec::{Faults, Spec};
 

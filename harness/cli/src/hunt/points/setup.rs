@@ -8,7 +8,7 @@ use danso_vocab::{Plan, Rng, Schedule};
 
 use super::super::system::HuntedSystem;
 use super::sequence::Sequencer;
-use super::site::{Experiment, Reach, Site, Situation};
+use crate::hunt::site::{Experiment, Reach, Site, Situation};
 use crate::plan::settings::ChosenSettings;
 
 /// How many settings are drawn for one that is used.

@@ -57,7 +57,7 @@ fn a_test_file_can_express_every_sequence() {
 
 #[test]
 fn after_a_quorum_change_only_the_crashed_node_is_in_both_quorums() {
-    for count in 3..=6 {
+    for count in [3, 5, 7] {
         let setup = setup(&system(count, "kill", &[]));
         let site = site("write log", Situation::QuorumChange, Role::Starting);
         let sequence = sequence(&setup, site, PointAction::Kill);

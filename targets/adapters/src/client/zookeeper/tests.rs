@@ -14,7 +14,8 @@ fn message(bytes: &[&[u8]]) -> Vec<u8> {
 fn welcome(timeout_ms: i32) -> Line {
     let parts: [&[u8]; 5] =
         [&0i32.to_be_bytes(), &timeout_ms.to_be_bytes(), &7i64.to_be_bytes(), &[0; 20], &[0]];
-    (vec![0; 16], message(&parts))
+    // Every connect request begins with the protocol version and the last zxid, both zero here.
+    (vec![0; 12], message(&parts))
 }
 
 /// The response to the request with this number and type.

@@ -13,7 +13,7 @@ const MAX_POINTS: usize = 2_000;
 
 /// The rows, by service and point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::hunt) struct PointTally(BTreeMap<String, BTreeMap<String, Row>>);
+pub(super) struct PointTally(BTreeMap<String, BTreeMap<String, Row>>);
 
 /// What is known about a point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
