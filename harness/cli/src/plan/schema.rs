@@ -39,10 +39,42 @@ pub(crate) fn test_file() -> Schema {
         property.append(detail.as_object_mut().expect("a detail is an object"));
     }
     json["allOf"] = params.into();
-    json["required"] = json!(["target"]);
-    let mut schema = json.try_into().expect("a schema is an object");
+    allow_partial_tables(&mut json);
+    let mut schema: Schema = json.try_into().expect("a schema is an object");
     danso_adapters::schema::simplify(&mut schema);
+    let definitions = schema.get_mut("definitions").and_then(Json::as_object_mut);
+    for (name, table) in definitions.into_iter().flatten() {
+        if ["Target", "Role", "Client", "Params"].iter().any(|kind| name.ends_with(kind)) {
+            allow_settings(table);
+        }
+    }
     schema
+}
+
+/// A file with `extends` may state only some keys of its target and client, or none.
+fn allow_partial_tables(file: &mut Json) {
+    let has_kind = json!({ "required": ["kind"] });
+    for key in ["target", "client"] {
+        let kinds = file["properties"][key]["oneOf"].as_array_mut().expect("it has several kinds");
+        kinds.push(json!({ "not": has_kind }));
+    }
+    file["if"] = json!({ "required": ["extends"] });
+    file["else"] =
+        json!({ "required": ["target"], "properties": { "target": has_kind, "client": has_kind } });
+}
+
+/// Allows the placeholder of a setting, such as `"{size}"`, for every integer and boolean.
+fn allow_settings(part: &mut Json) {
+    let kind = part["type"].clone();
+    match part {
+        Json::Object(key) if kind == "integer" || kind == "boolean" => {
+            key.insert("type".to_owned(), json!([kind, "string"]));
+            key.insert("pattern".to_owned(), r"^\{.+\}$".into());
+        }
+        Json::Object(parts) => parts.values_mut().for_each(allow_settings),
+        Json::Array(parts) => parts.iter_mut().for_each(allow_settings),
+        _ => {}
+    }
 }
 
 /// Adds a definition, and returns a reference to it.

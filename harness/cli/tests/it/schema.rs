@@ -52,9 +52,10 @@ fn test_files() -> Vec<PathBuf> {
     let folders = ["ci", "docs", "harness", "targets"];
     let patterns = folders.map(|folder| format!("{}/{folder}/**/*.toml", project().display()));
     let files = patterns.iter().flat_map(|pattern| glob::glob(pattern).unwrap()).flatten();
+    let is_of_a_test = |line: &str| line == "[target]" || line.starts_with("extends ");
     let is_test = |path: &PathBuf| {
         !path.components().any(|part| part.as_os_str() == "target")
-            && std::fs::read_to_string(path).unwrap().lines().any(|line| line == "[target]")
+            && std::fs::read_to_string(path).unwrap().lines().any(is_of_a_test)
     };
     files.filter(is_test).collect()
 }
@@ -90,6 +91,7 @@ fn what_danso_rejects_for_a_key_or_a_type_is_invalid() {
         format!("{target}bug = 'no-such'"),
         format!("{target}options.no-such = 1"),
         "[target]\nkind = 'process'\ncomand = ['x']".to_owned(),
+        "[target]\ncommand = ['x']".to_owned(),
     ] {
         assert!(validator.validate(&json_of_toml(&text)).is_err(), "{text}");
         std::fs::write(dir.path().join("t.toml"), &text).unwrap();

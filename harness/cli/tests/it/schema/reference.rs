@@ -11,6 +11,7 @@ use super::own_keys;
 const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
     ("Hunts", &["/properties/hunt"]),
+    ("Administrative actions", &["/properties/actions"]),
     ("Your own workload", &["/properties/workload"]),
     ("Checks", &["/properties/check"]),
     ("Your own saga", &["/properties/saga"]),
@@ -174,6 +175,9 @@ pub(super) fn type_name(schema: &Json, key: &Json) -> String {
         let mut names: Vec<_> = choices.iter().map(name).collect();
         names.dedup();
         names.join(" or ")
+    } else if key["pattern"] == r"^\{.+\}$" {
+        // The other type is the placeholder of a setting.
+        key["type"][0].as_str().unwrap().to_owned()
     } else if let Some(types) = key["type"].as_array() {
         types.iter().filter_map(Json::as_str).collect::<Vec<_>>().join(" or ")
     } else {
