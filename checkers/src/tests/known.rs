@@ -146,7 +146,7 @@ fn known(check: &str) -> (History, Vec<Done>) {
             let events = map([("events", list([list([2.into(), "k".into(), 5.into()])]))]);
             let put = (Call::new("put", 5).on("k"), 2.into());
             (
-                row([did("watch", id(), 1), put, did("poll", id(), list([events]))]),
+                of_one_process([did("watch", id(), 1), put, did("poll", id(), list([events]))]),
                 vec![
                     did("put", 6, 3),
                     did("poll", id(), 7),
@@ -180,6 +180,16 @@ fn known(check: &str) -> (History, Vec<Done>) {
         }
         other => panic!("write down a valid history of `{other}`, and operations of another form"),
     }
+}
+
+/// A history in which one process performs these operations.
+fn of_one_process<const N: usize>(ops: [Done; N]) -> History {
+    let process = Process(0);
+    let events = ops.into_iter().flat_map(|(call, ret)| {
+        let outcome = Outcome::Ok(ret);
+        [Event::Invoke { process, node: None, call }, Event::Complete { process, outcome }]
+    });
+    history((1..).map(Time).zip(events).collect::<Vec<_>>())
 }
 
 /// A copy of a history with one more operation, either at its end or at its beginning with all others

@@ -13,7 +13,8 @@ const LAYERS: &[&[&str]] = &[
     &["plan"],
     &["check"],
     &["run"],
-    &["shrink", "suite", "hunt", "serve", "testing"],
+    &["shrink"],
+    &["suite", "hunt", "serve", "testing"],
     &["terminal"],
     &["commands"],
 ];

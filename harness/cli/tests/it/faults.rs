@@ -80,7 +80,8 @@ const MATRIX: &[&[Row]] = &[
     ],
     &[
         Row { shows: stalled, ..row("stall", "nodes = 'n1', point = 'fsync *'") },
-        Row { shows: refused, ..row("fail-call", "nodes = 'n1', point = 'fsync *'") },
+        // A node whose `fsync` fails exits.
+        Row { shows: again, ..row("fail-call", "nodes = 'n1', point = 'fsync *'") },
     ],
     // Half of what a node uses may all be page cache, which it does not miss.
     &[row("memory", "nodes = 'n1', most = 1")],
@@ -302,9 +303,12 @@ fn observe(
     if target != "probe" {
         return;
     }
+    // The results name an action as in `action compact`.
+    let kind =
+        |fault: &Value| fault["kind"].as_str().unwrap().split(' ').next().unwrap().to_owned();
     for row in rows {
         let faults = results["faults"].as_array().unwrap();
-        let fault = faults.iter().find(|f| f["kind"] == row.kind).unwrap();
+        let fault = faults.iter().find(|f| kind(f) == row.kind).unwrap();
         if let Err(why) = (row.shows)(&Seen::new(&run, fault, every - lasts)) {
             panic!("{} does not show from inside: {why}\n{shown}", row.kind);
         }
@@ -470,14 +474,6 @@ fn stalled(seen: &Seen<'_>) -> Result<(), String> {
         Ok(())
     } else {
         Err(format!("{before:?} bytes before, {during:?} during, {after:?} after"))
-    }
-}
-
-/// Exactly one write is refused.
-fn refused(seen: &Seen<'_>) -> Result<(), String> {
-    match seen.after.last().and_then(|line| line["refused"].as_u64()) {
-        Some(1) => Ok(()),
-        count => Err(format!("{count:?} writes were refused")),
     }
 }
 

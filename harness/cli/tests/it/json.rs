@@ -210,8 +210,11 @@ fn a_hunt_prints_what_it_found() {
     let hunt = "hunt t.toml --until-found --shrink 0s --jobs 1 --guide behaviour --json";
     let ran = danso(dir.path(), &hunt.split(' ').collect::<Vec<_>>());
     let hunt = stored(document(&ran, 1), "hunt.json");
-    let unseen = documented(&hunt, &table("hunt.json"));
-    assert_eq!(unseen, ["faults[].kind", "faults[].lifetimes"], "this test has no faults");
+    let mut unseen = documented(&hunt, &table("hunt.json"));
+    // This test has no faults, files or actions, and its only run has a verdict.
+    let empty = ["faults[]", "crash_points.points[]", "failed_actions.", "undecided[]"];
+    unseen.retain(|field| !empty.iter().any(|list| field.starts_with(list)));
+    assert_eq!(unseen, NO_FIELDS);
     assert!(ran.err.contains("in 1 of 1 runs"), "{}", ran.err);
 }
 

@@ -119,7 +119,11 @@ fn what_does_not_come_up_is_one_clear_line() {
             "it has not printed `serving` yet",
         ),
         (
-            &["target.ready=GET http://{addr}/x", "target.env.MODE=huge", "target.patience=5s"],
+            &[
+                "target.ready=GET http://{addr}/x => json",
+                "target.env.MODE=huge",
+                "target.patience=5s",
+            ],
             255,
             "has more than 1048576 bytes",
         ),
