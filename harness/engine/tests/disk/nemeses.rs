@@ -327,7 +327,8 @@ fn an_end_is_cut_off() {
 
 #[test]
 fn an_old_state_comes_back() {
-    let Some(seen) = meet("snapshot-restore", &[]) else { return };
+    // The node must sync once more after the copy, also on a busy disk.
+    let Some(seen) = meet("snapshot-restore", &[("for", "3s".into())]) else { return };
     assert!(seen.bit && seen.effect.contains("files restored"), "{}", seen.effect);
     assert!(seen.last("found", 2) < seen.last("safe", 1), "{}", seen.effect);
     let beside = std::fs::read_dir(seen.run_dir.node(NodeId(1))).unwrap();
