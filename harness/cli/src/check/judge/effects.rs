@@ -19,8 +19,8 @@ const MAX_LISTED: usize = 8;
 /// The maximum number of points that a reason names as not reached.
 const MAX_NOT_REACHED: usize = 2;
 
-/// Whether an injection did not take place because a point was not reached. That is no reason to
-/// doubt a run, since it cannot be known in advance which calls a node makes.
+/// Whether an injection was left out because its point was not reached. The run still counts,
+/// since it cannot be known in advance which calls a node makes.
 fn is_left_out(fault: &FaultReport) -> bool {
     fault.start.is_none() && [NOT_REACHED, SKIPPED].iter().any(|it| fault.effect.starts_with(it))
 }
