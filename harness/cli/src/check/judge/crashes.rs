@@ -189,9 +189,7 @@ impl Run<'_> {
         let failed = failed.filter(|(injection, _)| injection.fault.kind == "fail-call");
         let (_, fault) = failed.max_by_key(|(_, fault)| fault.start)?;
         let started = self.starts(node, time).pop().unwrap_or_default();
-        let explains = Some(started) <= self.start(fault)
-            || time - started < USUAL_START
-            || self.failed_to_start(node, time);
+        let explains = Some(started) <= self.start(fault) || self.failed_to_start(node, time);
         explains.then_some(fault.id)
     }
 

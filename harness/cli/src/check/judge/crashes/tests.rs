@@ -91,5 +91,7 @@ fn a_failed_call_explains_a_late_exit_and_failed_starts_but_no_other_crash() {
     assert_eq!(verdict("fail-call", &[(3, CRASH), (20, UP), (29, CRASH)]), valid);
     let served = [(3, CRASH), (4, UP), (5, "answer"), (20, CRASH)];
     assert_eq!(verdict("fail-call", &served), Some(Verdict::Invalid));
+    let soon = [(3, CRASH), (10, UP), (11, "answer"), (12, CRASH)];
+    assert_eq!(verdict("fail-call", &soon), Some(Verdict::Invalid));
     assert_eq!(verdict("fail-call", &[(4, "n2 node-crashed")]), Some(Verdict::Invalid));
 }
