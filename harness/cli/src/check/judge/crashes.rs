@@ -23,7 +23,7 @@ const USUAL_START: Duration = Duration::from_secs(5);
 /// A node that is restarted automatically does not start if it has failed this often in a row.
 const MIN_FAILED_STARTS: usize = 3;
 /// The faults after which a correct node starts with its own data.
-const CRASHES: [&str; 7] = [
+const CRASHES: [&str; 8] = [
     "kill",
     "stop",
     "power-failure",
@@ -31,6 +31,7 @@ const CRASHES: [&str; 7] = [
     "kill-on-start",
     "restart-rolling",
     "slow-start",
+    "upgrade",
 ];
 
 /// The notes and faults of a run.
@@ -236,7 +237,7 @@ impl Run<'_> {
         let changes_cluster = |(injection, fault): &(&Injection, &FaultReport)| {
             let fault_of = |kinds: &[&str]| kinds.contains(&&*injection.fault.kind);
             fault.start.is_some()
-                && (fault_of(&["membership", "byzantine", "custom", "upgrade"])
+                && (fault_of(&["membership", "byzantine", "custom"])
                     || injection.fault.args.get("wipe") == Some(&true.into())
                     || fault.nodes.contains(&node) && may_crash_nodes(injection))
         };
@@ -250,6 +251,11 @@ impl Run<'_> {
     fn not_recovered(&self, node: NodeId, time: Time) -> Option<Anomaly> {
         let mut notes = self.history.notes().map(|(_, _, note)| note);
         if self.history.notes().any(|(_, _, n)| n.f == NOT_RECOVERED && n.nodes != [node]) {
+            return None;
+        }
+        // It may be waiting for the others to reach its version.
+        if self.faults.iter().any(|(it, fault)| it.fault.kind == "upgrade" && fault.start.is_some())
+        {
             return None;
         }
         let faults = self.describe_faults(node, time);

@@ -9,7 +9,7 @@ fn judged(kind: &'static str, later: &[(u64, &'static str)]) -> Option<Finding> 
     let mut plan = plan(vec![Start::At(Time::ZERO)]);
     plan.schedule.injections[0].fault.kind = kind.into();
     let mut steps = vec![(0, note::NODE_UP), (1, "answer"), (2, kind)];
-    if kind == "kill" {
+    if matches!(kind, "kill" | "upgrade") {
         steps.extend([(2, note::NODE_DOWN), (3, note::NODE_UP)]);
     }
     steps.push((3, note::HEAL));
@@ -94,4 +94,11 @@ fn a_failed_call_explains_a_late_exit_and_failed_starts_but_no_other_crash() {
     let soon = [(3, CRASH), (10, UP), (11, "answer"), (12, CRASH)];
     assert_eq!(verdict("fail-call", &soon), Some(Verdict::Invalid));
     assert_eq!(verdict("fail-call", &[(4, "n2 node-crashed")]), Some(Verdict::Invalid));
+}
+
+#[test]
+fn a_node_that_does_not_serve_after_an_upgrade_is_not_valid() {
+    let stuck = [(30, NODE_STUCK), (30, NOT_RECOVERED)];
+    assert_eq!(verdict("upgrade", &stuck), Some(Verdict::Unknown));
+    assert_eq!(verdict("upgrade", &[stuck[0], stuck[1], (31, "answer")]), None);
 }
