@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use danso_engine::nemesis::Trigger;
+use danso_engine::nemesis::{Trigger, is_action};
 use danso_engine::progress::Interrupt;
 use danso_engine::run_dir::RunDir;
 use danso_vocab::{Finding, Injection, NodeId, Plan, Results, Verdict};
@@ -121,7 +121,7 @@ fn seen(
 fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
     let plan = loaded.plan.as_ref().filter(|_| results.verdict == Verdict::Unknown);
     let Some(mut plan) = plan.cloned() else { return Ok(results.verdict == Verdict::Valid) };
-    let planned = plan.schedule.injections.len();
+    let planned = plan.schedule.injections.clone();
     let is_ordered = |i: &Injection| !Trigger::from_fault(&i.fault).is_timed();
     if plan.schedule.injections.iter().any(is_ordered) {
         // None of its faults is required anyway.
@@ -134,7 +134,7 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
             fault.took_effect() || fault.start.is_some() && fault.stop.is_none()
         })
     });
-    if planned > 0 && plan.schedule.injections.is_empty() {
+    if !has_effective_faults(&planned, &plan.schedule.injections) {
         return Ok(false);
     }
     let (workload, params) = stored_workload(&plan)?;
@@ -144,4 +144,41 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
     let interrupted = results.interrupted.clone();
     let again = judge::judge(&loaded.history, Some(&plan), workload.ops, findings, interrupted);
     Ok(again.verdict == Verdict::Valid)
+}
+
+/// Whether enough of the planned injections were effective. Actions are harmless, so they do not
+/// stand in for faults.
+fn has_effective_faults(planned: &[Injection], effective: &[Injection]) -> bool {
+    let has_fault = |all: &[Injection]| all.iter().any(|injection| !is_action(&injection.fault));
+    match has_fault(planned) {
+        true => has_fault(effective),
+        false => planned.is_empty() || !effective.is_empty(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::{Fault, FaultId, Nodes, Start, Time, Value};
+
+    use super::*;
+
+    fn injections(kinds: &[&'static str]) -> Vec<Injection> {
+        let injection = |kind: &'static str| {
+            let args = Value::from_entries([]);
+            let fault = Fault { kind: kind.into(), nodes: Nodes::Primaries, args };
+            Injection { id: FaultId(0), fault, start: Start::At(Time::ZERO), lasts: Duration::ZERO }
+        };
+        kinds.iter().copied().map(injection).collect()
+    }
+
+    #[test]
+    fn actions_do_not_stand_in_for_faults_without_effect() {
+        let both = injections(&["kill", "action"]);
+        let (kill, action) = both.split_at(1);
+        assert!(!has_effective_faults(&both, action));
+        assert!(has_effective_faults(&both, kill));
+        assert!(has_effective_faults(action, action));
+        assert!(!has_effective_faults(action, &[]));
+        assert!(has_effective_faults(&[], &[]));
+    }
 }
