@@ -57,7 +57,9 @@ pub fn promises_final_reads(params: &BTreeMap<String, Value>) -> bool {
 mod tests {
     use std::collections::BTreeSet;
 
-    use danso_vocab::{Call, Finding, History, NodeId, Outcome, Time, Verdict};
+    use danso_vocab::{
+        Call, Finding, History, NodeId, Outcome, Rng, Step, Time, Verdict, WorkerInfo,
+    };
 
     use super::*;
     use crate::simulation::Simulation;
@@ -108,6 +110,21 @@ mod tests {
             assert!(history.counts()["delete"].ok > 20, "{}", workload.name);
             assert_eq!(finding.verdict, Verdict::Valid, "{}: {}", workload.name, finding.reason);
         }
+    }
+
+    #[test]
+    fn final_reads_continue_after_a_round_of_deleted_keys() {
+        let mix = Value::from_entries(["read", "write", "delete"].map(|f| (f, Value::Int(1))));
+        let given = [("mix".to_owned(), mix), ("keys".to_owned(), Value::Int(2))].into();
+        let params = Params::complete(register::WORKLOAD.params, &given).unwrap();
+        let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
+        let mut reads = (register::WORKLOAD.closing)(&params, info).unwrap();
+        let (mut rng, mut keys) = (Rng::new(0), BTreeSet::new());
+        while let Step::Invoke(call) = reads.next(&mut rng) {
+            reads.observe(&call, &Outcome::Ok(Value::Nil));
+            keys.insert(call.key);
+        }
+        assert!(keys.contains(&Some(Value::from("k9"))), "{keys:?}");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use danso_vocab::{
 };
 
 use crate::every_node::{self, EveryNode};
-use crate::mix::bad;
+use crate::mix::{self, bad};
 
 /// The key with this number.
 pub(crate) fn key(number: u64) -> Value {
@@ -100,13 +100,19 @@ pub(crate) fn final_reads(
     }
 }
 
+/// If the load deletes keys, the final reads end only after this many absent keys in a row.
+const MIN_ABSENT_WITH_DELETES: u64 = 64;
+
 /// The final reads of a worker: reads every key once, round by round, until a round shows
 /// nothing. The worker does not know how many rounds the load went through, but the load wrote to
-/// every round it began.
+/// every round it began. If it may have deleted all keys of a round, several must show nothing.
 struct ReadRounds {
     keys: u64,
     next: u64,
-    shown: bool,
+    /// The number of the key after the last one that showed something.
+    shown: u64,
+    /// How many absent keys in a row end the reads.
+    min_absent: u64,
 }
 
 impl ReadRounds {
@@ -115,14 +121,16 @@ impl ReadRounds {
     /// # Errors
     /// If that is out of range.
     fn new(params: &Params) -> Result<ReadRounds, ParamError> {
-        Ok(ReadRounds { keys: keys(params)?, next: 0, shown: false })
+        let keys = keys(params)?;
+        let has_gaps = mix::has(params, "delete") && params.get("ops-per-key").int() != Some(0);
+        let min_absent = if has_gaps { keys.max(MIN_ABSENT_WITH_DELETES) } else { keys };
+        Ok(ReadRounds { keys, next: 0, shown: 0, min_absent })
     }
 }
 
 impl Generator for ReadRounds {
     fn next(&mut self, _: &mut Rng) -> Step {
-        if self.next.is_multiple_of(self.keys) && self.next > 0 && !std::mem::take(&mut self.shown)
-        {
+        if self.next.is_multiple_of(self.keys) && self.next - self.shown >= self.min_absent {
             return Step::Done;
         }
         self.next += 1;
@@ -131,6 +139,8 @@ impl Generator for ReadRounds {
 
     fn observe(&mut self, _: &Call, outcome: &Outcome) {
         let empty = |value: &Value| value.is_nil() || value.list().is_some_and(<[_]>::is_empty);
-        self.shown |= matches!(outcome, Outcome::Ok(value) if !empty(value));
+        if matches!(outcome, Outcome::Ok(value) if !empty(value)) {
+            self.shown = self.next;
+        }
     }
 }
