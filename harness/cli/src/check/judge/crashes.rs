@@ -62,9 +62,15 @@ pub(super) fn judge(
                 Some((node, id)) => excused.push(format!(
                     "{node} terminated after the failed call of fault {id}, which is allowed"
                 )),
-                // After healing, a node that did not start is started once more.
-                None if node.is_some_and(|node| run.fails_again(node, time)) => {}
-                None => anomalies.push(run.crashed(time, note, can_restart)),
+                None => match node.and_then(|node| Some((node, run.down_since(node, time)?))) {
+                    Some((node, FaultReport { id, kind, .. })) => doubts.push(format!(
+                        "{node} failed to start after fault {id} ({kind}) had terminated it: that \
+                         is allowed, but its recovery was not checked"
+                    )),
+                    // After healing, a node that did not start is started once more.
+                    None if node.is_some_and(|node| run.fails_again(node, time)) => {}
+                    None => anomalies.push(run.crashed(time, note, can_restart)),
+                },
             }
         }
         let Some(node) = node.filter(|_| note.f == NOT_RECOVERED) else { continue };
@@ -80,6 +86,7 @@ pub(super) fn judge(
             }
         }
     }
+    doubts.dedup();
     excused.dedup();
     match (anomalies.is_empty(), doubts.is_empty(), excused.is_empty()) {
         (false, _, _) => Some(Finding::invalid(NAME, anomalies)),
@@ -175,12 +182,35 @@ impl Run<'_> {
 
     /// Whether the nodes of this note were under a fault that may terminate them.
     fn is_during_fault(&self, time: Time, note: &Note) -> bool {
-        self.faults.iter().any(|(injection, fault)| {
+        self.excuse(time, note).is_some()
+    }
+
+    /// The fault that may have terminated the nodes of this note.
+    fn excuse(&self, time: Time, note: &Note) -> Option<&FaultReport> {
+        let found = self.faults.iter().find(|(injection, fault)| {
             may_crash_nodes(injection)
                 && self.start(fault).is_some_and(|start| start <= time)
                 && fault.stop.is_none_or(|stop| time <= stop + AFTERMATH)
                 && note.nodes.iter().all(|node| fault.nodes.contains(node))
-        })
+        });
+        found.map(|(_, fault)| *fault)
+    }
+
+    /// The fault that excuses a crash of `node` since which all its starts until `time` failed.
+    /// The damage that such a fault does to files outlasts its healing.
+    fn down_since(&self, node: NodeId, time: Time) -> Option<&FaultReport> {
+        let ends: Vec<_> = self.turns(node, time).filter(|(_, n)| n.f != note::NODE_UP).collect();
+        for (at, end) in ends.into_iter().rev() {
+            if end.f == note::NODE_CRASHED
+                && let Some(fault) = self.excuse(at, end)
+            {
+                return Some(fault);
+            }
+            if !self.failed_to_start(node, at) {
+                break;
+            }
+        }
+        None
     }
 
     /// The `fail-call` that explains why `node` ended at `time`: the process that got the error may

@@ -102,3 +102,22 @@ fn a_node_that_does_not_serve_after_an_upgrade_is_not_valid() {
     assert_eq!(verdict("upgrade", &stuck), Some(Verdict::Unknown));
     assert_eq!(verdict("upgrade", &[stuck[0], stuck[1], (31, "answer")]), None);
 }
+
+#[test]
+fn failed_starts_after_an_excused_crash_are_unknown_until_the_node_has_served() {
+    let refused = [(4, CRASH), (20, UP), (21, CRASH), (30, UP), (31, CRASH), (32, NOT_RECOVERED)];
+    for kind in ["disk-error", "bit-flip"] {
+        let finding = judged(kind, &refused).unwrap();
+        assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.reason);
+        let why = format!("n1 failed to start after fault F0 ({kind})");
+        assert_eq!(finding.reason.matches(&why).count(), 1, "{}", finding.reason);
+        let invalid = Some(Verdict::Invalid);
+        let served = [(4, CRASH), (10, UP), (11, "answer"), (12, CRASH)];
+        assert_eq!(verdict(kind, &served), invalid);
+        let killed = [(12, note::NODE_DOWN), (20, UP), (21, CRASH)];
+        assert_eq!(verdict(kind, &[&served[..3], &killed[..]].concat()), invalid);
+        assert_eq!(verdict(kind, &[(4, CRASH), (10, UP), (100, CRASH)]), invalid, "it had started");
+        assert_eq!(verdict(kind, &[(9, CRASH), (20, UP), (21, CRASH)]), invalid, "too late");
+    }
+    assert_eq!(verdict("kill", &refused), Some(Verdict::Invalid));
+}
