@@ -131,7 +131,8 @@ fn judge(
     limits: &Limits,
     builder: &mut FindingBuilder,
 ) -> Result<(), CheckError> {
-    let changes = Changes::collect(ops, limits, builder)?;
+    let mut implied = Vec::new();
+    let changes = Changes::collect(ops, &mut implied, limits, builder)?;
     streams::judge(ops, &changes, limits, builder)?;
     if builder.stat("events") == 0 {
         builder.undecided(|| "no watch delivered an event".to_owned());

@@ -4,6 +4,9 @@
 //! began before any client saw its revision or a later one. One such write explains one change.
 //! These deadlines grow with the revision, so assigning the writes in the order of their
 //! invocations is a maximum matching.
+//!
+//! If only one such write can have made a change, it happened at that revision, as a whole. So its
+//! other puts are known changes too. Its deletions are not: their keys may not have existed.
 
 use std::collections::BTreeMap;
 
@@ -22,14 +25,37 @@ use crate::running_max::RunningMax;
 pub(super) struct Known<'a> {
     pub(super) change: &'a Change,
     pub(super) op: Op<'a>,
+    /// If `op` is a batch of unknown outcome: the operation that observed another of its changes.
+    witness: Option<Op<'a>>,
 }
 
-impl Known<'_> {
+impl<'a> Known<'a> {
+    fn new(change: &'a Change, op: Op<'a>) -> Known<'a> {
+        Known { change, op, witness: None }
+    }
+
+    /// The name of the anomaly if no write can have made this change.
+    fn invention(&self) -> &'static str {
+        if self.op.f() == "read" { "wrong-read" } else { "invented-event" }
+    }
+
     /// `p1's put (#3) made`, `p2's poll (#8) showed`.
     pub(super) fn source(&self) -> String {
+        if let Some(witness) = self.witness {
+            let (batch, witness) = (describe(self.op), describe(witness));
+            return format!("{batch}, whose revision {witness} showed, made");
+        }
         let observed = matches!(self.op.f(), "read" | "watch" | "poll");
         format!("{} {}", describe(self.op), if observed { "showed" } else { "made" })
     }
+}
+
+/// A put of a batch of unknown outcome whose revision is known.
+pub(super) struct Implied {
+    change: Change,
+    /// The rows of the batch, and of the operation that showed its revision.
+    batch: usize,
+    witness: usize,
 }
 
 /// The known changes of a history.
@@ -51,11 +77,13 @@ type Ops<'a> = &'a [(Op<'a>, Parsed)];
 
 impl<'a> Changes<'a> {
     /// Collects the changes, and reports the anomalies that do not concern the order of a watch.
+    /// `implied` stores the changes that no operation contains.
     ///
     /// # Errors
     /// If time is up, or values are recorded in two forms.
     pub(super) fn collect(
         ops: Ops<'a>,
+        implied: &'a mut Vec<Implied>,
         limits: &Limits,
         builder: &mut FindingBuilder,
     ) -> Result<Changes<'a>, CheckError> {
@@ -70,10 +98,16 @@ impl<'a> Changes<'a> {
             poll_stop(op.row(), limits)?;
             for change in parsed.observed() {
                 changes.require_same_type(*op, &change.key, &change.value)?;
-                changes.add_observed(Known { change, op: *op }, builder);
+                changes.add_observed(Known::new(change, *op), builder);
             }
         }
-        changes.inventions(ops, builder);
+        let origins = changes.inventions(ops, builder);
+        *implied = implied_puts(ops, &origins, builder);
+        let implied: &'a Vec<Implied> = implied;
+        for Implied { change, batch, witness } in implied {
+            let (op, witness) = (ops[*batch].0, Some(ops[*witness].0));
+            changes.add_implied(Known { change, op, witness }, builder);
+        }
         for (op, parsed) in ops {
             poll_stop(op.row(), limits)?;
             if let Parsed::Read { revision, values } = parsed {
@@ -126,14 +160,14 @@ impl<'a> Changes<'a> {
                 }
             }
             Parsed::Write { revision, changes } if !changes.is_empty() => {
-                let first = Known { change: &changes[0], op };
+                let first = Known::new(&changes[0], op);
                 let owner = *self.writes.entry(*revision).or_insert(first);
                 if owner.op.id() != op.id() {
                     return conflict(first, owner, builder);
                 }
                 for change in changes {
-                    self.insert(Known { change, op });
-                    self.acknowledged.insert((&change.key, &change.value), Known { change, op });
+                    self.insert(Known::new(change, op));
+                    self.acknowledged.insert((&change.key, &change.value), Known::new(change, op));
                 }
             }
             _ => {}
@@ -147,6 +181,30 @@ impl<'a> Changes<'a> {
             Some(known) if known.change == seen.change => {}
             Some(known) => conflict(seen, known, builder),
             None => self.insert(seen),
+        }
+    }
+
+    fn add_implied(&mut self, put: Known<'a>, builder: &mut FindingBuilder) {
+        let Change { revision, key, .. } = put.change;
+        match self.by_revision.get(&(*revision, key.as_str())).copied() {
+            Some(known) if known.change == put.change => {}
+            // Unlike a conflict, this assumes that the history has all writes.
+            Some(known) => builder.anomaly(known.invention(), || {
+                let because = format!(
+                    "{} {}, but {} {}",
+                    known.source(),
+                    known.change,
+                    put.source(),
+                    put.change
+                );
+                let witness = put.witness.filter(|op| op.id() != known.op.id());
+                anomaly(
+                    Some(key.as_str().into()),
+                    [known.op, put.op].into_iter().chain(witness),
+                    because,
+                )
+            }),
+            None => self.insert(put),
         }
     }
 
@@ -165,8 +223,9 @@ impl<'a> Changes<'a> {
         }
     }
 
-    /// Reports the observed changes that no write explains.
-    fn inventions(&self, ops: Ops<'a>, builder: &mut FindingBuilder) {
+    /// Reports the observed changes that no write explains. Returns those that only one write of
+    /// unknown outcome explains, each with that write.
+    fn inventions(&self, ops: Ops<'a>, builder: &mut FindingBuilder) -> Vec<(Known<'a>, Op<'a>)> {
         // For each revision, the first operation to end that shows it or a later one.
         let mut shown: Vec<_> =
             ops.iter().filter_map(|(op, parsed)| Some((parsed.latest()?, *op))).collect();
@@ -177,19 +236,24 @@ impl<'a> Changes<'a> {
             }
         }
         let mut used = FxHashMap::<(&str, &Value), usize>::default();
+        let mut origins = Vec::new();
         let observed = self.by_revision.values();
         for seen in observed.filter(|it| !self.writes.contains_key(&it.change.revision)) {
             let Change { revision, key, value } = seen.change;
             let entry = (key.as_str(), value);
             let deadline = shown[shown.partition_point(|(other, _)| other < revision)].1;
             let used = used.entry(entry).or_default();
-            let attempt = self.attempts.get(&entry).and_then(|all| all.get(*used)).copied();
-            if attempt.is_some_and(|attempt| attempt.inv_rank() < deadline.res_rank()) {
+            let all = self.attempts.get(&entry).map_or(&[][..], Vec::as_slice);
+            let in_time = all.partition_point(|attempt| attempt.inv_rank() < deadline.res_rank());
+            if *used < in_time {
                 *used += 1;
+                if in_time == 1 {
+                    origins.push((*seen, all[0]));
+                }
                 continue;
             }
-            let name = if seen.op.f() == "read" { "wrong-read" } else { "invented-event" };
-            builder.anomaly(name, || {
+            let attempt = all.get(*used).copied();
+            builder.anomaly(seen.invention(), || {
                 let made = self.acknowledged.get(&entry).filter(|_| !value.is_nil());
                 let (others, why) = match (made, attempt) {
                     (Some(made), _) => {
@@ -211,6 +275,7 @@ impl<'a> Changes<'a> {
                 anomaly(Some(key.as_str().into()), [seen.op].into_iter().chain(others), because)
             });
         }
+        origins
     }
 
     /// The last known change of a key up to a revision.
@@ -293,6 +358,45 @@ impl<'a> Changes<'a> {
             anomaly(Some(change.key.as_str().into()), [op].into_iter().chain(other), because)
         });
     }
+}
+
+/// The puts of the writes in `origins`, at the revisions of their observed changes. Reports a batch
+/// that was observed at two revisions.
+fn implied_puts<'a>(
+    ops: Ops<'a>,
+    origins: &[(Known<'a>, Op<'a>)],
+    builder: &mut FindingBuilder,
+) -> Vec<Implied> {
+    let mut by_row = BTreeMap::<usize, Vec<Known<'a>>>::new();
+    for (seen, write) in origins {
+        by_row.entry(write.row()).or_default().push(*seen);
+    }
+    let mut implied = Vec::new();
+    for (batch, seen) in by_row {
+        let (op, Parsed::Attempt(entries)) = &ops[batch] else { continue };
+        let (first, revision) = (seen[0], seen[0].change.revision);
+        if let Some(other) = seen.iter().find(|it| it.change.revision != revision) {
+            builder.anomaly(other.invention(), || {
+                let because = format!(
+                    "{} {}, but only {} can have made it, and {} {}, which is of the same batch",
+                    other.source(),
+                    other.change,
+                    describe(*op),
+                    first.source(),
+                    first.change
+                );
+                let witness = Some(first.op).filter(|it| it.id() != other.op.id());
+                let key = Some(other.change.key.as_str().into());
+                anomaly(key, [other.op, *op].into_iter().chain(witness), because)
+            });
+            continue;
+        }
+        for (key, value) in entries.iter().filter(|(_, value)| !value.is_nil()) {
+            let change = Change { revision, key: key.clone(), value: value.clone() };
+            implied.push(Implied { change, batch, witness: first.op.row() });
+        }
+    }
+    implied
 }
 
 /// Reports two changes that cannot belong to the same revision.

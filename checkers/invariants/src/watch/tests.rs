@@ -135,6 +135,30 @@ fn a_write_of_unknown_outcome_explains_one_change() {
 }
 
 #[test]
+fn a_batch_of_unknown_outcome_happens_as_a_whole() {
+    let batch = "batch - [['a',10],['b',11],['c',null]] -> info";
+    for (more, events, expected) in [
+        ("", "[[2,'a',10],[2,'b',11]]", &[][..]),
+        ("", "[[2,'a',10]]", &["missing-event"]),
+        ("", "[[2,'c',null]]", &["missing-event"]),
+        ("", "[[2,'a',10],[3,'b',11]]", &["invented-event"]),
+        ("", "[[2,'a',10],[2,'b',11],[3,'c',null]]", &["invented-event"]),
+        ("put b 12 -> info", "[[2,'a',10],[2,'b',12]]", &["invented-event"]),
+        // It may be delayed, and another write may have the same value.
+        ("put a 12 -> 2", "[[2,'a',12],[9,'a',10],[9,'b',11]]", &[]),
+        ("put a 10 -> info", "[[2,'a',10]]", &[]),
+        ("put a 10 -> 2", "[[2,'a',10]]", &[]),
+        (batch, "[[2,'a',10],[2,'b',11],[3,'a',10],[3,'b',11]]", &[]),
+    ] {
+        let poll = format!("poll - {{'id':1}} -> [{{'events':{events}}}]");
+        let finding = check(&format!("watch - {{'id':1}} -> 1\n{batch}\n{more}\n{poll}"));
+        assert_eq!(names(&finding), expected, "{more} {events}: {}", finding.reason);
+    }
+    let half = "read - null -> {'revision':2,'values':{'a':[10,2]}}";
+    assert_eq!(names(&check(&format!("{batch}\n{half}"))), ["wrong-read"]);
+}
+
+#[test]
 fn responses_that_the_history_lacks_are_not_omissions() {
     let late = "-> [{'events':[[3,'a',null]]}]";
     for polls in [

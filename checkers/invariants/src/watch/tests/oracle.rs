@@ -17,7 +17,11 @@ pub(super) fn is_violated(history: &History) -> bool {
     }
     let is_made = |change: &Change| ops.iter().any(|(_, it)| made(it).contains(change));
     let unexplained: Vec<_> = changes.iter().copied().filter(|it| !is_made(it)).collect();
-    conflicts(&ops, &changes)
+    let placed = placed(&ops, &unexplained);
+    let implied: Vec<_> = placed.iter().flat_map(|(row, at)| puts(&ops[*row].1, *at)).collect();
+    let changes: Vec<&Change> = changes.into_iter().chain(&implied).collect();
+    placed.iter().any(|a| placed.iter().any(|b| a.0 == b.0 && a.1 != b.1))
+        || conflicts(&ops, &changes)
         || decreases(&ops)
         || !can_explain(&ops, &unexplained, &mut Vec::new())
         || ops.iter().any(|(op, parsed)| shows_wrong_state(&ops, &changes, *op, parsed))
@@ -30,6 +34,29 @@ fn made(parsed: &Parsed) -> &[Change] {
 
 fn attempts(parsed: &Parsed, key: &str, value: &Value) -> bool {
     matches!(parsed, Parsed::Attempt(entries) if entries.iter().any(|(k, v)| k == key && v == value))
+}
+
+/// The row and the revision of each write of unknown outcome that alone can have made one of these
+/// changes.
+fn placed(ops: Ops<'_>, changes: &[&Change]) -> Vec<(usize, i64)> {
+    let mut placed = Vec::new();
+    for change in changes {
+        let fitting = ops.iter().filter(|(op, it)| {
+            attempts(it, &change.key, &change.value) && !was_shown(ops, change.revision, *op)
+        });
+        let rows: Vec<usize> = fitting.map(|(op, _)| op.row()).collect();
+        if let [row] = rows[..] {
+            placed.push((row, change.revision));
+        }
+    }
+    placed
+}
+
+/// The changes that a write of unknown outcome certainly makes if it happens at this revision.
+fn puts(parsed: &Parsed, revision: i64) -> Vec<Change> {
+    let Parsed::Attempt(entries) = parsed else { return Vec::new() };
+    let puts = entries.iter().filter(|(_, value)| !value.is_nil()).cloned();
+    puts.map(|(key, value)| Change { revision, key, value }).collect()
 }
 
 fn conflicts(ops: Ops<'_>, changes: &[&Change]) -> bool {
