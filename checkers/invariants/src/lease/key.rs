@@ -1,4 +1,6 @@
 //! One key, and the leases to which it is attached.
+//!
+//! An attach has taken effect when it is acknowledged, or when a read that shows its value ends.
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::FindingBuilder;
@@ -28,9 +30,10 @@ pub(super) fn judge<'h>(
             key.reads.extend(op.is_ok().then_some(op));
         } else if op.status() != Status::Fail {
             let value = op.arg().get("value").cloned().unwrap_or_default();
-            key.attaches.push(Attach { op, lease: leases.of_attach(op), value });
+            key.attaches.push(Attach { op, witness: op, lease: leases.of_attach(op), value });
         }
     }
+    key.find_witnesses();
     key.judge_lifetimes(builder);
     key.judge_values(builder)
 }
@@ -38,8 +41,35 @@ pub(super) fn judge<'h>(
 /// An attach that may have happened.
 struct Attach<'b, 'h> {
     op: Op<'h>,
+    /// The first read to end that shows its effect, if that ends before it; otherwise `op`.
+    witness: Op<'h>,
     lease: Option<&'b Life<'h>>,
     value: Value,
+}
+
+impl<'h> Attach<'_, 'h> {
+    fn span(&self) -> Span<'h> {
+        Span { op: self.op, witness: self.witness }
+    }
+}
+
+/// An operation that takes effect between its invocation and the completion of `witness`.
+#[derive(Clone, Copy)]
+struct Span<'h> {
+    op: Op<'h>,
+    witness: Op<'h>,
+}
+
+impl<'h> Span<'h> {
+    /// [`History::NEVER`] if it is not known to have taken effect.
+    fn end(self) -> u32 {
+        self.witness.res_rank()
+    }
+
+    /// The operation, and the witness if that is another one.
+    fn ops(self) -> Vec<Op<'h>> {
+        if self.witness.id() == self.op.id() { vec![self.op] } else { vec![self.op, self.witness] }
+    }
 }
 
 /// The attaches and the successful reads of a key, by invocation.
@@ -50,15 +80,36 @@ struct Key<'b, 'h> {
 }
 
 impl<'b, 'h> Key<'b, 'h> {
+    /// A read is a witness of an attach if no other one that has begun has the same value.
+    fn find_witnesses(&mut self) {
+        let mut by_value = FxHashMap::<Value, Vec<usize>>::default();
+        for (i, attach) in self.attaches.iter().enumerate() {
+            by_value.entry(attach.value.clone()).or_default().push(i);
+        }
+        for read in self.reads.iter().copied().filter(|read| !is_absent(*read)) {
+            let value = read.ret().unwrap_or_default();
+            let Some(all) = by_value.get(&*value) else { continue };
+            let begun = all.partition_point(|i| self.attaches[*i].op.inv_rank() < read.res_rank());
+            let attach = &mut self.attaches[all[0]];
+            if begun == 1 && read.res_rank() < attach.witness.res_rank() {
+                attach.witness = read;
+            }
+        }
+    }
+
+    /// The attaches that are known to have taken effect.
+    fn effective(&self) -> Vec<Span<'h>> {
+        self.attaches.iter().map(|it| it.span()).filter(|it| it.witness.is_ok()).collect()
+    }
+
     /// Reports a key that was gone too early.
     fn judge_lifetimes(&self, builder: &mut FindingBuilder) {
-        let acknowledged = self.attaches.iter().map(|it| it.op).filter(|op| op.is_ok());
-        let replacements = FirstToEnd::new(acknowledged.collect());
+        let replacements = FirstToEnd::new(self.effective());
         let first = replacements.after(None);
         // An attach may be the last one for a read if it began before the read ended, and was not
         // certainly replaced before the read began. The sweep goes backwards in time.
         let replaced = |attach: &Attach<'b, 'h>| {
-            replacements.after(Some(attach.op)).map_or(History::NEVER, Op::res_rank)
+            replacements.after(Some(attach.span())).map_or(History::NEVER, Span::end)
         };
         let mut waiting: Vec<_> = self.attaches.iter().map(replaced).zip(0_usize..).collect();
         waiting.sort_unstable();
@@ -68,7 +119,7 @@ impl<'b, 'h> Key<'b, 'h> {
             while let Some((_, i)) = waiting.pop_if(|(replaced, _)| *replaced >= read.inv_rank()) {
                 promises.lower(i, self.attaches[i].lease.map_or(Promise::NONE, Life::promise));
             }
-            if first.is_none_or(|first| first.res_rank() >= read.inv_rank()) {
+            if first.is_none_or(|first| first.end() >= read.inv_rank()) {
                 continue;
             }
             let begun = self.attaches.partition_point(|it| it.op.inv_rank() < read.res_rank());
@@ -90,10 +141,11 @@ impl<'b, 'h> Key<'b, 'h> {
     fn early_expiry(&self, read: Op<'h>, replaced: &dyn Fn(&Attach<'b, 'h>) -> u32) -> Anomaly {
         let begun = self.attaches.iter().filter(|it| it.op.inv_rank() < read.res_rank());
         let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
-        let mut possible: Vec<_> = possible.filter_map(|it| Some((it.op, it.lease?))).collect();
+        let mut possible: Vec<_> = possible.filter_map(|it| Some((it.span(), it.lease?))).collect();
         possible.sort_by_key(|(_, life)| life.promise().time);
-        let others =
-            possible.iter().flat_map(|(op, life)| [*op, life.renewal_for(read), life.grant]);
+        let others = possible
+            .iter()
+            .flat_map(|(it, life)| [it.op, it.witness, life.renewal_for(read), life.grant]);
         possible[0].1.ended_early(read, "found no key", others.collect())
     }
 
@@ -101,9 +153,9 @@ impl<'b, 'h> Key<'b, 'h> {
     fn judge_values(&self, builder: &mut FindingBuilder) -> Result<(), CheckError> {
         let mut by_value = FxHashMap::<&Value, Vec<&Attach<'b, 'h>>>::default();
         self.attaches.iter().for_each(|it| by_value.entry(&it.value).or_default().push(it));
-        let attached = self.attaches.iter().map(|it| it.op).filter(|op| op.is_ok());
         let absent = self.reads.iter().copied().filter(|read| is_absent(*read));
-        let endings = FirstToEnd::new(attached.chain(absent).collect());
+        let absent = absent.map(|op| Span { op, witness: op });
+        let endings = FirstToEnd::new(self.effective().into_iter().chain(absent).collect());
         for read in self.reads.iter().copied().filter(|read| !is_absent(*read)) {
             let value = read.ret().unwrap_or_default();
             let all = by_value.get(&*value).map_or(&[][..], Vec::as_slice);
@@ -136,12 +188,15 @@ impl<'b, 'h> Key<'b, 'h> {
                     let because = format!("{shows}, but {by} had ended its lease before it began");
                     self.object.anomaly([read, revoke, attach.op, life.grant], because)
                 });
-            } else if let Some(ending) = endings.after(Some(attach.op)).filter(precedes) {
+            } else if let Some(ending) =
+                endings.after(Some(attach.span())).filter(|it| precedes(&it.witness))
+            {
                 builder.anomaly("stale-read", || {
-                    let did = if ending.f() == "read" { "found no key" } else { "replaced it" };
-                    let (shows, by) = (shows(), describe(ending));
+                    let did = if ending.op.f() == "read" { "found no key" } else { "replaced it" };
+                    let (shows, by) = (shows(), describe(ending.op));
                     let because = format!("{shows}, but {by} had {did} before it began");
-                    self.object.anomaly([read, ending, attach.op], because)
+                    self.object
+                        .anomaly([vec![read], ending.ops(), attach.span().ops()].concat(), because)
                 });
             } else if let Some(life) = life
                 && self.reads.last().is_some_and(|last| last.id() == read.id())
@@ -193,27 +248,24 @@ impl PrefixMin {
     }
 }
 
-/// Finds the operation that ends first among those that begin after another one has ended.
-struct FirstToEnd<'h>(Vec<(u32, Op<'h>)>);
+/// Finds the span that ends first among those that begin after another one has ended.
+struct FirstToEnd<'h>(Vec<(u32, Span<'h>)>);
 
 impl<'h> FirstToEnd<'h> {
-    fn new(mut ops: Vec<Op<'h>>) -> FirstToEnd<'h> {
-        ops.sort_by_key(|op| op.inv_rank());
-        let mut suffixes: Vec<_> = ops.into_iter().map(|op| (op.inv_rank(), op)).collect();
+    fn new(mut spans: Vec<Span<'h>>) -> FirstToEnd<'h> {
+        spans.sort_by_key(|it| it.op.inv_rank());
+        let mut suffixes: Vec<_> = spans.into_iter().map(|it| (it.op.inv_rank(), it)).collect();
         for i in (1..suffixes.len()).rev() {
-            if suffixes[i].1.res_rank() < suffixes[i - 1].1.res_rank() {
+            if suffixes[i].1.end() < suffixes[i - 1].1.end() {
                 suffixes[i - 1].1 = suffixes[i].1;
             }
         }
         FirstToEnd(suffixes)
     }
 
-    /// With `None`, the first of all. An operation of unknown outcome never ends.
-    fn after(&self, op: Option<Op<'_>>) -> Option<Op<'h>> {
-        if op.is_some_and(|op| !op.is_ok()) {
-            return None;
-        }
-        let begun = self.0.partition_point(|(rank, _)| op.is_some_and(|op| *rank <= op.res_rank()));
-        self.0.get(begun).map(|(_, op)| *op)
+    /// With `None`, the first of all. Nothing begins after a span that never ends.
+    fn after(&self, span: Option<Span<'_>>) -> Option<Span<'h>> {
+        let begun = self.0.partition_point(|(rank, _)| span.is_some_and(|it| *rank <= it.end()));
+        self.0.get(begun).map(|(_, it)| *it)
     }
 }

@@ -88,6 +88,31 @@ fn a_key_that_has_moved_outlives_its_former_lease() {
 }
 
 #[test]
+fn an_attach_of_unknown_outcome_has_happened_once_a_read_shows_it() {
+    let moved = |more: Vec<Timed>| {
+        names(
+            [ok(100, 110, "grant", 0, 2), info(120, "attach", 2)].into_iter().chain(more).collect(),
+        )
+    };
+    let (shown, revoke) = (|| read(200, 210, 2), || ok(220, 230, "revoke", 1, ()));
+    assert_eq!(moved(vec![shown(), revoke(), read(300, 310, ())]), ["early-expiry"]);
+    assert_eq!(moved(vec![shown(), read(300, 310, 1)]), ["stale-read"]);
+    assert_eq!(moved(vec![shown(), read(2_000, 2_010, ()), read(2_100, 2_110, 2)]), ["stale-read"]);
+    // It may take effect late, and a read does not say which of two attempts it shows.
+    assert!(moved(vec![revoke(), read(300, 310, ()), read(400, 410, 2)]).is_empty());
+    assert!(moved(vec![read(200, 400, 2), read(300, 310, 1)]).is_empty());
+    let retried = vec![
+        ok(100, 110, "grant", 0, 2),
+        info(120, "attach", 2),
+        info(130, "attach", 2),
+        shown(),
+        read(2_000, 2_010, ()),
+        read(2_100, 2_110, 2),
+    ];
+    assert_eq!(check_with(Lease::default(), retried).verdict, Verdict::Unknown);
+}
+
+#[test]
 fn each_anomaly_has_its_name() {
     for (ops, name) in [
         (vec![read(2_000, 2_010, ()), ok(2_100, 2_110, "renew", 1, 1)], "early-expiry"),

@@ -87,7 +87,16 @@ fn is_violated(history: &History) -> bool {
     let all = |f: &'static str| {
         history.ops().filter(move |op| op.f() == f && op.status() != Status::Fail)
     };
-    let precedes = |a: Op<'_>, b: Op<'_>| a.res_rank() < b.inv_rank();
+    // An attach has also taken effect when a read has shown its value, which no other one has.
+    let end = |op: Op<'_>| {
+        let value = op.arg().get("value").filter(|_| op.f() == "attach").cloned();
+        let Some(value) = value else { return op.res_rank() };
+        let reads = all("read").filter(|it| it.key() == op.key() && op.inv_rank() < it.res_rank());
+        let showing = reads.filter(|it| it.ret().is_some_and(|ret| *ret == value));
+        showing.map(|it| it.res_rank()).fold(op.res_rank(), u32::min)
+    };
+    let ends: Vec<u32> = history.ops().map(end).collect();
+    let precedes = |a: Op<'_>, b: Op<'_>| ends[a.row()] < b.inv_rank();
     let lease = |op: Op<'_>| op.arg().get("lease").cloned();
     let returned = |op: Op<'_>| op.ret().map(|ret| ret.into_owned());
     let grant_of =
