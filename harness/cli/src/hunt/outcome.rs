@@ -40,11 +40,16 @@ pub(super) struct ModeTallies(BTreeMap<String, Tally>);
 #[derive(Debug, Default)]
 struct Tally {
     valid: u32,
-    /// The last reason of one that was not valid.
+    /// The last reason of one that was not valid; `None` if there was none.
     otherwise: Option<String>,
 }
 
 impl ModeTallies {
+    /// The tallies of a hunt that is to test these modes.
+    pub(super) fn new(names: Vec<String>) -> ModeTallies {
+        ModeTallies(names.into_iter().map(|name| (name, Tally::default())).collect())
+    }
+
     pub(super) fn count(&mut self, mode: &str, verdict: Verdict, reason: &str) {
         let tally = self.0.entry(mode.to_owned()).or_default();
         match verdict {
@@ -53,10 +58,21 @@ impl ModeTallies {
         }
     }
 
-    /// A mode in which nothing was tested, and why.
+    /// A mode that has run without testing anything, and why.
     fn untested(&self) -> Option<(&str, &str)> {
-        let (mode, tally) = self.0.iter().find(|(_, tally)| tally.valid == 0)?;
-        Some((mode, tally.otherwise.as_deref().unwrap_or_default()))
+        let mut untested = self.0.iter().filter(|(_, tally)| tally.valid == 0);
+        untested.find_map(|(mode, tally)| Some((mode.as_str(), tally.otherwise.as_deref()?)))
+    }
+
+    /// The end of a reason, which names the modes without a valid run; empty if there are none.
+    fn not_checked(&self) -> String {
+        let untested = self.0.iter().filter(|(_, tally)| tally.valid == 0);
+        let names = untested.map(|(mode, tally)| match tally.otherwise {
+            Some(_) => format!("{mode} (no valid run)"),
+            None => format!("{mode} (no complete run)"),
+        });
+        let names = names.collect::<Vec<_>>().join(", ");
+        if names.is_empty() { names } else { format!("; not checked: {names}") }
     }
 }
 
@@ -90,6 +106,20 @@ pub(super) fn verdict(
     if let Some(first) = hunt.found.first() {
         return (Verdict::Invalid, first.reason.clone());
     }
+    let (verdict, mut reason) = without_anomaly(hunt, modes, interrupted);
+    // Otherwise the reason says that nothing was tested.
+    if hunt.lifetimes.valid > 0 {
+        reason += &modes.not_checked();
+    }
+    (verdict, reason)
+}
+
+/// The verdict of a hunt that found nothing, and its reason.
+fn without_anomaly(
+    hunt: &Hunt,
+    modes: &ModeTallies,
+    interrupted: Option<&str>,
+) -> (Verdict, String) {
     let (all, valid) = (hunt.lifetimes.total(), hunt.lifetimes.valid);
     let runs = if all == 1 { "1 run".to_owned() } else { format!("{all} runs") };
     if let Some(why) = interrupted {
@@ -161,6 +191,25 @@ mod tests {
             reasons.iter().filter(|why| count_undecided(&mut all, why, Some("1".to_owned())));
         assert_eq!(kept.count(), MAX_REASONS);
         assert_eq!(all.iter().map(|runs| runs.times).collect::<Vec<_>>(), [2, 2, 1, 1, 1, 1, 2]);
+    }
+
+    #[test]
+    fn the_reason_names_every_mode_that_was_not_checked() {
+        let mut modes = ModeTallies::new(["a", "b", "c"].map(str::to_owned).into());
+        let lifetimes = Lifetimes { valid: 1, ..Lifetimes::default() };
+        let hunt = Hunt { lifetimes, ..Hunt::default() };
+        modes.count("a", Verdict::Valid, "");
+        let (short, reason) = verdict(&hunt, &modes, None);
+        assert_eq!(short, Verdict::Valid);
+        assert!(reason.ends_with("checked: b (no complete run), c (no complete run)"), "{reason}");
+        modes.count("c", Verdict::Unknown, "no leader");
+        let (undecided, reason) = verdict(&hunt, &modes, None);
+        assert_eq!(undecided, Verdict::Unknown);
+        assert!(reason.contains("mode c: no leader"), "{reason}");
+        assert!(reason.ends_with("checked: b (no complete run), c (no valid run)"), "{reason}");
+        modes.count("b", Verdict::Valid, "");
+        modes.count("c", Verdict::Valid, "");
+        assert!(!verdict(&hunt, &modes, None).1.contains("not checked"));
     }
 
     #[test]

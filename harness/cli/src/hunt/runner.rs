@@ -57,6 +57,7 @@ pub(super) fn run(
     interrupt: &Interrupt,
     observer: &mut dyn HuntObserver,
 ) -> anyhow::Result<Hunt> {
+    let modes = ModeTallies::new(search.system.mode_names());
     let mut state = HuntState {
         options,
         run_dir,
@@ -67,7 +68,7 @@ pub(super) fn run(
         since: Instant::now(),
         begun: 0,
         took: Duration::ZERO,
-        modes: ModeTallies::default(),
+        modes,
         sometimes: Sometimes::default(),
         actions: ActionTallies::default(),
         findings: Findings::default(),

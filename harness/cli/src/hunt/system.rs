@@ -44,6 +44,8 @@ pub(super) struct HuntedSystem {
     /// Modes that cannot be tested here, and why.
     pub(super) left_out: Vec<String>,
     modes: Vec<Mode>,
+    /// The names of the modes that this machine cannot run.
+    unavailable: Vec<String>,
     /// Whether rate and number of clients vary.
     free_rate: bool,
     free_clients: bool,
@@ -72,6 +74,7 @@ impl HuntedSystem {
             kinds: BTreeSet::new(),
             left_out,
             modes: Vec::new(),
+            unavailable: Vec::new(),
             free_rate: options.rate.is_none(),
             free_clients: options.processes.is_none(),
             free_time: options.time.is_none() && !from_file,
@@ -87,6 +90,7 @@ impl HuntedSystem {
                 // Not every machine has the programs and faults of every mode.
                 Err(why) if !system.modes.is_empty() => {
                     system.left_out.push(format!("{}: {why}", test.spec.name));
+                    system.unavailable.push(test.spec.name.clone());
                     continue;
                 }
                 mode => mode?,
@@ -121,6 +125,12 @@ impl HuntedSystem {
     /// The number of modes.
     pub(super) fn modes(&self) -> usize {
         self.modes.len()
+    }
+
+    /// The names of all modes, including those that this machine cannot run.
+    pub(super) fn mode_names(&self) -> Vec<String> {
+        let names = self.modes.iter().map(|mode| &mode.spec.name);
+        names.chain(&self.unavailable).cloned().collect()
     }
 
     /// Whether histories of this mode can be checked during the run.
