@@ -10,6 +10,8 @@ pub mod lease;
 pub mod locks;
 mod running_max;
 pub mod saga;
+#[cfg(test)]
+mod testing;
 pub mod watch;
 
 pub use delivery::delivery;

@@ -1,15 +1,14 @@
 //! Histories of a correct store, with and without one wrong result, and the oracle.
 
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use danso_checkers_common::testing::{self, Shape, cases, history, seed, show, violations_remain};
-use danso_vocab::{
-    Call, Checker, Event, History, Limits, Op, Outcome, Rng, Status, Time, Value, Verdict,
-};
+use danso_checkers_common::testing::{self, Shape, history, violations_remain};
+use danso_vocab::{Call, Event, History, Op, Outcome, Rng, Status, Time, Value};
 
 use super::MS;
 use crate::lease::Lease;
+use crate::testing::{agrees_with_oracle, never_refutes};
 
 /// The events of a store in which leases expire on time or late.
 fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
@@ -137,27 +136,12 @@ fn is_violated(history: &History) -> bool {
 
 #[test]
 fn a_correct_store_is_never_refuted() {
-    let (mut rng, mut valid) = (Rng::new(seed(1)), 0);
-    for _ in 0..cases(1_000) {
-        let history = history(events(&mut rng, false));
-        let finding = Lease::default().check(&history, &Limits::default());
-        assert_ne!(finding.verdict, Verdict::Invalid, "{}\n{}", finding.reason, show(&history));
-        valid += u32::from(finding.verdict == Verdict::Valid);
-    }
-    assert!(valid > 50, "{valid}");
+    never_refutes(&Lease::default(), 1_000, events);
 }
 
 #[test]
 fn the_checker_agrees_with_the_oracle() {
-    let (mut rng, mut found) = (Rng::new(seed(2)), BTreeSet::new());
-    for _ in 0..cases(3_000) {
-        let history = history(events(&mut rng, true));
-        let finding = Lease::default().check(&history, &Limits::default());
-        let is_invalid = finding.verdict == Verdict::Invalid;
-        assert_eq!(is_invalid, is_violated(&history), "{}\n{}", finding.reason, show(&history));
-        found.extend(finding.anomalies.into_iter().map(|anomaly| anomaly.name));
-    }
-    assert_eq!(found.len(), Lease::default().anomalies().len(), "{found:?}");
+    agrees_with_oracle(&Lease::default(), 3_000, events, is_violated);
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! Histories of a correct store, with and without one wrong result.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use danso_checkers_common::testing::{self, Shape, cases, history, seed, show, violations_remain};
-use danso_vocab::{Call, Checker, Event, Limits, Process, Rng, Time, Value, Verdict};
+use danso_checkers_common::testing::{self, Shape, violations_remain};
+use danso_vocab::{Call, Event, Process, Rng, Time, Value};
 
 use super::oracle::is_violated;
+use crate::testing::{agrees_with_oracle, never_refutes};
 use crate::watch::Watch;
 
 const KEYS: [&str; 2] = ["a", "b"];
@@ -180,28 +181,12 @@ fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
 
 #[test]
 fn a_correct_store_is_never_refuted() {
-    let (mut rng, mut valid) = (Rng::new(seed(1)), 0);
-    for _ in 0..cases(500) {
-        let history = history(events(&mut rng, false));
-        let finding = Watch.check(&history, &Limits::default());
-        assert_ne!(finding.verdict, Verdict::Invalid, "{}\n{}", finding.reason, show(&history));
-        valid += u32::from(finding.verdict == Verdict::Valid);
-    }
-    assert!(valid > 50, "{valid}");
+    never_refutes(&Watch, 500, events);
 }
 
 #[test]
 fn the_checker_agrees_with_the_oracle() {
-    let (mut rng, mut found) = (Rng::new(seed(2)), BTreeSet::new());
-    for _ in 0..cases(4_000) {
-        let history = history(events(&mut rng, true));
-        let finding = Watch.check(&history, &Limits::default());
-        let is_invalid = finding.verdict == Verdict::Invalid;
-        assert_eq!(is_invalid, is_violated(&history), "{}\n{}", finding.reason, show(&history));
-        found.extend(finding.anomalies.into_iter().map(|anomaly| anomaly.name));
-    }
-    let never: Vec<_> = Watch.anomalies().iter().filter(|name| !found.contains(**name)).collect();
-    assert!(never.is_empty(), "{never:?}");
+    agrees_with_oracle(&Watch, 4_000, events, is_violated);
 }
 
 #[test]
