@@ -477,7 +477,8 @@ impl Enumeration {
             self.spent.1 = (self.spent.1 + took).saturating_sub(CHAIN_TIME);
         }
         let mut made = 0;
-        let suspect = observed.suspects(anomalies).first().copied();
+        let suspect =
+            |anomaly: &String| observed.suspects(&[anomaly.clone()].into()).first().copied();
         for (name, experiment) in &purpose.experiments {
             let cell = tally.cell(experiment, plan);
             cell.pending = cell.pending.saturating_sub(1);
@@ -487,10 +488,10 @@ impl Enumeration {
             };
             made += 1;
             *if is_injected { &mut cell.injected } else { &mut cell.missed } += 1;
-            if is_injected && suspect == Some(name) {
-                cell.anomalies.extend(anomalies.iter().cloned());
-            }
-            if !is_injected {
+            if is_injected {
+                let caused = anomalies.iter().filter(|anomaly| suspect(anomaly) == Some(name));
+                cell.anomalies.extend(caused.cloned());
+            } else {
                 for setup in self.setups.iter_mut().filter(is_related) {
                     let is_own = setup.plan.name == plan.name;
                     setup.add_miss(experiment, is_own);

@@ -37,6 +37,8 @@ pub(in crate::hunt) struct Observation {
     pub(super) sequences: BTreeMap<String, SequenceRun>,
     /// When the first anomaly of each name happened, the most telling time first.
     anomalies: BTreeMap<String, Vec<Time>>,
+    /// When all operations of that anomaly had ended, if they did.
+    completed: BTreeMap<String, Option<Time>>,
 }
 
 /// A sequence that has begun.
@@ -95,6 +97,11 @@ impl Observation {
         for anomaly in results.findings.iter().flat_map(|finding| &finding.anomalies) {
             let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
             let times: Vec<Time> = ops.filter_map(|op| op.res_time()).collect();
+            // An operation of unknown outcome can take effect later, and a crash has no operations.
+            let is_complete =
+                anomaly.ops.iter().all(|id| history.op(*id).is_some_and(|op| op.is_ok()));
+            let completed = times.iter().copied().max().filter(|_| is_complete);
+            seen.completed.entry(anomaly.name.to_string()).or_insert(completed);
             let during_load = || times.iter().copied().filter(|time| *time < heal);
             let times = during_load().max().into_iter().chain(during_load().min());
             seen.anomalies.entry(anomaly.name.to_string()).or_insert(times.collect());
@@ -149,6 +156,10 @@ impl Observation {
         let times: Vec<Time> = times.copied().collect();
         let mut begun: Vec<(&str, &SequenceRun)> =
             self.sequences.iter().map(|(name, run)| (name.as_str(), run)).collect();
+        let may_cause = |run: &SequenceRun, name: &String| {
+            self.completed.get(name).copied().flatten().is_none_or(|end| run.period.0 < end)
+        };
+        begun.retain(|(_, run)| names.iter().any(|name| may_cause(run, name)));
         begun.sort_by_key(|(_, run)| run.period.0);
         let distance = |run: &SequenceRun, time: Time| match time < run.period.0 {
             // A cause seldom comes later.
@@ -330,9 +341,11 @@ fn merge_periodic(sites: &mut BTreeMap<Site, Reach>, calm: Duration) {
 /// The first writes to files that are created again and again, such as the segments of a log. They
 /// are too few among all writes to be met by chance.
 fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Reach)> {
-    let opens = |(site, _): &(&Site, &Reach)| {
+    let opens = |(site, reach): &(&Site, &Reach)| {
         let calls = [CallKind::Create, CallKind::Truncate];
-        site.role != Role::Starting && calls.contains(&site.point.call())
+        // A file that the load creates all the time is not the work of another situation.
+        let is_caused = site.situation == Situation::Load || !reach.is_frequent;
+        site.role != Role::Starting && is_caused && calls.contains(&site.point.call())
     };
     sites.iter().filter(opens).filter_map(|(open, reach)| {
         let point = Point::file(CallKind::Write, open.point.name());

@@ -106,7 +106,9 @@ impl<'a> Priorities<'a> {
             };
             let here: Vec<&Cell> = cells.iter().filter(is_here).collect();
             // An anomaly that is known need not be found again, and would end the run early.
-            let has_anomaly = |cell: &Cell| !cell.anomalies.is_empty();
+            // But the same bug may break another promise in another test.
+            let counts = |cell: &Cell| aim == Aim::EverySite || cell.test == self.plan.name;
+            let has_anomaly = |cell: &Cell| !cell.anomalies.is_empty() && counts(cell);
             let known = match here.iter().any(|cell| has_anomaly(cell)) {
                 true => 0.15,
                 false if cells.iter().any(has_anomaly) => 0.6,

@@ -1,7 +1,10 @@
 use danso_engine::nemesis::Trigger;
 use danso_vocab::event::note;
 use danso_vocab::point::{POINTS, PointRow, PointTable, Sample};
-use danso_vocab::{Event, FaultId, History, Injection, NodeId, Note, Results, Time};
+use danso_vocab::{
+    Anomaly, Call, Event, FaultId, Finding, History, Injection, NodeId, Note, Outcome, Process,
+    Results, Time, Value,
+};
 
 use super::*;
 use crate::plan::options::TestOptions;
@@ -157,6 +160,51 @@ fn a_quorum_change_is_tried_at_a_point_that_other_situations_have_tried() {
     // Leases would not show the writes that are lost.
     setup.plan.workload.name = "lease".to_owned();
     assert_eq!(first(&setup), untried);
+}
+
+#[test]
+fn a_site_with_an_anomaly_is_still_tried_in_other_tests() {
+    let mut setup = setup(&system(3, "kill", &[]));
+    let reach = Reach { count: 400, is_frequent: true, ..Reach::default() };
+    let [log, table] = ["write log", "write table"].map(|p| site(p, Situation::Load, Role::Any));
+    setup.sites = [(log.clone(), reach), (table.clone(), reach)].into();
+    let (mut tally, action) = (PointTally::default(), PointAction::HoldThenKill);
+    let cell = tally.cell(&Experiment { site: log.clone(), reach, action, nth: 1 }, &setup.plan);
+    cell.injected += 1;
+    cell.anomalies.insert("conflicting-revision".to_owned());
+    let next = |setup: &Setup| {
+        choose(setup, &tally, Aim::EveryTest, &[action], &mut Rng::new(1)).unwrap().1.site
+    };
+    assert_eq!(next(&setup), table);
+    setup.plan.name = "another".to_owned();
+    assert_eq!(next(&setup), log);
+}
+
+#[test]
+fn a_sequence_is_no_suspect_of_an_anomaly_that_was_complete_before_it() {
+    let setup = setup(&system(3, "kill", &[]));
+    let crash = sequence(&setup, site("write log", Situation::Load, Role::Any), PointAction::Kill);
+    let plan = Plan { schedule: Schedule::new(chain::link(vec![crash], CALM)), ..setup.plan };
+    let process = Process(0);
+    let read = || Event::Invoke { process, node: None, call: Call::new("read", ()) };
+    let done = || Event::Complete { process, outcome: Outcome::Ok(Value::Nil) };
+    let kill = Event::Note(Note::new("kill", ()).nodes([NodeId(2)]).fault(FaultId(0)));
+    let events = [read(), done(), kill, read(), done()].into_iter().zip(1..);
+    let history = History::from_events(events.map(|(event, at)| (Time(at), event))).unwrap();
+    let anomaly = |name: &'static str, ops: usize| Anomaly {
+        name: name.into(),
+        key: None,
+        ops: history.ops().take(ops).map(|op| op.id()).collect(),
+        because: String::new(),
+        explain: Vec::new(),
+        figure: None,
+    };
+    let findings =
+        vec![Finding::invalid("register", vec![anomaly("early", 1), anomaly("late", 2)])];
+    let results = Results { findings, ..Results::default() };
+    let observed = Observation::new(&history, &plan, &results, vec![String::new(); 3]);
+    let suspects = |name: &str| observed.suspects(&[name.to_owned()].into());
+    assert_eq!((suspects("early"), suspects("late")), (vec![], vec!["1"]));
 }
 
 #[test]
