@@ -1,0 +1,83 @@
+"""The main loop of a client program, with or without `shared = true`: one thread for each client."""
+
+import json
+import os
+import queue
+import sys
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+
+@dataclass(frozen=True)
+class Request:
+    """An operation, and the node that it is meant for."""
+
+    f: str
+    key: Any
+    value: Any
+    process: int
+    node: str
+    address: str
+    addresses: dict[str, str]
+
+
+class Failed(Exception):
+    """The operation did not take effect, and never will. Every other exception is an unknown outcome."""
+
+
+class Client(Protocol):
+    """A connection or session, which performs one operation at a time."""
+
+    def invoke(self, request: Request) -> object:
+        """Returns the result of the operation."""
+
+    def close(self) -> None:
+        """Releases its connections."""
+
+
+Line = dict[str, Any]
+_output = threading.Lock()
+
+
+def _send(line: Line) -> None:
+    text = json.dumps(line)
+    with _output:
+        print(text, flush=True)
+
+
+def _describe(error: Exception) -> str:
+    return str(error) if isinstance(error, Failed) else f"{type(error).__name__}: {error}"
+
+
+def _work(connect: Callable[[Request], Client], lines: "queue.SimpleQueue[Line | None]") -> None:
+    client = None
+    while (line := lines.get()) is not None:
+        request = Request(**{name: line[name] for name in Request.__dataclass_fields__})
+        try:
+            client = client or connect(request)
+            _send({"op": line["op"], "type": "ok", "value": client.invoke(request)})
+        except Exception as error:
+            failed = client is None or isinstance(error, Failed)
+            _send({"op": line["op"], "type": "fail" if failed else "info", "error": _describe(error)})
+    if client is not None:
+        client.close()
+
+
+def serve(connect: Callable[[Request], Client]) -> None:
+    """Answers danso's requests. `connect` makes a client before its first operation, and must not perform it."""
+    clients: dict[int, queue.SimpleQueue[Line | None]] = {}
+    _send({"type": "ready"})
+    for text in sys.stdin:
+        line = json.loads(text)
+        number = line.get("client", 0)
+        if line.get("type") == "close":
+            clients.pop(number).put(None)
+            continue
+        if number not in clients:
+            clients[number] = queue.SimpleQueue()
+            threading.Thread(target=_work, args=(connect, clients[number]), daemon=True).start()
+        clients[number].put(line)
+    # The threads of a driver would keep the program alive.
+    os._exit(0)
