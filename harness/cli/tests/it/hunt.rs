@@ -151,8 +151,9 @@ fn begun(dir: &Path) -> std::process::Child {
     let child = start(dir, &["hunt", "raft-kv", "--budget", "5m", "--time", "30s"]);
     let deadline = Instant::now() + Duration::from_secs(60);
     let marker = dir.display().to_string();
-    // The run and its three nodes.
-    while processes(&marker).len() < 5 {
+    // The run and its three nodes. Processes that exist before hunt.json only try what the machine
+    // supports.
+    while !dir.join("danso-hunts/latest/hunt.json").exists() || processes(&marker).len() < 5 {
         assert!(Instant::now() < deadline, "no cluster was started");
         std::thread::sleep(Duration::from_millis(20));
     }
