@@ -235,5 +235,8 @@ fn tooltip(op: Op<'_>) -> String {
     if let Some(node) = op.node() {
         out.push_str(&format!("\nsent to {node}"));
     }
+    if let Some(node) = op.answered_by() {
+        out.push_str(&format!("\nanswered by {node}"));
+    }
     out
 }

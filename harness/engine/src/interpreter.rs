@@ -184,6 +184,7 @@ impl Worker {
             outcome = expired => outcome,
             () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
         };
+        let answered_by = self.client().answered_by(call).filter(|_| recorded.is_none());
         let (recorded, retire) = match outcome {
             Outcome::Info(reason) if self.context.reads.contains(&*call.f) => {
                 (Outcome::Fail(reason), false)
@@ -192,7 +193,7 @@ impl Worker {
             other => (other, false),
         };
         let complete = Event::Complete { process, outcome: recorded.clone() };
-        let end = self.context.recorder.record(&complete);
+        let end = self.context.recorder.record_answered(&complete, answered_by);
         self.context.monitor.count(&recorded);
         if retire {
             self.process = Process(process.0 + self.context.workers);

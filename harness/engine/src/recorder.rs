@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
 use danso_vocab::codec::jsonl::Writer;
-use danso_vocab::{Event, Time};
+use danso_vocab::{Event, NodeId, Time};
 
 use crate::progress::{Interrupt, lock};
 use crate::task;
@@ -105,12 +105,17 @@ impl Recorder {
     /// than a write to the kernel; a failing disk is reported by [`Recorder::finish`] and the
     /// interrupt.
     pub fn record(&self, event: &Event) -> Time {
+        self.record_answered(event, None)
+    }
+
+    /// Like [`Recorder::record`]; a completion also names the node that answered, if there is one.
+    pub(crate) fn record_answered(&self, event: &Event, answered_by: Option<NodeId>) -> Time {
         let event = &*crate::redact::event(event);
         let mut inner = lock(&self.inner);
         // Assigned inside the lock: file order is time order.
         let time = self.now().max(Time(inner.last.0 + 1));
         inner.last = time;
-        let written = inner.writer.write(time, event).and_then(|index| {
+        let written = inner.writer.write_answered(time, event, answered_by).and_then(|index| {
             if let Some(observer) = &mut inner.observer
                 && observer(index, time, event).is_break()
             {

@@ -317,6 +317,15 @@ pub trait Client: Send {
         let _ = call;
         Destination::Home
     }
+
+    /// The node that gave the last answer to this call, for a client that follows redirections and
+    /// whose [`Client::destination`] is therefore unknown. Called once after each call, also after
+    /// one that timed out or never reached the client. The history records it for reports;
+    /// checkers do not use it.
+    fn answered_by(&mut self, call: &Call) -> Option<NodeId> {
+        let _ = call;
+        None
+    }
 }
 
 /// The node to which a client sends a call.

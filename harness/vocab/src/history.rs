@@ -126,6 +126,8 @@ pub struct History {
     notes: Vec<(u32, Time, Note)>,
     /// The rows in the order of their ids; empty if they are known to be in that order.
     by_id: Vec<u32>,
+    /// See [`Op::answered_by`]; by the index of the invocation.
+    answered_by: std::collections::BTreeMap<u32, NodeId>,
     /// Whether arguments were taken from completions.
     completed: bool,
     /// See [`History::has_real_time`].
@@ -295,6 +297,13 @@ impl<'h> Op<'h> {
     #[inline]
     pub fn node(self) -> Option<NodeId> {
         Some(self.history.rows[self.row].node).filter(|n| *n > 0).map(NodeId)
+    }
+
+    /// The node that answered, if the client followed redirections and [`Op::node`] is unknown.
+    /// It is for reports only: the system chose this node, so a final read cannot return to it,
+    /// and checkers must not take it for a replica.
+    pub fn answered_by(self) -> Option<NodeId> {
+        self.history.answered_by.get(&self.history.events[self.row].inv_index).copied()
     }
 
     /// The operation's name.

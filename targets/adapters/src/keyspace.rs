@@ -148,6 +148,10 @@ impl Client for Renaming {
     fn destination(&self, call: &Call) -> Destination {
         self.inner.destination(call)
     }
+
+    fn answered_by(&mut self, call: &Call) -> Option<danso_vocab::NodeId> {
+        self.inner.answered_by(call)
+    }
 }
 
 impl Mapping {

@@ -266,6 +266,15 @@ impl HistoryBuilder {
         }
     }
 
+    /// Records the node that answers the open operation of `process`, unless its invocation names
+    /// a node.
+    pub(crate) fn answered_by(&mut self, process: Process, node: NodeId) {
+        let ProcessState::Open(row) = self.open_ops.get(process.0) else { return };
+        if self.scattered.is_none() && self.history.rows[row as usize].node == 0 {
+            self.history.answered_by.insert(self.history.events[row as usize].inv_index, node);
+        }
+    }
+
     /// Gives a collected completion without a result the key and value that the file has for it.
     pub(crate) fn describe_collected(&mut self, key: Option<Datum<'_, '_>>, value: Datum<'_, '_>) {
         let History { rows, values, .. } = &mut self.history;

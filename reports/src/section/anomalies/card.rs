@@ -97,7 +97,7 @@ fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anom
         tr .anomaly[first] {
             th .num scope="row" title=(raw(op)) { (link::op(record, op.id(), op.id().to_string())) }
             td { (op.process()) }
-            td { (op.node().map_or_else(never, |node| record.names().name(node))) }
+            td { (op.node().or(op.answered_by()).map_or_else(never, |node| record.names().name(node))) }
             td .value { (inert::clip(op.f(), 60)) }
             @if keyed { td .value { @if let Some(key) = op.key() { (label::value(&key)) } } }
             td .value { @if !op.arg().is_nil() { (label::relevant(&op.arg(), anomaly)) } }

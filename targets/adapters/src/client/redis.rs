@@ -18,8 +18,10 @@
 //! **The server** is the process' own node. With `sentinels` it is the primary that a sentinel
 //! names: that of the process' own node, or if that does not respond, the next one. The sentinel is
 //! queried again every 500 ms and before each new connection; a server whose role is not master is
-//! not used. Operations with `to = "home"` go to the process' own node nevertheless.
+//! not used. Operations with `to = "home"` go to the process' own node nevertheless. With
+//! `cluster` it is the node that has the keys; `cluster` describes that, with further outcomes.
 
+mod cluster;
 mod command;
 mod link;
 mod resp;
@@ -33,12 +35,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use danso_engine::target::{Client, Destination, Fut};
-use danso_vocab::{Call, Outcome, Value};
+use danso_vocab::{Call, NodeId, Outcome, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
+use self::cluster::Routes;
 use self::command::{Command, CommandLine, RedisStepConfig, login};
-use self::link::{Handshake, Link};
+use self::link::{Handshake, LastReply, Link};
 use self::resp::{Reply, encode};
 use self::sentinel::{Monitor, Sentinels, SentinelsConfig};
 use self::txn::RedisTxn;
@@ -54,7 +57,7 @@ use crate::{ConfigError, Settings, split_settings};
 /// The registry's row.
 pub(super) const KIND: ClientKind = ClientKind {
     name: "redis",
-    about: "Redis and Valkey (RESP): commands for each operation; Sentinel",
+    about: "Redis and Valkey (RESP): commands for each operation; Sentinel and Cluster",
     build: |table, settings| Ok(Arc::new(Redis::new(table, settings)?)),
     schema: RedisConfig::json_schema,
 };
@@ -95,6 +98,11 @@ struct RedisConfig {
     /// Makes clients ask Redis Sentinel for the primary, instead of using their own node.
     #[schemars(extend("examples" = [{ "port": 26379, "master": "mymaster" }]))]
     sentinels: Option<SentinelsConfig>,
+    /// `true` makes clients follow the redirections `MOVED` and `ASK` of Redis Cluster and Valkey
+    /// Cluster. All keys of an operation must be in one hash slot.
+    #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
+    cluster: bool,
     /// The command for each operation of the workload, by its name.
     #[allow(dead_code, reason = "`steps::ops` reads it")]
     #[schemars(schema_with = "operations_schema")]
@@ -115,12 +123,20 @@ struct Redis {
     port: Option<u16>,
     max_response: u64,
     monitor: Option<Arc<Monitor>>,
+    follows_redirections: bool,
 }
 
 impl Redis {
     fn new(client: &Value, settings: &Settings) -> Result<Redis, ConfigError> {
         let (client, txn) = split(client);
-        let table: RedisConfig = config::parse(&client)?;
+        let mut table: RedisConfig = config::parse(&client)?;
+        if table.cluster {
+            if table.sentinels.is_some() {
+                let why = "a cluster has no sentinels: remove `cluster` or `sentinels`";
+                return Err(ConfigError::new(why).at("cluster"));
+            }
+            table.fail.extend(cluster::REFUSALS.map(str::to_owned));
+        }
         let (dir, _) = split_settings(settings);
         let txn = txn.map(|txn| RedisTxn::new(&txn, &table.fail)).transpose();
         let txn = txn.map_err(|error| error.at(TXN).at("ops"))?;
@@ -142,6 +158,7 @@ impl Redis {
             port: table.port,
             max_response: table.max_response.unwrap_or(DEFAULT_MAX_RESPONSE),
             monitor: monitor.transpose()?.map(Arc::new),
+            follows_redirections: table.cluster,
         })
     }
 }
@@ -166,6 +183,8 @@ impl ClientProtocol for Redis {
             max_response: self.max_response,
             server: home.unwrap_or_default(),
             sentinels: monitor.map(|monitor| Sentinels::new(monitor, &cluster)),
+            routes: self.follows_redirections.then(|| Routes::new(&cluster, self.port)),
+            answered_by: None,
             cluster,
             saved: saved.clone(),
             link: None,
@@ -184,6 +203,10 @@ struct Connection {
     /// The server to connect to, unless sentinels name another.
     server: String,
     sentinels: Option<Sentinels>,
+    /// Present with `cluster = true`.
+    routes: Option<Routes>,
+    /// The node of the cluster that answered the last call.
+    answered_by: Option<NodeId>,
     cluster: ClusterView,
     saved: Saved,
     /// Present only while no reply is outstanding: each call takes it out.
@@ -199,22 +222,31 @@ struct Connection {
 impl Client for Connection {
     fn invoke<'a>(&'a mut self, call: &'a Call) -> Fut<'a, Outcome> {
         Box::pin(async {
-            let ops = self.ops.clone();
-            match (self.txn.clone(), ops.get(&*call.f)) {
-                (Some(txn), _) if call.f == TXN => self.transaction(&txn, call).await,
-                (_, Some(commands)) => self.run(commands, call).await.unwrap_or_else(|end| end),
-                _ => Outcome::Fail("unsupported".into()),
+            let (ops, txn) = (self.ops.clone(), self.txn.clone());
+            let operation = match (&txn, ops.get(&*call.f)) {
+                (Some(txn), _) if call.f == TXN => Operation::Transaction(txn),
+                (_, Some(commands)) => Operation::Steps(commands),
+                _ => return Outcome::Fail("unsupported".into()),
+            };
+            match self.routes.is_some() && !self.is_at_home(call) {
+                true => self.run_in_cluster(operation, call).await,
+                false => self.run(operation, call).await,
             }
         })
     }
 
+    fn answered_by(&mut self, _: &Call) -> Option<NodeId> {
+        self.answered_by.take()
+    }
+
     fn destination(&self, call: &Call) -> Destination {
-        let at_home = |commands: &Vec<Command>| commands.iter().any(|command| command.at_home);
-        let sentinels = self.sentinels.as_ref();
-        let Some(sentinels) = sentinels.filter(|_| !self.ops.get(&*call.f).is_some_and(at_home))
-        else {
+        if self.is_at_home(call) {
             return Destination::Home;
-        };
+        }
+        if self.routes.is_some() {
+            return Destination::Unknown;
+        }
+        let Some(sentinels) = &self.sentinels else { return Destination::Home };
         let server = self.link.as_ref().filter(|_| sentinels.is_fresh()).map(Link::server);
         let host = self.cluster.hosts.iter().find(|host| server == Some(&host.address(self.port)));
         self.announced.store(host.is_some(), Ordering::Relaxed);
@@ -222,11 +254,62 @@ impl Client for Connection {
     }
 }
 
+/// The commands of a call.
+#[derive(Clone, Copy)]
+enum Operation<'a> {
+    Steps(&'a [Command]),
+    Transaction(&'a RedisTxn),
+}
+
+impl Operation<'_> {
+    /// Whether the next call can use the connection after this outcome. After an error in one of
+    /// several commands the server may still be between `MULTI` and `EXEC`.
+    fn leaves_usable(self, link: &Link, outcome: &Outcome) -> bool {
+        let is_single = matches!(self, Operation::Steps([_]));
+        matches!(outcome, Outcome::Ok(_)) || (is_single && *link.last_reply() != LastReply::Missing)
+    }
+}
+
 impl Connection {
-    async fn run(&mut self, commands: &[Command], call: &Call) -> Result<Outcome, Outcome> {
-        let at_home = commands.iter().any(|command| command.at_home);
+    /// Whether the call has `to = "home"`.
+    fn is_at_home(&self, call: &Call) -> bool {
+        self.ops.get(&*call.f).is_some_and(|commands| commands.iter().any(|step| step.at_home))
+    }
+
+    /// Runs an operation on the process' own node, or on the primary that the sentinels name.
+    async fn run(&mut self, operation: Operation<'_>, call: &Call) -> Outcome {
+        let at_home = self.is_at_home(call);
         let link = if at_home { self.own_link().await } else { self.link().await };
-        let mut link = link.map_err(|why| Outcome::Fail(why.into()))?;
+        let mut link = match link {
+            Ok(link) => link,
+            Err(why) => return Outcome::Fail(why.into()),
+        };
+        let outcome = self.send(operation, call, &mut link).await;
+        if !matches!(outcome, Outcome::Ok(_)) {
+            // A server that is not a primary may know a new one.
+            self.sentinels.iter_mut().for_each(Sentinels::invalidate);
+        }
+        *self.slot(at_home) = operation.leaves_usable(&link, &outcome).then_some(link);
+        outcome
+    }
+
+    /// Runs an operation over one connection.
+    async fn send(&mut self, operation: Operation<'_>, call: &Call, link: &mut Link) -> Outcome {
+        let result = match operation {
+            Operation::Steps(commands) => self.send_steps(commands, call, link).await,
+            Operation::Transaction(txn) => {
+                txn.run(call, self.cluster.process, link, self.max_response).await
+            }
+        };
+        result.map_or_else(|end| end, Outcome::Ok)
+    }
+
+    async fn send_steps(
+        &mut self,
+        commands: &[Command],
+        call: &Call,
+        link: &mut Link,
+    ) -> Result<Value, Outcome> {
         let (mut begun, mut result) = (false, Value::Nil);
         for command in commands {
             let end = |outcome: Outcome| steps::operation_outcome(outcome, begun, command.effect);
@@ -235,20 +318,11 @@ impl Connection {
             let reply = link.request(&words, self.max_response).await;
             let reply = reply.map_err(|why| end(Outcome::Info(why.into())))?;
             let begins = command.begins(&reply);
-            match command.read(reply, &mut self.saved, call, self.cluster.process) {
-                Ok(value) => result = value,
-                Err(outcome) => {
-                    // A server that is not a primary may know a new one. And between MULTI and EXEC
-                    // no other query is possible on this connection.
-                    self.sentinels.iter_mut().for_each(Sentinels::invalidate);
-                    *self.slot(at_home) = (commands.len() == 1).then_some(link);
-                    return Err(end(outcome));
-                }
-            }
+            result =
+                command.read(reply, &mut self.saved, call, self.cluster.process).map_err(end)?;
             begun |= begins;
         }
-        *self.slot(at_home) = Some(link);
-        Ok(Outcome::Ok(result))
+        Ok(result)
     }
 
     fn slot(&mut self, at_home: bool) -> &mut Option<Link> {
@@ -263,23 +337,6 @@ impl Connection {
             return Ok(link);
         }
         Link::new(&self.server, &self.handshake, self.max_response).await
-    }
-
-    async fn transaction(&mut self, txn: &RedisTxn, call: &Call) -> Outcome {
-        let mut link = match self.link().await {
-            Ok(link) => link,
-            Err(why) => return Outcome::Fail(why.into()),
-        };
-        match txn.run(call, self.cluster.process, &mut link, self.max_response).await {
-            Ok(value) => {
-                self.link = Some(link);
-                Outcome::Ok(value)
-            }
-            Err(outcome) => {
-                self.sentinels.iter_mut().for_each(Sentinels::invalidate);
-                outcome
-            }
-        }
     }
 
     /// A connection to the current server, with no reply outstanding.

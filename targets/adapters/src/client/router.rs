@@ -137,6 +137,11 @@ impl Client for RoutingClient {
             chosen => chosen,
         }
     }
+
+    fn answered_by(&mut self, call: &Call) -> Option<NodeId> {
+        let key = self.route(call).ok()?;
+        self.client(&key).answered_by(call)
+    }
 }
 
 /// A client that cannot send anything, and why.

@@ -7,7 +7,7 @@ use super::repair::{Remark, Remarks};
 use super::row::Field;
 use crate::history::token::{Datum, Tokens};
 use crate::history::{Begin, End, ShortEvent};
-use crate::{HistoryBuilder, IllFormed, Marks, Process, Time};
+use crate::{HistoryBuilder, IllFormed, Marks, NodeId, Process, Time};
 
 /// Pairs completions with invocations.
 pub(super) struct Assembler {
@@ -247,6 +247,11 @@ impl Assembler {
         result.map_err(|error| ill_formed(&error))?;
         self.builder.mark(self.marks);
         Ok(())
+    }
+
+    /// Records the node that answers the open operation of a process.
+    pub(super) fn answered_by(&mut self, named: u32, node: NodeId) {
+        self.builder.answered_by(self.alias(named), node);
     }
 
     /// Records what the open operation of a process stores, if only its completion contains it.

@@ -327,6 +327,12 @@ impl<'f> EventLoader<'f> {
             let call = Begin { process: Process(0), node, f, key, arg };
             return self.assembler.begin(time, process, call);
         }
+        if let Some(process) = process.filter(|_| self.native)
+            && let Some(node) = row.get(Field::Node)
+            && let Some(node) = node.str().and_then(|name| name.parse::<NodeId>().ok())
+        {
+            self.assembler.answered_by(process, node);
+        }
         let reason = || match row.get(Field::Error) {
             None => Cow::Borrowed(""),
             Some(error) => match error.str() {

@@ -28,6 +28,27 @@ fn sample() -> Vec<(Time, Event)> {
 }
 
 #[test]
+fn the_node_that_answered_is_not_the_node_of_the_operation() {
+    let (process, sent, answered) = (Process(0), Some(NodeId(1)), Some(NodeId(2)));
+    let mut writer = Writer::new(Vec::new()).unwrap();
+    let ops = [
+        (None, Outcome::Ok(1.into())),
+        (None, Outcome::Ok("not a short line".into())),
+        (sent, Outcome::Ok(1.into())),
+        (None, Outcome::Fail("TRYAGAIN".into())),
+    ];
+    for (at, (node, outcome)) in (1..).zip(ops) {
+        let invoke = Event::Invoke { process, node, call: Call::new("read", ()) };
+        writer.write(Time(2 * at), &invoke).unwrap();
+        let complete = Event::Complete { process, outcome };
+        writer.write_answered(Time(2 * at + 1), &complete, answered).unwrap();
+    }
+    let history = read(writer.sink(), Tail::Strict).unwrap().history;
+    let nodes: Vec<_> = history.ops().map(|op| (op.node(), op.answered_by())).collect();
+    assert_eq!(nodes, [(None, answered), (None, answered), (sent, None), (None, answered)]);
+}
+
+#[test]
 fn a_history_reads_as_it_was_written() {
     let loaded = read(&written(&sample()), Tail::Strict).unwrap();
     assert_eq!(loaded.torn_bytes, 0);

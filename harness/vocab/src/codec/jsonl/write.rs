@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use crate::codec::{FORMAT, json::AsJson};
-use crate::{Call, Event, Marks, Name, Note, Outcome, Process, Time, Value};
+use crate::{Call, Event, Marks, Name, NodeId, Note, Outcome, Process, Time, Value};
 
 /// Appends events to a sink. Stores the open calls, since a completion repeats them. Does not
 /// buffer: pass a buffered sink and flush that.
@@ -60,7 +60,7 @@ impl<W: Write> Writer<W> {
     pub fn new(sink: W) -> io::Result<Self> {
         let mut writer = Writer { sink, index: 0, open: FxHashMap::default(), line: Vec::new() };
         let note = Note::new(crate::event::note::HISTORY, ());
-        writer.put(Time::ZERO, &Event::Note(note), Some(FORMAT), Marks::NONE)?;
+        writer.put(Time::ZERO, &Event::Note(note), Some(FORMAT), Marks::NONE, None)?;
         Ok(writer)
     }
 
@@ -69,7 +69,20 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// If the sink fails. The line may then be torn; readers drop a torn last line.
     pub fn write(&mut self, time: Time, event: &Event) -> io::Result<u32> {
-        self.put(time, event, None, Marks::NONE)
+        self.put(time, event, None, Marks::NONE, None)
+    }
+
+    /// Like [`Writer::write`]; a completion also names the node that answered, if there is one.
+    ///
+    /// # Errors
+    /// As [`Writer::write`].
+    pub fn write_answered(
+        &mut self,
+        time: Time,
+        event: &Event,
+        answered_by: Option<NodeId>,
+    ) -> io::Result<u32> {
+        self.put(time, event, None, Marks::NONE, answered_by)
     }
 
     /// Appends an event that adds flags to its operation; returns its index.
@@ -77,7 +90,7 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// As [`Writer::write`].
     pub fn write_marked(&mut self, time: Time, event: &Event, marks: Marks) -> io::Result<u32> {
-        self.put(time, event, None, marks)
+        self.put(time, event, None, marks, None)
     }
 
     /// Gives the next event this index, unless it has been used already: a part of a history keeps
@@ -97,6 +110,7 @@ impl<W: Write> Writer<W> {
         event: &Event,
         format: Option<u32>,
         marks: Marks,
+        answered_by: Option<NodeId>,
     ) -> io::Result<u32> {
         const NIL: &Value = &Value::Nil;
         let index = self.index;
@@ -132,6 +146,7 @@ impl<W: Write> Writer<W> {
                 closed = self.open.remove(process).unwrap_or_default();
                 line.process = EventSource::Client(process.0);
                 line.f = &closed.0;
+                line.node = answered_by.map(|n| n.to_string());
                 line.key = closed.1.as_ref().map(AsJson);
                 match outcome {
                     Outcome::Ok(value) => (line.r#type, line.value) = ("ok", AsJson(value)),

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
-use super::resp::{self, Reply, code};
+use super::resp::{self, Reply, code, encode};
 use crate::connect;
 use crate::tls::{Connector, Stream};
 
@@ -20,6 +20,19 @@ pub(super) struct Handshake {
 pub(super) struct Link {
     server: String,
     stream: BufReader<Stream>,
+    /// Whether `ASKING` precedes each command, for a slot that the server is importing.
+    asking: bool,
+    /// Whether the server queues commands, after `MULTI`.
+    queuing: bool,
+    last: LastReply,
+}
+
+/// What became of the last command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum LastReply {
+    Missing,
+    Error(String),
+    Other,
 }
 
 impl Link {
@@ -45,7 +58,13 @@ impl Link {
             }
             Err(_) => return Err("no-connection".to_owned()),
         };
-        let mut link = Link { server: server.to_owned(), stream: BufReader::new(stream) };
+        let mut link = Link {
+            server: server.to_owned(),
+            stream: BufReader::new(stream),
+            asking: false,
+            queuing: false,
+            last: LastReply::Missing,
+        };
         for command in &handshake.commands {
             match link.request(command, max_response).await? {
                 reply if reply.is("OK") => {}
@@ -68,6 +87,16 @@ impl Link {
             && read.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
     }
 
+    /// Begins an operation in a cluster. `asking` if an `ASK` led to this server.
+    pub(super) fn begin(&mut self, asking: bool) {
+        (self.asking, self.last) = (asking, LastReply::Missing);
+    }
+
+    /// What became of the last command since [`Link::begin`].
+    pub(super) fn last_reply(&self) -> &LastReply {
+        &self.last
+    }
+
     /// Sends a command and waits for its reply. An error is not a reply; the connection is unusable
     /// after it.
     pub(super) async fn request(
@@ -75,6 +104,25 @@ impl Link {
         command: &[u8],
         max_response: u64,
     ) -> Result<Reply, String> {
+        self.last = LastReply::Missing;
+        // It applies to the next command, or to the whole transaction if that is MULTI.
+        if self.asking && !self.queuing {
+            let reply = self.exchange(&encode(&["ASKING"]), max_response).await?;
+            if !reply.is("OK") {
+                return Err("bad-response: the server rejected ASKING".to_owned());
+            }
+        }
+        let reply = self.exchange(command, max_response).await?;
+        let is_multi = command.eq_ignore_ascii_case(b"*1\r\n$5\r\nMULTI\r\n");
+        self.queuing = reply.is("QUEUED") || (is_multi && reply.is("OK"));
+        self.last = match &reply {
+            Reply::Error(error) => LastReply::Error(error.clone()),
+            _ => LastReply::Other,
+        };
+        Ok(reply)
+    }
+
+    async fn exchange(&mut self, command: &[u8], max_response: u64) -> Result<Reply, String> {
         let broken = |_| "broken-connection".to_owned();
         self.stream.write_all(command).await.map_err(broken)?;
         self.stream.flush().await.map_err(broken)?;

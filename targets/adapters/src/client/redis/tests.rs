@@ -1,5 +1,7 @@
 //! Servers that respond, send wrong replies, close the connection, or never respond.
 
+mod redirections;
+
 use std::sync::Mutex;
 
 use danso_vocab::{NodeId, Process};
