@@ -28,6 +28,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FSDataOutputStream;
@@ -59,6 +64,7 @@ final class HdfsClient implements ClientLoop.Client {
     private static final long DAMAGED = -1;
     private static final Path SET = new Path("/set");
     private static final Configuration CONFIGURATION = configuration();
+    private static final ExecutorService THREADS = Executors.newFixedThreadPool(12);
 
     private enum Sync { HFLUSH, HSYNC, CLOSE }
 
@@ -87,6 +93,7 @@ final class HdfsClient implements ClientLoop.Client {
         c.setInt("ipc.client.connect.timeout", TIMEOUT_MS);
         c.setInt("ipc.client.rpc-timeout.ms", TIMEOUT_MS);
         c.setInt("dfs.client.socket-timeout", TIMEOUT_MS);
+        c.setInt("dfs.client.retry.times.get-last-block-length", 0);
         c.setInt("dfs.client.max.block.acquire.failures", 0);
         c.setInt("dfs.client.block.write.locateFollowingBlock.initial.delay.ms", 50);
         c.setInt("dfs.client.block.write.locateFollowingBlock.retries", 6);
@@ -215,8 +222,8 @@ final class HdfsClient implements ClientLoop.Client {
         if (fs.exists(SET)) {
             FileStatus[] files = fs.listStatus(SET);
             recover(files);
-            for (FileStatus file : files) {
-                values.addAll(values(contents(file)));
+            for (byte[] bytes : inParallel(files, this::contents)) {
+                values.addAll(values(bytes));
             }
         }
         return values;
@@ -226,17 +233,12 @@ final class HdfsClient implements ClientLoop.Client {
     private void recover(FileStatus[] files) throws IOException, InterruptedException {
         // A second request for a file would restart its recovery.
         synchronized (HdfsClient.class) {
-            List<Path> open = new ArrayList<>();
-            for (FileStatus file : files) {
-                Path path = file.getPath();
-                // The recovery of a block without replicas never ends.
-                if (!fs.isFileClosed(path) && !fs.recoverLease(path) && !isLost(inode(file), 0)) {
-                    open.add(path);
-                }
-            }
+            // The recovery of a block without replicas never ends.
+            List<Boolean> waiting =
+                inParallel(files, file -> !fs.recoverLease(file.getPath()) && !isLost(inode(file), 0));
             long deadline = System.nanoTime() + TIMEOUT_MS * 1_000_000L;
-            for (Path path : open) {
-                while (!fs.isFileClosed(path)) {
+            for (int i = 0; i < files.length; i++) {
+                while (waiting.get(i) && !fs.isFileClosed(files[i].getPath())) {
                     if (System.nanoTime() - deadline > 0) {
                         throw new IOException("lease recovery has not finished");
                     }
@@ -244,6 +246,25 @@ final class HdfsClient implements ClientLoop.Client {
                 }
             }
         }
+    }
+
+    private interface FileStep<T> {
+        T run(FileStatus file) throws IOException;
+    }
+
+    /** The results in the order of the files. One after the other, the final reads would take too long. */
+    private static <T> List<T> inParallel(FileStatus[] files, FileStep<T> step)
+            throws IOException, InterruptedException {
+        List<Callable<T>> tasks = Arrays.stream(files).<Callable<T>>map(file -> () -> step.run(file)).toList();
+        List<T> results = new ArrayList<>();
+        for (Future<T> result : THREADS.invokeAll(tasks)) {
+            try {
+                results.add(result.get());
+            } catch (ExecutionException error) {
+                throw new IOException(error.getCause());
+            }
+        }
+        return results;
     }
 
     /** The path of this very file. After an error the driver looks a path up again, and could find another file. */
