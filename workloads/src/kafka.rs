@@ -7,6 +7,10 @@
 //!
 //! **Closing.** After everything has healed, each node is polled from the beginning until it
 //! returns no more messages, and once again after `settle` ms.
+//!
+//! With another value of `polls`, consumers keep their own positions: see `kafka/consumers.rs`.
+
+mod consumers;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +22,8 @@ use danso_vocab::{
 };
 
 use crate::generators::weighted;
-use crate::mix;
+use crate::{mix, optional};
+use consumers::{ConsumerClosing, ConsumerGenerator};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -26,8 +31,14 @@ pub const WORKLOAD: Workload = Workload {
     about: "lost, duplicated and skipped messages: logs with offsets",
     ops: OPS,
     params: PARAMS,
-    generator: |params, info| Ok(Box::new(KafkaGenerator::new(params, info)?)),
-    closing: |params, info| Ok(Box::new(KafkaClosing::new(params, info)?)),
+    generator: |params, info| match Polls::new(params)? {
+        Polls::FromOffsets => Ok(Box::new(KafkaGenerator::new(params, info)?)),
+        Polls::Assign | Polls::Subscribe => Ok(Box::new(ConsumerGenerator::new(params, info)?)),
+    },
+    closing: |params, info| match Polls::new(params)? {
+        Polls::FromOffsets => Ok(Box::new(KafkaClosing::new(params, info)?)),
+        Polls::Assign | Polls::Subscribe => Ok(Box::new(ConsumerClosing::new(params, info)?)),
+    },
     checkers: |params| {
         let judge = settle(params).map(|settle| Box::new(Kafka::settle(settle)));
         judge.into_iter().map(|judge| judge as Box<dyn danso_vocab::Checker>).collect()
@@ -51,6 +62,21 @@ const OPS: &[OpSpec] = &[
         about: "[log …]: their committed offsets, {log: offset …}",
         reads: true,
     },
+    OpSpec {
+        f: "txn",
+        about: "only if `mix` has it: [[send log message] [poll] …] as one transaction",
+        reads: false,
+    },
+    OpSpec {
+        f: "assign",
+        about: "only if `polls` is `assign` or `subscribe`: [log …]: a new consumer of these logs",
+        reads: true,
+    },
+    OpSpec {
+        f: "subscribe",
+        about: "only if `polls` is `subscribe`: [log …]: a new member of the group that reads them",
+        reads: true,
+    },
 ];
 
 const PARAMS: &[ParamSpec] = &[
@@ -72,7 +98,52 @@ const PARAMS: &[ParamSpec] = &[
         about: "ms after all faults have healed until a missing message counts as lost",
         default: || 2_000.into(),
     },
+    optional::POLLS,
 ];
+
+/// Where a poll begins: the parameter `polls`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Polls {
+    FromOffsets,
+    Assign,
+    Subscribe,
+}
+
+impl Polls {
+    fn new(params: &Params) -> Result<Polls, ParamError> {
+        // Plans store it only if it has another value.
+        if params.get(optional::POLLS.name).is_nil() {
+            return Ok(Polls::FromOffsets);
+        }
+        let words = [
+            ("from-offsets", Polls::FromOffsets),
+            ("assign", Polls::Assign),
+            ("subscribe", Polls::Subscribe),
+        ];
+        params.word(optional::POLLS.name, &words)
+    }
+
+    /// The operations that `mix` may have.
+    fn ops(self) -> [&'static str; 4] {
+        match self {
+            Polls::FromOffsets => ["send", "poll", "commit-offsets", "list-committed-offsets"],
+            Polls::Assign => ["send", "poll", "txn", "assign"],
+            Polls::Subscribe => ["send", "poll", "txn", "subscribe"],
+        }
+    }
+}
+
+/// The weights of [`OPS`].
+fn weights(params: &Params) -> Result<Vec<u64>, ParamError> {
+    let (weights, allowed) = (mix::weights(params, OPS)?, Polls::new(params)?.ops());
+    if OPS.iter().any(|op| mix::has(params, op.f) && !allowed.contains(&op.f)) {
+        let (polls, allowed) = (params.get(optional::POLLS.name), allowed.join(", "));
+        return Err(
+            params.bad("mix", &format!("weights only for {allowed}, as `polls` is {polls}"))
+        );
+    }
+    Ok(weights)
+}
 
 fn settle(params: &Params) -> Result<Duration, ParamError> {
     params.int("settle", 0..=10_000).map(|ms| Duration::from_millis(ms as u64))
@@ -129,7 +200,7 @@ impl KafkaGenerator {
         settle(params)?;
         let keys = keys(params)?;
         Ok(KafkaGenerator {
-            weights: mix::weights(params, OPS)?,
+            weights: weights(params)?,
             next: info.worker.into(),
             step: info.workers.max(1).into(),
             positions: Positions::start(&keys),

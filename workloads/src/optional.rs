@@ -29,11 +29,20 @@ pub(crate) const WRITE_ONCE: ParamSpec = ParamSpec {
     default: || false.into(),
 };
 
-const PARAMS: [ParamSpec; 2] = [FINAL_READS, WRITE_ONCE];
+/// The parameter of logs for consumers that keep their own positions.
+pub(crate) const POLLS: ParamSpec = ParamSpec {
+    name: "polls",
+    about: "`from-offsets`: a poll names its offsets; `assign`: each consumer reads all logs from \
+            their beginning; `subscribe`: the consumers share the logs as one group",
+    default: || "from-offsets".into(),
+};
 
-/// Whether a workload calls this operation only if its parameter `mix` says so.
+const PARAMS: [ParamSpec; 3] = [FINAL_READS, WRITE_ONCE, POLLS];
+
+/// Whether a workload calls this operation only if its parameters say so: the description of such
+/// an operation begins with "only if".
 pub fn is_optional(workload: &Workload, f: &str) -> bool {
-    f == DELETE.f && workload.ops.iter().any(|op| op.f == f && op.about == DELETE.about)
+    workload.ops.iter().any(|op| op.f == f && op.about.starts_with("only if `"))
 }
 
 /// The parameters that a plan stores.

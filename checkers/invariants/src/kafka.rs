@@ -79,12 +79,12 @@ impl Kafka {
         Kafka { settle }
     }
 
-    /// The time from which on polls are final, as the history's notes mark it.
-    fn end(self, history: &History) -> Time {
+    /// The time from which on polls are final, if the history's notes mark it.
+    fn end(self, history: &History) -> Option<Time> {
         let closing = |(_, time, note): (u32, Time, &danso_vocab::Note)| {
             (note.f == note::PHASE && note.value.str() == Some("closing")).then_some(time)
         };
-        history.notes().find_map(closing).map_or(Time::ZERO, |time| time + self.settle)
+        history.notes().find_map(closing).map(|time| time + self.settle)
     }
 }
 
@@ -122,7 +122,7 @@ impl Checker for Kafka {
         }
         let judge = |builder: &mut FindingBuilder| {
             let mut logs = Logs::new(history, limits, builder)?;
-            polls::judge(history, &mut logs, end, limits, builder)?;
+            polls::judge(history, &mut logs, end.unwrap_or(Time::ZERO), limits, builder)?;
             commits::judge(history, &logs, builder)
         };
         KNOWN.check(history, fit, || self.judge(history, limits, judge))

@@ -66,13 +66,13 @@ pub(super) fn is_used_by(history: &History) -> bool {
     first.is_some_and(|op| op.key_id().is_none() && op.arg().list().is_some())
 }
 
-/// Judges a history. No poll before `end` is final.
+/// Judges a history. If it marks its closing phase, the final polls are those from `end` on.
 ///
 /// # Errors
 /// If an operation has another form, or the time limit is reached.
 pub(super) fn judge(
     history: &History,
-    end: Time,
+    end: Option<Time>,
     limits: &Limits,
     builder: &mut FindingBuilder,
 ) -> Result<(), CheckError> {

@@ -35,8 +35,9 @@ pub(super) struct Jump<'h> {
 #[derive(Clone, Copy)]
 pub(super) struct LastPoll<'h> {
     pub(super) op: Op<'h>,
-    /// Whether it is meant to read all that is left: it is marked as final, or its consumer went to
-    /// the beginning of its logs when all sends had ended.
+    /// Whether it is meant to read all that is left: it belongs to the closing phase. In a history
+    /// without one, it is marked as final, or its consumer went to the beginning of its logs when
+    /// all sends had ended.
     pub(super) is_final: bool,
     /// Whether it returned no message of any log.
     pub(super) is_empty: bool,
@@ -89,7 +90,7 @@ fn later<'h>(one: Option<Op<'h>>, other: Option<Op<'h>>) -> Option<Op<'h>> {
 }
 
 impl<'h> Consumers<'h> {
-    /// Follows all processes. No poll before `end` is final.
+    /// Follows all processes. If there is an `end`, the final polls are those from then on.
     ///
     /// # Errors
     /// If an operation has another form, or the time limit is reached.
@@ -97,7 +98,7 @@ impl<'h> Consumers<'h> {
         history: &'h History,
         transactions: &Transactions<'h>,
         messages: &Messages<'h>,
-        end: Time,
+        end: Option<Time>,
         limits: &Limits,
         builder: &mut FindingBuilder,
     ) -> Result<Consumers<'h>, CheckError> {
@@ -131,8 +132,11 @@ impl<'h> Consumers<'h> {
             let Some((op, is_empty)) = consumer.last.filter(|(op, _)| is_late(*op)) else {
                 continue;
             };
-            let is_final = op.is_final() || consumer.rewound.is_some_and(is_late);
-            let poll = LastPoll { op, is_final: is_final && op.inv_time() >= end, is_empty };
+            let is_final = match end {
+                Some(end) => op.inv_time() >= end,
+                None => op.is_final() || consumer.rewound.is_some_and(is_late),
+            };
+            let poll = LastPoll { op, is_final, is_empty };
             let weight = |poll: LastPoll<'_>| (poll.is_final, poll.is_empty, poll.op.row());
             for key in consumer.assigned.into_iter().flatten() {
                 if all.last[key].is_none_or(|other| weight(other) < weight(poll)) {

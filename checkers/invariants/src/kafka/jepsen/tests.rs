@@ -11,6 +11,9 @@ use danso_vocab::{Checker, Finding, Limits, Verdict};
 
 use crate::kafka::Kafka;
 
+/// The fields of the note that begins the closing phase.
+const CLOSING: &str = r#":process :nemesis, :type :info, :f :phase, :value "closing""#;
+
 fn check(edn: &str) -> Finding {
     let history =
         read(edn.as_bytes(), &Options::default()).unwrap_or_else(|e| panic!("{e}\n{edn}"));
@@ -143,6 +146,17 @@ fn messages_that_no_poll_returns() {
     is_unknown(&[log(), rewind(1), poll(1, &[0])], "lost, or later than the last poll");
     is_unknown(&[log(), choose(1, "assign"), poll(1, &[])], "lost, or later than the last poll");
     is_unknown(&[log()], "no poll succeeded");
+}
+
+#[test]
+fn the_polls_of_a_closing_phase_are_final() {
+    let (log, closing) = (|| sends(&[0, 1]), || format!("{{{CLOSING}}}\n"));
+    let read = |f: &str| choose(1, f) + &poll(1, &[0]) + &poll(1, &[]);
+    finds(&[log(), closing(), read("assign")], &["lost-write"]);
+    let cut_short = [log(), closing(), choose(1, "assign"), poll(1, &[0])];
+    is_unknown(&cut_short, "lost, or later than the last poll");
+    // The log may belong to another member of the group.
+    assert!(finds(&[log(), closing(), read("subscribe")], &[]).contains("not checked"));
 }
 
 #[test]

@@ -26,7 +26,8 @@ fn the_advice_to_leave_out_an_operation_can_be_followed() {
                 false => plan(""),
                 true => {
                     plan("").exits(0);
-                    plan("params.mix = { read = 1, write = 1, delete = 1 }")
+                    let others = if workload.name == "kafka" { "" } else { "read = 1, write = 1," };
+                    plan(&format!("params.mix = {{ {others} {} = 1 }}", missing.f))
                 }
             };
             refused.exits(254).says(&format!("say how to {}", missing.f));

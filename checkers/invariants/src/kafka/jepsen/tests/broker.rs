@@ -3,7 +3,7 @@
 use danso_checkers_common::testing::{cases, seed};
 use danso_vocab::{Rng, Status, Verdict};
 
-use super::check;
+use super::{CLOSING, check};
 
 pub(super) const KEYS: usize = 2;
 
@@ -56,9 +56,10 @@ impl Micro {
     }
 }
 
-/// The history in Jepsen's notation.
-pub(super) fn edn(records: &[Record]) -> String {
-    let mut lines = Vec::new();
+/// The history in Jepsen's notation, with the time at which its closing phase begins.
+pub(super) fn edn(records: &[Record], closing: Option<u64>) -> String {
+    let note = |time| (time, format!("{{:time {time}, {CLOSING}}}\n"));
+    let mut lines = Vec::from_iter(closing.as_ref().map(note));
     for Record { process, action, status, begin, end } in records {
         for (time, kind) in [(begin, "invoke".to_owned()), (end, status.to_string())] {
             let rest = match action {
@@ -297,7 +298,17 @@ fn a_correct_broker_is_never_accused() {
     let mut seen = [0; 4];
     for _ in 0..cases(600) {
         let drains = rng.chance(1, 2);
-        let history = edn(&simulate(&mut rng, 250, drains));
+        let mut records = simulate(&mut rng, 250, drains);
+        // In a closing phase the last consumer need not say that it goes to the beginning.
+        let last = records.iter_mut().rev().find_map(|record| match &mut record.action {
+            Action::Assign { rewinds, .. } => Some((rewinds, record.begin)),
+            _ => None,
+        });
+        let closing = last.filter(|_| drains && rng.chance(1, 2)).map(|(rewinds, begin)| {
+            *rewinds = false;
+            begin
+        });
+        let history = edn(&records, closing);
         let finding = check(&history);
         assert_ne!(finding.verdict, Verdict::Invalid, "{}\n{history}", finding.reason);
         assert!(finding.verdict == Verdict::Valid || !drains, "{}\n{history}", finding.reason);

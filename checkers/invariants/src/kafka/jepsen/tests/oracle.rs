@@ -23,6 +23,8 @@ struct Oracle<'r> {
     /// Both in the order of invocations and micro-operations.
     sent: Vec<Entry>,
     polled: Vec<Entry>,
+    /// When the closing phase begins.
+    closing: Option<u64>,
 }
 
 fn micros(record: &Record) -> &[Micro] {
@@ -48,7 +50,7 @@ impl<'r> Oracle<'r> {
                 }
             }
         }
-        Oracle { records, sent, polled }
+        Oracle { records, sent, polled, closing: None }
     }
 
     fn status(&self, op: usize) -> Status {
@@ -196,6 +198,13 @@ impl<'r> Oracle<'r> {
         let is_late = |op: usize| {
             self.sent.iter().all(|it| self.status(it.by) != Status::Ok || self.precedes(it.by, op))
         };
+        let is_final = |op: usize| match self.closing {
+            Some(closing) => self.records[op].begin >= closing && is_late(op),
+            None => {
+                self.assigned(op).is_some_and(|(_, rewinds)| rewinds)
+                    && self.choice(op).is_some_and(is_late)
+            }
+        };
         let last_result = |op: usize| {
             micros(&self.records[op]).iter().rev().find_map(|micro| match micro {
                 Micro::Poll(Some(lists)) if self.status(op) == Status::Ok => Some(lists),
@@ -210,8 +219,8 @@ impl<'r> Oracle<'r> {
             last_result(op).is_some_and(|lists| lists.iter().all(Vec::is_empty))
                 && later
                     .all(|it| last_result(it).is_none() && !micros(&self.records[it]).is_empty())
-                && self.assigned(op).is_some_and(|(keys, rewinds)| rewinds && keys.contains(&key))
-                && self.choice(op).is_some_and(is_late)
+                && self.assigned(op).is_some_and(|(keys, _)| keys.contains(&key))
+                && is_final(op)
                 && all().any(|it| is_proof(it) && self.precedes(it, op))
         })
     }
@@ -290,8 +299,11 @@ fn anomalies_are_what_their_definitions_say() {
         let (steps, drains) = (rng.between(10, 70), rng.chance(1, 2));
         let mut records = simulate(&mut rng, steps, drains);
         damage(&mut rng, &mut records);
-        let history = edn(&records);
-        let (finding, mut want) = (check(&history), Oracle::new(&records).anomalies());
+        let end = records.last().map_or(0, |last| last.end);
+        let closing = rng.chance(1, 3).then(|| rng.between(end / 2, end + 1));
+        let (history, oracle) =
+            (edn(&records, closing), Oracle { closing, ..Oracle::new(&records) });
+        let (finding, mut want) = (check(&history), oracle.anomalies());
         let mut got = names(&finding);
         assert_eq!(
             finding.verdict == Verdict::Invalid,
