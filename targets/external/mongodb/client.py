@@ -4,6 +4,7 @@
 | --- | --- | --- |
 | any | the server acknowledges it with the write concern | ok |
 | any | `ServerSelectionTimeoutError` outside a commit: no server was selected, so nothing was sent | fail |
+| any | `ConfigurationError` outside a commit: the connection refuses sessions, so nothing was sent | fail |
 | cas | no document matches, or the document that must be absent exists | fail |
 | read | any other error | info, which danso records as fail |
 | write, cas, add | any other error, also of the write concern: the write may still be replicated | info |
@@ -32,7 +33,7 @@ import pymongo
 from client_loop import Failed, Request, serve
 from pymongo.client_session import ClientSession
 from pymongo.collection import Collection
-from pymongo.errors import DuplicateKeyError, PyMongoError, ServerSelectionTimeoutError
+from pymongo.errors import ConfigurationError, DuplicateKeyError, PyMongoError, ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 
 W = os.environ["WRITE_CONCERN"]
@@ -63,6 +64,15 @@ def driver(request: Request, address: str | None) -> pymongo.MongoClient:
                 heartbeatFrequencyMS=1000,
             )
         return _drivers[address]
+
+
+def discard(pool: pymongo.MongoClient) -> None:
+    """PyMongo refuses sessions on a connection that it opened during a recovery or rollback, and keeps using it."""
+    with _lock:
+        for address in [address for address, known in _drivers.items() if known is pool]:
+            del _drivers[address]
+    with pymongo.timeout(1):
+        pool.close()
 
 
 def resume(session: ClientSession, process: int) -> None:
@@ -135,41 +145,48 @@ def perform(documents: Collection, session: ClientSession, request: Request) -> 
                 documents.insert_one({"_id": request.value}, session=session)
             case _:
                 raise Failed(f"unsupported operation {request.f}")
-    except ServerSelectionTimeoutError as error:
+    except (ConfigurationError, ServerSelectionTimeoutError) as error:
         raise Failed(describe(error)) from error
     return None
 
 
+def select(request: Request) -> pymongo.MongoClient:
+    """Prefers the client's node while that claims to be the primary, like a client on its side of a partition."""
+    own_node = driver(request, request.address)
+    if request.f == "read" and random.random() < OWN_NODE_SHARE:
+        return own_node
+    servers = own_node.topology_description.server_descriptions().values()
+    return own_node if any(server.is_writable for server in servers) else driver(request, None)
+
+
+def in_session(pool: pymongo.MongoClient, request: Request) -> object:
+    documents = pool.danso.get_collection("documents", write_concern=WRITE_CONCERN, read_concern=READ_CONCERN)
+    with pymongo.timeout(TIMEOUT_SECONDS), pool.start_session(causal_consistency=CAUSAL) as session:
+        if CAUSAL:
+            resume(session, request.process)
+        if request.f == "txn":
+            result = transact(documents, session, request.value)
+        else:
+            result = perform(documents, session, request)
+        if CAUSAL:
+            remember(session, request.process)
+        return result
+
+
 class Client:
-    """A client near one node."""
-
-    def __init__(self, request: Request) -> None:
-        self.own_node = driver(request, request.address)
-        self.replica_set = driver(request, None)
-
-    def select(self, request: Request) -> pymongo.MongoClient:
-        """Prefers its own node while that claims to be the primary, like a client on its side of a partition."""
-        if request.f == "read" and random.random() < OWN_NODE_SHARE:
-            return self.own_node
-        servers = self.own_node.topology_description.server_descriptions().values()
-        return self.own_node if any(server.is_writable for server in servers) else self.replica_set
+    """Has no state: connections belong to the program, and sessions to processes."""
 
     def invoke(self, request: Request) -> object:
-        selected = self.select(request)
-        documents = selected.danso.get_collection("documents", write_concern=WRITE_CONCERN, read_concern=READ_CONCERN)
-        with pymongo.timeout(TIMEOUT_SECONDS), selected.start_session(causal_consistency=CAUSAL) as session:
-            if CAUSAL:
-                resume(session, request.process)
-            if request.f == "txn":
-                result = transact(documents, session, request.value)
-            else:
-                result = perform(documents, session, request)
-            if CAUSAL:
-                remember(session, request.process)
-            return result
+        pool = select(request)
+        try:
+            return in_session(pool, request)
+        except Failed as error:
+            if isinstance(error.__cause__, ConfigurationError):
+                discard(pool)
+            raise
 
     def close(self) -> None:
         """The shared connections stay open."""
 
 
-serve(Client)
+serve(lambda _: Client())
