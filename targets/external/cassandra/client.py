@@ -24,7 +24,7 @@ from collections import defaultdict
 from typing import Any
 
 from cassandra import ConsistencyLevel, Unavailable
-from cassandra.cluster import NoHostAvailable, Session
+from cassandra.cluster import NoHostAvailable, ResultSet, Session
 from cassandra.query import SimpleStatement
 from client_loop import Failed, Request, serve
 from sessions import open_session
@@ -56,7 +56,7 @@ class Coordinator:
         finally:
             self.lock.release()
 
-    def execute(self, address: str, statement: SimpleStatement, values: list[Any]) -> Any:
+    def execute(self, address: str, statement: SimpleStatement, values: list[Any]) -> ResultSet:
         session = self.connect(address)
         response = session.execute_async(statement, values)
         try:
@@ -100,7 +100,7 @@ class Registers:
                 raise Failed(f"{request.f} is not available at the level {sys.argv[1]}")
         return None
 
-    def execute(self, query: str, values: list[Any], level: int) -> Any:
+    def execute(self, query: str, values: list[Any], level: int) -> ResultSet:
         return self.coordinator.execute(self.address, SimpleStatement(query, consistency_level=level), values)
 
     def read(self, key: str) -> object:
