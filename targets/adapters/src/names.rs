@@ -265,6 +265,12 @@ pub(crate) fn known_to_client(settings: &Settings, name: &str) -> Result<(), Str
     Roles::from_settings(settings).knows(name, &lists.cloned().collect::<Vec<_>>())
 }
 
+/// Whether this is a name of a node itself, whose value can differ from that of other nodes.
+pub(crate) fn differs_between_nodes(name: &str) -> bool {
+    let word = name.split_once(':').map_or(name, |(word, _)| word);
+    !name.contains('.') && NODE_NAMES.contains(&word) && !matches!(word, "all" | "dir" | "nodes")
+}
+
 /// What `{text}` stands for, if `text` is a name that is `known`, with or without filters.
 pub(crate) fn placeholder(
     text: &str,

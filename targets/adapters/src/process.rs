@@ -2,6 +2,7 @@
 
 mod build;
 mod config;
+mod requires;
 mod versions;
 
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ use schemars::JsonSchema;
 
 pub(crate) use self::build::build_with;
 use self::config::{ProcessConfig, StartOrder};
+use self::requires::Requirement;
 use crate::client::{self, ClientProtocol};
 use crate::cluster_view::{ClusterView, Host};
 use crate::names::{self, Names};
@@ -86,6 +88,7 @@ struct ProcessTarget {
     order: StartOrder,
     /// Whether the test file names roles.
     has_roles: bool,
+    requires: Vec<Requirement>,
     recipes: Vec<RoleSpec>,
     setup: Vec<Template>,
     teardown: Vec<Template>,
@@ -140,6 +143,7 @@ impl Target for ProcessTarget {
     }
 
     fn fits(&self) -> Result<(), String> {
+        requires::check(&self.requires, &self.names.dir)?;
         for recipe in &self.recipes {
             // A command that depends on the node can only be checked once the node is known.
             let here = |name: &str| match name {

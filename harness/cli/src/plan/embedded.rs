@@ -12,6 +12,9 @@ use include_dir::{Dir, DirEntry, File, include_dir};
 
 static FILES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../targets/external");
 
+/// The folder of the scripts that several systems use.
+const COMMON: &str = "common";
+
 /// The embedded files cannot be written to their folder.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: cannot unpack the bundled tests: {cause}; set TMPDIR to another folder", folder.display())]
@@ -109,6 +112,11 @@ pub(crate) fn copy(system: &str, name: &str) -> Option<TestCopy> {
         if tests.iter().any(|(_, text)| text.contains(&format!("{}/", dir.path().display()))) {
             all(dir, &mut parts);
         }
+    }
+    let uses_common =
+        |part: &EmbeddedFile| String::from_utf8_lossy(part.1).contains(&format!("../{COMMON}/"));
+    if parts.iter().any(uses_common) && !parts.iter().any(|part| part.0.starts_with(COMMON)) {
+        all(FILES.get_dir(COMMON)?, &mut parts);
     }
     Some(TestCopy { tests, parts })
 }

@@ -10,11 +10,12 @@
 //!
 //! A program that owes a response receives no further operation: when the operation's time is up it
 //! is killed with everything it started, and the next operation gets a new one. Its standard error
-//! goes to danso's log.
+//! goes to danso's log. With `shared = true`, one program serves all clients: see [`multiplexed`].
 //!
 //! The first line of a program may report that it is ready. The timeout of an operation begins
 //! after that line; without one, the first answer may take as long as a node may take to be ready.
 
+mod multiplexed;
 pub(crate) mod protocol;
 mod running;
 
@@ -35,6 +36,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{ChildStderr, Command};
 use tokio::time::Instant;
 
+use self::multiplexed::{MultiplexedClient, Program};
 use self::running::{ClientProcess, DIED};
 use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
@@ -76,6 +78,11 @@ struct CommandConfig {
     /// node.
     #[schemars(extend("examples" = [8080]))]
     port: Option<u16>,
+    /// Whether one program serves all clients at the same time, so that a test needs one JVM and
+    /// not ten. Each request then has the number of its `client`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
+    shared: bool,
 }
 
 struct Commands(Arc<Shared>);
@@ -87,6 +94,10 @@ struct Shared {
     env: BTreeMap<String, Template>,
     dir: PathBuf,
     port: Option<u16>,
+    /// Whether one program serves all clients.
+    is_multiplexed: bool,
+    /// That program, once it has been started.
+    multiplexed: Mutex<Option<Arc<Program>>>,
     crashes: Mutex<Crashes>,
     /// Whether a program has printed a ready line.
     announces: Arc<AtomicBool>,
@@ -108,9 +119,17 @@ impl Commands {
     fn new(table: &Value, settings: &Settings) -> Result<Commands, ConfigError> {
         let table: CommandConfig = config::parse(table)?;
         let dir = PathBuf::from(settings.get("dir").and_then(Value::str).unwrap_or("."));
+        let known = |name: &str| {
+            if table.shared && names::differs_between_nodes(name) {
+                return Err(format!(
+                    "a shared program has no `{{{name}}}`, because it serves the clients of all \
+                     nodes: read `node` or `address` from each request"
+                ));
+            }
+            names::known_to_client(settings, name)
+        };
         let template = |text: &str, at: &str| {
-            let template = Template::new(text, &|name| names::known_to_client(settings, name));
-            template.map_err(|e| ConfigError::new(e).at(at))
+            Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at))
         };
         let word = |(i, word): (usize, &String)| {
             template(word, &i.to_string()).map_err(|m| m.at("command"))
@@ -129,6 +148,8 @@ impl Commands {
             env: env.collect::<Result<_, ConfigError>>()?,
             dir,
             port: table.port,
+            is_multiplexed: table.shared,
+            multiplexed: Mutex::default(),
             crashes: Mutex::default(),
             announces: Arc::default(),
             log: AtomicU64::new(MAX_LOGGED_BYTES),
@@ -150,6 +171,9 @@ impl ClientProtocol for Commands {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        if self.0.is_multiplexed {
+            return Box::new(MultiplexedClient::new(self.0.clone(), cluster));
+        }
         Box::new(ProgramClient { shared: self.0.clone(), cluster, running: None })
     }
 }
@@ -185,6 +209,21 @@ impl Shared {
         *self.crashes() = Crashes::default();
     }
 
+    /// Starts a program, or returns the outcome of the operation that needed it.
+    fn start_unless_paused(
+        self: &Arc<Self>,
+        cluster: &ClusterView,
+    ) -> Result<ClientProcess, Outcome> {
+        if let Some(reason) = self.backoff_reason() {
+            return Err(Outcome::Fail(format!("not sent after {reason}").into()));
+        }
+        self.start(cluster).map_err(|error| {
+            let reason = format!("client-not-started: {error}");
+            self.record_crash(&reason);
+            Outcome::Fail(reason.into())
+        })
+    }
+
     /// Starts a program. It does not outlive the controller.
     fn start(self: &Arc<Self>, cluster: &ClusterView) -> Result<ClientProcess, String> {
         let fill = |text| self.fill(text, Some(cluster));
@@ -209,7 +248,8 @@ impl Shared {
         }
         let mut child = command.spawn().map_err(|e| e.to_string())?;
         if let Some(errors) = child.stderr.take() {
-            task::spawn(log(errors, cluster.process, self.clone()));
+            let process = (!self.is_multiplexed).then_some(cluster.process);
+            task::spawn(log(errors, process, self.clone()));
         }
         ClientProcess::new(child, self.announces.clone())
             .ok_or_else(|| "it has no pipes".to_owned())
@@ -252,29 +292,22 @@ impl Client for ProgramClient {
     fn startup(&mut self) -> Option<Startup> {
         // If it cannot be started, the next operation records why.
         self.running = self.take_program().ok();
-        self.running.as_ref()?.startup()
+        self.running.as_ref()?.starting().startup()
     }
 }
 
 impl ProgramClient {
     /// Takes out the running program, or starts one.
     fn take_program(&mut self) -> Result<ClientProcess, Outcome> {
-        if let Some(running) = self.running.take().and_then(ClientProcess::usable) {
-            return Ok(running);
+        match self.running.take().and_then(ClientProcess::usable) {
+            Some(running) => Ok(running),
+            None => self.shared.start_unless_paused(&self.cluster),
         }
-        if let Some(reason) = self.shared.backoff_reason() {
-            return Err(Outcome::Fail(format!("not sent after {reason}").into()));
-        }
-        self.shared.start(&self.cluster).map_err(|error| {
-            let reason = format!("client-not-started: {error}");
-            self.shared.record_crash(&reason);
-            Outcome::Fail(reason.into())
-        })
     }
 }
 
 /// Copies a program's standard error into danso's log, up to the limit; all of it is read.
-async fn log(pipe: ChildStderr, process: Process, shared: Arc<Shared>) {
+async fn log(pipe: ChildStderr, process: Option<Process>, shared: Arc<Shared>) {
     let mut pipe = BufReader::new(pipe);
     let mut line = Vec::new();
     loop {
@@ -287,7 +320,8 @@ async fn log(pipe: ChildStderr, process: Process, shared: Arc<Shared>) {
                 });
                 if room.is_ok() {
                     let output = String::from_utf8_lossy(&line);
-                    tracing::info!(%process, output = output.trim_end(), "a client's program");
+                    let process = process.map(tracing::field::display);
+                    tracing::info!(process, output = output.trim_end(), "a client's program");
                 }
             }
         }

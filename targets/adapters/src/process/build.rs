@@ -10,7 +10,7 @@ use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
-use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, versions};
+use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, requires, versions};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
@@ -152,6 +152,7 @@ fn describe(
     let has_primary = recipes.iter().any(|recipe| recipe.primary.is_some());
     let mut target = ProcessTarget {
         actions: actions::build(settings, &known, has_primary)?,
+        requires: requires::build(&table.requires, &dir)?,
         versions: Vec::new(),
         ports,
         order: table.start,

@@ -21,6 +21,11 @@ pub(super) struct ProcessConfig {
     #[serde(rename = "nodes")]
     #[schemars(skip)]
     _nodes: Option<IgnoredAny>,
+    /// Software that the test needs. Each entry is a table `[[target.requires]]`. If any is missing,
+    /// nothing is started, and danso prints the commands that install it.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[{ "what": "curl", "check": "command -v curl", "install": "sudo apt-get install curl" }]]))]
+    pub(super) requires: Vec<RequirementConfig>,
     /// The ports on which each node listens. Each node has its own IP address, so all nodes use the
     /// same ports.
     #[serde(default)]
@@ -112,6 +117,22 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [[{ "version": "1.5", "program": "./server-1.5" }]]))]
     pub(super) upgrade: Vec<UpgradeConfig>,
+}
+
+/// A server, a driver or a tool that must be installed.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Requirement")]
+pub(super) struct RequirementConfig {
+    /// Its name in the error message.
+    #[schemars(extend("examples" = ["the Python package pymongo"]))]
+    pub(super) what: String,
+    /// A shell command that succeeds if it is installed. It runs in the folder of the test file.
+    #[schemars(extend("examples" = ["python3 -c 'import pymongo'"]))]
+    pub(super) check: String,
+    /// The command that installs it. danso prints it, and never runs it.
+    #[schemars(extend("examples" = ["{dir}/install"]))]
+    pub(super) install: String,
 }
 
 /// A later version of the program. Settings that it does not have are those of the first version.

@@ -2,6 +2,8 @@
 //!
 //! The lines are JSON, and no crate implements the protocol, which is danso's own.
 
+use std::ops::RangeInclusive;
+
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
 
@@ -10,16 +12,17 @@ use crate::cluster_view::ClusterView;
 /// The maximum number of characters of an error that are recorded.
 const MAX_ERROR_LENGTH: usize = 200;
 
-/// The line that requests an operation.
+/// The line that requests an operation. Only the requests to a shared program have a `client`.
 pub(super) fn encode_request(
     number: i64,
+    client: Option<i64>,
     call: &Call,
     cluster: &ClusterView,
     port: Option<u16>,
 ) -> String {
     let addresses = cluster.addresses(port).into_iter().map(|(id, to)| (id.to_string(), to.into()));
     let home = cluster.hosts.get(cluster.home);
-    let line = Value::from_entries([
+    let entries = [
         ("op", number.into()),
         ("process", i64::from(cluster.process.0).into()),
         ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
@@ -28,28 +31,44 @@ pub(super) fn encode_request(
         ("f", call.f.to_string().into()),
         ("key", call.key.clone().unwrap_or_default()),
         ("value", call.arg.clone()),
-    ]);
-    json::to_string(&line) + "\n"
+    ];
+    let entries = entries.into_iter().chain(client.map(|client| ("client", client.into())));
+    json::to_string(&Value::Map(entries.map(|(k, v)| (k.to_owned(), v)).collect())) + "\n"
+}
+
+/// The line that tells a shared program that a client has no further operation.
+pub(super) fn encode_close(client: i64) -> String {
+    format!("{{\"type\":\"close\",\"client\":{client}}}\n")
 }
 
 /// The outcome of operation `number` in a response.
 pub(crate) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, String> {
+    parse_numbered_response(answer, number..=number).map(|(_, outcome)| outcome)
+}
+
+/// The number of the operation in a response, which is one of `numbers`, and its outcome.
+pub(super) fn parse_numbered_response(
+    answer: &[u8],
+    numbers: RangeInclusive<i64>,
+) -> Result<(i64, Outcome), String> {
     let bad = |why: &str| Err(format!("bad-answer: {why}"));
     let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
     let Ok(answer) = json::from_str(text.trim()) else { return bad("not JSON") };
-    if answer.get("op").and_then(Value::int) != Some(number) {
+    let Some(number) = answer.get("op").and_then(Value::int).filter(|op| numbers.contains(op))
+    else {
         return bad("it does not repeat the number under `op`");
-    }
+    };
     let words = |usual: &str| {
         let words = answer.get("error").and_then(Value::str).filter(|words| !words.is_empty());
         words.unwrap_or(usual).chars().take(MAX_ERROR_LENGTH).collect::<String>()
     };
-    match answer.get("type").and_then(Value::str) {
-        Some("ok") => Ok(Outcome::Ok(answer.get("value").cloned().unwrap_or_default())),
-        Some("fail") => Ok(Outcome::Fail(words("failed").into())),
-        Some("info") => Ok(Outcome::Info(words("unknown").into())),
-        _ => bad("its type is none of ok, fail, info"),
-    }
+    let outcome = match answer.get("type").and_then(Value::str) {
+        Some("ok") => Outcome::Ok(answer.get("value").cloned().unwrap_or_default()),
+        Some("fail") => Outcome::Fail(words("failed").into()),
+        Some("info") => Outcome::Info(words("unknown").into()),
+        _ => return bad("its type is none of ok, fail, info"),
+    };
+    Ok((number, outcome))
 }
 
 /// Whether the first line of a program reports that it is ready: `{"type":"ready"}`,

@@ -29,15 +29,31 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The reason recorded if there is no response.
 pub(super) const DIED: &str = "client-died";
 
+/// Whether a program is still starting.
+#[derive(Clone)]
+pub(super) struct Starting {
+    /// Closed once it has printed a line or has closed its output.
+    silent: watch::Receiver<()>,
+    /// Whether any program of the run has printed a ready line.
+    announces: Arc<AtomicBool>,
+}
+
+impl Starting {
+    /// Its startup, unless it has printed a line.
+    pub(super) fn startup(&self) -> Option<Startup> {
+        self.silent.has_changed().ok()?;
+        let mut silent = self.silent.clone();
+        let finished = Box::pin(async move { while silent.changed().await.is_ok() {} });
+        Some(Startup { finished, announced: self.announces.load(Ordering::Relaxed) })
+    }
+}
+
 /// A program, and everything it started; dropping this kills them.
 pub(super) struct ClientProcess {
     input: ChildStdin,
     lines: mpsc::Receiver<Vec<u8>>,
     reader: JoinHandle<()>,
-    /// Closed once it has printed a line or has closed its output.
-    starting: watch::Receiver<()>,
-    /// Whether any program of the run has printed a ready line.
-    announces: Arc<AtomicBool>,
+    starting: Starting,
     /// The number of operations it has received.
     requests: i64,
     /// Its process id and that of its group, until it is killed.
@@ -50,9 +66,10 @@ impl ClientProcess {
     pub(super) fn new(mut child: Child, announces: Arc<AtomicBool>) -> Option<ClientProcess> {
         let group = Some(Pid::from_raw(child.id()?.cast_signed()));
         let (input, output) = (child.stdin.take()?, child.stdout.take()?);
-        let ((send, lines), (started, starting)) = (mpsc::channel(1), watch::channel(()));
+        let ((send, lines), (started, silent)) = (mpsc::channel(1), watch::channel(()));
         let reader = task::spawn(read_lines(output, send, started, announces.clone()));
-        Some(ClientProcess { input, lines, reader, starting, announces, requests: 0, group, child })
+        let starting = Starting { silent, announces };
+        Some(ClientProcess { input, lines, reader, starting, requests: 0, group, child })
     }
 
     /// Returns the program, unless it has exited after an answer. If it has exited before its
@@ -61,12 +78,8 @@ impl ClientProcess {
         (self.requests == 0 || !self.ended()).then_some(self)
     }
 
-    /// Its startup, unless it has printed a line.
-    pub(super) fn startup(&self) -> Option<Startup> {
-        self.starting.has_changed().ok()?;
-        let mut starting = self.starting.clone();
-        let finished = Box::pin(async move { while starting.changed().await.is_ok() {} });
-        Some(Startup { finished, announced: self.announces.load(Ordering::Relaxed) })
+    pub(super) fn starting(&self) -> Starting {
+        self.starting.clone()
     }
 
     /// Whether it has exited. It is not reaped: its process id and that of its group stay reserved.
@@ -94,20 +107,46 @@ impl ClientProcess {
         port: Option<u16>,
     ) -> Result<Outcome, String> {
         self.requests += 1;
-        let line = encode_request(self.requests, call, cluster, port);
-        let sent = async {
-            self.input.write_all(line.as_bytes()).await?;
-            self.input.flush().await
-        };
-        if sent.await.is_err() {
+        let line = encode_request(self.requests, None, call, cluster, port);
+        if self.input.write_all(line.as_bytes()).await.is_err() {
             return Err(self.end().await);
         }
-        match self.lines.recv().await {
-            Some(answer) if answer.ends_with(b"\n") => parse_response(&answer, self.requests),
-            Some(answer) if answer.len() as u64 == MAX_RESPONSE => {
-                Err("answer-too-long".to_owned())
+        match next_line(&mut self.lines).await? {
+            Some(answer) => parse_response(&answer, self.requests),
+            None => Err(self.end().await),
+        }
+    }
+
+    /// Sends `requests` and passes each line of its output to `deliver`, until that fails or the
+    /// program ends. Returns the reason.
+    pub(super) async fn exchange(
+        &mut self,
+        requests: &mut mpsc::UnboundedReceiver<String>,
+        mut deliver: impl FnMut(&[u8]) -> Result<(), String>,
+    ) -> String {
+        let send = async {
+            while let Some(line) = requests.recv().await {
+                if self.input.write_all(line.as_bytes()).await.is_err() {
+                    break;
+                }
             }
-            _ => Err(self.end().await),
+            // Its last responses may not have been read yet.
+            sleep(EXIT_TIMEOUT).await;
+            Ok(())
+        };
+        let receive = async {
+            while let Some(line) = next_line(&mut self.lines).await? {
+                deliver(&line)?;
+            }
+            Ok(())
+        };
+        let ended: Result<(), String> = tokio::select! {
+            ended = send => ended,
+            ended = receive => ended,
+        };
+        match ended {
+            Ok(()) => self.end().await,
+            Err(why) => why,
         }
     }
 
@@ -130,6 +169,15 @@ impl Drop for ClientProcess {
     fn drop(&mut self) {
         self.reader.abort();
         self.kill();
+    }
+}
+
+/// The next whole line of a program, unless its output has ended.
+async fn next_line(lines: &mut mpsc::Receiver<Vec<u8>>) -> Result<Option<Vec<u8>>, String> {
+    match lines.recv().await {
+        Some(line) if line.ends_with(b"\n") => Ok(Some(line)),
+        Some(line) if line.len() as u64 == MAX_RESPONSE => Err("answer-too-long".to_owned()),
+        _ => Ok(None),
     }
 }
 

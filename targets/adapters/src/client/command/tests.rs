@@ -39,12 +39,12 @@ fn the_question_says_everything() {
     ];
     let cluster = ClusterView { hosts, home: 1, process: Process(3) };
     assert_eq!(
-        encode_request(1, &write(), &cluster, None),
+        encode_request(1, None, &write(), &cluster, None),
         "{\"address\":\"10.0.0.2:7000\",\"addresses\":{\"n1\":\"10.0.0.1:7000\",\
          \"n2\":\"10.0.0.2:7000\"},\"f\":\"write\",\"key\":\"k1\",\"node\":\"n2\",\"op\":1,\
          \"process\":3,\"value\":3}\n"
     );
-    assert!(encode_request(1, &write(), &cluster, Some(99)).contains("10.0.0.2:99"));
+    assert!(encode_request(1, None, &write(), &cluster, Some(99)).contains("10.0.0.2:99"));
 }
 
 #[tokio::test]
