@@ -14,17 +14,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, docs, canaries, hunts, real-bugs, models, levels]
+        part: [tests, systems, docs, canaries, hunts, real-bugs, models, levels]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
+      - name: Install micromamba, for systems and versions that Debian does not have
+        if: contains(fromJSON('["tests", "systems", "real-bugs"]'), matrix.part)
+        uses: mamba-org/setup-micromamba@v2
       - name: Install the real systems
         if: matrix.part == 'tests'
-        run: ci/external/install && sudo apt-get install -y python3-pytest
-      - name: Install micromamba, for older versions of real systems
-        if: matrix.part == 'real-bugs'
-        uses: mamba-org/setup-micromamba@v2
+        run: sudo -E env "PATH=$PATH" ci/external/install && sudo apt-get install -y python3-pytest
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/nightly ${{ matrix.part }}

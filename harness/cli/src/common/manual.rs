@@ -6,7 +6,7 @@ static DOCS: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../docs");
 
 /// A page of the manual.
 pub(crate) struct Page {
-    /// The topic that selects it: its file name without the extension.
+    /// The topic that selects it: its file name without the extension, or the folder of a README.
     pub(crate) topic: &'static str,
     /// Its first heading.
     pub(crate) title: &'static str,
@@ -24,7 +24,9 @@ pub(crate) fn pages() -> Vec<Page> {
         .filter_map(|file| {
             let text = file.contents_utf8()?;
             let title = text.lines().find_map(|line| line.strip_prefix("# ")).unwrap_or_default();
-            Some(Page { topic: file.path().file_stem()?.to_str()?, title, text })
+            let path = file.path();
+            let named = if path.ends_with("README.md") { path.parent()? } else { path };
+            Some(Page { topic: named.file_stem()?.to_str()?, title, text })
         })
         .collect();
     pages.sort_by_key(|page| page.topic);
@@ -39,7 +41,7 @@ mod tests {
     fn every_page_has_a_topic_of_its_own_and_a_title() {
         let pages = pages();
         let topics: Vec<_> = pages.iter().map(|page| page.topic).collect();
-        assert!(topics.contains(&"checking") && topics.contains(&"etcd"), "{topics:?}");
+        assert!(["checking", "etcd", "systems"].iter().all(|it| topics.contains(it)), "{topics:?}");
         assert!(topics.windows(2).all(|pair| pair[0] != pair[1]), "{topics:?}");
         for page in pages {
             assert!(!page.title.is_empty(), "{} has no heading", page.topic);

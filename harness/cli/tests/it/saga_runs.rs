@@ -102,8 +102,9 @@ fn the_plan_has_the_table_and_whether_the_client_has_outcome() {
 }
 
 /// Whether Temporal and its SDK are installed. If not, the test is skipped.
-pub(crate) fn has_temporal() -> bool {
-    let installed = shell(&project(), "targets/external/temporal/env true").code == Some(0);
+fn has_temporal() -> bool {
+    let check = "temporal/env temporal --version && temporal/env python3 -c 'import temporalio'";
+    let installed = shell(&project().join("targets/external"), check).code == Some(0);
     if !installed {
         danso_testing::skip("Temporal: ci/external/install temporal");
     }
