@@ -114,7 +114,7 @@ pub(crate) fn copy(system: &str, name: &str) -> Option<TestCopy> {
         }
     }
     let uses_common =
-        |part: &EmbeddedFile| String::from_utf8_lossy(part.1).contains(&format!("../{COMMON}/"));
+        |part: &EmbeddedFile| String::from_utf8_lossy(part.1).contains(&format!("../{COMMON}"));
     if parts.iter().any(uses_common) && !parts.iter().any(|part| part.0.starts_with(COMMON)) {
         all(FILES.get_dir(COMMON)?, &mut parts);
     }
