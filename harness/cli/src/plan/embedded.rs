@@ -223,10 +223,11 @@ fn write(dir: &Dir<'_>, folder: &Path) -> io::Result<()> {
                 if same && is()? == mode {
                     continue;
                 }
-                let fresh = path.with_extension(format!("fresh-{}", std::process::id()));
-                std::fs::File::create(&fresh)?.write_all(file.contents())?;
-                std::fs::set_permissions(&fresh, Permissions::from_mode(mode))?;
-                std::fs::rename(fresh, path)?;
+                // Other threads and processes may be writing the same file.
+                let mut fresh = tempfile::NamedTempFile::new_in(folder)?;
+                fresh.write_all(file.contents())?;
+                fresh.as_file().set_permissions(Permissions::from_mode(mode))?;
+                fresh.persist(path)?;
             }
         }
     }
@@ -241,6 +242,18 @@ fn mode(contents: &[u8]) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn several_threads_can_unpack_at_once() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = parent.path().join("systems");
+        std::thread::scope(|threads| {
+            for _ in 0..8 {
+                threads.spawn(|| unpack(&folder).unwrap());
+            }
+        });
+        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), FILES.entries().len());
+    }
 
     #[test]
     fn every_system_says_what_it_is_and_can_be_unpacked() {
