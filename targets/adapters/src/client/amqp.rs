@@ -378,8 +378,13 @@ impl Shared {
         idle_timeout: Duration,
     ) -> Result<Outcome, Outcome> {
         let mut last = Instant::now();
-        while last.elapsed() < idle_timeout {
+        loop {
+            // Only a response shows that the queue is empty: time also passes while danso stalls.
+            let idle = last.elapsed();
             let Some(message) = self.get(session, queue).await? else {
+                if idle >= idle_timeout {
+                    return Ok(Outcome::Ok(self.taken.report(queue).into()));
+                }
                 sleep(POLL_INTERVAL).await;
                 continue;
             };
@@ -388,7 +393,6 @@ impl Shared {
             session.ack(message.tag).await.map_err(|error| broken(&error))?;
             last = Instant::now();
         }
-        Ok(Outcome::Ok(self.taken.report(queue).into()))
     }
 }
 

@@ -44,6 +44,11 @@ fn got(tag: u8, body: &[u8]) -> Vec<u8> {
     [ok, frame(HEADER, 1, &head), frame(8, 0, &[]), frame(BODY, 1, body)].concat()
 }
 
+/// The response to a `get` from an empty queue.
+fn empty() -> Line {
+    on(60, 70, method(60, 72, &[0]))
+}
+
 fn protocol() -> Amqp {
     let arguments =
         Value::from_entries([("x-queue-type", "quorum".into()), ("x-max-length", 5.into())]);
@@ -101,8 +106,7 @@ async fn taking_and_settling() {
     assert_eq!(sent, Outcome::Ok("sent".into()));
     let redelivered = client.invoke(&Call::new("ack", delivery).on(0)).await;
     assert_eq!(redelivered, fail("no delivery of this session"));
-    let empty = method(60, 72, &[0]);
-    assert_eq!(outcome("dequeue", &[on(60, 70, empty)]).await, Outcome::Ok(Value::Nil));
+    assert_eq!(outcome("dequeue", &[empty()]).await, Outcome::Ok(Value::Nil));
     let gone = outcome("dequeue", &[on(60, 70, closed_with(404))]).await;
     assert_eq!(gone, fail("amqp-404"));
     let broken = outcome("dequeue", &[on(60, 70, closed_with(506))]).await;
@@ -126,8 +130,7 @@ async fn what_is_not_settled_is_given_back_before_anything_else() {
 
 #[tokio::test]
 async fn draining() {
-    let empty = || on(60, 70, method(60, 72, &[0]));
-    let lines = [on(60, 70, got(7, b"42")), empty()];
+    let lines = [on(60, 70, got(7, b"42")), empty(), empty()];
     assert_eq!(outcome("drain", &lines).await, Outcome::Ok(Value::from([42])));
     assert_eq!(outcome("drain", &[on(60, 70, closed_with(404))]).await, fail("amqp-404"));
 }
@@ -146,14 +149,13 @@ async fn what_a_broken_drain_took_is_reported_by_the_next() {
     // The second acknowledgement was lost.
     let mut redelivered = got(7, b"43");
     redelivered[7 + 4 + 8] = 1;
-    let rest =
-        [on(60, 70, redelivered), on(60, 70, got(8, b"44")), on(60, 70, method(60, 72, &[0]))];
+    let rest = [on(60, 70, redelivered), on(60, 70, got(8, b"44")), empty(), empty()];
     assert_eq!(drain(&rest).await, Outcome::Ok(Value::from([42, 43, 44])));
 }
 
 #[tokio::test]
 async fn dead_letters_are_read() {
-    let lines = [on(60, 70, got(1, b"42")), on(60, 70, method(60, 72, &[0]))];
+    let lines = [on(60, 70, got(1, b"42")), empty(), empty()];
     assert_eq!(outcome("dead-letters", &lines).await, Outcome::Ok(Value::from([42])));
     // A queue without a limit has no dead letters.
     let plain = Amqp::new(&Value::from_entries([]), &Settings::new()).unwrap();
@@ -194,7 +196,7 @@ async fn over_tls_with_a_password_of_the_environment() {
     let mut lines = handshake();
     lines.pop();
     lines[1].0 = b"\0me\0danso-adapters".to_vec();
-    lines.push(on(60, 70, method(60, 72, &[0])));
+    lines.push(empty());
     let cluster = secure_server(lines, acceptor).await;
     let mut client = Amqp::new(&table, &settings).unwrap().client(cluster.clone());
     let call = Call::new("dequeue", ()).on(0);
@@ -211,7 +213,7 @@ async fn a_drain_takes_back_what_idle_clients_hold() {
     let Outcome::Ok(taken) = idle.invoke(&Call::new("dequeue", ()).on(0)).await else {
         panic!("nothing was taken")
     };
-    let empty = [handshake(), vec![on(60, 70, method(60, 72, &[0]))]].concat();
+    let empty = [handshake(), vec![empty(), empty()]].concat();
     let mut draining = protocol.client(server(empty).await);
     draining.invoke(&Call::new("drain", ()).on(0)).await;
     let delivery = taken.get("delivery").unwrap().clone();
