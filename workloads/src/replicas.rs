@@ -14,7 +14,7 @@ pub(crate) const SETTLE: ParamSpec = ParamSpec {
 
 /// The value of [`SETTLE`].
 pub(crate) fn settle(params: &Params) -> Result<Duration, ParamError> {
-    params.int(SETTLE.name, 0..=15_000).map(|ms| Duration::from_millis(ms as u64))
+    params.int(SETTLE.name, 0..=120_000).map(|ms| Duration::from_millis(ms as u64))
 }
 
 /// Number of reads, evenly spread over the time to settle, that only measure how long replicas take

@@ -1,5 +1,6 @@
 //! The first stage: from a test file and options to a [`Plan`]. Nothing is started here.
 
+pub(crate) mod closing;
 pub(crate) mod embedded;
 pub(crate) mod inspection;
 pub(crate) mod lookup;

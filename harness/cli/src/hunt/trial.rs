@@ -16,9 +16,9 @@ use crate::check::judge;
 use crate::check::load;
 use crate::check::load::Loaded;
 use crate::check::load::read_log;
+use crate::plan::closing;
 use crate::plan::inspection;
 use crate::plan::parts::{Parts, stored_workload};
-use crate::plan::saga;
 use crate::run::child;
 use crate::run::child::ChildSpec;
 
@@ -83,7 +83,7 @@ pub(super) fn run_plan(
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
     let timeout = Some(
-        (plan.load.time * 3 + MAX_OVERHEAD + saga::extra_closing_time(plan))
+        (plan.load.time * 3 + MAX_OVERHEAD + closing::extra_time(plan))
             .saturating_add(inspection::max_time(plan)),
     );
     child::run(&ChildSpec { args: &args, out, timeout }, interrupt)

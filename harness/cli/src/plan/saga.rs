@@ -34,17 +34,12 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
 }
 
 /// How much longer than for other workloads the closing phase of this plan may take.
-pub(crate) fn extra_closing_time(plan: &Plan) -> Duration {
+pub(super) fn extra_closing_time(plan: &Plan) -> Duration {
     let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&plan.workload.params).ok());
     table.flatten().map_or(Duration::ZERO, |table| {
         let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);
         table.recovery().saturating_add(last_round).saturating_add(2 * CLOSING_TIMEOUT)
     })
-}
-
-/// How long the closing phase of this plan may take.
-pub(crate) fn closing_timeout(plan: &Plan) -> Duration {
-    CLOSING_TIMEOUT.saturating_add(extra_closing_time(plan))
 }
 
 /// The generators of the load and of the closing phase of one run. The parameters are valid.

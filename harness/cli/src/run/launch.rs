@@ -162,7 +162,7 @@ impl Launch<'_> {
             connect: connect.clone(),
             load,
             closing,
-            closing_timeout: crate::plan::saga::closing_timeout(self.plan),
+            closing_timeout: crate::plan::closing::timeout(self.plan),
             inspection: self.parts.inspection.clone(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),

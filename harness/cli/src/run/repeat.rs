@@ -11,7 +11,7 @@ use danso_engine::progress::Interrupt;
 use danso_vocab::{Plan, Results};
 
 use crate::common::observer::{Activity, Observer};
-use crate::plan::saga;
+use crate::plan::closing;
 use crate::run::child::{self, ChildResult, ChildSpec};
 
 /// Time besides the load: starting, healing, closing operations, checking within its usual limit.
@@ -75,7 +75,7 @@ impl Repeat<'_> {
                 args: &args,
                 out: &self.out.join(number.to_string()),
                 timeout: Some(
-                    self.plan.load.time * 2 + MAX_OVERHEAD + saga::extra_closing_time(self.plan),
+                    self.plan.load.time * 2 + MAX_OVERHEAD + closing::extra_time(self.plan),
                 ),
             };
             let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };

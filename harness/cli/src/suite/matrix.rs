@@ -305,7 +305,7 @@ impl EntryExpander<'_> {
             timeout,
             hunt,
             load: hunt.unwrap_or(load),
-            extra_closing_time: crate::plan::saga::extra_closing_time(plan),
+            extra_closing_time: crate::plan::closing::extra_time(plan),
             kinds,
             arm,
             skipped: None,

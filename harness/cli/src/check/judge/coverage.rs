@@ -143,7 +143,7 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
         }
         return not_recovered(history).map(|why| format!("after healing, {why}"));
     }
-    let limit = crate::plan::saga::closing_timeout(plan);
+    let limit = crate::plan::closing::timeout(plan);
     if danso_workloads::promises_final_reads(&plan.workload.params)
         && phase(history, "end").is_some_and(|end| end - from >= limit)
     {
@@ -174,7 +174,7 @@ fn not_recovered(history: &History) -> Option<&str> {
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
 fn answered(history: &History, plan: &Plan, from: Time) -> bool {
     let Some(end) = phase(history, "end") else { return false };
-    if end - from >= crate::plan::saga::closing_timeout(plan) {
+    if end - from >= crate::plan::closing::timeout(plan) {
         return false;
     }
     let workers = plan.load.workers().max(1);
