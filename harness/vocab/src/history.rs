@@ -256,6 +256,7 @@ impl History {
         self.rows.capacity() * size_of::<Row>()
             + self.events.capacity() * size_of::<Events>()
             + self.by_id.capacity() * size_of::<u32>()
+            + self.answered_by.len() * 2 * size_of::<(u32, NodeId)>()
             + words(&self.fs)
             + words(&self.reasons)
             + self.values.bytes()
