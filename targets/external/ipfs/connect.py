@@ -16,9 +16,12 @@ def routing_table_size(address: str) -> int:
 
 
 def connect(addresses: list[str]) -> None:
-    # A node has dialled those that started after it in vain, and would wait before it tries again.
+    # A node has dialled those that started after it in vain, and would wait before it tries again. And Bitswap
+    # ignores connections that were opened while a node was starting, so these are replaced.
     for address in addresses:
         for peer in json.loads(call(address, "bootstrap/list", {}, TIMEOUT))["Peers"]:
+            call(address, "swarm/connect", {"arg": peer}, TIMEOUT)
+            call(address, "swarm/disconnect", {"arg": peer}, TIMEOUT)
             call(address, "swarm/connect", {"arg": peer}, TIMEOUT)
     deadline = time.monotonic() + TIMEOUT
     for address in addresses:
