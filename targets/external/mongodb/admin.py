@@ -60,7 +60,7 @@ def fsync() -> object:
 def rebuild_index() -> object:
     documents = primary([ADDRESS]).danso.documents
     documents.drop_indexes()
-    return documents.create_index("value", commitQuorum="majority")
+    return documents.create_indexes([pymongo.IndexModel("value")], commitQuorum="majority")
 
 
 ACTIONS: dict[str, Callable[..., object]] = {
