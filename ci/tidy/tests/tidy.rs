@@ -28,13 +28,15 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ),
     ("danso-workloads", &["danso-vocab", "danso-checkers"]),
     ("danso-targets", &["danso-vocab", "danso-engine"]),
-    ("danso-adapters", &["danso-vocab", "danso-engine"]),
+    ("danso-images", &[]),
+    ("danso-adapters", &["danso-vocab", "danso-engine", "danso-images"]),
     ("danso-reports", &["danso-vocab"]),
     (
         "danso",
         &[
             "danso-vocab",
             "danso-engine",
+            "danso-images",
             "danso-checkers",
             "danso-workloads",
             "danso-targets",

@@ -1,0 +1,121 @@
+//! Where an image comes from: a folder, an archive, or an engine.
+
+use std::cell::Cell;
+use std::fs::{File, Metadata};
+use std::io::{self, Read, Seek, Take};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use crate::archive::Archive;
+use crate::config::{Description, Document};
+use crate::limits::{self, Limited};
+use crate::manifest::Saved;
+use crate::{Context, Error, Hash, cache, compression, engine};
+
+pub(crate) struct Source {
+    pub(crate) description: Description,
+    layers: Layers,
+}
+
+/// What takes long is delayed until a layer is needed.
+enum Layers {
+    Saved(Box<Saved>),
+    Compressed(File),
+    /// The engine's program.
+    Engine(String),
+}
+
+impl Source {
+    /// Only a compressed archive needs the `cache`.
+    pub(crate) fn open(
+        source: &str,
+        dir: &Path,
+        cache: &dyn Fn() -> Result<PathBuf, Error>,
+        engines: &[&str],
+    ) -> Result<Source, Error> {
+        let path = dir.join(source);
+        let metadata = match path.metadata() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let missing = format!("{} does not exist", path.display());
+                if !engine::is_image_name(source) {
+                    return Err(Error(format!("{missing}; create it with `docker save -o`")));
+                }
+                return Source::from_engine(source, engines)
+                    .map_err(|error| Error(format!("{missing}, and {error}")));
+            }
+            other => other.context(path.display())?,
+        };
+        if !metadata.is_dir() && !metadata.is_file() {
+            return Err(Error(format!("{} is neither a file nor a folder", path.display())));
+        }
+        let file = File::open(&path).context(path.display())?;
+        if metadata.is_dir() {
+            // A project often has a folder with the name of its image, such as `redis`.
+            let folder = Archive::Folder(file);
+            let has = |name: &str| path.join(name).exists();
+            if !has("index.json") && !has("manifest.json") && engine::is_image_name(source) {
+                return Source::from_engine(source, engines).map_err(|error| {
+                    Error(format!("{} is not an OCI layout, and {error}", path.display()))
+                });
+            }
+            return Ok(Source::from_saved(Saved::find(folder)?));
+        }
+        let mut start = Vec::new();
+        (&file).take(4).read_to_end(&mut start).context(path.display())?;
+        if compression::is_compressed(&start) {
+            return Source::from_compressed(file, &cache()?);
+        }
+        Ok(Source::from_saved(Saved::find(Archive::from_tar(file)?)?))
+    }
+
+    fn from_saved(saved: Saved) -> Source {
+        Source { description: saved.description.clone(), layers: Layers::Saved(Box::new(saved)) }
+    }
+
+    fn from_engine(name: &str, engines: &[&str]) -> Result<Source, Error> {
+        let (program, description) = engine::inspect(name, engines)?;
+        Ok(Source { description, layers: Layers::Engine(program) })
+    }
+
+    /// A compressed archive can only be read from its start, so the cache keeps its configuration.
+    fn from_compressed(file: File, cache: &Path) -> Result<Source, Error> {
+        let key = version(&file.metadata().context("cannot read the archive")?);
+        if let Some(json) = cache::read_config(cache, &key)? {
+            let description = Document::parse(&json)?.describe(&Hash::from_content(&json))?;
+            return Ok(Source { description, layers: Layers::Compressed(file) });
+        }
+        let saved = Saved::find(Archive::from_tar(decompress(&file, cache)?)?)?;
+        cache::write_config(cache, &key, &saved.json)?;
+        Ok(Source::from_saved(saved))
+    }
+
+    /// The layer with this diff id, possibly compressed.
+    pub(crate) fn layer(&mut self, id: &Hash, cache: &Path) -> Result<Take<File>, Error> {
+        let tar = match &self.layers {
+            Layers::Saved(saved) => return saved.layer(id),
+            Layers::Compressed(file) => decompress(file, cache)?,
+            // By id, since the name may refer to another image by now.
+            Layers::Engine(program) => engine::save(program, &self.description.id, cache)?,
+        };
+        self.layers = Layers::Saved(Box::new(Saved::find(Archive::from_tar(tar)?)?));
+        self.layer(id, cache)
+    }
+}
+
+/// Changes whenever the file does.
+fn version(file: &Metadata) -> Hash {
+    let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
+    Hash::from_content(format!("{} {} {} {times:?}", file.dev(), file.ino(), file.len()).as_bytes())
+}
+
+fn decompress(mut file: &File, cache: &Path) -> Result<File, Error> {
+    let mut tar = cache::unnamed_file(cache)?;
+    let remaining = &Cell::new(limits::IMAGE.bytes);
+    file.rewind()
+        .and_then(|()| compression::decompress(file))
+        .and_then(|inner| {
+            io::copy(&mut Limited { inner, remaining, error: limits::too_large }, &mut tar)
+        })
+        .context("cannot decompress the archive")?;
+    Ok(tar)
+}
