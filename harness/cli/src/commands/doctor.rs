@@ -1,6 +1,7 @@
 //! `danso doctor`: what this machine can inject, and why not.
 
 mod clean;
+mod images;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -12,6 +13,7 @@ use danso_engine::nemesis::{NEMESES, Nemesis};
 use danso_engine::network::{self, Ability, Backend, Choice};
 use serde::Serialize;
 
+use self::images::ImageCache;
 use crate::check::record::machine;
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
@@ -22,6 +24,9 @@ pub(crate) struct DoctorArgs {
     /// Remove everything that killed runs have left behind.
     #[arg(long)]
     clean: bool,
+    /// Remove the unpacked layers of container images from the cache.
+    #[arg(long, conflicts_with = "clean")]
+    empty_images: bool,
     /// Folder with run folders.
     #[arg(long, value_name = "DIR", default_value = "danso-runs")]
     out: PathBuf,
@@ -38,6 +43,7 @@ struct Diagnosis {
     isolation: Vec<Feature>,
     disks: Vec<Feature>,
     points: Vec<Feature>,
+    images: ImageCache,
     /// What each network backend can do to links.
     links: BTreeMap<&'static str, Vec<&'static str>>,
     /// The backend that `--network auto` selects.
@@ -67,6 +73,9 @@ impl Feature {
 pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
     if args.clean {
         return clean::clean(&args.out, args.json);
+    }
+    if args.empty_images {
+        return images::empty(args.json);
     }
     if args.json {
         json::print(&diagnose(|_| {})?)?;
@@ -101,6 +110,9 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let points = vec![Feature::new("seccomp notifications", unavailable)];
     show(&section("points, for faults that begin at a system call", &points));
 
+    let images = ImageCache::read();
+    show(&images.section());
+
     show(&format!("\nwhat can be done to links\n{}", network::table_text()));
     let links = Backend::ALL.into_iter().map(|backend| {
         let abilities = Ability::ALL.into_iter().filter(|ability| backend.can(*ability));
@@ -111,7 +123,7 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
     let links = links.collect();
-    Ok(Diagnosis { machine, networks, isolation, disks, points, links, network, faults })
+    Ok(Diagnosis { machine, networks, isolation, disks, points, images, links, network, faults })
 }
 
 fn section(title: &str, features: &[Feature]) -> String {

@@ -236,6 +236,23 @@ fn lists_have_all_details() {
 }
 
 #[test]
+fn the_doctor_shows_and_empties_the_cache_of_images() {
+    danso_testing::require!(shell(&project(), "test $(id -u) = 0").code == Some(0), "root");
+    let dir = tempfile::tempdir().unwrap();
+    let layer = dir.path().join("danso/images/ids/layer");
+    std::fs::create_dir_all(layer.join("fs")).unwrap();
+    let summary = r#"{"amount": {"bytes": 5, "files": 1}, "is_opaque": false}"#;
+    std::fs::write(layer.join("layer.json"), summary).unwrap();
+    let doctor = |args: &str| {
+        shell(dir.path(), &format!("XDG_CACHE_HOME=$PWD {} doctor {args}", crate::harness::DANSO))
+    };
+    doctor("").exits(0).says("1 layer (1 MiB) in ");
+    let removed = document(&doctor("--empty-images --json"), 0);
+    assert_eq!(documented(&removed, &table("doctor --empty-images")), NO_FIELDS);
+    assert!(removed["bytes"] == 5 && !layer.exists(), "{removed}");
+}
+
+#[test]
 fn the_doctor_gives_the_same_answers_as_in_text() {
     let dir = tempfile::tempdir().unwrap();
     let diagnosis = document(&danso(dir.path(), &["doctor", "--json"]), 0);
