@@ -171,6 +171,9 @@ impl Test {
         }
         let parts = Parts::with(&plan, &self.own)?;
         let choice: Choice = plan.network.parse().map_err(usage)?;
+        if parts.target.has_images() {
+            danso_engine::container::ids::enter().map_err(usage)?;
+        }
         let prepared = network::prepare(choice).map_err(usage)?;
         let mut ended = Launch {
             plan: &plan,

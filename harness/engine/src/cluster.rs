@@ -1,5 +1,6 @@
 //! [`Cluster`]: a running target.
 
+mod containers;
 mod points;
 mod restart;
 mod stuck;
@@ -22,6 +23,7 @@ use self::versions::Versions;
 use crate::access;
 use crate::action::ActionLog;
 use crate::clock::Clocks;
+use crate::container::cleaner::Cleaner;
 use crate::disk::Disks;
 use crate::inspect::assertions::Assertions;
 use crate::leaders::{self, Leaders};
@@ -78,6 +80,8 @@ pub struct Cluster {
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
     restarts: Mutex<Restarts>,
+    /// The last field: it must wait for the end of processes and disks.
+    cleaner: Option<Cleaner>,
 }
 
 /// States in which several faults at once can hold a node.
@@ -125,6 +129,7 @@ impl Cluster {
             holds: Mutex::default(),
             starts: Mutex::default(),
             restarts: Mutex::default(),
+            cleaner: None,
         })
     }
 
@@ -198,11 +203,13 @@ impl Cluster {
         let mut spec = LaunchSpec::new(command, data);
         spec.name = node.to_string();
         spec.delay = delay;
+        let mut assertions_file = None;
         if let Some(assertions) =
             self.assertions.as_ref().filter(|_| self.network.remote().is_none())
         {
             let equipped = assertions.equip(node, &logs, spec.user, &mut spec.env);
-            equipped.map_err(|e| format!("{node}: its file of assertions: {e}"))?;
+            assertions_file =
+                Some(equipped.map_err(|e| format!("{node}: its file of assertions: {e}"))?);
         }
         spec.limits = self.lowered_limits.for_node(node);
         spec.cgroups = self.groups.as_ref().map(|g| g.for_node(node)).unwrap_or_default();
@@ -214,34 +221,53 @@ impl Cluster {
         }
         spec.group = self.network.group(node);
         self.clocks.equip(node, &mut spec).map_err(|e| format!("{node}: {e}"))?;
-        spec.hosts = Some(self.names(node, &logs)?);
-        if spec.network.is_some() {
-            // The machine's name servers are unreachable from there. This one refuses at once, and
-            // libevent rejects a file without any.
-            let resolv = logs.join("resolv.conf");
-            std::fs::write(&resolv, "nameserver 127.0.0.1\n")
-                .map_err(|e| format!("{}: {e}", resolv.display()))?;
-            spec.resolv = Some(resolv);
-        }
+        self.equip_names(Party::Node(node), &logs, &mut spec)?;
         let points = self.equip_points(node).map_err(|e| format!("{node}: its points: {e}"))?;
         spec.points = points.as_ref().map(|points| points.spec.clone());
+        if let Some(container) = program.container(member)? {
+            if !self.clocks.is_empty() && spec.clock.is_none() {
+                return Err(format!(
+                    "{node}: clock faults in images need ptrace: see `danso doctor`"
+                ));
+            }
+            let equipped = self.equip_container(container, &logs, assertions_file, &mut spec);
+            equipped.map_err(|e| format!("{node}: {e}"))?;
+        }
         let started = self.processes.start(node, spec, &logs);
         started.map_err(|e| format!("{}: {e}", self.roles.label(node)))?;
         Ok(true)
     }
 
-    /// Writes the hosts file by which `node` resolves the names of the other nodes and its own.
-    fn names(&self, node: NodeId, folder: &Path) -> Result<PathBuf, String> {
+    /// Writes the files by which `party` resolves the names of all nodes.
+    fn equip_names(
+        &self,
+        party: Party,
+        folder: &Path,
+        spec: &mut LaunchSpec,
+    ) -> Result<(), String> {
         let mut table = String::from("127.0.0.1 localhost\n");
         if let Some(port) = self.target.ports().first() {
             for to in self.members.iter().map(|m| m.id) {
-                let address = self.network.address(Party::Node(node), to, *port);
-                table += &format!("{} {}\n", address.ip(), self.roles.host_names(to).join(" "));
+                let names = [self.roles.host_names(to), self.target.host_names(to)].concat();
+                table += &format!(
+                    "{} {}\n",
+                    self.network.address(party, to, *port).ip(),
+                    names.join(" ")
+                );
             }
         }
-        let path = folder.join("hosts");
-        std::fs::write(&path, table).map_err(|e| format!("{}: {e}", path.display()))?;
-        Ok(path)
+        let write = |name: &str, text: &str| {
+            let path = folder.join(name);
+            std::fs::write(&path, text).map_err(|e| format!("{}: {e}", path.display()))?;
+            Ok::<_, String>(Some(path))
+        };
+        spec.hosts = write("hosts", &table)?;
+        if spec.network.is_some() {
+            // The machine's name servers are unreachable from there. This one refuses at once, and
+            // libevent rejects a file without any.
+            spec.resolv = write("resolv.conf", "nameserver 127.0.0.1\n")?;
+        }
+        Ok(())
     }
 
     /// Waits until `node` is ready.

@@ -31,13 +31,19 @@ pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
                     continue;
                 }
             };
-            for path in found {
+            for path in found.filter(|path| may_read(cluster, member, path)) {
                 if let Err(error) = copy(&path, &run_dir.node(member.id)) {
                     tracing::warn!(%error, path = %path.display(), "a log cannot be kept");
                 }
             }
         }
     }
+}
+
+/// Whether a log file may be read: the links of an image must not lead to files of this machine.
+pub(crate) fn may_read(cluster: &Cluster, member: &Member, path: &Path) -> bool {
+    matches!(cluster.target.container(member), Ok(None))
+        || path.canonicalize().is_ok_and(|path| path.starts_with(&member.data))
 }
 
 /// A pattern of files of a node on this machine, with the paths that processes outside the node see.

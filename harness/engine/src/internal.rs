@@ -15,6 +15,8 @@ type Helper = fn(Args) -> ExitCode;
 const HELPERS: &[(&str, Helper)] = &[
     ("supervisor", crate::process::supervisor),
     ("cgroup-cleaner", crate::process::cgroup::serve),
+    ("container-cleaner", crate::container::cleaner::helper),
+    ("exec", crate::process::exec::helper),
     ("disk", crate::disk::helper),
     ("tmp", crate::tmp::helper),
     ("enter", crate::disk::enter),

@@ -13,6 +13,7 @@
 //! | [`points`] | records the system calls at which faults can begin, and holds them |
 //! | `seccomp` | stops system calls of nodes, for clocks and points |
 //! | `tmp` | a private `/tmp`, `/dev/shm` and `/run` for each node |
+//! | [`container`] | the root directory and user of a node that runs from an image |
 //! | [`names`] | the values of `{addr}` and other names in commands |
 //! | [`roles`] | which service each node is: its labels and host names |
 //! | `leaders` | asks the nodes which of them lead |
@@ -41,6 +42,7 @@ pub mod clock;
 pub mod cluster;
 mod collect;
 mod command;
+pub mod container;
 pub mod deadline;
 pub mod disk;
 #[doc(hidden)]

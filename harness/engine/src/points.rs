@@ -104,6 +104,7 @@ impl Points {
         points.channel = Some(channel.clone());
         let spec = PointSpec {
             data,
+            volumes: Vec::new(),
             peers,
             known: points.points.iter().map(|(point, _)| point.to_string()).collect(),
             socket: theirs.as_raw_fd(),

@@ -31,6 +31,11 @@ impl Cluster {
             // The machines are not ready yet: see `prepare_remote`.
             return Ok(Vec::new());
         }
+        if self.target.platform().is_some() {
+            // It injects the faults, and needs nothing of this machine for them.
+            return Ok(Vec::new());
+        }
+        self.prepare_containers()?;
         let warning = self.prepare_tmp(schedule);
         if nemesis::needed(schedule, Need::Clock) {
             let way = crate::clock::way().map_err(|e| io::Error::other(e.to_string()))?;

@@ -7,6 +7,7 @@
 //! | [`NodeEvent`] | events of nodes, in the order in which they occur |
 //! | [`LaunchSpec`] | what to start, and its environment |
 //! | `supervisor` | the process between controller and node, which starts the node and outlives it |
+//! | `exec` | runs a further program inside a node that has an image |
 //! | [`Isolation`] | how danso ensures that no process of a node is left |
 //! | [`LoweredLimits`] | limits of file descriptors and file sizes |
 //! | [`cgroup`] | limits of processor time and memory |
@@ -17,6 +18,7 @@
 mod caps;
 pub mod cgroup;
 mod event;
+pub(crate) mod exec;
 mod isolation;
 mod launch_spec;
 mod limits;

@@ -10,6 +10,7 @@ use nix::sys::signal::Signal;
 
 use crate::action::Action;
 pub use crate::command::{Fut, NodeCommand};
+use crate::container::{Container, Job};
 pub use crate::member::{Member, Printed};
 use crate::names;
 use crate::network::Party;
@@ -239,6 +240,50 @@ pub trait Target: Send + Sync {
     /// names none.
     #[doc(hidden)]
     fn versions(&self) -> Vec<Version> {
+        Vec::new()
+    }
+
+    /// Whether any node or job runs from a container image.
+    #[doc(hidden)]
+    fn has_images(&self) -> bool {
+        false
+    }
+
+    /// Unpacks its images, before the run.
+    ///
+    /// # Errors
+    /// One line: which image cannot be used, and why.
+    #[doc(hidden)]
+    fn load_images(&self, progress: &dyn Fn(&str)) -> Result<(), String> {
+        let _ = progress;
+        Ok(())
+    }
+
+    /// The image in which [`Target::command`] of `node` runs, if any.
+    ///
+    /// # Errors
+    /// If it is not loaded.
+    #[doc(hidden)]
+    fn container(&self, node: &Member) -> Result<Option<Container>, String> {
+        let _ = node;
+        Ok(None)
+    }
+
+    /// The jobs that run, in this order, before the stage at this position of [`Target::stages`], or
+    /// after the last one. `first` is the first node.
+    ///
+    /// # Errors
+    /// As [`Target::command`].
+    #[doc(hidden)]
+    fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String> {
+        let _ = (stage, first);
+        Ok(Vec::new())
+    }
+
+    /// The host names of `node` besides those that follow from its role.
+    #[doc(hidden)]
+    fn host_names(&self, node: NodeId) -> Vec<String> {
+        let _ = node;
         Vec::new()
     }
 

@@ -8,6 +8,7 @@
 //! | `{node:2.ip}` `{node:2.addr}` … | the same of node 2, as this node reaches it; `{redis:1.addr}` is the first node of the role `redis` |
 //! | `{peers}` `{all}` | `addr` of all other nodes, of all nodes, separated by commas |
 //! | `{data}` `{conf}` | its data directory, and the folder of its `files` |
+//! | `{exec}` `{node:2.exec}` | the beginning of a shell command whose rest runs inside the node, if it has an image |
 //! | `{dir}` | the folder of the test file |
 //! | `{nodes}` `{seed}` | the number of nodes; a number specific to the node, from the seed |
 //!
@@ -16,6 +17,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use danso_engine::container::EXEC_LINK;
 use danso_engine::names::{self, other_node};
 use danso_engine::network::Party;
 use danso_engine::target::Member;
@@ -28,10 +30,10 @@ use crate::template::Template;
 /// Names of a node itself.
 pub(crate) const NODE_NAMES: &[&str] = &[
     "id", "name", "role", "index", "ip", "port", "addr", "peers", "all", "data", "conf", "dir",
-    "nodes", "seed",
+    "nodes", "seed", "exec",
 ];
 /// The available values of another node.
-const PEER_NAMES: &[&str] = &["id", "name", "ip", "port", "addr"];
+const PEER_NAMES: &[&str] = &["id", "name", "ip", "port", "addr", "exec"];
 
 /// The nodes of a described target, by role.
 #[derive(Clone, Debug, Default)]
@@ -193,6 +195,8 @@ impl Names {
             ("dir", _) => Some(Value::Str(self.dir.to_string_lossy().into_owned())),
             ("role", _) => Some(Value::Str(self.roster.roles[role].0.clone())),
             ("index", _) => Some(Value::Int(index.into())),
+            ("exec", _) => Some(Value::Str(exec(me))),
+            (_, Some((node, "exec"))) => Some(Value::Str(exec(&self.member(node, me)))),
             (_, Some((node, of))) => common(&format!("node:{}.{of}", node.0)),
             (_, None) => common(name),
         };
@@ -208,6 +212,18 @@ impl Names {
         let seed = self.seeds.get(id.index()).copied().unwrap_or(me.seed);
         Member { id, data: folder.join("data"), conf: folder.join("conf"), seed, ..me.clone() }
     }
+}
+
+/// The value of `{exec}`.
+pub(crate) fn exec(node: &Member) -> String {
+    let link = node.data.with_file_name(EXEC_LINK);
+    let [exe, link] = [&node.exe, &link].map(|path| quote(&path.to_string_lossy()));
+    format!("{exe} {} exec {link}", danso_engine::internal::WORD)
+}
+
+/// A word as a shell reads it.
+pub(crate) fn quote(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 /// The value of a name for the node `me` of a system that is already running, whose nodes have

@@ -2,6 +2,8 @@
 
 mod build;
 mod config;
+mod image;
+mod order;
 mod requires;
 mod versions;
 
@@ -10,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::action::Action;
+use danso_engine::container::{Container, Job};
 use danso_engine::network::Party;
 use danso_engine::shell;
 use danso_engine::target::{
@@ -20,6 +23,7 @@ use schemars::JsonSchema;
 
 pub(crate) use self::build::build_with;
 use self::config::{ProcessConfig, StartOrder};
+use self::image::ImageSpec;
 use self::requires::Requirement;
 use crate::client::{self, ClientProtocol};
 use crate::cluster_view::{ClusterView, Host};
@@ -45,6 +49,10 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 /// The settings for the nodes of one role.
 #[derive(Clone)]
 struct RoleSpec {
+    image: Option<Arc<ImageSpec>>,
+    /// Its host names besides those that follow from its name.
+    host_names: Vec<String>,
+    /// Empty if the image supplies it.
     command: Vec<Template>,
     env: Vec<(String, Template)>,
     workdir: Option<Template>,
@@ -64,7 +72,9 @@ struct RoleSpec {
 impl RoleSpec {
     /// The id of the user; `None` if it is the current one.
     fn uid(&self) -> Result<Option<u32>, String> {
-        let Some(name) = &self.user else { return Ok(None) };
+        let Some(name) = self.user.as_ref().filter(|_| self.image.is_none()) else {
+            return Ok(None);
+        };
         let user = nix::unistd::User::from_name(name).map_err(|e| format!("{name}: {e}"))?;
         let user = user.ok_or_else(|| format!("this machine has no user `{name}`"))?;
         let ours = nix::unistd::geteuid();
@@ -86,6 +96,10 @@ struct ProcessTarget {
     /// The ports of all roles.
     ports: Vec<u16>,
     order: StartOrder,
+    /// The stage of each role, if any depends on another one or on a job.
+    levels: Vec<usize>,
+    /// The jobs in their order: name, the stage that follows it, and settings.
+    jobs: Vec<(String, usize, RoleSpec)>,
     /// Whether the test file names roles.
     has_roles: bool,
     requires: Vec<Requirement>,
@@ -117,6 +131,34 @@ impl ProcessTarget {
         template.fill(None, &|name| self.names.value(name, node, Party::Node(node.id)))
     }
 
+    /// The process of a role or a job; `fill` fills in its templates.
+    fn process(
+        &self,
+        recipe: &RoleSpec,
+        fill: &dyn Fn(&Template) -> Result<String, String>,
+    ) -> Result<NodeCommand, String> {
+        let mut words = recipe.command.iter().map(fill).collect::<Result<Vec<_>, _>>()?;
+        let env = recipe.env.iter().map(|(name, text)| Ok((name.clone(), fill(text)?)));
+        let env = env.collect::<Result<_, String>>()?;
+        let dir = recipe.workdir.as_ref().map(fill).transpose()?;
+        if let Some(image) = &recipe.image {
+            return image.process(words, env, dir, fill);
+        }
+        Ok(NodeCommand {
+            program: program::resolve(&words.remove(0), &self.names.dir),
+            args: words,
+            env,
+            dir: dir.map(|dir| self.names.dir.join(dir)),
+            user: recipe.uid()?,
+        })
+    }
+
+    /// The images of its roles and jobs.
+    fn images(&self) -> impl Iterator<Item = &ImageSpec> {
+        let jobs = self.jobs.iter().map(|(_, _, job)| job);
+        self.recipes.iter().chain(jobs).filter_map(|recipe| recipe.image.as_deref())
+    }
+
     async fn probe(&self, probe: &Probe, node: &Member) -> Result<(), String> {
         probe.run(Some(node), &self.names.dir, &|name| self.value(name, node)).await
     }
@@ -144,7 +186,8 @@ impl Target for ProcessTarget {
 
     fn fits(&self) -> Result<(), String> {
         requires::check(&self.requires, &self.names.dir)?;
-        for recipe in &self.recipes {
+        self.images().try_for_each(ImageSpec::fits)?;
+        for recipe in self.recipes.iter().filter(|recipe| recipe.image.is_none()) {
             // A command that depends on the node can only be checked once the node is known.
             let here = |name: &str| match name {
                 "dir" => Ok(Value::Str(self.names.dir.to_string_lossy().into_owned())),
@@ -171,6 +214,7 @@ impl Target for ProcessTarget {
         let tells = |text: &Template| text.names().any(others);
         // The effect of these commands on the nodes is unknown.
         !self.setup.is_empty()
+            || self.has_images()
             || self.recipes.iter().any(|recipe| {
                 let texts = recipe.env.iter().chain(&recipe.files).map(|(_, text)| text);
                 recipe.command.iter().chain(&recipe.workdir).chain(texts).any(tells)
@@ -178,24 +222,35 @@ impl Target for ProcessTarget {
     }
 
     fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        let recipe = self.recipe(node.id);
-        let mut words = Vec::new();
-        for word in &recipe.command {
-            words.push(self.fill_for_node(word, node)?);
+        self.process(self.recipe(node.id), &|text| self.fill_for_node(text, node)).map(Some)
+    }
+
+    fn has_images(&self) -> bool {
+        self.images().next().is_some()
+    }
+
+    fn load_images(&self, progress: &dyn Fn(&str)) -> Result<(), String> {
+        self.images().try_for_each(|image| image.load(progress))?;
+        self.versions.iter().try_for_each(|version| version.target.load_images(progress))
+    }
+
+    fn container(&self, node: &Member) -> Result<Option<Container>, String> {
+        self.recipe(node.id).image.as_deref().map(ImageSpec::container).transpose()
+    }
+
+    fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String> {
+        let fill = |text: &Template| text.fill(None, &|name| self.value(name, first));
+        let mut jobs = Vec::new();
+        for (name, _, job) in self.jobs.iter().filter(|(_, before, _)| *before == stage) {
+            let image = job.image.as_ref().ok_or_else(|| format!("the job {name} has no image"))?;
+            let (command, container) = (self.process(job, &fill)?, image.container()?);
+            jobs.push(Job { name: name.clone(), command, container });
         }
-        let program = program::resolve(&words.remove(0), &self.names.dir);
-        let env = recipe
-            .env
-            .iter()
-            .map(|(name, text)| Ok((name.clone(), self.fill_for_node(text, node)?)));
-        let dir = recipe.workdir.as_ref().map(|text| self.fill_for_node(text, node)).transpose()?;
-        Ok(Some(NodeCommand {
-            program,
-            args: words,
-            env: env.collect::<Result<_, String>>()?,
-            dir: dir.map(|dir| self.names.dir.join(dir)),
-            user: recipe.uid()?,
-        }))
+        Ok(jobs)
+    }
+
+    fn host_names(&self, node: NodeId) -> Vec<String> {
+        self.recipe(node).host_names.clone()
     }
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
@@ -215,6 +270,11 @@ impl Target for ProcessTarget {
     }
 
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
+        if let Some(last) = self.levels.iter().max() {
+            let level = |node: &NodeId| self.levels[self.names.roster.role(*node).0];
+            let stage = |at| nodes.iter().copied().filter(|node| level(node) == at).collect();
+            return (0..=*last).map(stage).collect();
+        }
         match self.order {
             StartOrder::Together => vec![nodes.to_vec()],
             StartOrder::OneByOne => nodes.iter().map(|n| vec![*n]).collect(),
@@ -233,11 +293,16 @@ impl Target for ProcessTarget {
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
-        self.recipe(node).stop
+        let RoleSpec { stop, image, .. } = self.recipe(node);
+        let signal = image.as_ref().and_then(|image| image.stop_signal());
+        StopPolicy { signal: signal.unwrap_or(stop.signal), ..*stop }
     }
 
     fn private_tmp(&self) -> Option<Vec<PathBuf>> {
-        self.private_tmp.then(|| vec![self.names.dir.clone()])
+        // A node with an image has its own folders anyway.
+        let is_needed = self.private_tmp && self.recipes.iter().any(|it| it.image.is_none());
+        let layers = danso_images::cache_folder().ok().filter(|_| self.has_images());
+        is_needed.then(|| [self.names.dir.clone()].into_iter().chain(layers).collect())
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
@@ -261,9 +326,11 @@ impl Target for ProcessTarget {
 
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
-            match &self.recipe(node.id).ready {
-                Some(probe) => self.probe(probe, node).await,
-                None => Ok(()),
+            let RoleSpec { ready, image, ports, .. } = self.recipe(node.id);
+            match (ready, image) {
+                (Some(probe), _) => self.probe(probe, node).await,
+                (None, Some(image)) => image.is_healthy(node, ports).await,
+                (None, None) => Ok(()),
             }
         })
     }

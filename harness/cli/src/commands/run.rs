@@ -68,6 +68,9 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     }
     // Before any thread is started: a rootless network moves this process into a namespace.
     let choice: Choice = plan.network.parse().map_err(usage)?;
+    if parts.target.has_images() {
+        danso_engine::container::ids::enter().map_err(usage)?;
+    }
     let prepared = network::prepare(choice).map_err(usage)?;
     if args.points {
         // Points do not depend on the network.

@@ -80,6 +80,7 @@ impl Launch<'_> {
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
         program::rehearse(self.parts.workload, &self.parts.params)?;
+        self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;

@@ -257,6 +257,17 @@ pub(crate) fn on_hosts(
     ON_HOSTS
 }
 
+/// Like [`on_hosts`], for all faults of the switch but `others` against nodes with an image.
+pub(crate) fn in_images(dir: &Path, head: &str, others: &[&str], run: impl Fn(&str, &str) -> Ran) {
+    for rows in MATRIX {
+        let rows = rows.iter().filter(|row| row.network == "auto" && !others.contains(&row.kind));
+        let rows: Vec<&Row> = rows.collect();
+        if !rows.is_empty() {
+            observe(dir, head, "probe", (&rows, 1.0), &run);
+        }
+    }
+}
+
 /// Runs all of these, one after the other, and verifies their effects. Everything takes `pace`
 /// times as long as usual.
 fn observe(

@@ -9,6 +9,7 @@ mod ci;
 mod clients;
 mod compare;
 mod consistency;
+mod containers;
 mod crash_points;
 mod custom;
 mod declared;

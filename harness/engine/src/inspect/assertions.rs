@@ -97,7 +97,7 @@ impl Assertions {
         folder: &Path,
         user: Option<u32>,
         env: &mut Vec<(String, String)>,
-    ) -> io::Result<()> {
+    ) -> io::Result<PathBuf> {
         let mut files = lock(&self.files);
         let start = files.get(&node).map_or(1, |(starts, _)| starts + 1);
         let path = folder.join(format!("assertions-{start}.jsonl"));
@@ -107,10 +107,10 @@ impl Assertions {
         }
         env.retain(|(name, _)| name != VARIABLE);
         env.push((VARIABLE.to_owned(), path.to_string_lossy().into_owned()));
-        if let Some((_, mut earlier)) = files.insert(node, (start, SdkFile::new(path))) {
+        if let Some((_, mut earlier)) = files.insert(node, (start, SdkFile::new(path.clone()))) {
             self.read(node, &mut earlier, true, true);
         }
-        Ok(())
+        Ok(path)
     }
 
     fn poll(&self) {

@@ -28,6 +28,8 @@ const MAX_MESSAGE_BYTES: usize = 16 << 10;
 pub struct PointSpec {
     /// The node's data directory, with and without symbolic links.
     pub(super) data: Vec<PathBuf>,
+    /// The paths at which a node with an image sees folders of that directory, and their names.
+    pub(crate) volumes: Vec<(PathBuf, String)>,
     pub(super) peers: Peers,
     /// The points of earlier starts, in the order of their counters.
     pub(super) known: Vec<String>,

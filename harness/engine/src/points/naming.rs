@@ -32,15 +32,19 @@ pub(super) enum Meaning {
 /// See the [module](self). A write that is not a point costs one `readlink`.
 #[derive(Debug)]
 pub(super) struct Namer {
-    data: Vec<PathBuf>,
+    /// Paths, the longest first, and the folders of the data directory that they stand for.
+    data: Vec<(PathBuf, String)>,
     sockets: Sockets,
     temporary: TemporaryNames,
     points: BTreeMap<(CallKind, String), Point>,
 }
 
 impl Namer {
-    /// `data` has the paths of the data directory.
-    pub(super) fn new(data: Vec<PathBuf>, peers: Peers) -> Namer {
+    /// `data` has the paths of the data directory, `volumes` those of its folders.
+    pub(super) fn new(data: Vec<PathBuf>, volumes: Vec<(PathBuf, String)>, peers: Peers) -> Namer {
+        let data = data.into_iter().map(|path| (path, String::new()));
+        let mut data: Vec<_> = data.chain(volumes).collect();
+        data.sort_by_key(|(path, _)| std::cmp::Reverse(path.as_os_str().len()));
         let (sockets, temporary) = (Sockets::new(peers), TemporaryNames::default());
         Namer { data, sockets, temporary, points: BTreeMap::new() }
     }
@@ -106,14 +110,15 @@ impl Namer {
     /// The path of `file` relative to the data directory; `None` if it is elsewhere.
     fn inside(&self, file: &Path) -> Option<String> {
         let file = file.as_os_str().as_bytes();
-        let relative = self.data.iter().find_map(|data| {
+        let (folder, relative) = self.data.iter().find_map(|(data, folder)| {
             match file.strip_prefix(data.as_os_str().as_bytes())? {
-                [b'/', relative @ ..] => Some(relative),
-                [] => Some(&[][..]),
+                [b'/', relative @ ..] => Some((folder, relative)),
+                [] => Some((folder, &[][..])),
                 _ => None,
             }
         })?;
-        Some(String::from_utf8_lossy(relative).into_owned())
+        let slash = if folder.is_empty() || relative.is_empty() { "" } else { "/" };
+        Some([folder, slash, &String::from_utf8_lossy(relative)].concat())
     }
 
     fn point(&mut self, call: CallKind, path: Option<String>) -> Meaning {

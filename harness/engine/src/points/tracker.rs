@@ -50,7 +50,7 @@ impl Tracker {
         let known = spec.known.iter().map(|point| parse(point)).collect::<io::Result<_>>()?;
         let mut tracker = Tracker {
             channel: Channel(socket),
-            namer: Namer::new(spec.data.clone(), spec.peers.clone()),
+            namer: Namer::new(spec.data.clone(), spec.volumes.clone(), spec.peers.clone()),
             catalog: Catalog::new(Counters(counters.into()), known)?,
             arms: Vec::new(),
             preceding: VecDeque::new(),

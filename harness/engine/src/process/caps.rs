@@ -62,6 +62,28 @@ pub(super) fn lose_across_exec() -> io::Result<()> {
     set(&sets)
 }
 
+/// Leaves this process and all that it starts only the default capabilities of Docker.
+///
+/// # Errors
+/// If the kernel refuses.
+pub(super) fn restrict() -> io::Result<()> {
+    // CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, SETPCAP, NET_BIND_SERVICE, NET_RAW,
+    // SYS_CHROOT, MKNOD, AUDIT_WRITE and SETFCAP.
+    const KEPT: u64 = 0xa804_25fb;
+    for capability in (0..64_usize).filter(|capability| KEPT >> capability & 1 == 0) {
+        // SAFETY: no memory is involved.
+        if unsafe { libc::prctl(libc::PR_CAPBSET_DROP, capability, 0, 0, 0) } < 0 {
+            match io::Error::last_os_error() {
+                // This kernel has no further capabilities.
+                error if error.raw_os_error() == Some(libc::EINVAL) => break,
+                error => return Err(error),
+            }
+        }
+    }
+    let kept = get()?[0].permitted & KEPT as u32;
+    set(&[Set { effective: kept, permitted: kept, inheritable: 0 }, Set::default()])
+}
+
 fn ambient(what: libc::c_int, capability: usize) -> io::Result<()> {
     // SAFETY: changes this thread's ambient set; no memory is involved.
     let done = unsafe { libc::prctl(libc::PR_CAP_AMBIENT, what, capability, 0, 0) };

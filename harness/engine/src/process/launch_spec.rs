@@ -11,6 +11,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
 
 use super::isolation::Isolation;
+use crate::container::RootSpec;
 use crate::points::PointSpec;
 use crate::target::NodeCommand;
 
@@ -52,6 +53,8 @@ pub struct LaunchSpec {
     pub hosts: Option<PathBuf>,
     /// The file it sees as `/etc/resolv.conf`, if it can have its own.
     pub resolv: Option<PathBuf>,
+    /// Its root directory, if it has an image. Then `program` and `dir` are paths of the image.
+    pub root: Option<RootSpec>,
 }
 
 impl LaunchSpec {

@@ -18,7 +18,7 @@ use super::node_events::{Listener, NodeEventKind, NodeEvents};
 use super::output::{LogFile, LogLine, Tail, pump};
 use super::spawn::{Spawner, Supervisor};
 use super::state::{ExitHandler, NodeProcess};
-use super::{mark, tree};
+use super::{exec, mark, tree};
 use crate::machines::Remote;
 use crate::need::Unavailable;
 use crate::progress::lock;
@@ -42,6 +42,8 @@ struct Running {
     /// Whether it was paused.
     paused: bool,
     stderr: Tail,
+    /// What lets commands enter it, if it has an image.
+    entry: Option<std::fs::File>,
 }
 
 impl Running {
@@ -184,13 +186,21 @@ impl ProcessManager {
         };
         let marked = format!("{}-{node}", mark::ours());
         spec.env.push((mark::VARIABLE.to_owned(), marked.clone()));
+        let with_image = spec.root.is_some().then(|| spec.clone());
         let Supervisor { mut child, receiver } = self.spawner.spawn(spec, isolation)?;
         let mut state = NodeProcess::default();
-        if let Err(error) = state.receive_start(node, &receiver) {
-            receiver.request_kill();
-            wait_for_exit(&mut child)?;
-            return Err(error);
-        }
+        let entry = state.receive_start(node, &receiver).and_then(|()| {
+            let with_image = state.init.zip(with_image);
+            with_image.map(|(init, spec)| exec::announce(init, spec, logs)).transpose()
+        });
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error) => {
+                receiver.request_kill();
+                wait_for_exit(&mut child)?;
+                return Err(error);
+            }
+        };
         // Locked until the start is reported, because the node may end before that.
         let mut reporter = self.events.hold();
         let started = state.started;
@@ -203,6 +213,7 @@ impl ProcessManager {
             expected: Arc::default(),
             paused: false,
             stderr: Tail::default(),
+            entry,
         };
         let pid = running.pid();
         let pumps = self.pump(node, &mut child, logs, &running.stderr)?;

@@ -34,6 +34,7 @@ use super::event::{EventSender, LaunchError, SupervisorEvent};
 use super::isolation::{EXIT_UNAVAILABLE, Isolation};
 use super::launch_spec::LaunchRequest;
 use super::tree;
+use crate::container::cleaner;
 use crate::internal::tools::{Args, print_error};
 
 /// `danso internal supervisor SPEC SOCKET`, two descriptors; or `… supervisor try ISOLATION`.
@@ -85,6 +86,8 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
     let points = points.map(PointFiles::new).transpose();
     let points = points.map_err(LaunchError::at_step("prepare to record points"))?;
     let points = points.as_ref();
+    let held = spec.root.as_ref().map(cleaner::hold).transpose();
+    let _held = held.map_err(LaunchError::at_step("lock its folder"))?;
     let mut signals = Signals::block()?;
     if let Some(group) = spec.group {
         // Before any setting that a change of group would reset.

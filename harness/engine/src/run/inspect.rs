@@ -10,7 +10,7 @@ use danso_vocab::{NodeId, Note};
 
 use super::Controller;
 use crate::cluster::Cluster;
-use crate::collect::local_pattern;
+use crate::collect::{local_pattern, may_read};
 use crate::inspect::assertions::{Assertions, REMOTE_FILES};
 use crate::inspect::command::Shell;
 use crate::inspect::log_files::{self, EarlierContent};
@@ -176,6 +176,8 @@ fn local_logs(cluster: &Cluster) -> Vec<LocalLog> {
     for member in &cluster.members {
         for pattern in cluster.target.logs(member) {
             let files = log_files::find(&local_pattern(cluster, member, &pattern));
+            let allowed = |path: &PathBuf| may_read(cluster, member, path);
+            let files = files.map(|files| files.into_iter().filter(allowed).collect());
             logs.push((member.id, pattern, files));
         }
     }

@@ -119,19 +119,22 @@ impl Controller {
     async fn start(&self) -> Result<Duration, String> {
         let since = Instant::now();
         let target = &self.setup.target;
-        for stage in target.stages(&self.cluster.nodes()) {
+        let stages = target.stages(&self.cluster.nodes());
+        for (position, stage) in stages.iter().enumerate() {
+            self.cluster.run_jobs(position).await?;
             let mut elsewhere = Vec::new();
-            for node in &stage {
+            for node in stage {
                 if !self.cluster.start(*node)? {
                     elsewhere.push(*node);
                 }
             }
-            self.cluster.started(&stage).await?;
+            self.cluster.started(stage).await?;
             // For nodes without processes started by danso, no other component records this.
             for node in elsewhere {
                 self.note(Note::new(note::NODE_UP, ()).nodes([node]));
             }
         }
+        self.cluster.run_jobs(stages.len()).await?;
         let took = since.elapsed();
         tracing::info!(after = ?took, "all nodes serve");
         self.set_up.store(true, Ordering::Relaxed);

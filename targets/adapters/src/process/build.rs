@@ -10,7 +10,8 @@ use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
-use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, requires, versions};
+use super::image::ImageSpec;
+use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, versions};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
@@ -111,6 +112,12 @@ fn describe(
         stop: table.stop.clone(),
         restart: table.restart,
         restart_delay: table.restart_delay,
+        image: table.image.clone(),
+        args: table.args.clone(),
+        volumes: table.volumes.clone(),
+        mounts: table.mounts.clone(),
+        tmpfs: table.tmpfs.clone(),
+        healthcheck: table.healthcheck.clone(),
         ..RoleConfig::default()
     };
     // An error in a common setting is reported at its own place, not at the first role's.
@@ -127,6 +134,24 @@ fn describe(
             })
             .collect::<Result<_, _>>()?,
     };
+    let (levels, job_levels) = order::levels(&table)?;
+    let job = |(i, stage): (usize, usize)| {
+        let job = table.job[i].clone();
+        let role = RoleConfig {
+            image: Some(job.image),
+            command: job.command,
+            args: job.args,
+            env: job.env,
+            workdir: job.workdir,
+            user: job.user,
+            mounts: job.mounts,
+            tmpfs: job.tmpfs,
+            ..RoleConfig::default()
+        };
+        let spec = recipe(&role, &RoleConfig::default(), stop, settings, &known);
+        Ok((job.name, stage, spec.map_err(|m| m.at(&i.to_string()).at("job"))?))
+    };
+    let jobs = job_levels.into_iter().map(job).collect::<Result<_, ConfigError>>()?;
     let commands = |list: &[String], at: &str| -> Result<Vec<Template>, ConfigError> {
         let read =
             |(i, text): (usize, &String)| template(text, &i.to_string()).map_err(|m| m.at(at));
@@ -156,6 +181,8 @@ fn describe(
         versions: Vec::new(),
         ports,
         order: table.start,
+        levels,
+        jobs,
         has_roles: !table.role.is_empty(),
         setup: commands(table.setup.as_slice(), "setup")?,
         teardown: commands(table.teardown.as_slice(), "teardown")?,
@@ -190,10 +217,19 @@ fn recipe(
     let template =
         |text: &str, at: &str| Template::new(text, known).map_err(|e| ConfigError::new(e).at(at));
     let or = |own: &Option<String>, all: &Option<String>| own.clone().or_else(|| all.clone());
-    let command = role.command.as_ref().or(common.command.as_ref());
-    let command = command.filter(|words| !words.is_empty()).ok_or_else(|| {
-        ConfigError::new("command is missing: the program to run as a node, and its arguments")
-    })?;
+    let image = ImageSpec::new(role, common, &dir, known)?;
+    let command = role.command.as_ref().or(common.command.as_ref()).map_or(&[][..], Vec::as_slice);
+    if command.is_empty() && image.is_none() {
+        let why = "command is missing: the program to run as a node, and its arguments";
+        return Err(ConfigError::new(why));
+    }
+    let host_names: Vec<_> = role.hostname.iter().chain(&role.aliases).cloned().collect();
+    if let Some(name) = host_names.iter().find(|name| !order::is_name(name)) {
+        let key = if role.hostname.as_ref() == Some(name) { "hostname" } else { "aliases" };
+        let why =
+            format!("invalid host name `{name}`: use up to 64 letters, digits, `-`, `_` and `.`");
+        return Err(ConfigError::new(why).at(key));
+    }
     let mut env = common.env.clone();
     env.extend(role.env.clone());
     let mut files = common.files.clone();
@@ -222,6 +258,8 @@ fn recipe(
     let restarts = role.restart.or(common.restart) == Some(Restart::Always);
     let restart_delay = role.restart_delay.or(common.restart_delay).map_or(RESTART_DELAY, |t| t.0);
     Ok(RoleSpec {
+        image: image.map(Arc::new),
+        host_names,
         restart_delay: restarts.then_some(restart_delay),
         command: command
             .iter()

@@ -82,7 +82,7 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [[{ "name": "store", "nodes": 3 }]]))]
     pub(super) role: Vec<RoleConfig>,
-    /// The program of each node and its arguments; required unless every role has one. A program
+    /// The program of each node and its arguments; required unless every role has one or an image. A program
     /// with a slash is relative to the test file, and no shell is involved.
     #[schemars(extend("examples" = [["./server", "--listen={addr}", "--data={data}"]]))]
     pub(super) command: Option<Vec<String>>,
@@ -109,6 +109,36 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["{data}/*.log"]]))]
     pub(super) logs: Vec<String>,
+    /// The container image in which the program runs: an archive of `docker save` or an OCI layout,
+    /// relative to the test file, or a name that `docker` or `podman` knows.
+    #[schemars(extend("examples" = ["store.tar"]))]
+    pub(super) image: Option<String>,
+    /// The arguments of the entry point of the image, in place of its `CMD`.
+    #[schemars(extend("examples" = [["--port", "{port}"]]))]
+    pub(super) args: Option<Vec<String>>,
+    /// Paths in the image, and the folders of `{data}` that are mounted there. The `VOLUME`s of the
+    /// image are added.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "/var/lib/store": "store" }]))]
+    pub(super) volumes: BTreeMap<String, String>,
+    /// Paths in the image, and the files or folders beside the test file that appear there. Changes
+    /// do not reach the originals.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "/etc/store.conf": "store.conf" }]))]
+    pub(super) mounts: BTreeMap<String, String>,
+    /// Paths in the image that are empty at every start.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["/run"]]))]
+    pub(super) tmpfs: Vec<String>,
+    /// The program and arguments that succeed inside a node when it serves, in place of the
+    /// `HEALTHCHECK` of the image; `[]` for none. `ready` takes precedence.
+    #[schemars(extend("examples" = [["pg_isready"]]))]
+    pub(super) healthcheck: Option<Vec<String>>,
+    /// Programs of images that run once while the nodes start, and must exit with 0. Each is a
+    /// table `[[target.job]]`.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[{ "name": "migrate", "image": "app.tar" }]]))]
+    pub(super) job: Vec<JobConfig>,
     /// The name of the version with which nodes begin, for the report and for `upgrade`.
     #[schemars(extend("default" = "first", "examples" = ["1.4"]))]
     pub(super) version: Option<String>,
@@ -146,6 +176,9 @@ pub(super) struct UpgradeConfig {
     /// The role whose nodes can run it. The default is all nodes.
     #[schemars(extend("examples" = ["store"]))]
     pub(super) role: Option<String>,
+    /// The image that replaces `image`.
+    #[schemars(extend("examples" = ["store-1.5.tar"]))]
+    pub(super) image: Option<String>,
     /// The program that replaces the first word of `command`.
     #[schemars(extend("examples" = ["./server-1.5"]))]
     pub(super) program: Option<String>,
@@ -228,6 +261,85 @@ pub(super) struct RoleConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["{data}/*.log"]]))]
     pub(super) logs: Vec<String>,
+    /// The container image in which these nodes run: an archive of `docker save` or an OCI layout,
+    /// relative to the test file, or a name that `docker` or `podman` knows.
+    #[schemars(extend("examples" = ["store.tar"]))]
+    pub(super) image: Option<String>,
+    /// The arguments of the entry point of the image, in place of its `CMD`.
+    #[schemars(extend("examples" = [["--port", "{port}"]]))]
+    pub(super) args: Option<Vec<String>>,
+    /// Paths in the image, and the folders of `{data}` that are mounted there. The `VOLUME`s of the
+    /// image are added.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "/var/lib/store": "store" }]))]
+    pub(super) volumes: BTreeMap<String, String>,
+    /// Paths in the image, and the files or folders beside the test file that appear there. Changes
+    /// do not reach the originals.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "/etc/store.conf": "store.conf" }]))]
+    pub(super) mounts: BTreeMap<String, String>,
+    /// Paths in the image that are empty at every start.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["/run"]]))]
+    pub(super) tmpfs: Vec<String>,
+    /// The program and arguments that succeed inside a node when it serves, in place of the
+    /// `HEALTHCHECK` of the image; `[]` for none. `ready` takes precedence.
+    #[schemars(extend("examples" = [["pg_isready"]]))]
+    pub(super) healthcheck: Option<Vec<String>>,
+    /// A further host name of these nodes. With an image, it is their own.
+    #[schemars(extend("examples" = ["store.internal"]))]
+    pub(super) hostname: Option<String>,
+    /// Further host names of these nodes.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["database"]]))]
+    pub(super) aliases: Vec<String>,
+    /// The roles that must be ready, and the jobs that must have ended, before the first start of
+    /// these nodes.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["store"]]))]
+    pub(super) depends_on: Vec<String>,
+}
+
+/// A program of an image that runs once. It is not a node, and no fault affects it.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Job")]
+pub(super) struct JobConfig {
+    /// Its name, as in `depends-on`. Its output is in `jobs/NAME` of the run folder.
+    #[schemars(extend("examples" = ["migrate"]))]
+    pub(super) name: String,
+    /// Its image.
+    #[schemars(extend("examples" = ["app.tar"]))]
+    pub(super) image: String,
+    /// The program and its arguments, in place of those of the image. Placeholders are those of
+    /// `setup`.
+    #[schemars(extend("examples" = [["migrate", "--host={store:1.ip}"]]))]
+    pub(super) command: Option<Vec<String>>,
+    /// The arguments of the entry point of the image, in place of its `CMD`.
+    #[schemars(extend("examples" = [["up"]]))]
+    pub(super) args: Option<Vec<String>>,
+    /// Variables to add to the environment of the image.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "DATABASE": "store" }]))]
+    pub(super) env: BTreeMap<String, Text>,
+    /// Its working directory in the image.
+    #[schemars(extend("examples" = ["/app"]))]
+    pub(super) workdir: Option<String>,
+    /// The user of the image that runs it.
+    #[schemars(extend("examples" = ["app"]))]
+    pub(super) user: Option<String>,
+    /// Paths in the image, and the files or folders beside the test file that appear there.
+    #[serde(default)]
+    #[schemars(extend("examples" = [{ "/migrations": "sql" }]))]
+    pub(super) mounts: BTreeMap<String, String>,
+    /// Paths in the image that are empty.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["/run"]]))]
+    pub(super) tmpfs: Vec<String>,
+    /// The roles that must be ready, and the jobs that must have ended, before it starts.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["store"]]))]
+    pub(super) depends_on: Vec<String>,
 }
 
 /// The order in which nodes are started.

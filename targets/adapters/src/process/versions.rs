@@ -53,6 +53,10 @@ pub(super) fn build(
                     let why = "an earlier upgrade gives these nodes this version: rename one";
                     return Err(ConfigError::new(why).at("version"));
                 }
+                if upgrade.image.is_some() && first.recipes[role].image.is_none() {
+                    let why = "only nodes that begin with an image can be upgraded to one";
+                    return Err(ConfigError::new(why).at("image"));
+                }
                 target.recipes[role] = recipe(&upgraded(&roles[role], command, upgrade)?)?;
                 nodes.extend(of_role);
             }
@@ -98,11 +102,16 @@ fn upgraded(
     common: Option<&Vec<String>>,
     upgrade: &UpgradeConfig,
 ) -> Result<RoleConfig, ConfigError> {
-    let UpgradeConfig { program, command, env, files, ready, .. } = upgrade;
+    let UpgradeConfig { image, program, command, env, files, ready, .. } = upgrade;
     if program.is_some() && command.is_some() {
         return Err(ConfigError::new("give either `program` or `command`").at("program"));
     }
-    if program.is_none() && command.is_none() && env.is_empty() && files.is_empty() {
+    if image.is_none()
+        && program.is_none()
+        && command.is_none()
+        && env.is_empty()
+        && files.is_empty()
+    {
         return Err(ConfigError::new(
             "this upgrade changes nothing: give it `program`, `command`, `env` or `files`",
         ));
@@ -112,6 +121,7 @@ fn upgraded(
     if let (Some(program), Some([first, ..])) = (program, role.command.as_deref_mut()) {
         first.clone_from(program);
     }
+    role.image = image.clone().or(role.image);
     role.env.extend(env.clone());
     role.files.extend(files.clone());
     role.ready = ready.clone().or(role.ready);

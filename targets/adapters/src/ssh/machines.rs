@@ -15,8 +15,9 @@ use nix::unistd::Pid;
 
 use super::login::Login;
 use super::parallel;
-use super::script::{self, RunMarker, quote};
+use super::script::{self, RunMarker};
 use super::session::Session;
+use crate::names::quote;
 
 /// How long the copy of one file may take.
 const COPY_TIMEOUT: Duration = Duration::from_secs(60);

@@ -6,6 +6,8 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use crate::names::quote;
+
 use danso_engine::remote::{RemoteAction, RemoteHelper};
 use danso_engine::target::NodeCommand;
 
@@ -410,11 +412,6 @@ exit $s"#
 /// Makes a shell read the whole script before it executes any of it, and nothing of what follows.
 fn whole(script: &str) -> String {
     format!("main() {{\n{script}\n}}\nmain; exit\n")
-}
-
-/// Quotes one word for a shell.
-pub(super) fn quote(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

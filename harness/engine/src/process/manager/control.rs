@@ -66,7 +66,8 @@ impl ProcessManager {
     }
 
     /// Sends this signal to all processes of `node` and kills them after `grace`. Returns the exit
-    /// status of the main process; `None` if the node was not running.
+    /// status of the main process; `None` if the node was not running. In a node with an image only
+    /// the main process gets the signal, as in Docker.
     ///
     /// # Errors
     /// As [`ProcessManager::kill`].
@@ -76,9 +77,9 @@ impl ProcessManager {
         signal: Signal,
         grace: Duration,
     ) -> io::Result<Option<(Pid, ExitStatus)>> {
-        let Some((pid, processes)) = self.running(node, |r| {
+        let Some((pid, processes, has_image)) = self.running(node, |r| {
             *lock(&r.expected) = true;
-            (r.pid(), r.processes())
+            (r.pid(), r.processes(), r.entry.is_some())
         }) else {
             return Ok(None);
         };
@@ -86,7 +87,10 @@ impl ProcessManager {
         self.act_remotely(node, RemoteAction::Resume).await?;
         self.is_paused(node, false);
         let pid = act_remotely.first().copied().unwrap_or(pid);
-        for process in processes.iter().filter(|_| self.remote.is_none()) {
+        let only_main = has_image && processes.contains(&pid);
+        for process in
+            processes.iter().filter(|it| self.remote.is_none() && (!only_main || **it == pid))
+        {
             tree::signal(*process, signal)?;
         }
         for process in &processes {
@@ -109,7 +113,11 @@ impl ProcessManager {
     }
 
     /// Waits until no process of `node` is left. Returns how its main process ended.
-    async fn ended(&self, node: NodeId, limit: Duration) -> io::Result<Option<ExitStatus>> {
+    pub(crate) async fn ended(
+        &self,
+        node: NodeId,
+        limit: Duration,
+    ) -> io::Result<Option<ExitStatus>> {
         let Some(mut gone) = lock(&self.running).get(&node).map(|r| r.gone.clone()) else {
             return Ok(None);
         };

@@ -20,10 +20,12 @@ use super::intercept::{Interceptor, PointFiles};
 use crate::clock::exec::ExecFollower;
 use crate::clock::launch::Launch;
 use crate::clock::{self, PatchError};
+use crate::container::root;
+use crate::container::user::User;
 use crate::points;
-use crate::process::caps;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::{LaunchSpec, LimitedResource};
+use crate::process::{caps, exec};
 use crate::seccomp::{Filter, Listener, UNREPORTED, handover};
 
 /// The result of a launch.
@@ -163,8 +165,16 @@ fn exec_node(
     groups: Vec<(PathBuf, File)>,
     filtering: &Filtering,
 ) -> LaunchError {
-    if let Err(failure) = prepare(spec, parent, groups).and_then(|()| filtering.in_child()) {
-        return failure;
+    let prepared = prepare(spec, parent, groups);
+    let user = match prepared.and_then(|user| filtering.in_child().map(|()| user)) {
+        Ok(user) => user,
+        Err(failure) => return failure,
+    };
+    if let Some(user) = user {
+        let mut command = exec::command(&spec.program, spec, &user);
+        let error = command.args(&spec.args).stdin(Stdio::null()).exec();
+        let step = format!("{} of its image cannot be started", spec.program.display());
+        return LaunchError::at_step(step)(error);
     }
     let mut command = Command::new(&spec.program);
     command
@@ -180,16 +190,20 @@ fn exec_node(
     LaunchError::at_step(format!("{} cannot be started", spec.program.display()))(error)
 }
 
+/// Returns the user of its image, if it has an image.
 fn prepare(
     spec: &LaunchSpec,
     parent: Pid,
     groups: Vec<(PathBuf, File)>,
-) -> Result<(), LaunchError> {
+) -> Result<Option<User>, LaunchError> {
     // In its own session: a terminal's Ctrl-C is for the controller only.
     setsid().map_err(LaunchError::at_step("begin a session"))?;
     for (path, mut procs) in groups {
         procs.write_all(b"0").map_err(LaunchError::at_step(format!("enter {}", path.display())))?;
     }
+    // Before the limits, which could forbid its files.
+    let image_user = spec.root.as_ref().map(|root| root::enter(root, &spec.dir)).transpose();
+    let image_user = image_user.map_err(LaunchError::at_step("enter its image"))?;
     for limit in &spec.limits {
         let resource = match limit.resource {
             LimitedResource::Files => Resource::RLIMIT_NOFILE,
@@ -199,7 +213,10 @@ fn prepare(
         let (_, hard) = getrlimit(resource).map_err(LaunchError::at_step(step()))?;
         setrlimit(resource, limit.max.min(hard), hard).map_err(LaunchError::at_step(step()))?;
     }
-    if let Some(user) = spec.user {
+    if let Some(user) = &image_user {
+        caps::restrict().map_err(LaunchError::at_step("drop capabilities"))?;
+        user.assume().map_err(LaunchError::at_step("enter its image"))?;
+    } else if let Some(user) = spec.user {
         setgroups(&[]).map_err(LaunchError::at_step("leave all groups"))?;
         // Supervisor and node are already in the group by which the network identifies them.
         if spec.group.is_none() {
@@ -216,7 +233,7 @@ fn prepare(
         // The parent ended before the line above took effect.
         std::process::exit(1);
     }
-    Ok(())
+    Ok(image_user)
 }
 
 /// Opens the groups before any change that might forbid it.

@@ -1,0 +1,82 @@
+//! Nodes whose files are those of a container image. They have danso's supervisor and network like
+//! all others; only their root directory, user and capabilities differ.
+//!
+//! An image is not trusted. Every path that it can influence is resolved only after the root
+//! directory has changed, and before `/proc`, whose links lead outside, is mounted.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `root` | creates the root directory of a node, and enters it |
+//! | `mount` | detached mounts and overlays |
+//! | `system` | `/dev`, `/proc` and `/sys` |
+//! | `copy` | gives a new volume the files of the image |
+//! | `user` | the users of an image |
+//! | [`ids`] | gives an ordinary user a range of user and group IDs |
+//! | `cleaner` | removes the writable layers, however the run ends |
+
+pub(crate) mod cleaner;
+mod copy;
+pub mod ids;
+mod mount;
+pub(crate) mod root;
+mod system;
+pub(crate) mod user;
+
+use std::io;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::command::NodeCommand;
+
+/// The link in the folder of a node through which `danso internal exec` finds it.
+pub const EXEC_LINK: &str = "exec";
+/// The folder of the writable layers, in the folder of a node.
+const WRITABLE: &str = "root";
+
+/// The files and the identity of a node that runs from an image.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Container {
+    /// The unpacked layers, the top one first.
+    pub layers: Vec<PathBuf>,
+    /// `USER` or `USER:GROUP` of the image, as names or numbers; root if `None`.
+    pub user: Option<String>,
+    /// Its host name, if that is not the name of the node.
+    pub hostname: Option<String>,
+    /// Paths inside, and the folders of the data directory that are mounted there.
+    pub volumes: Vec<(PathBuf, String)>,
+    /// Paths inside, and the files or folders of the machine of which it has a copy there.
+    pub mounts: Vec<(PathBuf, PathBuf)>,
+    /// Paths inside that are empty at every start.
+    pub tmpfs: Vec<PathBuf>,
+}
+
+/// A program of an image that runs once, before some nodes start.
+#[derive(Clone, Debug)]
+pub struct Job {
+    /// Its name, which is also that of its folder.
+    pub name: String,
+    /// Its process.
+    pub command: NodeCommand,
+    /// Its files.
+    pub container: Container,
+}
+
+/// What a supervisor needs to create the root directory of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RootSpec {
+    pub(crate) container: Container,
+    /// The folder of the node.
+    pub(crate) folder: PathBuf,
+    /// Its data directory, which has the same path inside.
+    pub(crate) data: PathBuf,
+    /// Files and folders of the run that it can read: the paths inside and outside.
+    pub(crate) readable: Vec<(PathBuf, PathBuf)>,
+    /// Files of the run that it can write, at the same path inside.
+    pub(crate) writable: Vec<PathBuf>,
+}
+
+/// Names what an error is about, for use in `map_err`.
+fn about<E: Into<io::Error>>(what: impl std::fmt::Display) -> impl FnOnce(E) -> io::Error {
+    move |error| io::Error::other(format!("{what}: {}", error.into()))
+}

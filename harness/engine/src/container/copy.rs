@@ -1,0 +1,36 @@
+//! Copies files with their owners and modes.
+
+use std::fs::{self, Metadata};
+use std::io;
+use std::os::unix::fs::{MetadataExt, lchown, symlink};
+use std::path::Path;
+
+/// Gives `path` the owner and the mode of another file.
+pub(super) fn attributes(of: &Metadata, path: &Path) -> io::Result<()> {
+    lchown(path, Some(of.uid()), Some(of.gid()))?;
+    if of.is_symlink() { Ok(()) } else { fs::set_permissions(path, of.permissions()) }
+}
+
+/// Copies the folders, regular files and symbolic links in `from` to the empty folder `to`.
+pub(super) fn folder(from: &Path, to: &Path) -> io::Result<()> {
+    attributes(&from.metadata()?, to)?;
+    let mut todo = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = todo.pop() {
+        for entry in fs::read_dir(from)? {
+            let entry = entry?;
+            let (is, copy) = (entry.metadata()?, to.join(entry.file_name()));
+            if is.is_dir() {
+                fs::create_dir(&copy)?;
+                todo.push((entry.path(), copy.clone()));
+            } else if is.is_symlink() {
+                symlink(fs::read_link(entry.path())?, &copy)?;
+            } else if is.is_file() {
+                fs::copy(entry.path(), &copy)?;
+            } else {
+                continue;
+            }
+            attributes(&is, &copy)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,230 @@
+//! [`ImageSpec`]: the image of a role or a job, and the keys that go with it. The image is read only
+//! for a run, so that run folders open without it.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use danso_engine::container::Container;
+use danso_engine::network::Party;
+use danso_engine::shell;
+use danso_engine::target::{Member, NodeCommand};
+use danso_images::{Config, Image};
+use danso_vocab::NodeId;
+use nix::sys::signal::Signal;
+use tokio::net::TcpStream;
+
+use super::config::RoleConfig;
+use super::order::is_name;
+use crate::template::Template;
+use crate::{ConfigError, names};
+
+/// How long a health check may take.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause after a failed health check, each of which starts a program.
+const CHECK_INTERVAL: Duration = Duration::from_millis(150);
+/// How long a healthy node may listen on none of its ports before it counts as ready. Docker checks
+/// only every few seconds, so many checks do not notice a server that merely prepares its data.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// See the [module](self).
+pub(super) struct ImageSpec {
+    source: String,
+    /// The folder of the test file.
+    dir: PathBuf,
+    args: Option<Vec<Template>>,
+    healthcheck: Option<Vec<String>>,
+    /// Whether the test file names the signal that stops a node.
+    has_signal: bool,
+    /// What the test file adds to the image.
+    container: Container,
+    image: OnceLock<Image>,
+    /// Since when each node has been healthy without listening.
+    not_listening: Mutex<BTreeMap<NodeId, Instant>>,
+}
+
+impl ImageSpec {
+    /// The image of `role`, whose defaults are those of `common`.
+    ///
+    /// # Errors
+    /// If a key is invalid, or needs an image that the role does not have.
+    pub(super) fn new(
+        role: &RoleConfig,
+        common: &RoleConfig,
+        dir: &Path,
+        known: &dyn Fn(&str) -> Result<(), String>,
+    ) -> Result<Option<ImageSpec>, ConfigError> {
+        let Some(source) = role.image.clone().or_else(|| common.image.clone()) else {
+            let used = [
+                ("args", role.args.is_some()),
+                ("volumes", !role.volumes.is_empty()),
+                ("mounts", !role.mounts.is_empty()),
+                ("tmpfs", !role.tmpfs.is_empty()),
+                ("healthcheck", role.healthcheck.is_some()),
+            ];
+            return match used.iter().find(|(_, is_used)| *is_used) {
+                Some((key, _)) => Err(ConfigError::new(format!("`{key}` needs `image`")).at(key)),
+                None => Ok(None),
+            };
+        };
+        let mut container = Container {
+            user: role.user.clone().or_else(|| common.user.clone()),
+            hostname: role.hostname.clone(),
+            ..Container::default()
+        };
+        let inside = |path: &str, key: &str| {
+            let why = format!("invalid path `{path}`: write one of the image, such as /var/lib/db");
+            absolute(path).ok_or_else(|| ConfigError::new(why).at(key))
+        };
+        for (path, name) in common.volumes.iter().chain(&role.volumes).collect::<BTreeMap<_, _>>() {
+            if !is_name(name) {
+                let why = format!("invalid name `{name}` of a folder of {{data}}: write one word");
+                return Err(ConfigError::new(why).at(path).at("volumes"));
+            }
+            container.volumes.push((inside(path, "volumes")?, name.clone()));
+        }
+        for (path, ours) in common.mounts.iter().chain(&role.mounts).collect::<BTreeMap<_, _>>() {
+            container.mounts.push((inside(path, "mounts")?, dir.join(ours)));
+        }
+        for path in common.tmpfs.iter().chain(&role.tmpfs) {
+            container.tmpfs.push(inside(path, "tmpfs")?);
+        }
+        let args = role.args.as_ref().or(common.args.as_ref());
+        let args = args.map(|args| args.iter().map(|arg| Template::new(arg, known)).collect());
+        Ok(Some(ImageSpec {
+            source,
+            dir: dir.to_owned(),
+            args: args.transpose().map_err(|why: String| ConfigError::new(why).at("args"))?,
+            healthcheck: role.healthcheck.clone().or_else(|| common.healthcheck.clone()),
+            has_signal: role.stop.signal.is_some() || common.stop.signal.is_some(),
+            container,
+            image: OnceLock::new(),
+            not_listening: Mutex::default(),
+        }))
+    }
+
+    /// Checks that the image and the files to mount exist.
+    pub(super) fn fits(&self) -> Result<(), String> {
+        for (inside, ours) in &self.container.mounts {
+            let (inside, shown) = (inside.display(), ours.display());
+            ours.metadata().map_err(|error| format!("the mount {inside}: {shown}: {error}"))?;
+        }
+        danso_images::inspect(&self.source, &self.dir).map(drop).map_err(|e| e.to_string())
+    }
+
+    /// Unpacks the image, unless that is done.
+    pub(super) fn load(&self, progress: &dyn Fn(&str)) -> Result<(), String> {
+        if self.image.get().is_none() {
+            let image = danso_images::load(&self.source, &self.dir, progress);
+            let image = image.map_err(|error| error.to_string())?;
+            self.image.get_or_init(|| image);
+        }
+        Ok(())
+    }
+
+    fn image(&self) -> Result<&Image, String> {
+        self.image.get().ok_or_else(|| format!("the image {} is not loaded", self.source))
+    }
+
+    /// The process of the image, changed by the `command`, `env` and `workdir` of the test file.
+    pub(super) fn process(
+        &self,
+        mut words: Vec<String>,
+        env: Vec<(String, String)>,
+        dir: Option<String>,
+        fill: &dyn Fn(&Template) -> Result<String, String>,
+    ) -> Result<NodeCommand, String> {
+        let Config { entrypoint, cmd, env: own_env, working_dir, .. } = &self.image()?.config;
+        let is_replaced = !words.is_empty();
+        if !is_replaced {
+            words.clone_from(entrypoint);
+        }
+        match &self.args {
+            Some(args) => words.extend(args.iter().map(fill).collect::<Result<Vec<_>, _>>()?),
+            None if is_replaced => {}
+            None => words.extend(cmd.iter().cloned()),
+        }
+        if words.is_empty() {
+            return Err(format!("the image {} names no program: set `command`", self.source));
+        }
+        let dir = dir.or_else(|| working_dir.clone()).unwrap_or_default();
+        Ok(NodeCommand {
+            program: words.remove(0).into(),
+            args: words,
+            env: own_env.iter().cloned().chain(env).collect(),
+            dir: Some(Path::new("/").join(dir)),
+            user: None,
+        })
+    }
+
+    /// The files and the user of a node.
+    pub(super) fn container(&self) -> Result<Container, String> {
+        let Image { layers, config, .. } = self.image()?;
+        let mut container = Container { layers: layers.clone(), ..self.container.clone() };
+        container.user = container.user.or_else(|| config.user.clone());
+        for volume in &config.volumes {
+            let invalid = || format!("the image {} has the invalid volume `{volume}`", self.source);
+            let path = absolute(volume).ok_or_else(invalid)?;
+            let Container { volumes, mounts, tmpfs, .. } = &mut container;
+            let used = volumes.iter().map(|it| &it.0).chain(mounts.iter().map(|it| &it.0));
+            if used.chain(&*tmpfs).all(|other| *other != path) {
+                let mut name = path.to_string_lossy()[1..].replace('/', "-");
+                while volumes.iter().any(|(_, other)| *other == name) {
+                    name.push('-');
+                }
+                volumes.push((path, name));
+            }
+        }
+        Ok(container)
+    }
+
+    /// The `STOPSIGNAL` of the image, unless the test file names a signal.
+    pub(super) fn stop_signal(&self) -> Option<Signal> {
+        let name = self.image.get().filter(|_| !self.has_signal)?.config.stop_signal.as_ref()?;
+        match name.parse::<i32>() {
+            Ok(number) => Signal::try_from(number).ok(),
+            Err(_) => format!("SIG{}", name.to_uppercase().trim_start_matches("SIG")).parse().ok(),
+        }
+    }
+
+    /// Runs the health check once inside `node`, which has these ports, if there is one.
+    pub(super) async fn is_healthy(&self, node: &Member, ports: &[u16]) -> Result<(), String> {
+        let config = &self.image()?.config;
+        let check = self.healthcheck.as_ref().unwrap_or(&config.healthcheck);
+        if check.is_empty() {
+            return Ok(());
+        }
+        let words: Vec<_> = check.iter().map(|word| names::quote(word)).collect();
+        let prefix = format!("exec {} ", names::exec(node));
+        let checked =
+            shell::run(&(prefix.clone() + &words.join(" ")), &[], None, CHECK_TIMEOUT).await;
+        let mut listens = false;
+        for port in ports.iter().chain(&config.ports).filter(|_| checked.is_ok()) {
+            let connect = TcpStream::connect(node.reached_from(Party::Control, *port));
+            listens =
+                listens || matches!(tokio::time::timeout(CHECK_INTERVAL, connect).await, Ok(Ok(_)));
+        }
+        let result = {
+            let mut waiting = self.not_listening.lock().unwrap_or_else(PoisonError::into_inner);
+            let since = waiting.remove(&node.id).unwrap_or_else(Instant::now);
+            match checked {
+                Ok(_) if listens || since.elapsed() >= LISTEN_TIMEOUT => return Ok(()),
+                Ok(_) => {
+                    waiting.insert(node.id, since);
+                    Err("it is healthy, but does not listen yet".to_owned())
+                }
+                Err(why) => Err(format!("its health check {}", why.replace(&prefix, ""))),
+            }
+        };
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        result
+    }
+}
+
+/// An absolute path other than `/`, without `..`, in its shortest form.
+fn absolute(path: &str) -> Option<PathBuf> {
+    let path: PathBuf = Path::new(path).components().collect();
+    let is_plain = path.components().all(|part| part != Component::ParentDir);
+    (path.is_absolute() && is_plain && path.parent().is_some()).then_some(path)
+}
