@@ -4,6 +4,7 @@
 //! | module | content |
 //! | --- | --- |
 //! | [`KINDS`] | kinds of targets a test file can describe: `[target]` |
+//! | [`compose`] | Compose files, translated into the kind `process` |
 //! | [`client`] | client protocols: `[client]` |
 //! | [`check`] | commands and queries that run after healing: `[[check]]` |
 //! | [`actions`] | administrative actions: `[actions]` |
@@ -23,6 +24,7 @@ pub mod actions;
 pub mod check;
 pub mod client;
 mod cluster_view;
+pub mod compose;
 mod config;
 mod connect;
 mod external;
@@ -107,7 +109,7 @@ fn split_settings(settings: &Settings) -> (PathBuf, Value) {
 
 /// All kinds.
 pub const KINDS: &[TargetKind] =
-    &[process::KIND, external::KIND, ssh::KIND, kubernetes::KIND, maelstrom::KIND];
+    &[process::KIND, compose::KIND, external::KIND, ssh::KIND, kubernetes::KIND, maelstrom::KIND];
 
 /// The kind of this name.
 pub fn find(name: &str) -> Option<&'static TargetKind> {

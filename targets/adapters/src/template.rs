@@ -1,7 +1,8 @@
 //! [`Template`]: text with names in braces, which are filled in later.
 //!
 //! `{key}` is a name, `{key|base64|json}` one with filters. A brace begins a name only if a letter
-//! follows it and no `$` precedes it, so JSON and `${shell}` are unchanged.
+//! follows it and no `$` precedes it, so JSON and `${shell}` are unchanged. `{open-brace}` is a brace
+//! that begins no name.
 //!
 //! No template crate is used, because templates are JSON, shell and configuration files whose own
 //! braces must not need escaping.
@@ -50,6 +51,9 @@ const FILTERS: &[(&str, Filter)] = &[
     ("raw", Filter::Raw),
 ];
 
+/// The name that stands for `{`.
+const OPEN_BRACE: &str = "open-brace";
+
 /// The maximum number of filters of a placeholder. Each `json` can double the length of a value.
 const MAX_FILTERS: usize = 8;
 
@@ -74,6 +78,10 @@ impl Template {
                 None => {
                     plain.push('{');
                     rest = &from[1..];
+                }
+                Some(OPEN_BRACE) => {
+                    plain.push('{');
+                    rest = &from[OPEN_BRACE.len() + 2..];
                 }
                 Some(inner) => {
                     let mut words = inner.split('|');
@@ -140,6 +148,19 @@ pub(crate) fn name(text: &str) -> Option<&str> {
         .then_some(inner)
 }
 
+/// The template that has no names and is filled in as this text.
+pub(crate) fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for (at, c) in text.char_indices() {
+        if c == '{' && !escaped.ends_with('$') && name(&text[at..]).is_some() {
+            escaped.extend(["{", OPEN_BRACE, "}"]);
+        } else {
+            escaped.push(c);
+        }
+    }
+    escaped
+}
+
 fn filter(word: &str) -> Result<Filter, String> {
     FILTERS.iter().find(|(name, _)| *name == word).map(|(_, filter)| *filter).ok_or_else(|| {
         let known: Vec<_> = FILTERS.iter().map(|(name, _)| *name).collect();
@@ -185,6 +206,13 @@ mod tests {
                 _ => "10.0.0.1".into(),
             })
         })
+    }
+
+    #[test]
+    fn an_escaped_text_is_unchanged() {
+        for text in ["{key}", "{{key}}", "${key}{a|b}", "{open-brace}", "{a{b}ä{", "$${x} {}"] {
+            assert_eq!(filled(&escape(text)).unwrap(), text);
+        }
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! `danso new`: writes working files for the user to edit.
 
+mod compose;
+
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -64,6 +66,11 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
         )));
     }
     match (template, from) {
+        (Template::Target, Some(file)) if compose::is_compose_file(file) => {
+            let (path, text) = (format!("{name}.toml"), compose::test_file(name, file)?);
+            write_all(&[NewFile::new(path.as_str(), text, "a test of the services")])?;
+            println!("next: write your requests in [client.ops]; danso plan {path}");
+        }
         (Template::Target, Some(system)) => copy(system, name)?,
         (Template::Target, None) => {
             let file = format!("{name}.toml");

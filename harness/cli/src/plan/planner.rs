@@ -146,7 +146,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     };
     let ResolvedTest { target, nodes: count, options, workload, mut params, network } = resolved;
     if is_saga {
-        saga::validate_roles(spec)?;
+        saga::validate_roles(spec, &options)?;
     }
     if is_custom(workload, own) {
         params = custom::resolve_model(spec, params)?;

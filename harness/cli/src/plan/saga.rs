@@ -11,8 +11,8 @@ use danso_engine::run::{CLOSING_TIMEOUT, Generators};
 use danso_vocab::{Params, Plan, Value};
 use danso_workloads::saga::{Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
 
-/// The kind of target whose nodes all run on this machine.
-const LOCAL_KIND: &str = "process";
+/// The kinds of targets whose nodes all run on this machine.
+const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
 /// The kinds of targets that run before the test, and keep their data.
 const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
 /// The kind of fault that changes clocks.
@@ -26,7 +26,8 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
     let mut params = plan.workload.params.clone();
     if plan.workload.name == NAME {
         let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
-        let is_shared = plan.target.name == LOCAL_KIND && faults.all(|f| f.kind != CLOCK_FAULT);
+        let is_shared =
+            LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
     }

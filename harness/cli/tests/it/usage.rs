@@ -201,6 +201,7 @@ fn errors_name_the_option_that_was_typed() {
 fn kinds_of_targets_need_a_test_file() {
     for (kind, page) in [
         ("process", "testing-your-system"),
+        ("compose", "compose"),
         ("ssh", "ssh"),
         ("kubernetes", "kubernetes"),
         ("maelstrom", "maelstrom"),

@@ -39,6 +39,7 @@ pub(super) fn resolve(
     };
     let built = (kind.build)(&options, spec.nodes);
     let built = built.map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
+    danso_adapters::compose::record_roles(kind, &built, &mut options);
     // Clients in a network of danso's own could not reach it.
     if kind.network == "none" && !["auto", "none"].contains(&spec.network.as_str()) {
         let about = ErrorSubject::Setting(vec!["network".to_owned()]);

@@ -64,9 +64,12 @@ pub(super) fn complete(spec: &Spec) -> anyhow::Result<Spec> {
 ///
 /// # Errors
 /// If `effects` or `state` of a service would go to a role that does not exist.
-pub(super) fn validate_roles(spec: &Spec) -> anyhow::Result<()> {
+pub(super) fn validate_roles(
+    spec: &Spec,
+    options: &danso_adapters::Settings,
+) -> anyhow::Result<()> {
     for call in saga::service_reads(&spec.params).map_err(|error| spec.blame_params(&error))? {
-        let checked = danso_adapters::client::check_role(&spec.options, &call);
+        let checked = danso_adapters::client::check_role(options, &call);
         checked.map_err(|error| spec.blame(Some(ErrorSubject::Setting(error.at)), &error.why))?;
     }
     Ok(())

@@ -7,7 +7,7 @@ use super::values::values;
 use super::{Spec, setting};
 
 /// The kinds of targets that can have actions.
-const KINDS: [&str; 3] = ["process", "ssh", "external"];
+const KINDS: [&str; 4] = ["process", "compose", "ssh", "external"];
 
 impl Spec {
     /// Applies the tables `[actions.NAME]`.

@@ -1,0 +1,97 @@
+//! Obtains the normalized form of a Compose file from Compose, and the settings of images.
+//!
+//! A hunt builds its target for every plan, so both are kept for the lifetime of the process.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
+
+use super::project::Project;
+use crate::{ConfigError, program};
+
+/// The project that these files describe together. They are relative to `dir`.
+///
+/// # Errors
+/// If a file is missing or invalid, or Compose is not installed.
+pub(super) fn project(
+    files: &[String],
+    profiles: &[String],
+    dir: &Path,
+) -> Result<Project, ConfigError> {
+    let read = || {
+        let mut contents = Vec::new();
+        for file in files {
+            let wrong = |error: std::io::Error| format!("{}: {error}", dir.join(file).display());
+            let path = std::path::absolute(dir.join(file)).map_err(wrong)?;
+            let text = std::fs::read_to_string(&path).map_err(wrong)?;
+            contents.push((path, text));
+        }
+        let (first, text) = contents.first().ok_or("the list is empty: name a Compose file")?;
+        let folder = first.parent().unwrap_or(dir);
+        if files.len() > 1 || first.extension().is_none_or(|ending| ending != "json") {
+            return Project::parse(&normalized(&contents, profiles)?, folder);
+        }
+        if !profiles.is_empty() {
+            return Err("Compose has already applied the profiles to a .json file: remove \
+                        `profiles`, or name the YAML file"
+                .to_owned());
+        }
+        Project::parse(text, folder)
+    };
+    read().map_err(|why: String| ConfigError::new(why).at("file"))
+}
+
+/// The output of `docker compose config` for these files, each with its text.
+fn normalized(files: &[(PathBuf, String)], profiles: &[String]) -> Result<String, String> {
+    type Input = (Vec<(PathBuf, String)>, Vec<String>);
+    static KNOWN: Mutex<BTreeMap<Input, String>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let input = (files.to_vec(), profiles.to_vec());
+    if let Some(text) = known.get(&input) {
+        return Ok(text.clone());
+    }
+    let is_installed = |words: &&[&str]| program::exists(Path::new(words[0]), None).is_ok();
+    let programs: [&[&str]; 2] = [&["docker-compose"], &["docker", "compose"]];
+    let words = programs.into_iter().find(is_installed).ok_or(
+        "neither `docker-compose` nor `docker` is in $PATH: install Compose 2 or later, or name \
+         a .json file with the output of `docker compose config --format json`",
+    )?;
+    let mut command = Command::new(words[0]);
+    command.args(&words[1..]);
+    for (path, _) in files {
+        command.arg("--file").arg(path);
+    }
+    command.args(profiles.iter().map(|profile| format!("--profile={profile}")));
+    let shown = format!("`{} config --format json`", words.join(" "));
+    let output = command.args(["config", "--format", "json"]).stdin(Stdio::null()).output();
+    let output = output.map_err(|error| format!("{shown} cannot be started: {error}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let errors = errors.split_whitespace().collect::<Vec<_>>().join(" ");
+    if !output.status.success() {
+        return Err(format!("{shown} failed: {errors}"));
+    }
+    if !errors.is_empty() {
+        tracing::warn!("{shown}: {errors}");
+    }
+    let text = String::from_utf8(output.stdout).map_err(|error| format!("{shown}: {error}"))?;
+    known.insert(input, text.clone());
+    Ok(text)
+}
+
+/// The settings of an image.
+///
+/// # Errors
+/// If it is not available.
+pub(super) fn image(source: &str, dir: &Path) -> Result<danso_images::Config, String> {
+    type Source = (PathBuf, String);
+    static KNOWN: Mutex<BTreeMap<Source, danso_images::Config>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let key = (dir.to_owned(), source.to_owned());
+    if let Some(config) = known.get(&key) {
+        return Ok(config.clone());
+    }
+    let config = danso_images::inspect(source, dir).map_err(|error| error.to_string())?;
+    known.insert(key, config.clone());
+    Ok(config)
+}

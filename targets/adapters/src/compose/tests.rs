@@ -1,0 +1,244 @@
+//! Tests of the translation, which need neither Compose nor images.
+
+use serde_json::json;
+
+use super::*;
+
+/// Translates a project with these keys in `[target]`. The image `server` exposes a port, and
+/// `checked` also has a health check.
+fn translated(project: &Json, mut target: Json) -> Result<Translation, ConfigError> {
+    target["file"] = "compose.json".into();
+    let settings = json::from_str(&target.to_string()).unwrap().map().unwrap().clone();
+    let (table, common) = config::split(&settings)?;
+    let project = Project::parse(&project.to_string(), Path::new(env!("CARGO_MANIFEST_DIR")))?;
+    let inspect = |image: &str| {
+        let server = danso_images::Config { ports: vec![80], ..Default::default() };
+        match image {
+            "server" => Ok(server),
+            "checked" => Ok(danso_images::Config { healthcheck: vec!["true".into()], ..server }),
+            _ => Ok(danso_images::Config::default()),
+        }
+    };
+    translation(&project, &table, &common, &inspect)
+}
+
+/// The role for a single service `web` with these changes.
+fn changed(service: Json, own: Json) -> Result<Json, ConfigError> {
+    let project = json!({ "name": "shop", "services": { "web": service } });
+    let mut all = translated(&project, json!({ "services": { "web": own } }))?;
+    Ok(all.roles.remove(0).into())
+}
+
+fn role(service: Json) -> Json {
+    changed(service, json!({})).unwrap()
+}
+
+fn source(name: &str) -> String {
+    format!("{}/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[test]
+fn a_service_becomes_a_role() {
+    let web = role(json!({
+        "build": { "context": "." },
+        "command": ["serve"],
+        "entrypoint": null,
+        "environment": { "A": "1", "EMPTY": "", "UNSET": null },
+        "working_dir": "/app",
+        "user": "1:2",
+        "hostname": "front",
+        "container_name": "shop",
+        "networks": { "default": { "aliases": ["www", "web"] }, "back": null },
+        "ports": [{ "target": 80, "published": "8080" }, { "target": 53, "protocol": "udp" }],
+        "expose": ["80", "81-82/tcp", "83/udp"],
+        "deploy": { "replicas": 2, "placement": {}, "resources": { "limits": { "cpus": 0.5 } } },
+        "restart": "on-failure:3",
+        "stop_signal": "2",
+        "stop_grace_period": "1m30s",
+        "healthcheck": { "test": ["CMD-SHELL", "test $$A"], "start_period": "1.5s" },
+        "volumes": [
+            { "type": "bind", "source": "src", "target": "/app" },
+            { "type": "volume", "target": "/var/cache", "volume": {} },
+            { "type": "tmpfs", "target": "/scratch" },
+        ],
+        "tmpfs": ["/run:size=1m"],
+        "labels": { "a": "b" },
+        "privileged": false,
+        "x-note": 1,
+    }));
+    let wanted = json!({
+        "name": "web",
+        "nodes": 2,
+        "image": "shop-web",
+        "args": ["serve"],
+        "env": { "A": "1", "EMPTY": "" },
+        "workdir": "/app",
+        "user": "1:2",
+        "hostname": "front",
+        "aliases": ["shop", "www"],
+        "ports": [80, 81, 82],
+        "restart": "always",
+        "stop": { "signal": "SIGINT", "grace": "90000ms" },
+        "healthcheck": ["/bin/sh", "-c", "test $A"],
+        "ready-timeout": "91500ms",
+        "mounts": { "/app": source("src") },
+        "volumes": { "/var/cache": "volume-var-cache" },
+        "tmpfs": ["/run", "/scratch"],
+    });
+    assert_eq!(web, wanted);
+}
+
+#[test]
+fn an_entry_point_replaces_the_whole_command() {
+    let program = |service: Json, own: Json| {
+        let role = changed(service, own).unwrap();
+        json!([role["command"], role["args"]])
+    };
+    let both = || json!({ "entrypoint": ["e"], "command": ["c"] });
+    assert_eq!(program(json!({}), json!({})), json!([null, null]));
+    assert_eq!(program(json!({ "command": [] }), json!({})), json!([null, []]));
+    assert_eq!(program(json!({ "entrypoint": ["e"] }), json!({})), json!([["e"], null]));
+    assert_eq!(program(both(), json!({})), json!([["e", "c"], null]));
+    assert_eq!(program(both(), json!({ "args": ["{ip}"] })), json!([["e", "{ip}"], null]));
+    assert_eq!(program(both(), json!({ "command": ["x"] })), json!([["x"], null]));
+    assert_eq!(program(json!({}), json!({ "args": ["a"] })), json!([null, ["a"]]));
+    assert!(changed(json!({ "entrypoint": [] }), json!({})).is_err());
+}
+
+#[test]
+fn braces_and_dollars_reach_the_program_unchanged() {
+    let web = role(json!({ "command": ["awk '{print}' $${HOME} $$$$ {ip}"] }));
+    let template = crate::template::Template::new(web["args"][0].as_str().unwrap(), &|_| Ok(()));
+    let text = template.unwrap().fill(None, &|name| Err(name.to_owned()));
+    assert_eq!(text.unwrap(), "awk '{print}' ${HOME} $$ {ip}");
+}
+
+#[test]
+fn only_a_port_that_is_certain_is_probed() {
+    for (service, is_probed) in [
+        (json!({ "image": "server" }), true),
+        (json!({ "image": "server", "command": ["work"] }), false),
+        (json!({ "image": "server", "command": ["serve"], "expose": ["81"] }), true),
+        (json!({ "image": "server", "expose": ["80", "5005"] }), false),
+        (json!({ "image": "server", "healthcheck": { "disable": true } }), false),
+        (json!({ "image": "checked" }), false),
+        (json!({ "image": "plain" }), false),
+    ] {
+        assert_eq!(role(service.clone())["ready"] == "tcp {addr}", is_probed, "{service}");
+    }
+    assert_eq!(role(json!({ "image": "checked" }))["ports"], json!([80]));
+}
+
+#[test]
+fn an_awaited_service_is_a_job() {
+    let after = |condition: &str| json!({ "condition": condition });
+    let project = json!({ "services": {
+        "db": {},
+        "admin": { "privileged": true },
+        "migrate": { "image": "m", "restart": "always", "depends_on": { "db": after("service_healthy") } },
+        "seed": {},
+        "web": {
+            "links": ["db:database"],
+            "depends_on": {
+                "admin": after("service_started"),
+                "migrate": after("service_completed_successfully"),
+            },
+        },
+    } });
+    let services = json!({ "admin": { "nodes": 0 }, "seed": { "job": true } });
+    let Translation { roles, jobs } =
+        translated(&project, json!({ "services": services })).unwrap();
+    let migrate = json!({ "name": "migrate", "image": "m", "depends-on": ["db"] });
+    assert_eq!((Json::from(jobs[0].clone()), jobs.len(), roles.len()), (migrate, 2, 2));
+    assert_eq!(roles[0]["aliases"], json!(["database"]));
+    assert_eq!(roles[1]["depends-on"], json!(["migrate"]));
+    let error = ConfigError::new("x").at("env").at("1").at("role").at("target");
+    assert_eq!(at_service(error, &roles, &jobs).at, ["services", "web", "env"]);
+}
+
+#[test]
+fn the_test_file_takes_precedence() {
+    let service = json!({
+        "cap_add": ["NET_ADMIN"],
+        "environment": { "A": "1", "B": "2" },
+        "volumes": [{ "type": "bind", "source": "missing", "target": "/data" }],
+    });
+    let own = json!({
+        "ignore": ["cap_add"],
+        "image": "web.tar",
+        "nodes": 3,
+        "env": { "B": "{ip}" },
+        "volumes": { "/data": "data" },
+    });
+    let web = changed(service, own).unwrap();
+    assert_eq!(web["env"], json!({ "A": "1", "B": "{ip}" }));
+    assert_eq!(json!([web["image"], web["nodes"], web["mounts"]]), json!(["web.tar", 3, null]));
+    let project = json!({ "services": { "web": { "restart": "always" } } });
+    let roles = translated(&project, json!({ "restart": "no" })).unwrap().roles;
+    assert!(!roles[0].contains_key("restart"));
+}
+
+#[test]
+fn secrets_and_configs_are_mounted() {
+    let project = json!({
+        "services": { "web": { "secrets": [{ "source": "key" }], "configs": [{ "source": "ini" }] } },
+        "secrets": { "key": { "file": "Cargo.toml" } },
+        "configs": { "ini": { "file": source("Cargo.toml") } },
+    });
+    let wanted = json!({ "/run/secrets/key": source("Cargo.toml"), "/ini": source("Cargo.toml") });
+    assert_eq!(translated(&project, json!({})).unwrap().roles[0]["mounts"], wanted);
+}
+
+#[test]
+fn what_is_rejected_has_its_service_key_and_reason() {
+    let mount =
+        |kind: &str, source: &str| json!([{ "type": kind, "source": source, "target": "/x" }]);
+    let gpu = json!({ "resources": { "reservations": { "devices": [{}] } } });
+    for (web, key, reason) in [
+        (json!({ "privileged": true }), "privileged", "capabilities"),
+        (json!({ "network_mode": "host" }), "network_mode", "own address"),
+        (json!({ "new_key": 1 }), "new_key", "does not know"),
+        (json!({ "deploy": gpu }), "deploy.resources.reservations.devices", "no devices"),
+        (
+            json!({ "networks": { "a": { "ipv4_address": "x" } } }),
+            "networks.a.ipv4_address",
+            "assigns",
+        ),
+        (json!({ "networks": { "outer": null } }), "networks.outer", "external"),
+        (json!({ "volumes": mount("bind", "engine.sock") }), "volumes", "sockets"),
+        (json!({ "volumes": mount("bind", "missing") }), "volumes", "No such file"),
+        (json!({ "volumes": mount("volume", "data") }), "volumes", "`db` also uses"),
+        (json!({ "volumes": mount("volume", "own"), "scale": 2 }), "volumes", "all replicas"),
+        (json!({ "volumes": mount("volume", "outer") }), "volumes", "external"),
+        (json!({ "volumes": mount("image", "x") }), "volumes", "type `image`"),
+        (json!({ "secrets": [{ "source": "key" }] }), "secrets", "no `file`"),
+    ] {
+        let project = json!({
+            "services": { "db": { "volumes": mount("volume", "data") }, "web": web },
+            "volumes": { "outer": { "external": true } },
+            "networks": { "outer": { "external": true } },
+            "secrets": { "key": { "environment": "KEY" } },
+        });
+        let error = translated(&project, json!({})).unwrap_err().to_string();
+        assert!(error.starts_with(&format!("services.web: service `web`: `{key}` ")), "{error}");
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn mistakes_in_the_test_file_are_named() {
+    let project = json!({ "services": { "web": { "scale": 2 } } });
+    let sizes = |nodes: u16| json!({ "role": [{ "name": "web", "nodes": nodes }] });
+    assert!(translated(&project, sizes(2)).is_ok());
+    for (target, wanted) in [
+        (sizes(3), "role: the Compose file has other services"),
+        (json!({ "servces": {} }), "did you mean `services`?"),
+        (json!({ "services": { "wbe": {} } }), "services.wbe: "),
+        (json!({ "services": { "web": { "raedy": "" } } }), "did you mean `ready`?"),
+        (json!({ "services": { "web": { "nodes": 0 } } }), "no service that keeps running"),
+        (json!({ "services": { "web": { "job": true } } }), "a job runs once"),
+    ] {
+        let error = translated(&project, target).unwrap_err().to_string();
+        assert!(error.contains(wanted), "{error}");
+    }
+}

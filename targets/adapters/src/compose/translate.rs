@@ -1,0 +1,289 @@
+//! Translates services into the tables `[[target.role]]` and `[[target.job]]`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_vocab::time::parse_duration;
+use nix::sys::signal::Signal;
+use serde_json::{Value as Json, json};
+
+use super::config::Overrides;
+use super::keys::{self, unsupported};
+use super::project::{Healthcheck, Project, Service, is_awaited};
+use super::storage::{self, VolumeUsers};
+use crate::template::escape;
+use crate::{ConfigError, Settings};
+
+/// A table of settings.
+pub(super) type Table = serde_json::Map<String, Json>;
+
+/// Reads the settings of an image.
+pub(super) type Inspect<'a> = &'a dyn Fn(&str) -> Result<danso_images::Config, String>;
+
+/// How long a service may take to become ready, unless its health check allows more. Images of
+/// databases create their files at the first start.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Docker's defaults for a health check.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+const CHECK_RETRIES: u32 = 3;
+
+/// Keys for which `[target]` takes precedence over the Compose file.
+const COMMON_FIRST: [&str; 3] = ["restart", "restart-delay", "ready-timeout"];
+
+/// The services of a project, in alphabetical order.
+#[derive(Debug, Default)]
+pub(super) struct Translation {
+    pub(super) roles: Vec<Table>,
+    pub(super) jobs: Vec<Table>,
+}
+
+/// What the translation of each service reads.
+struct Context<'a> {
+    project: &'a Project,
+    services: &'a BTreeMap<String, Service>,
+    /// The keys of `[target]`.
+    common: &'a Settings,
+    inspect: Inspect<'a>,
+}
+
+/// # Errors
+/// If a service needs something that danso does not support: the service, the key and the reason.
+pub(super) fn services(
+    project: &Project,
+    overrides: &BTreeMap<String, Overrides>,
+    common: &Settings,
+    inspect: Inspect<'_>,
+) -> Result<Translation, ConfigError> {
+    let services = project.selected(overrides)?;
+    let context = Context { project, services: &services, common, inspect };
+    let (mut translation, mut users) = (Translation::default(), VolumeUsers::new());
+    let unchanged = Overrides::default();
+    let own = |name: &str| overrides.get(name).unwrap_or(&unchanged);
+    // All services are validated first, because reading an image can take long.
+    let mut tables = Vec::new();
+    for (name, service) in &services {
+        let table = context.container(name, service, &own(name).role, &mut users);
+        tables.push(table.map_err(|error| in_service(error, name))?);
+    }
+    for ((name, service), table) in services.iter().zip(tables) {
+        let own = own(name);
+        let (list, table) = if own.job.unwrap_or_else(|| is_awaited(name, &services)) {
+            (&mut translation.jobs, job(service, table, &own.role))
+        } else {
+            (&mut translation.roles, context.role(name, service, table, &own.role))
+        };
+        list.push(table.map_err(|error| in_service(error, name))?);
+    }
+    if translation.roles.is_empty() {
+        let why = "the Compose file has no service that keeps running: enable one";
+        return Err(ConfigError::new(why).at("file"));
+    }
+    Ok(translation)
+}
+
+/// Names the service in the text too, because the test file need not have a table for it.
+pub(super) fn in_service(error: ConfigError, name: &str) -> ConfigError {
+    let why = format!("service `{name}`: {}", error.why);
+    ConfigError { why, ..error }.at(name).at("services")
+}
+
+impl Context<'_> {
+    /// The keys that roles and jobs have in common.
+    fn container(
+        &self,
+        name: &str,
+        service: &Service,
+        own: &Table,
+        users: &mut VolumeUsers,
+    ) -> Result<Table, ConfigError> {
+        keys::validate(service, self.project)?;
+        let mut table = storage::translate((name, service), own, self.project, users)?;
+        put(&mut table, "name", name);
+        put(&mut table, "image", self.project.image(name, service));
+        table.extend(program(service, own)?);
+        let variables = service.environment.iter();
+        let env = variables
+            .filter_map(|(name, text)| Some((name.clone(), escape(text.as_ref()?).into())));
+        put(&mut table, "env", env.collect::<Table>());
+        put(&mut table, "workdir", service.working_dir.as_deref().map(escape));
+        put(&mut table, "user", service.user.clone());
+        let started = service.depends_on.keys().filter(|other| self.services.contains_key(*other));
+        put(&mut table, "depends-on", started.cloned().collect::<Vec<_>>());
+        Ok(table)
+    }
+
+    fn role(
+        &self,
+        name: &str,
+        service: &Service,
+        mut table: Table,
+        own: &Table,
+    ) -> Result<Table, ConfigError> {
+        put(&mut table, "nodes", service.replicas());
+        put(&mut table, "hostname", service.hostname.clone());
+        put(&mut table, "aliases", self.aliases(name, service));
+        put(&mut table, "ports", service.tcp_ports()?);
+        put(&mut table, "stop", stop(service)?);
+        table.extend(restart(service)?);
+        let check = service.healthcheck.as_ref();
+        if let Some(command) = check.map(check_command).transpose()?.flatten() {
+            table.insert("healthcheck".to_owned(), command.into());
+        }
+        let allowed = check.map(check_time).transpose()?.unwrap_or_default();
+        put(&mut table, "ready-timeout", milliseconds(allowed.max(READY_TIMEOUT)));
+        table.retain(|key, _| {
+            !COMMON_FIRST.contains(&key.as_str()) || !self.common.contains_key(key)
+        });
+        apply(own, &mut table);
+        self.complete_from_image(&mut table).map_err(|why| ConfigError::new(why).at("image"))?;
+        Ok(table)
+    }
+
+    /// The host names of a service besides its own.
+    fn aliases(&self, name: &str, service: &Service) -> Vec<String> {
+        let of_networks = service.networks.values().flatten().flat_map(|network| &network.aliases);
+        let links = self.services.values().flat_map(|other| &other.links);
+        let of_links = links.filter_map(|link| link.strip_prefix(name)?.strip_prefix(':'));
+        let all = service.container_name.iter().chain(of_networks).map(String::as_str);
+        let mut all: Vec<_> = all.chain(of_links).filter(|alias| *alias != name).collect();
+        all.sort_unstable();
+        all.dedup();
+        all.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Gives a role without ports those of its image, and one without a check a `tcp` probe, if it
+    /// is certain to listen on its port.
+    fn complete_from_image(&self, role: &mut Table) -> Result<(), String> {
+        let has = |key: &str| role.contains_key(key) || self.common.contains_key(key);
+        let (has_ports, has_probe) = (has("ports"), has("ready") || has("healthcheck"));
+        // Workers often run another program from the image of a server.
+        let runs_default = !has("command") && !has("args");
+        if has_ports && has_probe {
+            return Ok(());
+        }
+        let image = (self.inspect)(role["image"].as_str().ok_or("expected a string")?)?;
+        if !has_ports {
+            put(role, "ports", image.ports);
+        }
+        let has_one_port =
+            role.get("ports").and_then(Json::as_array).is_some_and(|all| all.len() == 1);
+        if !has_probe && image.healthcheck.is_empty() && has_one_port && (has_ports || runs_default)
+        {
+            put(role, "ready", "tcp {addr}");
+        }
+        Ok(())
+    }
+}
+
+fn job(service: &Service, mut table: Table, own: &Table) -> Result<Table, ConfigError> {
+    if service.replicas() > 1 {
+        return Err(ConfigError::new("a job runs once, but has replicas: write nodes = 1"));
+    }
+    // No other service uses them, so their content is not needed after the job.
+    table.remove("volumes");
+    apply(own, &mut table);
+    Ok(table)
+}
+
+/// Sets a key, unless the value is empty.
+fn put(table: &mut Table, key: &str, value: impl Into<Json>) {
+    let value = value.into();
+    if keys::is_set(&value) {
+        table.insert(key.to_owned(), value);
+    }
+}
+
+/// Applies the table of the test file, except for the keys that are translated together with those
+/// of the Compose file.
+fn apply(own: &Table, table: &mut Table) {
+    for (key, value) in own {
+        match (key.as_str(), table.get_mut(key), value) {
+            ("command" | "args" | "tmpfs", Some(_), Json::Array(_)) => {}
+            ("args", None, Json::Array(_)) => {}
+            (_, Some(Json::Object(entries)), Json::Object(more)) => entries.extend(more.clone()),
+            _ => drop(table.insert(key.clone(), value.clone())),
+        }
+    }
+}
+
+/// `command` or `args`. With an `entrypoint`, Compose does not use the image's `CMD` either.
+fn program(service: &Service, own: &Table) -> Result<Option<(String, Json)>, ConfigError> {
+    let escaped = |words: &Vec<String>| words.iter().map(|word| json!(escape(word))).collect();
+    let given = |key: &str| own.get(key).and_then(Json::as_array).cloned();
+    let (first, rest): (Option<Vec<Json>>, Option<Vec<Json>>) = match given("command") {
+        Some(command) => (Some(command), given("args")),
+        None => (
+            service.entrypoint.as_ref().map(escaped),
+            given("args").or_else(|| service.command.as_ref().map(escaped)),
+        ),
+    };
+    let Some(mut words) = first else {
+        return Ok(rest.map(|args| ("args".to_owned(), args.into())));
+    };
+    words.extend(rest.unwrap_or_default());
+    if words.is_empty() {
+        return Err(ConfigError::new("the entry point and the command are empty: add `command`"));
+    }
+    Ok(Some(("command".to_owned(), words.into())))
+}
+
+/// The program of a health check: empty if it is disabled, `None` if it is the image's.
+fn check_command(check: &Healthcheck) -> Result<Option<Vec<String>>, ConfigError> {
+    if check.disable {
+        return Ok(Some(Vec::new()));
+    }
+    let Some((form, words)) = check.test.split_first() else { return Ok(None) };
+    match form.as_str() {
+        "NONE" => Ok(Some(Vec::new())),
+        "CMD" => Ok(Some(words.to_vec())),
+        "CMD-SHELL" => Ok(Some(vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")])),
+        _ => Err(unsupported("healthcheck.test", "it must begin with CMD, CMD-SHELL or NONE")),
+    }
+}
+
+/// How long Docker waits before it calls a service unhealthy.
+fn check_time(check: &Healthcheck) -> Result<Duration, ConfigError> {
+    let start = duration("healthcheck.start_period", check.start_period.as_deref())?;
+    let interval = duration("healthcheck.interval", check.interval.as_deref())?;
+    let retries = check.retries.unwrap_or(CHECK_RETRIES);
+    let failing = interval.unwrap_or(CHECK_INTERVAL).saturating_mul(retries);
+    Ok(start.unwrap_or_default().saturating_add(failing))
+}
+
+/// `restart` and `restart-delay`.
+fn restart(service: &Service) -> Result<Table, ConfigError> {
+    let policy = service.deploy.restart_policy.as_ref();
+    let condition = policy.map(|policy| policy.condition.as_deref().unwrap_or("any"));
+    let mut table = Table::new();
+    match condition.or(service.restart.as_deref()).and_then(|word| word.split(':').next()) {
+        None | Some("no" | "none") => {}
+        Some("always" | "unless-stopped" | "on-failure" | "any") => {
+            put(&mut table, "restart", "always")
+        }
+        Some(word) => return Err(unsupported("restart", &format!("`{word}` is not a policy"))),
+    }
+    let delay = policy.and_then(|policy| policy.delay.as_deref());
+    let delay = duration("deploy.restart_policy.delay", delay)?;
+    put(&mut table, "restart-delay", delay.map(milliseconds));
+    Ok(table)
+}
+
+fn stop(service: &Service) -> Result<Table, ConfigError> {
+    let name = |signal: &String| {
+        let of_number = signal.parse::<i32>().ok().and_then(|n| Signal::try_from(n).ok());
+        of_number.map_or_else(|| signal.clone(), |signal| signal.as_str().to_owned())
+    };
+    let grace = duration("stop_grace_period", service.stop_grace_period.as_deref())?;
+    let mut table = Table::new();
+    put(&mut table, "signal", service.stop_signal.as_ref().map(name));
+    put(&mut table, "grace", grace.map(milliseconds));
+    Ok(table)
+}
+
+fn duration(key: &str, text: Option<&str>) -> Result<Option<Duration>, ConfigError> {
+    text.map(parse_duration).transpose().map_err(|why| unsupported(key, &why))
+}
+
+fn milliseconds(time: Duration) -> String {
+    format!("{}ms", time.as_millis())
+}
