@@ -9,18 +9,25 @@
 //! | `watch` | their changes and their output during a run |
 //! | `forward` | local ports for clients |
 //! | `platform` | which faults are possible, and their injection |
-//! | `kill` | deletes pods |
-//! | `pause` | pauses the processes of a container |
+//! | `exit` | whether a container crashed, or Kubernetes ended it |
+//! | `kill`, `stop` | the faults that end nodes |
+//! | `replace` | the deletion and replacement of their pods |
+//! | `pause` | signals to the processes of a container |
+//! | `unobserved` | the faults that only Chaos Mesh reports on |
 //! | `chaos`, `mesh` | faults as resources of Chaos Mesh: their contents; their life |
 
 mod access;
 mod chaos;
+mod exit;
 mod forward;
 mod kill;
 mod mesh;
 mod pause;
 mod platform;
 mod pods;
+mod replace;
+mod stop;
+mod unobserved;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -264,8 +271,9 @@ impl Target for Kubernetes {
 
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
         Box::pin(async {
-            self.pods.ready(node.id).await?;
-            self.inner.ready(node).await
+            let explain = |why| self.pods.with_forward_error(node.id, why);
+            self.pods.ready(node.id).await.map_err(explain)?;
+            self.inner.ready(node).await.map_err(explain)
         })
     }
 

@@ -5,15 +5,15 @@ use std::fmt;
 use std::process::Stdio;
 use std::time::Duration;
 
+use danso_engine::capabilities::Unavailable;
 use danso_engine::shell::ends_with_thread;
-use serde_json::Value as Json;
-use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
+use serde_json::{Value as Json, json};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::OnceCell;
+use tokio::task::JoinHandle;
 
-/// How long a request may take, as a flag of `kubectl`.
-const REQUEST_TIMEOUT_FLAG: &str = "--request-timeout=20s";
-/// How long `kubectl` itself may take.
+/// How long `kubectl` may take. With `--request-timeout` it would ignore a pod's service account.
 const KUBECTL_TIMEOUT: Duration = Duration::from_secs(40);
 /// How many times a request is sent, if its failure is transient.
 const MAX_ATTEMPTS: u32 = 5;
@@ -179,6 +179,37 @@ impl Kubectl {
         Err(ApiError::default())
     }
 
+    /// Checks that the user has the right to do this with pods.
+    pub(super) async fn may(&self, verb: &str) -> Result<(), Unavailable> {
+        let namespace = self.namespace().await;
+        let asked = json!({"namespace": namespace, "verb": verb, "resource": "pods"});
+        let review = json!({
+            "apiVersion": "authorization.k8s.io/v1",
+            "kind": "SelfSubjectAccessReview",
+            "spec": {"resourceAttributes": asked},
+        });
+        let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+        let fix = "ask for the rights that `danso help kubernetes` lists";
+        let answer = self.request(Verb::Create, path, Some(&review)).await;
+        let answer = answer.map_err(|refusal| Unavailable::new(refusal.to_string(), fix))?;
+        match answer.pointer("/status/allowed").and_then(Json::as_bool) {
+            Some(true) => Ok(()),
+            _ => Err(Unavailable::new(format!("you may not {verb} pods in {namespace}"), fix)),
+        }
+    }
+
+    /// Sets an annotation, given as `KEY=VALUE`.
+    pub(super) async fn annotate(
+        &self,
+        kind: &str,
+        name: &str,
+        pair: &str,
+    ) -> Result<(), ApiError> {
+        let mut kubectl = self.command();
+        kubectl.args(["annotate", "--overwrite", "-n", self.namespace().await, kind, name, pair]);
+        finish(kubectl, None).await.map(drop)
+    }
+
     async fn once(&self, verb: Verb, path: &str, body: Option<&Json>) -> Result<String, ApiError> {
         let mut kubectl = self.command();
         let word = match verb {
@@ -186,11 +217,49 @@ impl Kubectl {
             Verb::Create => "create",
             Verb::Delete => "delete",
         };
-        kubectl.args([word, REQUEST_TIMEOUT_FLAG, "--raw", path]);
+        kubectl.args([word, "--raw", path]);
         if body.is_some() {
             kubectl.args(["-f", "-"]);
         }
         finish(kubectl, body.map(Json::to_string)).await
+    }
+}
+
+/// A response that arrives line by line: a watch, or the output of a container.
+pub(super) struct Stream {
+    child: Child,
+    lines: BufReader<ChildStdout>,
+    errors: JoinHandle<std::io::Result<Vec<u8>>>,
+}
+
+impl Stream {
+    /// Sends the request.
+    pub(super) fn open(access: &Kubectl, path: &str) -> Result<Stream, String> {
+        let mut kubectl = access.command();
+        kubectl.args(["get", "--raw", path]).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = kubectl.spawn().map_err(|e| format!("kubectl: {e}"))?;
+        let (out, mut err) = child.stdout.take().zip(child.stderr.take()).ok_or("no pipes")?;
+        let errors = danso_engine::task::spawn(async move {
+            let mut errors = Vec::new();
+            err.read_to_end(&mut errors).await.map(|_| errors)
+        });
+        Ok(Stream { child, lines: BufReader::new(out), errors })
+    }
+
+    /// The next line, with replacements for bytes that are not UTF-8. `None` or an error is the last
+    /// result.
+    pub(super) async fn line(&mut self) -> Result<Option<String>, String> {
+        let failed = |error: std::io::Error| format!("kubectl: {error}");
+        let mut line = Vec::new();
+        if self.lines.read_until(b'\n', &mut line).await.map_err(failed)? > 0 {
+            let line = String::from_utf8_lossy(&line);
+            return Ok(Some(line.trim_end_matches(['\n', '\r']).to_owned()));
+        }
+        if self.child.wait().await.map_err(failed)?.success() {
+            return Ok(None);
+        }
+        let errors = (&mut self.errors).await.map_err(|e| e.to_string())?.map_err(failed)?;
+        Err(ApiError::new(&String::from_utf8_lossy(&errors)).message)
     }
 }
 

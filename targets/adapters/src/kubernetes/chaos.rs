@@ -2,6 +2,7 @@
 //! (`chaos-mesh.org/v1alpha1`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::capabilities::Unavailable;
@@ -19,8 +20,8 @@ type Args = BTreeMap<String, Value>;
 /// How a fault is injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mechanism {
-    /// Its pods are deleted.
-    Delete,
+    /// SIGKILL, and then its pods are deleted.
+    Kill,
     /// Signals from inside its containers.
     Pause,
     /// A resource of Chaos Mesh.
@@ -42,7 +43,7 @@ pub(super) struct Resource {
 
 pub(super) const NETWORK: Resource =
     Resource { kind: "NetworkChaos", plural: "networkchaos", example: "partition", daemon: true };
-const POD: Resource =
+pub(super) const POD: Resource =
     Resource { kind: "PodChaos", plural: "podchaos", example: "stop", daemon: false };
 const TIME: Resource =
     Resource { kind: "TimeChaos", plural: "timechaos", example: "clock", daemon: true };
@@ -70,7 +71,7 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
             not("restart", "Kubernetes always starts its pods again")
         }
         "kill" | "stop" if is("wipe", true) => not("wipe", "danso deletes no volumes"),
-        "kill" => Ok(Mechanism::Delete),
+        "kill" => Ok(Mechanism::Kill),
         "stop" if word("grace").is_some_and(|g| parse_duration(g) != Ok(GRACE)) => {
             not("grace", "the pod's own terminationGracePeriodSeconds applies")
         }
@@ -140,6 +141,10 @@ pub(super) struct PodContext {
     pub(super) container: String,
     /// Where its volume is mounted.
     pub(super) volume: Option<String>,
+    /// The mount points of all its volumes.
+    pub(super) mounts: Vec<String>,
+    /// Whether a pod uses the network of its machine.
+    pub(super) has_host_network: bool,
     /// Its limits: processors, and bytes of memory.
     pub(super) cpu: Option<f64>,
     pub(super) memory: Option<u64>,
@@ -163,6 +168,7 @@ pub(super) fn specs(fault: &PlatformFault, place: &PodContext) -> Result<Vec<Jso
     let PlatformFault { kind, args, nodes, links, policy, .. } = fault;
     let mut spec = place.select(nodes.iter().copied());
     let more = match kind.as_str() {
+        "kill" => json!({"action": "container-kill", "containerNames": [&place.container]}),
         "stop" => json!({"action": "pod-failure"}),
         "clock" => json!({"timeOffset": offset(args)?, "containerNames": [&place.container]}),
         "cpu" => {
@@ -237,6 +243,10 @@ fn io(kind: &str, args: &Args, place: &PodContext) -> Result<Json, String> {
         "the container has no persistent volume: name the path of its data with `volume` in [target]",
     )?;
     let volume = volume.trim_end_matches('/');
+    // IOChaos replaces a mount, so it needs the mount point even for a folder inside.
+    let mounts = place.mounts.iter().map(|mount| mount.trim_end_matches('/'));
+    let mounts = mounts.filter(|mount| Path::new(volume).starts_with(mount));
+    let mount = mounts.max_by_key(|mount| mount.len()).unwrap_or(volume);
     let asked = match args.get("op") {
         Some(Value::List(ops)) => ops.iter().filter_map(Value::str).collect(),
         op => vec![op.and_then(Value::str).unwrap_or("write")],
@@ -257,7 +267,7 @@ fn io(kind: &str, args: &Args, place: &PodContext) -> Result<Json, String> {
     let share = args.get("share").and_then(Value::str).and_then(|s| s.strip_suffix('%'));
     let share: f64 = share.and_then(|s| s.trim().parse().ok()).unwrap_or(100.0);
     let mut spec = json!({
-        "volumePath": volume,
+        "volumePath": mount,
         "path": path,
         "methods": methods,
         "percent": share.round().clamp(1.0, 100.0) as u64,
@@ -285,6 +295,9 @@ fn micros(time: Duration) -> String {
 
 /// One resource for all links between two groups of pods.
 fn network(links: &[Link], policy: &Policy, place: &PodContext) -> Result<Vec<Json>, String> {
+    if place.has_host_network {
+        return Err("NetworkChaos does not work in pods with hostNetwork: remove it".to_owned());
+    }
     let mut targets = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
     for link in links {
         let (Party::Node(from), Party::Node(to)) = (link.from, link.to) else {
@@ -406,6 +419,22 @@ mod tests {
         for resource in RESOURCES {
             assert_eq!(mechanism(resource.example, &Args::new()), Ok(Mechanism::Mesh(resource)));
         }
+    }
+
+    #[test]
+    fn pods_in_the_network_of_their_machine_have_no_network_faults() {
+        let place = PodContext { has_host_network: true, ..place() };
+        let refused = network(&[Link::nodes(NodeId(1), NodeId(2))], &Policy::CUT, &place);
+        assert!(refused.unwrap_err().contains("hostNetwork"));
+    }
+
+    #[test]
+    fn a_folder_inside_a_volume_is_selected_by_its_path() {
+        let mounts = ["/var", "/var/db/", "/var/db/w"].map(str::to_owned).to_vec();
+        let place = PodContext { volume: Some("/var/db/wal".to_owned()), mounts, ..place() };
+        let spec = io("disk-slow", &Args::new(), &place).unwrap();
+        assert_eq!(spec["volumePath"], "/var/db");
+        assert_eq!(spec["path"], "/var/db/wal/**/*");
     }
 
     #[test]

@@ -55,7 +55,11 @@ pub(super) async fn forward(observed: Arc<Observed>, node: NodeId, ports: Ports)
                         Some(lines) => Some(lines.next_line().await),
                         None => None,
                     } {
-                        tracing::debug!(%node, line, "port-forward");
+                        tracing::warn!(%node, line, "kubectl port-forward");
+                        // It ends with this message after every error.
+                        if !line.contains("lost connection to pod") {
+                            observed.with(node, |node| node.forward_error = Some(line));
+                        }
                     }
                     // Its error output ends when it does.
                     let _ = child.wait().await;

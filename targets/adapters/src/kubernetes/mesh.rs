@@ -1,6 +1,8 @@
 //! The life of a fault as resources of Chaos Mesh: created with a duration and the labels of its
 //! run, monitored until it is in force, deleted, and gone when all pods have recovered.
 
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use danso_engine::capabilities::Unavailable;
@@ -21,6 +23,53 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const MANAGED_BY_LABEL: (&str, &str) = ("app.kubernetes.io/managed-by", "danso");
 /// The label with the token of the run.
 const RUN_LABEL: &str = "danso-run";
+/// The annotation that makes Chaos Mesh release a resource whose pods have not recovered.
+const FORCE_ANNOTATION: &str = "chaos-mesh.chaos-mesh.org/cleanFinalizer=forced";
+/// How long a deleted resource that could not be applied may remain before it gets that annotation.
+const FORCE_DELAY: Duration = Duration::from_secs(5);
+
+/// Names the resources of a run.
+#[derive(Debug, Default)]
+pub(super) struct Names {
+    token: OnceLock<String>,
+    count: AtomicU64,
+}
+
+impl Names {
+    /// The run's own token, in the labels and names of its resources.
+    pub(super) fn token(&self) -> &str {
+        self.token.get_or_init(|| {
+            // Without randomness the process id still distinguishes runs of one machine.
+            let random = getrandom::u64().unwrap_or_else(|_| std::process::id().into());
+            format!("{random:016x}")
+        })
+    }
+
+    /// Whether any resource was named.
+    pub(super) fn is_used(&self) -> bool {
+        self.count.load(Ordering::Relaxed) > 0
+    }
+
+    fn next(&self) -> String {
+        format!("danso-{}-{}", self.token(), self.count.fetch_add(1, Ordering::Relaxed) + 1)
+    }
+}
+
+/// A fault that Chaos Mesh reports as injected.
+#[derive(Debug)]
+pub(super) struct Applied {
+    pub(super) created: Vec<Created>,
+    /// How long it took until that report.
+    pub(super) took: Duration,
+    /// The pods that were named, but not selected.
+    pub(super) skipped: Vec<String>,
+}
+
+/// What the history says about these resources.
+pub(super) fn detail(created: &[Created]) -> Value {
+    let names: Vec<_> = created.iter().map(|one| one.name.clone()).collect();
+    Value::from_entries([("resources", names.into())])
+}
 
 /// A resource that was created.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,16 +160,16 @@ pub(super) async fn apply(
     access: &Kubectl,
     resource: &'static Resource,
     specs: &[Json],
-    (run, first): (&str, u64),
+    names: &Names,
     lasts: Duration,
-) -> Result<(Vec<Created>, Duration), String> {
+) -> Result<Applied, String> {
     let since = Instant::now();
     let path = folder(resource, access.namespace().await);
     let mut created = Vec::new();
     let mut failed = None;
-    for (spec, number) in specs.iter().zip(first..) {
-        let name = format!("danso-{run}-{number}");
-        let manifest = manifest(resource, spec, &name, run, lasts);
+    for spec in specs {
+        let name = names.next();
+        let manifest = manifest(resource, spec, &name, names.token(), lasts);
         // Recorded first: it may exist even if no response arrives.
         created.push(Created { kind: resource.kind, path: format!("{path}/{name}"), name });
         if let Err(refusal) = access.request(Verb::Create, &path, Some(&manifest)).await {
@@ -128,24 +177,64 @@ pub(super) async fn apply(
             break;
         }
     }
-    for one in &created {
+    let mut skipped = Vec::new();
+    for (one, spec) in created.iter().zip(specs) {
         if failed.is_none() {
-            failed = until_injected(access, one, since).await.err();
+            match until_injected(access, one, since).await {
+                Ok(state) => skipped.extend(unselected(spec, &state)),
+                Err(why) => failed = Some(why),
+            }
         }
     }
-    let Some(why) = failed else { return Ok((created, since.elapsed())) };
-    match remove(access, &created).await {
-        Ok(()) => Err(why),
-        Err(more) => Err(format!("{why}; and {more}")),
+    match failed {
+        None => Ok(Applied { created, took: since.elapsed(), skipped }),
+        Some(why) => Err(remove_after(access, &created, why).await),
     }
 }
 
-async fn until_injected(access: &Kubectl, one: &Created, since: Instant) -> Result<(), String> {
+/// Removes the resources of a fault that failed. Returns the reason, and what remains.
+pub(super) async fn remove_after(access: &Kubectl, created: &[Created], why: String) -> String {
+    match remove(access, created).await {
+        Ok(()) => why,
+        Err(more) => format!("{why}; and {more}"),
+    }
+}
+
+/// What Chaos Mesh has done to each pod or container.
+fn records(state: &Json) -> &[Json] {
+    items(state, "/status/experiment/containerRecords")
+}
+
+/// The pods that a resource names and has no record of: Chaos Mesh skips those that are missing.
+fn unselected(spec: &Json, state: &Json) -> Vec<String> {
+    let selectors = ["/selector/pods", "/target/selector/pods"].map(|at| spec.pointer(at));
+    let lists = selectors.into_iter().flatten().filter_map(Json::as_object).flatten();
+    let pods = lists.flat_map(|(_, pods)| items(pods, "")).filter_map(Json::as_str);
+    let has_record =
+        |pod: &str| records(state).iter().any(|r| text(r, "/id").split('/').nth(1) == Some(pod));
+    pods.filter(|pod| !has_record(pod)).map(str::to_owned).collect()
+}
+
+/// Whether a resource affects no pod, and Chaos Mesh keeps it because it still tries to apply it.
+fn is_stuck(state: &Json) -> bool {
+    let has_failed = |record: &Json| {
+        text(record, "/phase") == "Not Injected/Wait"
+            && items(record, "/events").iter().any(|event| text(event, "/type") == "Failed")
+    };
+    let records = records(state);
+    records.iter().any(has_failed)
+        && records
+            .iter()
+            .all(|record| text(record, "/phase") == "Not Injected" || has_failed(record))
+}
+
+/// Waits until a resource is reported as injected, and returns it.
+async fn until_injected(access: &Kubectl, one: &Created, since: Instant) -> Result<Json, String> {
     loop {
         let state = access.request(Verb::Get, &one.path, None).await;
         let state = state.map_err(|refusal| format!("{}: {refusal}", one.kind))?;
         if holds(&state, "AllInjected") {
-            return Ok(());
+            return Ok(state);
         }
         if since.elapsed() > INJECTION_TIMEOUT {
             let selected = holds(&state, "Selected");
@@ -167,14 +256,13 @@ fn holds(state: &Json, condition: &str) -> bool {
 
 /// The last error that Chaos Mesh reports for any pod.
 fn last_error(state: &Json) -> String {
-    let records = items(state, "/status/experiment/containerRecords").iter();
-    let events = records.flat_map(|record| items(record, "/events"));
+    let events = records(state).iter().flat_map(|record| items(record, "/events"));
     let failed = events.filter(|event| text(event, "/type") == "Failed");
     let last = failed.map(|event| text(event, "/message")).next_back();
     last.unwrap_or("it reports no error").to_owned()
 }
 
-/// Whether all these resources still affect all their pods.
+/// Whether Chaos Mesh still reports all these resources as injected.
 pub(super) async fn in_force(access: &Kubectl, created: &[Created]) -> Result<bool, String> {
     for one in created {
         match access.request(Verb::Get, &one.path, None).await {
@@ -199,6 +287,17 @@ pub(super) async fn remove(access: &Kubectl, created: &[Created]) -> Result<(), 
         loop {
             let verb = if asked { Verb::Get } else { Verb::Delete };
             match access.request(verb, &one.path, None).await {
+                Ok(state) if since.elapsed() > FORCE_DELAY && is_stuck(&state) => {
+                    asked = true;
+                    let kind = format!("{}.chaos-mesh.org", one.kind.to_lowercase());
+                    match access.annotate(&kind, &one.name, FORCE_ANNOTATION).await {
+                        Err(refusal) if !refusal.is_missing() => {
+                            let needs = format!("it needs the annotation {FORCE_ANNOTATION}");
+                            return Err(failed(format!("{needs}: {refusal}")));
+                        }
+                        _ => tracing::warn!(name = one.name, "its removal was forced"),
+                    }
+                }
                 Ok(_) => asked = true,
                 Err(refusal) if refusal.is_missing() => break,
                 // The resource was changed at the same time.
@@ -269,4 +368,31 @@ pub fn clean(traces: &Value, paused: bool) -> Result<String, CleanupError> {
         [] => format!("nothing of it is left in the namespace {namespace}"),
         done => format!("in the namespace {namespace}: {}", done.join(", ")),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn state(records: &[Json]) -> Json {
+        json!({"status": {"experiment": {"containerRecords": records}}})
+    }
+
+    #[test]
+    fn pods_without_a_record_are_found() {
+        let select = |pods: &[&str]| json!({"pods": {"shop": pods}});
+        let target = json!({"selector": select(&["db-1", "db-2"])});
+        let spec = json!({"selector": select(&["db-0"]), "target": target});
+        let state = state(&[json!({"id": "shop/db-0/db"}), json!({"id": "shop/db-2"})]);
+        assert_eq!(unselected(&spec, &state), ["db-1"]);
+    }
+
+    #[test]
+    fn a_removal_is_forced_only_if_no_pod_is_affected() {
+        let failed = json!({"phase": "Not Injected/Wait", "events": [{"type": "Failed"}]});
+        let with = |phase: &str| is_stuck(&state(&[failed.clone(), json!({"phase": phase})]));
+        assert!(with("Not Injected"));
+        assert!(!with("Injected") && !with("Injected/Wait") && !with("Not Injected/Wait"));
+        assert!(!is_stuck(&state(&[])));
+    }
 }

@@ -1,7 +1,7 @@
-//! Pauses the processes of a container with signals from inside, as `kubectl exec` can send them.
+//! Pauses or kills the processes of a container with signals from inside, as `kubectl exec` can send them.
 //!
-//! The first process of a PID namespace ignores SIGSTOP from inside. So a node can only be paused if
-//! its program is not that process: the pod shares one namespace between its containers, or an init
+//! The first process of a PID namespace ignores both signals from inside. So this works only if the
+//! node's program is not that process: the pod shares one namespace between its containers, or an init
 //! starts the program.
 
 use std::time::Duration;
@@ -71,10 +71,32 @@ echo "$dog$found"
 
 /// Continues all processes, and prints those that were still paused.
 const RESUME: &str = r#"
-[ -z "$watchdog" ] || kill -9 $watchdog 2>/dev/null
+if [ -n "$watchdog" ]; then
+  sleeps=
+  for d in /proc/[0-9]*; do
+    s=; { read -r s <"$d/stat"; } 2>/dev/null || continue
+    set -- ${s##*) }
+    [ "$2" != "$watchdog" ] || sleeps="$sleeps ${d#/proc/}"
+  done
+  kill -9 $watchdog $sleeps 2>/dev/null
+fi
 of_it
 for x in $found; do
   case ${x#*:} in T|t) kill -CONT ${x%:*} && echo ${x%:*} ;; esac
+done
+"#;
+
+/// Kills all processes. They are paused first, so that none reacts to the end of another.
+const KILL: &str = r#"
+of_it; all=; for x in $found; do all="$all ${x%:*}"; done
+if [ -z "$all" ]; then echo "error: the container has no process to kill" >&2; exit 1; fi
+kill -STOP $all 2>/dev/null
+of_it; for x in $found; do all="$all ${x%:*}"; done
+kill -9 $all 2>/dev/null
+for p in $all; do
+  if [ -d /proc/$p ] && ! kill -0 $p 2>/dev/null && [ -d /proc/$p ]; then
+    echo "error: process $p belongs to another user" >&2; exit 1
+  fi
 done
 "#;
 
@@ -100,7 +122,7 @@ async fn run(
     Ok(text.split_whitespace().map(str::to_owned).collect())
 }
 
-/// Whether the processes of a container can be paused.
+/// Whether the processes of a container can be paused and killed.
 ///
 /// # Errors
 /// Why not, and the fix.
@@ -123,7 +145,7 @@ pub(super) async fn possible(
         false => Err(Unavailable::new(
             format!(
                 "the main process of {pod} (`{first}`) has pid 1, and such a process ignores \
-                 SIGSTOP from inside its container"
+                 SIGSTOP and SIGKILL from inside its container"
             ),
             fix,
         )),
@@ -142,6 +164,15 @@ pub(super) async fn pause(
     let watchdog = words.next().ok_or("it did not report what it paused")?;
     let pids = words.map(|word| word.split(':').next().unwrap_or_default().to_owned());
     Ok(Paused { watchdog, pids: pids.collect() })
+}
+
+/// Sends SIGKILL to all processes of a node's container.
+pub(super) async fn kill(access: &Kubectl, pod: &Pod) -> Result<(), String> {
+    match run(access, &pod.name, &pod.container, KILL).await {
+        // The shell is killed when its container ends.
+        Err(why) if !why.ends_with("exit code 137") => Err(why),
+        _ => Ok(()),
+    }
 }
 
 /// Continues everything that a run which is gone has paused in these containers. Returns the names
@@ -182,7 +213,7 @@ mod tests {
 
     #[test]
     fn shells_understand_the_scripts() {
-        for script in [LIST_PROCESSES, PAUSE, RESUME] {
+        for script in [LIST_PROCESSES, PAUSE, RESUME, KILL] {
             let text = format!("lasts=1 watchdog=1\n{PROCESSES}{script}");
             let checked = Command::new("sh").args(["-n", "-c", &text]).output().unwrap();
             assert!(checked.status.success(), "{checked:?}");

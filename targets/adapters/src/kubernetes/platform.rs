@@ -1,9 +1,8 @@
 //! [`Pods`]: the pods of a target as its platform: which faults are possible, and their injection.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -20,12 +19,13 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::access::{Kubectl, wait};
-use super::chaos::{self, Mechanism, PodContext, Resource};
+use super::chaos::{self, Mechanism, POD, PodContext, Resource};
 use super::forward::{self, Ports};
-use super::kill::{self, REPLACEMENT_TIMEOUT};
+use super::kill::{self, Sender};
+use super::mesh::{self, Names};
 use super::pods::{Pod, Selection, container, items, text};
 use super::watch::Observed;
-use super::{mesh, pause};
+use super::{pause, stop, unobserved};
 
 /// What is known of the pods when a run is planned.
 #[derive(Clone, Debug)]
@@ -54,9 +54,9 @@ pub(super) struct Pods {
     planned: OnceLock<Result<Planned, Unavailable>>,
     /// The results of trials, by fault or resource.
     tried: Mutex<BTreeMap<&'static str, Result<(), Unavailable>>>,
-    /// The run's own token, in the labels and names of its resources.
-    token: OnceLock<String>,
-    created: AtomicU64,
+    /// What sends the signal of `kill`, once that was tried.
+    sender: OnceLock<Sender>,
+    names: Names,
     run: Mutex<Option<Run>>,
 }
 
@@ -89,8 +89,8 @@ impl Pods {
             forwards,
             planned: OnceLock::new(),
             tried: Mutex::default(),
-            token: OnceLock::new(),
-            created: AtomicU64::new(1),
+            sender: OnceLock::new(),
+            names: Names::default(),
             run: Mutex::default(),
         }
     }
@@ -110,12 +110,14 @@ impl Pods {
         run.as_ref().map(|run| run.observed.clone()).ok_or_else(|| "no run is open".to_owned())
     }
 
-    fn token(&self) -> &str {
-        self.token.get_or_init(|| {
-            // Without randomness the process id still distinguishes runs of one machine.
-            let random = getrandom::u64().unwrap_or_else(|_| std::process::id().into());
-            format!("{random:016x}")
-        })
+    /// Adds to the reason why a node is not ready what `kubectl port-forward` has reported.
+    pub(super) fn with_forward_error(&self, node: NodeId, why: String) -> String {
+        let error = self.observed().ok().and_then(|o| o.with(node, |n| n.forward_error.clone()));
+        let Some(error) = error.flatten() else { return why };
+        format!(
+            "{why}; kubectl port-forward reported: {error}; it connects to localhost in the pod, \
+             so set `address` if the program does not listen there"
+        )
     }
 
     /// Whether a node's container runs and its port is forwarded.
@@ -168,7 +170,11 @@ impl Pods {
         let mount = mounts.find(|mount| claimed.contains(&text(mount, "/name")));
         let mount = mount.map(|mount| text(mount, "/mountPath").to_owned());
         let name = |pod: &Json| text(pod, "/metadata/name").to_owned();
+        let is = |pod: &Json, at: &str| pod.pointer(at).and_then(Json::as_bool) == Some(true);
+        let mounts = items(of, "/volumeMounts").iter().map(|m| text(m, "/mountPath").to_owned());
         let place = PodContext {
+            mounts: mounts.collect(),
+            has_host_network: pods.iter().any(|pod| is(pod, "/spec/hostNetwork")),
             namespace: self.access.namespace().await.to_owned(),
             pods: pods.iter().map(name).collect(),
             container: text(of, "/name").to_owned(),
@@ -176,9 +182,7 @@ impl Pods {
             cpu: quantity(text(of, "/resources/limits/cpu")),
             memory: quantity(text(of, "/resources/limits/memory")).map(|bytes| bytes as u64),
         };
-        let shared = |pod: &Json| {
-            pod.pointer("/spec/shareProcessNamespace").and_then(Json::as_bool) == Some(true)
-        };
+        let shared = |pod: &Json| is(pod, "/spec/shareProcessNamespace");
         let machines = pods.iter().map(|pod| text(pod, "/spec/nodeName").to_owned());
         Ok(Planned { place, shared: pods.iter().all(shared), machines: machines.collect() })
     }
@@ -189,23 +193,58 @@ impl Pods {
         mechanism: Mechanism,
         fault: &PlatformFault,
     ) -> Result<(), Unavailable> {
-        let planned = self.planned()?;
-        let PodContext { namespace, pods, container, .. } = &planned.place;
         match mechanism {
-            Mechanism::Delete => kill::may_delete(&self.access, namespace).await,
-            Mechanism::Pause => {
-                let trials = pods
-                    .iter()
-                    .map(|pod| pause::possible(&self.access, pod, container, planned.shared));
-                join_all(trials).await.into_iter().collect()
+            Mechanism::Kill => {
+                self.access.may("delete").await?;
+                self.sender(fault).await.map(drop)
             }
+            Mechanism::Pause => self.check_signals().await,
             Mechanism::Mesh(resource) => {
-                let specs = chaos::specs(fault, &planned.place);
-                let specs =
-                    specs.map_err(|why| Unavailable::new(why, "or choose another fault"))?;
-                let spec = specs.first().cloned().unwrap_or_default();
-                mesh::possible(&self.access, resource, &spec, &planned.machines).await
+                if *resource == POD {
+                    self.access.may("delete").await?;
+                }
+                self.check_resource(resource, fault).await
             }
+        }
+    }
+
+    /// Tries whether signals from inside reach the program of each node.
+    async fn check_signals(&self) -> Result<(), Unavailable> {
+        let Planned { place, shared, .. } = self.planned()?;
+        let trial = |pod| pause::possible(&self.access, pod, &place.container, *shared);
+        join_all(place.pods.iter().map(String::as_str).map(trial)).await.into_iter().collect()
+    }
+
+    /// Tries whether Chaos Mesh accepts a fault.
+    async fn check_resource(
+        &self,
+        resource: &Resource,
+        fault: &PlatformFault,
+    ) -> Result<(), Unavailable> {
+        let planned = self.planned()?;
+        let specs = chaos::specs(fault, &planned.place);
+        let specs = specs.map_err(|why| Unavailable::new(why, "or choose another fault"))?;
+        let spec = specs.first().cloned().unwrap_or_default();
+        mesh::possible(&self.access, resource, &spec, &planned.machines).await
+    }
+
+    /// What can send SIGKILL to the nodes.
+    async fn sender(&self, fault: &PlatformFault) -> Result<Sender, Unavailable> {
+        if let Some(sender) = self.sender.get() {
+            return Ok(*sender);
+        }
+        let Err(shell) = self.check_signals().await else {
+            return Ok(*self.sender.get_or_init(|| Sender::Shell));
+        };
+        match self.check_resource(&Resource { daemon: true, ..POD }, fault).await {
+            Ok(()) => Ok(*self.sender.get_or_init(|| Sender::Mesh)),
+            Err(mesh) => Err(Unavailable::new(
+                format!(
+                    "it would not be a crash, since deleting a pod sends SIGTERM first: {}; {}",
+                    shell.reason, mesh.reason
+                ),
+                format!("{}; or {}", shell.fix, mesh.fix),
+            )),
         }
     }
 
@@ -217,72 +256,6 @@ impl Pods {
         };
         self.planned.get_or_init(plan).as_ref().map_err(Clone::clone)
     }
-
-    /// Injects a fault as resources of Chaos Mesh.
-    async fn inject_with_mesh(
-        &self,
-        observed: Arc<Observed>,
-        resource: &'static Resource,
-        fault: &PlatformFault,
-    ) -> Result<ActiveFault, String> {
-        let mut place =
-            self.planned().map_err(|unavailable| unavailable.to_string())?.place.clone();
-        place.pods = (1..=self.count).map(|id| observed.pod(NodeId(id))).collect();
-        let specs = chaos::specs(fault, &place)?;
-        let first = self.created.fetch_add(specs.len() as u64, Ordering::Relaxed);
-        let stops = fault.kind == "stop";
-        let nodes: BTreeSet<NodeId> = fault.nodes.iter().copied().collect();
-        let ended = |by: i32| {
-            for node in nodes.iter().filter(|_| stops) {
-                observed.with(*node, |node| {
-                    node.ended_by = node.ended_by.saturating_add_signed(by);
-                    if by > 0 {
-                        node.replaced = Some(node.pod.restarts + 1);
-                    }
-                });
-            }
-        };
-        ended(1);
-        let applied =
-            mesh::apply(&self.access, resource, &specs, (self.token(), first), fault.lasts).await;
-        let (created, took) = match applied {
-            Ok(applied) => applied,
-            Err(why) => {
-                ended(-1);
-                return Err(why);
-            }
-        };
-        let names: Vec<_> = created.iter().map(|one| one.name.clone()).collect();
-        let detail = Value::from_entries([("resources", names.into())]);
-        let before: Vec<_> = uids(&observed, &nodes);
-        let access = self.access.clone();
-        let heal = async move {
-            let still = mesh::in_force(&access, &created).await;
-            let replaced = uids(&observed, &nodes) != before;
-            mesh::remove(&access, &created).await?;
-            for node in nodes.iter().filter(|_| stops) {
-                let up = observed.until(*node, |node| node.up);
-                let up = timeout(REPLACEMENT_TIMEOUT, up).await;
-                observed.with(*node, |node| node.ended_by = node.ended_by.saturating_sub(1));
-                up.map_err(|_| format!("{node} does not run again after {REPLACEMENT_TIMEOUT:?}"))?;
-            }
-            let mut words = format!("{} in force after {took:.1?}", resource.kind);
-            if replaced {
-                words += ", and not on pods that were replaced since";
-            }
-            let still = still?;
-            if !still {
-                words += "; at the end Chaos Mesh no longer reported it as injected";
-            }
-            Ok((still || replaced, words))
-        };
-        Ok(ActiveFault { detail, heal: Box::pin(heal) })
-    }
-}
-
-/// The pods that these nodes are.
-fn uids(observed: &Observed, nodes: &BTreeSet<NodeId>) -> Vec<Option<String>> {
-    nodes.iter().map(|node| observed.with(*node, |node| node.pod.uid.clone())).collect()
 }
 
 /// A quantity as Kubernetes writes it: `500m`, `2`, `64Mi`.
@@ -313,7 +286,7 @@ async fn hold(
     let mut paused = Vec::new();
     let mut failed = None;
     let pods = fault.nodes.iter().map(|node| {
-        let pod = observed.with(*node, |node| node.up.then(|| node.pod.clone())).flatten();
+        let pod = observed.with(*node, |node| node.running()).flatten();
         (*node, pod)
     });
     for (node, pod) in pods.filter_map(|(node, pod)| Some((node, pod?))).collect::<Vec<_>>() {
@@ -322,6 +295,8 @@ async fn hold(
                 observed.observer.changed(node, NodeChange::Paused);
                 paused.push((node, pod, held));
             }
+            // The kubelet reports the end of a container later than `kubectl exec` notices it.
+            Err(_) if observed.has_ended(node, &pod).await => {}
             Err(why) => failed = Some(why),
         }
     }
@@ -334,21 +309,23 @@ async fn hold(
     let heal = async move {
         let (mut words, mut affected) = (words, 0);
         for (node, pod, held) in &paused {
-            let resumed = pause::resume(&access, pod, &container, held).await;
-            let same = observed.with(*node, |now| now.up && now.pod == *pod) == Some(true);
+            // In another container, the process ids would be those of other processes.
+            let resumed = match observed.with(*node, |now| now.still_runs(pod)) {
+                Some(true) => Some(pause::resume(&access, pod, &container, held).await),
+                _ => None,
+            };
             match resumed {
-                Ok(resumed) if resumed > 0 => affected += 1,
-                // Kubernetes replaces a paused container whose liveness probe fails.
-                _ if !same => {
+                Some(Ok(1..)) => affected += 1,
+                // A fault kills a paused container, or Kubernetes does if its liveness probe fails.
+                _ if observed.has_ended(*node, pod).await => {
                     affected += 1;
-                    words.push(format!("Kubernetes replaced {node} meanwhile"));
+                    words.push(format!("the container of {node} ended meanwhile"));
+                    continue;
                 }
-                Ok(_) => words.push(format!("{node} continued before the end")),
-                Err(why) => return Err(format!("{node} cannot be resumed: {why}")),
+                Some(Err(why)) => return Err(format!("{node} cannot be resumed: {why}")),
+                _ => words.push(format!("{node} continued before the end")),
             }
-            if same {
-                observed.observer.changed(*node, NodeChange::Resumed);
-            }
+            observed.observer.changed(*node, NodeChange::Resumed);
         }
         if paused.len() < count {
             words.push(format!("{} of {count} nodes were running", paused.len()));
@@ -370,7 +347,7 @@ impl Platform for Pods {
         let mechanism = chaos::mechanism(kind, args)?;
         // The limits of the container decide about each of the two kinds of stress.
         let name = match mechanism {
-            Mechanism::Delete => "delete",
+            Mechanism::Kill => "kill",
             Mechanism::Pause => "pause",
             Mechanism::Mesh(_) if kind == "memory" => "memory",
             Mechanism::Mesh(resource) => resource.kind,
@@ -400,7 +377,7 @@ impl Platform for Pods {
     fn traces(&self) -> Value {
         let namespace = wait(async { Ok(self.access.namespace().await.to_owned()) });
         Value::from_entries([
-            ("run", self.token().into()),
+            ("run", self.names.token().into()),
             ("namespace", namespace.unwrap_or_default().into()),
             ("options", self.access.options.clone().into()),
             ("container", self.container.clone().map_or(Value::Nil, Value::from)),
@@ -415,6 +392,7 @@ impl Platform for Pods {
     ) -> Fut<'_, Result<(), String>> {
         Box::pin(async move {
             let pods = self.list().await?;
+            self.access.may("watch").await.map_err(|e| e.to_string())?;
             let pods = pods.iter().map(|pod| Pod::read(pod, self.container.as_deref())).collect();
             let (access, selection) = (self.access.clone(), self.selection.clone());
             let container = self.container.clone();
@@ -438,15 +416,22 @@ impl Platform for Pods {
             let observed = self.observed()?;
             let mechanism =
                 chaos::mechanism(&fault.kind, &fault.args).map_err(|e| e.to_string())?;
+            let mut place = self.planned().map_err(|e| e.to_string())?.place.clone();
+            place.pods = (1..=self.count).map(|id| observed.pod(NodeId(id))).collect();
+            let context = (&place, &self.names);
             match mechanism {
-                Mechanism::Delete => kill::delete(self.access.clone(), observed, fault.nodes).await,
+                Mechanism::Kill => {
+                    let sender = self.sender(&fault).await.map_err(|e| e.to_string())?;
+                    kill::kill(observed, sender, context, &fault).await
+                }
                 Mechanism::Pause => {
-                    let planned = self.planned().map_err(|e| e.to_string())?;
-                    let container = planned.place.container.clone();
-                    hold(self.access.clone(), observed, container, &fault).await
+                    hold(self.access.clone(), observed, place.container.clone(), &fault).await
+                }
+                Mechanism::Mesh(resource) if *resource == POD => {
+                    stop::stop(observed, context, &fault).await
                 }
                 Mechanism::Mesh(resource) => {
-                    self.inject_with_mesh(observed, resource, &fault).await
+                    unobserved::inject(observed, resource, context, &fault).await
                 }
             }
         })
@@ -455,8 +440,8 @@ impl Platform for Pods {
     fn close(&self) -> Fut<'_, Result<(), String>> {
         Box::pin(async move {
             drop(lock(&self.run).take());
-            if self.created.load(Ordering::Relaxed) > 1 {
-                mesh::sweep(&self.access, self.token()).await?;
+            if self.names.is_used() {
+                mesh::sweep(&self.access, self.names.token()).await?;
             }
             Ok(())
         })

@@ -24,6 +24,16 @@ pub(super) struct Pod {
     pub(super) uid: String,
     /// The machine it runs on.
     pub(super) machine: String,
+    /// The name of the node's container.
+    pub(super) container: String,
+    /// The image that it is to have.
+    pub(super) image: String,
+    /// Whether it has a probe whose failure makes the kubelet restart it.
+    pub(super) has_probe: bool,
+    /// The most seconds that the kubelet gives it to end.
+    pub(super) grace: i64,
+    /// Why Kubernetes is ending the pod, as for an eviction.
+    pub(super) disruption: Option<String>,
     /// Whether the node's container runs.
     pub(super) runs: bool,
     /// How many times Kubernetes has restarted that container.
@@ -39,11 +49,18 @@ pub(super) struct Pod {
 /// The end of a container.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Ended {
-    /// How, in words.
-    pub(super) how: String,
+    /// Its exit code.
+    pub(super) code: i64,
+    /// The runtime's word for it, as in `OOMKilled`.
+    pub(super) reason: String,
     /// When it was started, as the API writes it.
     pub(super) started: String,
+    /// When it ended.
+    pub(super) finished: String,
 }
+
+/// The default of `terminationGracePeriodSeconds`.
+const DEFAULT_GRACE: i64 = 30;
 
 /// A text in a JSON document.
 pub(super) fn text<'a>(of: &'a Json, at: &str) -> &'a str {
@@ -67,14 +84,23 @@ pub(super) fn container<'a>(pod: &'a Json, name: Option<&str>) -> Option<&'a Jso
 impl Pod {
     /// Reads a pod whose node is the container of this name, or the first.
     pub(super) fn read(pod: &Json, name: Option<&str>) -> Pod {
-        let name = container(pod, name).map(|c| text(c, "/name")).unwrap_or_default();
+        let spec = container(pod, name).unwrap_or(&Json::Null);
+        let name = text(spec, "/name");
+        let probes = ["livenessProbe", "startupProbe"].map(|probe| spec.get(probe));
+        let graces = probes.into_iter().chain([pod.get("spec")]).flatten();
+        let graces = graces.filter_map(|of| of.get("terminationGracePeriodSeconds")?.as_i64());
+        let mut conditions = items(pod, "/status/conditions").iter();
+        let disruption = conditions
+            .find(|c| text(c, "/type") == "DisruptionTarget" && text(c, "/status") == "True")
+            .map(|c| format!("{}: {}", text(c, "/reason"), text(c, "/message")));
         let all = items(pod, "/status/containerStatuses");
         let status = all.iter().find(|s| text(s, "/name") == name).unwrap_or(&Json::Null);
         let ended = ["/state/terminated", "/lastState/terminated"];
-        let ended = ended.iter().find_map(|at| status.pointer(at)).map(|end| {
-            let code = end.get("exitCode").and_then(Json::as_i64).unwrap_or(-1);
-            let how = format!("exit code {code} ({})", text(end, "/reason"));
-            Ended { how, started: text(end, "/startedAt").to_owned() }
+        let ended = ended.iter().find_map(|at| status.pointer(at)).map(|end| Ended {
+            code: end.get("exitCode").and_then(Json::as_i64).unwrap_or(-1),
+            reason: text(end, "/reason").to_owned(),
+            started: text(end, "/startedAt").to_owned(),
+            finished: text(end, "/finishedAt").to_owned(),
         });
         let failed = (text(pod, "/status/phase") == "Failed").then(|| {
             let why = [text(pod, "/status/reason"), text(pod, "/status/message")];
@@ -84,11 +110,24 @@ impl Pod {
             name: text(pod, "/metadata/name").to_owned(),
             uid: text(pod, "/metadata/uid").to_owned(),
             machine: text(pod, "/spec/nodeName").to_owned(),
+            container: name.to_owned(),
+            image: text(spec, "/image").to_owned(),
+            has_probe: probes.iter().any(Option::is_some),
+            grace: graces.max().unwrap_or(DEFAULT_GRACE),
+            disruption,
             runs: status.pointer("/state/running").is_some() && failed.is_none(),
             restarts: status.get("restartCount").and_then(Json::as_u64).unwrap_or_default(),
             ended,
             failed,
             leaves: pod.pointer("/metadata/deletionTimestamp").is_some(),
+        }
+    }
+
+    /// How the node's container ended the last time, in words.
+    pub(super) fn exit(&self) -> String {
+        match &self.ended {
+            Some(Ended { code, reason, .. }) => format!("exit code {code} ({reason})"),
+            None => "its container ended".to_owned(),
         }
     }
 
@@ -183,7 +222,7 @@ pub(super) enum Transition {
     /// It was ended: how.
     Down(String),
     /// Its container ended for an unknown reason.
-    Ended(Pod),
+    Ended(Box<Pod>),
 }
 
 /// A node, and the pod that it is.
@@ -192,10 +231,14 @@ pub(super) struct Node {
     /// Its pod, or its last one.
     pub(super) pod: Pod,
     pub(super) up: bool,
-    /// How many faults are to end it.
-    pub(super) ended_by: u32,
-    /// The number of restarts while its container runs another program, because of a fault.
-    pub(super) replaced: Option<u64>,
+    /// How many times it has started during the run.
+    pub(super) starts: u64,
+    /// Whether a fault is ending this pod. Whatever runs in it afterwards is not the node.
+    pub(super) claimed: bool,
+    /// Whether the image of this pod was changed during the run.
+    pub(super) has_changed_image: bool,
+    /// The last error of forwarding the port of this pod.
+    pub(super) forward_error: Option<String>,
 }
 
 /// All nodes. A pod that replaces another one takes over its node.
@@ -250,33 +293,48 @@ impl Nodes {
 }
 
 impl Node {
+    /// Its pod, if it runs and nothing is ending it.
+    pub(super) fn running(&self) -> Option<Pod> {
+        (self.up && !self.claimed && !self.pod.leaves).then(|| self.pod.clone())
+    }
+
+    /// Whether the container that ran in this pod still runs.
+    pub(super) fn still_runs(&self, pod: &Pod) -> bool {
+        self.up && (&self.pod.uid, self.pod.restarts) == (&pod.uid, pod.restarts)
+    }
+
     /// Takes over the state of its pod; `None` if it has none.
     fn transition(&mut self, now: Option<Pod>, mut report: impl FnMut(Transition)) {
         let same = now.as_ref().filter(|pod| pod.uid == self.pod.uid);
-        let asked = self.ended_by > 0;
-        let end = match same {
-            None if asked => Some(Transition::Down("its pod was deleted".to_owned())),
-            None => Some(Transition::Down("its pod was deleted, not by danso".to_owned())),
-            Some(Pod { failed: Some(why), .. }) => {
-                Some(Transition::Down(format!("Kubernetes ended its pod: {why}")))
+        let down = |how: String| Some(Transition::Down(how));
+        let disruption = same.unwrap_or(&self.pod).disruption.as_ref();
+        let end = match (same, disruption) {
+            (Some(pod), _) if pod.runs && pod.restarts == self.pod.restarts => None,
+            (Some(pod), _) if self.claimed => down(pod.exit()),
+            (None, _) if self.claimed => down("its pod was deleted".to_owned()),
+            (_, Some(why)) => down(format!("Kubernetes ended its pod: {why}")),
+            (None, _) => down("its pod was deleted, not by danso".to_owned()),
+            (Some(pod), _) if pod.leaves => {
+                down(format!("{}: its pod was deleted, not by danso", pod.exit()))
             }
-            Some(pod) if pod.runs && pod.restarts == self.pod.restarts => None,
-            Some(pod) if asked || pod.leaves => {
-                let how = pod.ended.as_ref().map_or("its container ended", |e| e.how.as_str());
-                Some(Transition::Down(how.to_owned()))
+            (Some(Pod { failed: Some(why), .. }), _) => {
+                down(format!("Kubernetes ended its pod: {why}"))
             }
-            Some(pod) => Some(Transition::Ended(pod.clone())),
+            (Some(pod), _) => Some(Transition::Ended(Box::new(pod.clone()))),
         };
         if let Some(end) = end.filter(|_| self.up) {
             self.up = false;
             report(end);
         }
-        if same.is_none() {
-            self.replaced = None;
-        }
         let Some(pod) = now else { return };
-        if !self.up && pod.runs && !pod.leaves && self.replaced != Some(pod.restarts) {
+        if pod.uid == self.pod.uid {
+            self.has_changed_image |= pod.image != self.pod.image;
+        } else {
+            *self = Node { starts: self.starts, ..Node::default() };
+        }
+        if !self.up && pod.runs && !pod.leaves && !self.claimed {
             self.up = true;
+            self.starts += 1;
             report(Transition::Up);
         }
         self.pod = pod;
@@ -300,7 +358,7 @@ mod tests {
     #[test]
     fn a_pod_of_a_stateful_set_returns_as_the_same_node() {
         let mut nodes = three();
-        nodes.all[1].ended_by = 1;
+        nodes.all[1].claimed = true;
         let gone = [pod("db-2", "c", 0), pod("db-1", "b", 0)].map(|pod| nodes.change(pod, true));
         let deleted = |why: &str| Transition::Down(why.to_owned());
         assert_eq!(gone[0], [(NodeId(3), deleted("its pod was deleted, not by danso"))]);
@@ -330,14 +388,20 @@ mod tests {
     fn a_container_that_ends_on_its_own_is_noticed_once() {
         let mut nodes = three();
         let ended = Pod { runs: false, ..pod("db-0", "a", 0) };
-        assert_eq!(nodes.change(ended.clone(), false), [(NodeId(1), Transition::Ended(ended))]);
+        assert_eq!(
+            nodes.change(ended.clone(), false),
+            [(NodeId(1), Transition::Ended(ended.into()))]
+        );
         assert_eq!(nodes.change(pod("db-0", "a", 1), false), [(NodeId(1), Transition::Up)]);
         // Both changes at once, as after a watch that missed some.
         let transitions =
             nodes.list(vec![pod("db-0", "a", 2), pod("db-1", "b", 0), pod("db-2", "c", 0)]);
         assert_eq!(
             transitions,
-            [(NodeId(1), Transition::Ended(pod("db-0", "a", 2))), (NodeId(1), Transition::Up)]
+            [
+                (NodeId(1), Transition::Ended(pod("db-0", "a", 2).into())),
+                (NodeId(1), Transition::Up)
+            ]
         );
         let evicted = Pod { runs: false, failed: Some("Evicted".into()), ..pod("db-1", "b", 0) };
         let why = Transition::Down("Kubernetes ended its pod: Evicted".to_owned());
@@ -345,13 +409,24 @@ mod tests {
     }
 
     #[test]
-    fn a_container_with_another_program_is_not_the_node() {
+    fn after_a_fault_only_a_new_pod_is_the_node() {
         let mut nodes = three();
-        (nodes.all[0].ended_by, nodes.all[0].replaced) = (1, Some(1));
-        assert_eq!(nodes.change(pod("db-0", "a", 1), false).len(), 1);
-        assert!(!nodes.all[0].up);
-        nodes.all[0].ended_by = 0;
-        assert_eq!(nodes.change(pod("db-0", "a", 2), false), [(NodeId(1), Transition::Up)]);
+        nodes.all[0].claimed = true;
+        assert_eq!(nodes.all[0].running(), None);
+        assert!(matches!(nodes.change(pod("db-0", "a", 1), false)[..], [(_, Transition::Down(_))]));
+        assert_eq!(nodes.change(pod("db-0", "a", 2), false), []);
+        assert_eq!(nodes.change(pod("db-0", "d", 0), false), [(NodeId(1), Transition::Up)]);
+        // The fault does not explain a crash of the new pod.
+        let crashed = Pod { runs: false, ..pod("db-0", "d", 0) };
+        assert!(matches!(nodes.change(crashed, false)[..], [(_, Transition::Ended(_))]));
+    }
+
+    #[test]
+    fn an_eviction_is_recorded_with_its_cause() {
+        let disruption = Some("EvictionByEvictionAPI".to_owned());
+        let evicted = Pod { runs: false, leaves: true, disruption, ..pod("db-0", "a", 0) };
+        let why = Transition::Down("Kubernetes ended its pod: EvictionByEvictionAPI".to_owned());
+        assert_eq!(three().change(evicted, false), [(NodeId(1), why)]);
     }
 
     #[test]
@@ -370,7 +445,7 @@ mod tests {
             Some("db"),
         );
         assert!(read.runs && read.stays() && read.restarts == 2, "{read:?}");
-        assert_eq!(read.ended.unwrap().how, "exit code 137 (OOMKilled)");
+        assert_eq!(read.exit(), "exit code 137 (OOMKilled)");
         let mut names = ["db-10", "db-2", "web"];
         names.sort_by_key(|name| order(name));
         assert_eq!(names, ["db-2", "db-10", "web"]);

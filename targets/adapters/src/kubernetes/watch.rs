@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -12,14 +11,16 @@ use danso_engine::platform::{NodeChange, NodeObserver};
 use danso_engine::process::LOG_CAP;
 use danso_vocab::NodeId;
 use serde_json::Value as Json;
-use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::sync::watch;
 
-use super::access::{Kubectl, Verb};
+use super::access::{Kubectl, Stream, Verb};
+use super::exit;
 use super::pods::{Node, Nodes, Pod, Selection, Transition, items, text};
 
 /// The pause before a failed request for the pods is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// How long the kubelet may take to report that a container has ended.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Lines kept for reports of crashes.
 const TAIL_LINES: usize = 20;
 
@@ -76,6 +77,12 @@ impl Observed {
         }
     }
 
+    /// Whether the container that ran in this pod has ended, or is reported so soon.
+    pub(super) async fn has_ended(&self, node: NodeId, pod: &Pod) -> bool {
+        let ended = self.until(node, |now| !now.still_runs(pod));
+        tokio::time::timeout(REPORT_TIMEOUT, ended).await.is_ok()
+    }
+
     /// Takes over all changes of the pods until the task is aborted.
     pub(super) async fn follow(self: Arc<Self>) {
         loop {
@@ -84,7 +91,11 @@ impl Observed {
                     let pods = pods.iter().map(|pod| self.read(pod)).collect();
                     let transitions = lock(&self.nodes).list(pods);
                     self.report(transitions).await;
-                    self.watch(&version).await;
+                    let begun = Instant::now();
+                    if let Err(error) = self.watch(&version).await {
+                        tracing::warn!(error, "the pods cannot be watched");
+                    }
+                    tokio::time::sleep(RETRY_INTERVAL.saturating_sub(begun.elapsed())).await;
                 }
                 Err(refusal) => {
                     tracing::warn!(%refusal, "the pods cannot be listed");
@@ -99,29 +110,26 @@ impl Observed {
     }
 
     /// Takes over the changes after a version, until the server ends the watch.
-    async fn watch(&self, version: &str) {
-        let Ok(query) = self.selection.query(&self.access).await else { return };
+    async fn watch(&self, version: &str) -> Result<(), String> {
+        let query = self.selection.query(&self.access).await?;
         let path = format!(
             "/api/v1/namespaces/{}/pods?watch=1&{query}&resourceVersion={version}",
             self.access.namespace().await
         );
-        let mut kubectl = self.access.command();
-        kubectl.args(["get", "--raw", &path]).stdout(Stdio::piped());
-        let Ok(mut child) = kubectl.spawn() else { return };
-        let Some(stdout) = child.stdout.take() else { return };
-        let mut lines = BufReader::new(stdout).lines();
-        while let Ok(Some(line)) = lines.next_line().await {
-            let Ok(event) = serde_json::from_str::<Json>(&line) else { return };
+        let mut stream = Stream::open(&self.access, &path)?;
+        while let Some(line) = stream.line().await? {
+            let event = serde_json::from_str::<Json>(&line).map_err(|e| e.to_string())?;
             let (what, pod) = (text(&event, "/type"), &event["object"]);
             if !["ADDED", "MODIFIED", "DELETED"].contains(&what) {
                 // The version is too old.
-                return;
+                return Ok(());
             }
             if self.selection.has(pod) {
                 let transitions = lock(&self.nodes).change(self.read(pod), what == "DELETED");
                 self.report(transitions).await;
             }
         }
+        Ok(())
     }
 
     /// Reports changes in their order.
@@ -138,85 +146,96 @@ impl Observed {
         }
     }
 
-    /// Whether Kubernetes ended a container, as after a failed liveness probe: then there is an
-    /// event about it.
+    /// Whether Kubernetes ended a container, or it crashed.
     async fn explain(&self, node: NodeId, pod: &Pod) -> NodeChange {
-        let ended = pod.ended.clone().unwrap_or_default();
-        let path = format!(
-            "/api/v1/namespaces/{}/events?fieldSelector=involvedObject.uid%3D{}%2Creason%3DKilling",
-            self.access.namespace().await,
-            pod.uid
-        );
-        let events = match self.access.request(Verb::Get, &path, None).await {
-            Ok(events) => events,
-            Err(refusal) => {
-                let how = format!("{}; it is not known why: {refusal}", ended.how);
-                return NodeChange::Down(how);
-            }
-        };
-        // Times of one format sort like texts. They are whole seconds: an event of the second in which
-        // the container was started is about the one before.
-        let since = |event: &&Json| {
-            let times = ["/lastTimestamp", "/eventTime"].map(|at| text(event, at));
-            times.iter().any(|time| *time > ended.started.as_str())
-        };
-        match items(&events, "/items").iter().rfind(since) {
-            Some(event) => {
-                NodeChange::Down(format!("{}: Kubernetes: {}", ended.how, text(event, "/message")))
-            }
-            None => {
-                let tails = lock(&self.tails);
-                let tail = tails.get(node.index()).into_iter().flatten().cloned();
-                let output = tail.collect::<Vec<_>>().join("\n");
-                NodeChange::Died { status: ended.how, output }
+        let status = pod.exit();
+        if !pod.ended.as_ref().is_some_and(exit::is_crash) {
+            let path = format!(
+                "/api/v1/namespaces/{}/events?fieldSelector=involvedObject.uid%3D{}",
+                self.access.namespace().await,
+                pod.uid
+            );
+            let cause = match self.access.request(Verb::Get, &path, None).await {
+                Ok(events) => exit::cause(pod, items(&events, "/items")),
+                Err(refusal) => Some(format!("it is not known why: {refusal}")),
+            };
+            if let Some(cause) = cause {
+                return NodeChange::Down(format!("{status}: {cause}"));
             }
         }
+        let tails = lock(&self.tails);
+        let tail = tails.get(node.index()).into_iter().flatten().cloned();
+        NodeChange::Died { status, output: tail.collect::<Vec<_>>().join("\n") }
     }
 
     /// Keeps the output of a node until the task is aborted.
     pub(super) async fn keep_output(self: Arc<Self>, node: NodeId, folder: PathBuf) {
-        let begun = Instant::now();
-        let mut last = None;
+        let (begun, file) = (Instant::now(), folder.join("stdout.log"));
+        let (mut container, mut last) = (None, String::new());
         loop {
             let pod = self.until(node, |node| node.up).await;
-            // All that a new container has printed, and of one that is known only what is new.
-            let fresh = last
-                .replace((pod.uid.clone(), pod.restarts))
-                .is_some_and(|last| last != (pod.uid.clone(), pod.restarts));
-            let seconds = if fresh { begun.elapsed().as_secs() + 1 } else { 1 };
-            if let Err(error) = self.copy(node, &pod, seconds, &folder.join("stdout.log")).await {
-                tracing::warn!(%error, %node, "its output cannot be kept");
+            let now = Some((pod.uid.clone(), pod.restarts));
+            if container != now {
+                (container, last) = (now, String::new());
             }
-            tokio::time::sleep(RETRY_INTERVAL / 5).await;
+            let mut pause = RETRY_INTERVAL / 5;
+            if let Err(error) = self.copy(node, &pod, (begun, &mut last), &file).await {
+                tracing::warn!(error, %node, "its output cannot be kept");
+                pause = RETRY_INTERVAL;
+            }
+            tokio::time::sleep(pause).await;
         }
     }
 
-    /// Appends to a file what a container prints until it ends.
-    async fn copy(&self, node: NodeId, pod: &Pod, seconds: u64, to: &Path) -> std::io::Result<()> {
-        let container = self.container.as_ref().map(|name| format!("&container={name}"));
+    /// Appends to a file what a container prints until it ends, from the beginning of the run or
+    /// after `last`, the time of the last line that the file has.
+    async fn copy(
+        &self,
+        node: NodeId,
+        pod: &Pod,
+        (begun, last): (Instant, &mut String),
+        to: &Path,
+    ) -> Result<(), String> {
+        let known = last.clone();
+        let since = match known.split_once('.') {
+            Some((second, _)) if known.ends_with('Z') => format!("sinceTime={second}Z"),
+            _ => format!("sinceSeconds={}", begun.elapsed().as_secs() + 1),
+        };
         let path = format!(
-            "/api/v1/namespaces/{}/pods/{}/log?follow=true&sinceSeconds={seconds}{}",
+            "/api/v1/namespaces/{}/pods/{}/log?follow=true&timestamps=true&container={}&{since}",
             self.access.namespace().await,
             pod.name,
-            container.unwrap_or_default()
+            pod.container
         );
-        let mut file = std::fs::File::options().append(true).create(true).open(to)?;
-        let mut room = LOG_CAP.saturating_sub(file.metadata()?.len());
-        let mut kubectl = self.access.command();
-        let mut child = kubectl.args(["get", "--raw", &path]).stdout(Stdio::piped()).spawn()?;
-        let Some(stdout) = child.stdout.take() else { return Ok(()) };
-        let mut lines = BufReader::new(stdout).lines();
-        while let Some(line) = lines.next_line().await? {
-            self.observer.printed(node, &line);
+        let failed = |error: std::io::Error| format!("{}: {error}", to.display());
+        let mut file =
+            std::fs::File::options().append(true).create(true).open(to).map_err(failed)?;
+        let mut room = LOG_CAP.saturating_sub(file.metadata().map_err(failed)?.len());
+        let mut stream = Stream::open(&self.access, &path)?;
+        while let Some(line) = stream.line().await? {
+            // The kubelet's own messages have no time.
+            let has_time =
+                |(time, _): &(&str, &str)| time.starts_with(|c: char| c.is_ascii_digit());
+            let Some((time, line)) = line.split_once(' ').filter(has_time) else {
+                return Err(line);
+            };
+            // These times have a fixed length, so they sort like texts.
+            if time <= known.as_str() {
+                continue;
+            }
+            if time > last.as_str() {
+                time.clone_into(last);
+            }
+            self.observer.printed(node, line);
             if let Some(left) = room.checked_sub(line.len() as u64 + 1) {
                 room = left;
-                file.write_all(format!("{line}\n").as_bytes())?;
+                file.write_all(format!("{line}\n").as_bytes()).map_err(failed)?;
             }
             if let Some(tail) = lock(&self.tails).get_mut(node.index()) {
                 if tail.len() == TAIL_LINES {
                     tail.pop_front();
                 }
-                tail.push_back(line);
+                tail.push_back(line.to_owned());
             }
         }
         Ok(())
