@@ -2,6 +2,8 @@
 //! of `raft-kv` as pods, in network namespaces that contain nothing else. Needs root and `kubectl`;
 //! skipped with a notice otherwise.
 
+mod faults;
+
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -181,7 +183,9 @@ fn every_command_shown_works_on_pods() {
         said.exits_with_any(&expected(&command));
         if command.starts_with("danso run") {
             let effects = effects(&cluster, 3).join("\n");
-            for effect in ["(pod db-", "in its container) paused", "NetworkChaos in force"] {
+            for effect in
+                ["killed with SIGKILL", "in its container) paused", "applied, not observed"]
+            {
                 assert!(effects.contains(effect), "{effects}");
             }
             // The seed makes danso delete this pod.
@@ -234,7 +238,7 @@ fn what_a_cluster_cannot_do_is_said_when_planning() {
     });
     let Some(cluster) = Cluster::new(&config) else { return };
     for (fault, why) in [
-        ("pause", "ignores SIGSTOP from inside"),
+        ("pause", "ignores SIGSTOP and SIGKILL from inside"),
         ("kill", "may not delete pods"),
         ("partition", "no chaos-daemon is ready on worker-2"),
         ("clock", "this cluster has no TimeChaos"),

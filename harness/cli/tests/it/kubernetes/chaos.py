@@ -1,5 +1,8 @@
 """What Chaos Mesh does with its resources. Partitions and losses of packets are real, and so are
-pods that fail; of other faults only the reported state is simulated."""
+pods that fail; of other faults only the reported state is simulated.
+
+As in its source, missing pods are skipped, a fault is applied once and then reported as injected
+whatever happens to its pods, and a resource that cannot be applied remains until it is forced."""
 
 import re
 import signal
@@ -16,6 +19,7 @@ PLURALS = {
     "iochaos": "IOChaos",
     "stresschaos": "StressChaos",
 }
+FORCED = ("chaos-mesh.chaos-mesh.org/cleanFinalizer", "forced")
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 
 
@@ -46,20 +50,27 @@ class Mesh:
         chosen = [(key, pod) for key, pods in ends.items() for pod in pods]
         self.report(plural, thing, chosen, False)
         time.sleep(self.cluster.config["inject"])
+        if plural in self.cluster.config["broken"]:
+            self.report(plural, thing, chosen, False, "the daemon cannot apply it")
+            while "deletionTimestamp" not in meta or FORCED not in meta.get("annotations", {}).items():
+                time.sleep(0.02)
+            self.world.remove(plural, thing)
+            return
+        images = {pod: pod.container["image"] for _, pod in chosen}
         if chosen:
-            self.apply(spec, meta["name"], ends, True)
+            self.apply(spec, meta["name"], ends, True, images)
             self.report(plural, thing, chosen, True)
         while "deletionTimestamp" not in meta and (end is None or time.time() < end):
             time.sleep(0.02)
         if chosen:
             time.sleep(self.cluster.config["inject"] / 2)
-            self.apply(spec, meta["name"], ends, False)
+            self.apply(spec, meta["name"], ends, False, images)
             self.report(plural, thing, chosen, False)
         while "deletionTimestamp" not in meta:
             time.sleep(0.02)
         self.world.remove(plural, thing)
 
-    def report(self, plural, thing, chosen, injected):
+    def report(self, plural, thing, chosen, injected, error=None):
         """Updates the status as the controller does."""
         word = {True: "True", False: "False"}
         event = {"type": "Succeeded", "operation": "Apply", "timestamp": now()}
@@ -74,6 +85,9 @@ class Mesh:
             }
             for key, pod in chosen
         ]
+        for record in records if error else []:
+            failed = event | {"type": "Failed", "message": error}
+            record |= {"phase": "Not Injected/Wait", "events": [failed]}
         states = {
             "Selected": bool(chosen),
             "AllInjected": bool(chosen) and injected,
@@ -87,11 +101,13 @@ class Mesh:
             }
             self.world.update(plural, thing)
 
-    def apply(self, spec, name, ends, on):
+    def apply(self, spec, name, ends, on, images):
         action = spec.get("action")
         if action == "pod-failure":
             for pod in ends["."]:
-                pod.failing = on
+                pod.set_image("pause:1" if on else images[pod])
+        if action == "container-kill" and on:
+            for pod in ends["."]:
                 pod.signal(signal.SIGKILL)
         if action not in ("partition", "loss"):
             return

@@ -14,6 +14,9 @@ from world import now
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNET = 0x40000000
+IMAGE = "db:1"
+# The kubelet gives a container at least this many seconds after SIGTERM.
+MINIMUM_GRACE = 2
 # Runs a program in the namespaces of a process. `nsenter` would stop when the program is stopped.
 ENTER = """
 import ctypes, os, sys
@@ -54,7 +57,9 @@ class Pod:
     def __init__(self, cluster, slot, name):
         self.cluster, self.slot, self.name = cluster, slot, name
         self.ip = f"10.244.0.{slot + 1}"
-        self.gone = self.failing = False
+        self.gone = self.leaves = False
+        self.exited = threading.Event()
+        self.events = cluster.config["events"]
         self.sandbox = self.main = None
         self.lines, self.printed = [], threading.Condition()
         config = cluster.config
@@ -74,7 +79,7 @@ class Pod:
                 "containers": [
                     {
                         "name": "db",
-                        "image": "db:1",
+                        "image": IMAGE,
                         "resources": limits,
                         "volumeMounts": [{"name": "data", "mountPath": "/data"}],
                     }
@@ -83,6 +88,9 @@ class Pod:
             },
             "status": {"phase": "Pending"},
         }
+        self.container = self.thing["spec"]["containers"][0]
+        if config["probe"]:
+            self.container["livenessProbe"] = {"tcpSocket": {"port": 7000}}
 
     def start(self):
         if self.cluster.world.create("pods", self.thing):
@@ -93,9 +101,12 @@ class Pod:
         if self.gone:
             return
         self.isolate()
-        status = {"name": "db", "image": "db:1", "restartCount": 0, "lastState": {}}
+        status = {"name": "db", "image": IMAGE, "restartCount": 0, "lastState": {}}
         self.thing["status"] |= {"podIP": self.ip, "containerStatuses": [status]}
-        while not self.gone:
+        backoff = 0.3
+        while not self.gone and not self.leaves:
+            image = self.container["image"]
+            self.lines, self.exited = [], threading.Event()
             process = self.launch()
             begun = now()
             self.thing["status"]["phase"] = "Running"
@@ -106,17 +117,21 @@ class Pod:
                     self.lines.append((time.time(), line))
                     self.printed.notify_all()
             code = process.wait()
-            if self.gone:
-                break
             code = 128 - code if code < 0 else code
             reason = "Completed" if code == 0 else "Error"
+            if image != IMAGE:
+                code, reason = 128, "StartError"
             ended = {"exitCode": code, "reason": reason, "startedAt": begun, "finishedAt": now()}
-            status |= {"ready": False, "state": {"terminated": ended}}
-            self.cluster.world.update("pods", self.thing)
-            time.sleep(0.3)
+            if not self.gone:
+                status |= {"ready": False, "state": {"terminated": ended}}
+                self.cluster.world.update("pods", self.thing)
+            self.exited.set()
+            # The first restart is immediate; before each later one the kubelet waits longer.
+            end, backoff = time.time() + backoff, max(10, backoff * 2)
+            while time.time() < end and not self.gone:
+                time.sleep(0.02)
             status["lastState"] = {"terminated": ended}
             status["restartCount"] += 1
-        self.end_sandbox()
 
     def isolate(self):
         """Creates the pod's namespaces, which outlive its containers."""
@@ -137,37 +152,54 @@ class Pod:
     def launch(self):
         """Starts the container; its first process has pid 1 unless the pod shares its namespace."""
         words = self.cluster.command(self.slot)
-        if self.failing:
-            words = ["sleep", "infinity"]
+        if self.container["image"] != IMAGE:
+            # The pod's `command` does not exist in another image.
+            words = ["false"]
         if self.cluster.config["share"]:
             inside = ["python3", "-c", ENTER, str(child(self.sandbox))]
         else:
             inside = ["nsenter", "-t", str(self.sandbox.pid), "-n", "unshare", "--pid", "--fork"]
             inside += ["--kill-child", "--mount-proc"]
         output = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-        process = subprocess.Popen([*inside, *words], text=True, errors="replace", **output)
+        process = subprocess.Popen([*inside, *words], **output)
         self.main = child(process)
         return process
 
     def signal(self, number):
-        if self.main:
+        if self.main and not self.exited.is_set():
             try:
                 os.kill(self.main, number)
             except ProcessLookupError:
                 pass
 
+    def terminate(self):
+        """Ends the container as the kubelet does."""
+        main, exited = self.main, self.exited
+        self.signal(signal.SIGTERM)
+        if main and not exited.wait(MINIMUM_GRACE):
+            self.signal(signal.SIGKILL)
+            exited.wait(MINIMUM_GRACE)
+
     def delete(self, grace):
-        """Deletes the pod as the API does: at once without a grace period, else after its end."""
+        """Without a grace period the API removes the pod at once, but its container gets SIGTERM too."""
+        self.leaves = True
         if grace:
             self.thing["metadata"]["deletionTimestamp"] = now()
             self.cluster.world.update("pods", self.thing)
-            self.gone = True
-            self.signal(signal.SIGTERM)
-            time.sleep(min(grace, 1))
-        self.cluster.world.remove("pods", self.thing)
+        else:
+            self.cluster.world.remove("pods", self.thing)
+        self.terminate()
         self.gone = True
         self.signal(signal.SIGKILL)
         self.end_sandbox()
+        self.cluster.world.remove("pods", self.thing)
+
+    def set_image(self, image):
+        """The kubelet ends a container whose image was changed, but not at once."""
+        self.container["image"] = image
+        self.cluster.world.update("pods", self.thing)
+        if image != IMAGE:
+            threading.Timer(self.cluster.config["react"], self.terminate).start()
 
     def end_sandbox(self):
         if self.sandbox:
@@ -181,19 +213,23 @@ class Pod:
         self.cluster.world.update("pods", self.thing)
         self.signal(signal.SIGKILL)
 
-    def fail_probe(self):
-        """What the kubelet does when a liveness probe fails."""
+    def fail_probe(self, container="db"):
+        """What the kubelet does when a liveness probe fails. It limits the events of each pod."""
+        about = {"kind": "Pod", "uid": self.thing["metadata"]["uid"]}
         event = {
             "apiVersion": "v1",
             "kind": "Event",
             "metadata": {"name": f"{self.name}.{time.time_ns():x}"},
-            "involvedObject": {"kind": "Pod", "uid": self.thing["metadata"]["uid"]},
+            "involvedObject": about | {"fieldPath": f"spec.containers{{{container}}}"},
             "reason": "Killing",
-            "message": "Container db failed liveness probe, will be restarted",
+            "message": f"Container {container} failed liveness probe, will be restarted",
             "lastTimestamp": now(),
         }
-        self.cluster.world.create("events", event)
-        self.signal(signal.SIGKILL)
+        if self.events > 0:
+            self.events -= 1
+            self.cluster.world.create("events", event)
+        if container == "db":
+            self.signal(signal.SIGKILL)
 
     def execute(self, words, **streams):
         """Starts a process inside the container."""

@@ -3,9 +3,10 @@ the network namespace it runs in. `stand_in.py FOLDER CONFIG` writes `FOLDER/kub
 ready. It rejects every request that the real API would not accept, and ends with its input.
 
 `kubectl create --raw /stand-in/ACTION/POD` does to a pod what happens in clusters: `evict`, `probe`
-(a liveness probe fails), `crash`.
+(a liveness probe fails), `sidecar` (that of another container fails), `crash` (SIGABRT), `kill`.
 """
 
+import calendar
 import http.server
 import json
 import pathlib
@@ -36,6 +37,10 @@ CONFIG = {
     "daemons": ["worker-1", "worker-2"],  # the machines with a chaos-daemon
     "forbidden": [],  # such as "delete pods"
     "webhook": True,  # whether Chaos Mesh's controller answers
+    "broken": [],  # the resources of Chaos Mesh that its daemon cannot apply
+    "probe": False,  # whether the container has a liveness probe
+    "events": 25,  # how many more events the kubelet sends about each pod
+    "react": 0.5,  # seconds until the kubelet ends a container whose image was changed
     "start": 0.4,  # seconds until the container of a new pod starts
     "inject": 0.3,  # seconds until a fault is in force
     "watch": 4,  # seconds until a watch ends
@@ -68,10 +73,11 @@ KINDS = {"pods": "Pod", "events": "Event", "statefulsets": "StatefulSet", **chao
 PARAMETERS = {
     "list": {"labelSelector", "fieldSelector", "limit", "resourceVersion"},
     "watch": {"watch", "labelSelector", "resourceVersion", "timeoutSeconds"},
-    "log": {"container", "follow", "sinceSeconds", "tailLines", "previous"},
+    "log": {"container", "follow", "sinceSeconds", "sinceTime", "timestamps"},
     "create": {"dryRun", "fieldValidation"},
     "get": set(),
     "delete": set(),
+    "patch": {"fieldManager"},
 }
 
 
@@ -191,7 +197,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if path.startswith("/stand-in/"):
             _, _, action, name = path.split("/")
             pod = self.api.cluster.named(name)
-            actions = {"evict": pod.evict, "probe": pod.fail_probe, "crash": self.crash(pod)}
+            actions = {
+                "evict": pod.evict,
+                "probe": pod.fail_probe,
+                "sidecar": lambda: pod.fail_probe("sidecar"),
+                "crash": lambda: pod.signal(signal.SIGABRT),
+                "kill": lambda: pod.signal(signal.SIGKILL),
+            }
             actions[action]()
             return self.respond(201, {})
         if path == "/version":
@@ -212,7 +224,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.upgrade(self.pod(name), sub, pairs)
         watch = "watch" in self.query
         verbs = {"GET": "get" if name else "watch" if watch else "list", "POST": "create", "DELETE": "delete"}
-        verb = "log" if sub == "log" else verbs[self.command]
+        verb = "log" if sub == "log" else verbs.get(self.command, self.command.lower())
         self.allowed(verb, plural)
         if odd := set(self.query) - PARAMETERS[verb] - {"timeout"}:
             raise Refused(400, "BadRequest", f"unknown parameters of {verb}: {odd}")
@@ -234,10 +246,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             raise Refused(404, "NotFound", f'{plural} "{name}" not found')
         if verb == "delete":
             return self.delete(plural, name, thing, body)
+        if verb == "patch":
+            thing["metadata"].setdefault("annotations", {}).update(body["metadata"]["annotations"])
         return self.respond(200, thing)
-
-    def crash(self, pod):
-        return lambda: pod.signal(signal.SIGABRT)
 
     def allowed(self, verb, resource):
         if f"{verb} {resource}" in self.api.config["forbidden"]:
@@ -302,7 +313,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def stream(self, text):
         """A part of a response whose length is not known; an empty one is the last."""
-        self.wfile.write(f"{len(text.encode()):x}\r\n{text}\r\n".encode())
+        data = text if isinstance(text, bytes) else text.encode()
+        self.wfile.write(b"%x\r\n%s\r\n" % (len(data), data))
 
     def watch(self, plural):
         """Events after a version, until the watch ends; every third one has missed too much."""
@@ -326,21 +338,26 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.stream("")
 
     def log(self, pod):
+        """The output of the present container, until it ends."""
         since = time.time() - int(self.query.get("sinceSeconds", 1 << 30))
-        lines = [line for when, line in pod.lines if when >= since]
-        if tail := self.query.get("tailLines"):
-            lines = lines[-int(tail) :]
-        if self.query.get("follow") != "true":
-            return self.respond(200, "".join(lines).encode())
+        if "sinceTime" in self.query:
+            since = calendar.timegm(time.strptime(self.query["sinceTime"], "%Y-%m-%dT%H:%M:%SZ"))
+
+        def stamp(when):
+            second = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(when))
+            return f"{second}.{int(when % 1 * 1e9):09}Z " if "timestamps" in self.query else ""
+
         self.begin_stream()
-        at = len(pod.lines) - len(lines)
-        while not pod.gone:
+        lines, exited, at, more = pod.lines, pod.exited, 0, True
+        while more:
+            more = "follow" in self.query and not exited.is_set()
             with pod.printed:
-                new, at = pod.lines[at:], len(pod.lines)
-                if not new:
+                new = lines[at:]
+                at += len(new)
+                if more and not new:
                     pod.printed.wait(0.2)
-            if new:
-                self.stream("".join(line for _, line in new))
+            if new := [stamp(when).encode() + line for when, line in new if when >= since]:
+                self.stream(b"".join(new))
         self.stream("")
 
     def upgrade(self, pod, sub, pairs):
@@ -378,7 +395,7 @@ def discovery(path):
         groups = [(name, {"groupVersion": f"{name}/{v}", "version": v}) for name, v in groups]
         groups = [{"name": n, "versions": [v], "preferredVersion": v} for n, v in groups]
         return {"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}
-    verbs = ["create", "delete", "get", "list", "watch"]
+    verbs = ["create", "delete", "get", "list", "patch", "watch"]
     names = RESOURCES[path]
     of = [(n, KINDS[n.split("/")[0]]) for n in names]
     resources = [{"name": n, "singularName": "", "namespaced": True, "kind": k, "verbs": verbs} for n, k in of]
