@@ -28,6 +28,9 @@ workload = "register"
 load = { time = "2s", rate = 50 }
 faults = "none"
 client.kind = "redis"
+params = { mix = { read = 1, write = 1 } }
+client.ops.read = { send = "GET {key}", ok = "int" }
+client.ops.write = { send = "SET {key} {value}", ok = "expect OK | nil" }
 [target]
 kind = "process"
 nodes = 1
