@@ -25,6 +25,7 @@ mod availability;
 pub mod browse;
 mod counts;
 mod explorer;
+mod fault_count;
 mod figure;
 pub mod github;
 pub mod hunt;

@@ -8,6 +8,7 @@ use maud::{Markup, html};
 
 use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
+use crate::fault_count::FaultCount;
 use crate::label::{number, percent};
 use crate::{Record, inert, link};
 
@@ -221,14 +222,16 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), String::new()));
     let faults = &record.results.faults;
     let unchecked = faults.iter().filter(|fault| record.is_unchecked(fault)).count();
-    let effective = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked;
+    let applied = faults.iter().filter(|fault| fault.is_only_applied()).count();
+    let effective = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked - applied;
+    let count = FaultCount { all: faults.len(), effective, applied };
     let seen = match faults.len() {
         0 => String::new(),
         _ if unchecked > 0 => {
-            format!(" {}, {effective} took effect, {unchecked} not checked", kinds(faults))
+            format!(" {}{}, {unchecked} not checked", kinds(faults), count.suffix())
         }
         n if n == effective => format!(" {}, all took effect", kinds(faults)),
-        _ => format!(" {}, {effective} took effect", kinds(faults)),
+        _ => format!(" {}{}", kinds(faults), count.suffix()),
     };
     if record.plan.is_some() || !faults.is_empty() {
         facts.push(("Faults", number(faults.len() as u64), seen));

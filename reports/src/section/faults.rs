@@ -1,13 +1,12 @@
 //! The injected faults, and their observed effects.
 
-use std::collections::BTreeMap;
-
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
 use danso_vocab::time::human;
 use danso_vocab::{Note, Time, Value};
 use maud::{Markup, html};
 
+use crate::fault_count::FaultCount;
 use crate::section::scroller;
 use crate::windows::{all, nodes};
 use crate::{Record, inert, link};
@@ -46,17 +45,12 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 
 /// The number of injections of each kind, in a line.
 fn summary(faults: &[FaultReport]) -> Markup {
-    let mut kinds: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
-    for fault in faults {
-        let (all, effective) = kinds.entry(&fault.kind).or_default();
-        *all += 1;
-        *effective += usize::from(fault.took_effect());
-    }
+    let kinds = FaultCount::by_kind(faults);
     html! {
         @if faults.len() > 3 {
             ul .kinds {
-                @for (kind, (all, effective)) in kinds.iter().take(40) {
-                    li { b { (inert::clip(kind, 40)) } " × " (all) @if effective < all { ", " (effective) " took effect" } }
+                @for (kind, count) in kinds.iter().take(40) {
+                    li { b { (inert::clip(kind, 40)) } " × " (count.all) (count.suffix()) }
                 }
             }
         }
@@ -83,6 +77,7 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
             td .num { (lasted.unwrap_or_else(|| "–".to_owned())) }
             td {
                 @if record.is_unchecked(fault) { span .badge.unknown { span aria-hidden="true" { "? " } "not checked" } }
+                @else if fault.is_only_applied() { span .badge.unknown { span aria-hidden="true" { "? " } (FaultReport::NOT_OBSERVED) } }
                 @else if fault.took_effect() { span .badge.effective { span aria-hidden="true" { "✓ " } "yes" } }
                 @else { span .badge.unknown { span aria-hidden="true" { "? " } "not observed" } }
             }

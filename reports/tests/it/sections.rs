@@ -112,6 +112,14 @@ fn what_the_plan_expected_is_said() {
 }
 
 #[test]
+fn a_fault_that_was_only_applied_is_not_shown_as_observed() {
+    let mut sample = sample::invalid();
+    sample.results.faults[0].effect = "applied, not observed: reported after 1.0s".to_owned();
+    has(&banner(&sample), "kill, partition, 1 took effect, 1 applied, not observed");
+    has(&section(&sample, "faults"), "4.500 s | ? | applied, not observed | cut");
+}
+
+#[test]
 fn every_fault_with_its_window_its_arguments_and_its_effect() {
     let head = "Faults | fault | kind | nodes | start | end | duration | took effect | arguments | observed effect";
     says(

@@ -75,6 +75,9 @@ struct StoredFault {
     start_ns: Option<u64>,
     stop_ns: Option<u64>,
     bit: bool,
+    /// For other readers: danso derives it from `effect`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    only_applied: bool,
     effect: String,
 }
 
@@ -183,6 +186,7 @@ fn store_fault(fault: &FaultReport) -> StoredFault {
         start_ns: fault.start.map(|t| t.0),
         stop_ns: fault.stop.map(|t| t.0),
         bit: fault.bit,
+        only_applied: fault.is_only_applied(),
         effect: fault.effect.clone(),
     }
 }

@@ -23,9 +23,9 @@ fn side(side: &Side<'_>) -> Value {
         let counts = json!({ "ok": counts.ok, "fail": counts.fail, "info": counts.info });
         (f.clone(), counts)
     });
-    let injected = rows::injected(side)
-        .into_iter()
-        .map(|(kind, (all, effective))| (kind, json!({ "injected": all, "effective": effective })));
+    let injected = rows::injected(side).into_iter().map(|(kind, count)| {
+        (kind, json!({ "injected": count.all, "effective": count.effective }))
+    });
     let measured = side.measured.as_ref().ok();
     let latencies = measured.map(|measured| {
         let latencies = measured.latencies.iter().map(|(f, latencies)| {

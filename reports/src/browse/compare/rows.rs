@@ -7,6 +7,7 @@ use danso_vocab::history::Counts;
 
 use super::{Comparison, Measured, QUANTILES, Side};
 use crate::availability::{AccessStats, Availability, ClientGroup, duration};
+use crate::fault_count::FaultCount;
 use crate::label::{number, percent};
 
 /// A value of both runs; `None` if a run has none.
@@ -123,10 +124,7 @@ pub(super) fn faults(about: &Comparison<'_>) -> Vec<ComparisonRow> {
         ComparisonRow::new(
             kind,
             kinds.each_ref().map(|kinds| {
-                kinds.get(kind).map(|(all, effective)| match all == effective {
-                    true => all.to_string(),
-                    false => format!("{all}, {effective} took effect"),
-                })
+                kinds.get(kind).map(|count| format!("{}{}", count.all, count.suffix()))
             }),
         )
     };
@@ -134,14 +132,8 @@ pub(super) fn faults(about: &Comparison<'_>) -> Vec<ComparisonRow> {
 }
 
 /// By kind: the number of faults, and of those that took effect.
-pub(super) fn injected(side: &Side<'_>) -> BTreeMap<String, (usize, usize)> {
-    let mut kinds = BTreeMap::<String, (usize, usize)>::new();
-    for fault in &side.faults {
-        let (all, effective) = kinds.entry(fault.kind.to_string()).or_default();
-        *all += 1;
-        *effective += usize::from(fault.took_effect());
-    }
-    kinds
+pub(super) fn injected(side: &Side<'_>) -> BTreeMap<String, FaultCount> {
+    FaultCount::by_kind(&side.faults)
 }
 
 /// The number of anomalies, by name.

@@ -88,14 +88,17 @@ pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
     let unchecked =
         planned(plan, faults).filter(|(i, fault)| fault.took_effect() && i.fault.is_unchecked());
     let (total, unchecked) = (faults.len(), unchecked.count());
-    let effective = total - unchecked - without.len() - left_out;
-    let effective = format!("{effective} of {total} faults took effect");
+    let applied = faults.iter().filter(|fault| fault.is_only_applied()).count();
+    let effective = total - unchecked - applied - without.len() - left_out;
+    let mut summary = format!("{effective} of {total} faults took effect");
     let injected = "injected without a check of their effect";
-    let mut summary = match unchecked {
-        0 => effective,
-        _ if unchecked == total => format!("all faults were {injected}"),
-        _ => format!("{effective}, {unchecked} more {injected}"),
-    };
+    for (count, how) in [(unchecked, injected), (applied, FaultReport::NOT_OBSERVED)] {
+        match count {
+            0 => {}
+            _ if count == total => summary = format!("all faults were {how}"),
+            _ => summary += &format!(", {count} more {how}"),
+        }
+    }
     if !without.is_empty() {
         let named = without.iter().take(MAX_LISTED).map(|f| format!("{} {}", f.id, f.kind));
         let mut named: Vec<_> = named.collect();

@@ -287,6 +287,19 @@ fn half_of_the_drawn_faults_and_one_of_each_named_kind_must_take_effect() {
     }
 }
 
+#[test]
+fn a_fault_that_was_only_applied_is_counted_separately() {
+    let mut faults = with_drawn(&[("kill", false, true), ("partition", false, true)]).faults;
+    let plan = plan(vec![Start::At(Time(1)); 2]);
+    for (i, summary) in [
+        (1, "1 of 2 faults took effect, 1 more applied, not observed"),
+        (0, "all faults were applied, not observed"),
+    ] {
+        faults[i].effect = format!("{}: reported", FaultReport::NOT_OBSERVED);
+        assert_eq!(super::effects::summary(&plan, &faults), summary);
+    }
+}
+
 /// One operation for each outcome.
 fn operations(f: &'static str, outcomes: impl IntoIterator<Item = Outcome>) -> Vec<Event> {
     let events = outcomes.into_iter().zip(100..).flat_map(|(outcome, process)| {
