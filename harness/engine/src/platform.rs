@@ -22,6 +22,16 @@ pub trait Platform: fmt::Debug + Send + Sync {
     /// Which component is missing, and the fix.
     fn can(&self, kind: &str, args: &BTreeMap<String, Value>) -> Result<(), Unavailable>;
 
+    /// What is left out of faults of this kind although [`Platform::can`] accepts them, and why.
+    fn left_out(&self, _kind: &str) -> Option<String> {
+        None
+    }
+
+    /// How long it usually takes to inject and heal a fault of this kind.
+    fn overhead(&self, _kind: &str) -> Duration {
+        Duration::ZERO
+    }
+
     /// What [`Platform::close`] removes, so that it can be removed even after this process is gone.
     fn traces(&self) -> Value;
 
@@ -35,6 +45,11 @@ pub trait Platform: fmt::Debug + Send + Sync {
 
     /// Injects a fault and waits until it is in force. If that fails, no effect remains.
     fn inject(&self, fault: PlatformFault) -> Fut<'_, Result<ActiveFault, String>>;
+
+    /// The [warnings](danso_vocab::warning) of the open run.
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Removes everything that this run has created, and stops observing.
     fn close(&self) -> Fut<'_, Result<(), String>>;

@@ -8,10 +8,12 @@
 //! | `pods` | the pods as the API describes them, and which node each one is |
 //! | `watch` | their changes and their output during a run |
 //! | `forward` | local ports for clients |
+//! | `outage` | the times in which the API server does not answer |
 //! | `platform` | which faults are possible, and their injection |
 //! | `exit` | whether a container crashed, or Kubernetes ended it |
 //! | `kill`, `stop` | the faults that end nodes |
 //! | `replace` | the deletion and replacement of their pods |
+//! | `hold` | the fault `pause` |
 //! | `pause` | signals to the processes of a container |
 //! | `unobserved` | the faults that only Chaos Mesh reports on |
 //! | `chaos`, `mesh` | faults as resources of Chaos Mesh: their contents; their life |
@@ -20,8 +22,10 @@ mod access;
 mod chaos;
 mod exit;
 mod forward;
+mod hold;
 mod kill;
 mod mesh;
+mod outage;
 mod pause;
 mod platform;
 mod pods;

@@ -8,11 +8,15 @@
 //! A node stays away for longer than the others need to replace it, which the target reports as its
 //! failure timeout. Restarts are short: they test what a node remembers, and few of them fit between
 //! two others otherwise.
+//!
+//! A platform needs seconds to inject and heal a fault, so there the two series take turns, and the
+//! next fault waits that long.
 
 mod declared;
 mod sequence;
 mod times;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -73,7 +77,8 @@ fn draw_schedule(
         kinds.len() < count
     });
     let most = style.at_once.unwrap_or(kinds.len().clamp(1, 2) as u64);
-    let style = Style { apart: true, at_once: Some(most), ..style };
+    let is_serial = context.capabilities.platform.is_some() && style.at_once.is_none();
+    let style = Style { apart: true, at_once: Some(if is_serial { 1 } else { most }), ..style };
     let times = Times::new(&style, context);
     let principal = kinds.iter().any(|kind| SEQUENCE_KINDS.contains(&kind.kind()));
     let sequences = principal && style.weights.is_empty();
@@ -244,6 +249,7 @@ impl Planner<'_> {
         placed: &mut Vec<Injection>,
     ) -> Option<Duration> {
         let length = length(&steps)?;
+        let occupied = self.with_overhead(placed);
         let mut at = from;
         loop {
             at = in_storm(at, length, self.style, self.context.load)?;
@@ -257,14 +263,15 @@ impl Planner<'_> {
             for step in &steps {
                 let offset = begin(step);
                 let start = Start::At(Time::from(at + offset));
-                let moved = Injection { start, ..step.clone() };
+                let moved =
+                    Injection { start, lasts: step.lasts + self.overhead(step), ..step.clone() };
                 let beside = |other: &Injection| {
                     other != step
                         && begin(other) < offset + step.lasts
                         && offset < begin(other) + other.lasts
                 };
                 let reserved = u64::from(steps.iter().any(beside));
-                match find_conflict(&moved, placed, reserved, self.style, self.context.nodes) {
+                match find_conflict(&moved, &occupied, reserved, self.style, self.context.nodes) {
                     Conflict::Free => {}
                     Conflict::Until(end) => {
                         next = next.max((end + MIN_DRAWN_GAP).saturating_sub(offset))
@@ -281,6 +288,22 @@ impl Planner<'_> {
             }
             at = next;
         }
+    }
+
+    /// How long after its planned end a fault on a platform still prevents the next one.
+    fn overhead(&self, step: &Injection) -> Duration {
+        let platform = self.context.capabilities.platform.as_ref();
+        platform.map_or(Duration::ZERO, |it| it.overhead(&step.fault.kind) + self.times.gap.0)
+    }
+
+    /// These faults, each longer by its overhead.
+    fn with_overhead<'a>(&self, steps: &'a [Injection]) -> Cow<'a, [Injection]> {
+        if self.context.capabilities.platform.is_none() {
+            return Cow::Borrowed(steps);
+        }
+        let longer =
+            |it: &Injection| Injection { lasts: it.lasts + self.overhead(it), ..it.clone() };
+        steps.iter().map(longer).collect()
     }
 }
 

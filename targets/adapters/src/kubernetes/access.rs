@@ -198,6 +198,14 @@ impl Kubectl {
         }
     }
 
+    /// Checks once whether the server answers. A refusal is an answer.
+    pub(super) async fn ping(&self) -> Result<(), ApiError> {
+        match self.once(Verb::Get, "/version", None).await {
+            Err(error) if ["", "ServiceUnavailable"].contains(&&*error.reason) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     /// Sets an annotation, given as `KEY=VALUE`.
     pub(super) async fn annotate(
         &self,

@@ -47,7 +47,7 @@ pub(super) const POD: Resource =
     Resource { kind: "PodChaos", plural: "podchaos", example: "stop", daemon: false };
 const TIME: Resource =
     Resource { kind: "TimeChaos", plural: "timechaos", example: "clock", daemon: true };
-const IO: Resource =
+pub(super) const IO: Resource =
     Resource { kind: "IOChaos", plural: "iochaos", example: "disk-slow", daemon: true };
 const STRESS: Resource =
     Resource { kind: "StressChaos", plural: "stresschaos", example: "cpu", daemon: true };

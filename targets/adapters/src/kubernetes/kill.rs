@@ -1,10 +1,12 @@
 //! Kills nodes with SIGKILL, and then deletes their pods, which Kubernetes replaces.
 //!
 //! A deletion alone is not a crash: even without a grace period the kubelet runs the `preStop` hook
-//! and sends SIGTERM two seconds before SIGKILL.
+//! and sends SIGTERM two seconds before SIGKILL. Where nothing can send SIGKILL first, danso still
+//! deletes the pod, and says so in the plan, the evidence and a warning.
 
 use std::sync::Arc;
 
+use danso_engine::capabilities::Unavailable;
 use danso_engine::platform::{ActiveFault, PlatformFault};
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
@@ -15,19 +17,30 @@ use super::pause;
 use super::replace::{self, Claim};
 use super::watch::Observed;
 
+/// What users must know if the kubelet sends the signal.
+pub(super) const NO_CRASH: &str =
+    "kill: SIGKILL cannot be sent, so danso deletes the pod, which is SIGTERM, not a crash";
+
 /// What sends the signal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(super) enum Sender {
     /// A shell inside the container.
     Shell,
     /// The daemon of Chaos Mesh, which can also kill a process with pid 1.
     Mesh,
+    /// The kubelet, when the pod is deleted.
+    Kubelet {
+        /// Why a shell cannot.
+        shell: Unavailable,
+        /// Why Chaos Mesh cannot.
+        mesh: Unavailable,
+    },
 }
 
 /// Kills the nodes of a fault that are running.
 pub(super) async fn kill(
     observed: Arc<Observed>,
-    sender: Sender,
+    sender: &Sender,
     (place, names): (&PodContext, &Names),
     fault: &PlatformFault,
 ) -> Result<ActiveFault, String> {
@@ -38,6 +51,7 @@ pub(super) async fn kill(
     let how = match sender {
         Sender::Shell => "killed with SIGKILL",
         Sender::Mesh => "killed by PodChaos",
+        Sender::Kubelet { .. } => "deleted (SIGTERM, not a crash)",
     };
     let ended: Vec<_> = claims.iter().map(|claim| format!("{claim} {how}")).collect();
     let detail = Value::from_entries([("ended", ended.clone().into())]);
@@ -53,7 +67,7 @@ pub(super) async fn kill(
 async fn kill_node(
     observed: &Observed,
     node: NodeId,
-    sender: Sender,
+    sender: &Sender,
     context: (&PodContext, &Names),
     fault: &PlatformFault,
 ) -> Result<Option<Claim>, String> {
@@ -61,10 +75,12 @@ async fn kill_node(
     let sent = match sender {
         Sender::Shell => pause::kill(&observed.access, &claim.pod).await,
         Sender::Mesh => kill_container(observed, &claim, context, fault).await,
+        Sender::Kubelet { .. } => Ok(()),
     };
     if let Err(why) = sent {
         // The container may have ended for another reason just before.
-        let has_ended = sender == Sender::Shell && observed.has_ended(node, &claim.pod).await;
+        let has_ended =
+            matches!(sender, Sender::Shell) && observed.has_ended(node, &claim.pod).await;
         claim.give_up(observed).await?;
         return if has_ended { Ok(None) } else { Err(why) };
     }

@@ -123,14 +123,33 @@ pub(super) async fn possible(
         conditions.any(|c| text(c, "/type") == "Ready" && text(c, "/status") == "True")
     };
     let daemons = items(&daemons, "/items").iter().filter(ready);
-    let covered: Vec<_> = daemons.map(|pod| text(pod, "/spec/nodeName")).collect();
-    match machines.iter().find(|machine| !covered.contains(&machine.as_str())) {
-        None => Ok(()),
-        Some(machine) => Err(Unavailable::new(
-            format!("no chaos-daemon is ready on {machine}, where one of the pods runs"),
-            "see `kubectl get pods -A -l app.kubernetes.io/component=chaos-daemon`",
-        )),
+    for machine in machines {
+        let Some(daemon) = daemons.clone().find(|pod| text(pod, "/spec/nodeName") == machine)
+        else {
+            return Err(Unavailable::new(
+                format!("no chaos-daemon is ready on {machine}, where one of the pods runs"),
+                "see `kubectl get pods -A -l app.kubernetes.io/component=chaos-daemon`",
+            ));
+        };
+        if let Some((expected, actual)) = runtimes(daemon).filter(|(one, other)| one != other) {
+            return Err(Unavailable::new(
+                format!(
+                    "the chaos-daemon on {machine} expects {expected}, but {actual} runs there"
+                ),
+                "set chaosDaemon.runtime and chaosDaemon.socketPath in the chart of Chaos Mesh",
+            ));
+        }
     }
+    Ok(())
+}
+
+/// The container runtime that a chaos-daemon is set up for, and the one that runs it.
+fn runtimes(daemon: &Json) -> Option<(&str, &str)> {
+    let container = items(daemon, "/spec/containers").first()?;
+    let mut words = items(container, "/command").iter().chain(items(container, "/args"));
+    words.find(|word| word.as_str() == Some("--runtime"))?;
+    let (actual, _) = text(daemon, "/status/containerStatuses/0/containerID").split_once("://")?;
+    Some((words.next()?.as_str()?, if actual == "cri-o" { "crio" } else { actual }))
 }
 
 fn missing(resource: &Resource, refusal: &ApiError) -> Unavailable {

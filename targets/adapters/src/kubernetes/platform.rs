@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use danso_engine::capabilities::Unavailable;
 use danso_engine::network::{Link, Policy};
-use danso_engine::platform::{ActiveFault, NodeChange, NodeObserver, Platform, PlatformFault};
+use danso_engine::platform::{ActiveFault, NodeObserver, Platform, PlatformFault};
 use danso_engine::target::Fut;
 use danso_engine::task;
 use danso_vocab::{NodeId, Value};
@@ -19,13 +20,19 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::access::{Kubectl, wait};
-use super::chaos::{self, Mechanism, POD, PodContext, Resource};
+use super::chaos::{self, IO, Mechanism, POD, PodContext, Resource};
 use super::forward::{self, Ports};
 use super::kill::{self, Sender};
 use super::mesh::{self, Names};
+use super::outage::Outages;
 use super::pods::{Pod, Selection, container, items, text};
 use super::watch::Observed;
-use super::{pause, stop, unobserved};
+use super::{hold, pause, stop, unobserved};
+
+/// How long it usually takes to end a container and to replace its pod.
+const REPLACEMENT_OVERHEAD: Duration = Duration::from_secs(8);
+/// How long it usually takes to inject and heal any other fault.
+const OVERHEAD: Duration = Duration::from_secs(2);
 
 /// What is known of the pods when a run is planned.
 #[derive(Clone, Debug)]
@@ -39,6 +46,7 @@ struct Planned {
 /// A run in progress.
 struct Run {
     observed: Arc<Observed>,
+    outages: Arc<Outages>,
     /// End when this value is dropped.
     _tasks: JoinSet<()>,
 }
@@ -56,6 +64,8 @@ pub(super) struct Pods {
     tried: Mutex<BTreeMap<&'static str, Result<(), Unavailable>>>,
     /// What sends the signal of `kill`, once that was tried.
     sender: OnceLock<Sender>,
+    /// Whether a `kill` was injected.
+    has_killed: AtomicBool,
     names: Names,
     run: Mutex<Option<Run>>,
 }
@@ -90,6 +100,7 @@ impl Pods {
             planned: OnceLock::new(),
             tried: Mutex::default(),
             sender: OnceLock::new(),
+            has_killed: AtomicBool::new(false),
             names: Names::default(),
             run: Mutex::default(),
         }
@@ -196,14 +207,16 @@ impl Pods {
         match mechanism {
             Mechanism::Kill => {
                 self.access.may("delete").await?;
-                self.sender(fault).await.map(drop)
+                self.sender(fault).await;
+                Ok(())
             }
             Mechanism::Pause => self.check_signals().await,
             Mechanism::Mesh(resource) => {
                 if *resource == POD {
                     self.access.may("delete").await?;
                 }
-                self.check_resource(resource, fault).await
+                self.check_resource(resource, fault).await?;
+                if *resource == IO { self.check_processor().await } else { Ok(()) }
             }
         }
     }
@@ -213,6 +226,23 @@ impl Pods {
         let Planned { place, shared, .. } = self.planned()?;
         let trial = |pod| pause::possible(&self.access, pod, &place.container, *shared);
         join_all(place.pods.iter().map(String::as_str).map(trial)).await.into_iter().collect()
+    }
+
+    /// Checks that no pod runs on arm64, which IOChaos does not support.
+    async fn check_processor(&self) -> Result<(), Unavailable> {
+        let PodContext { pods, container, .. } = &self.planned()?.place;
+        for pod in pods {
+            match self.access.execute(pod, container, &["uname", "-m"]).await {
+                Ok(machine) if machine.trim() == "aarch64" => {
+                    let why = format!("{pod} runs on arm64, which IOChaos does not support");
+                    return Err(Unavailable::new(why, "choose another fault"));
+                }
+                Ok(_) => {}
+                // The fault itself needs no command in the container.
+                Err(error) => tracing::info!(%error, pod, "its processor is not known"),
+            }
+        }
+        Ok(())
     }
 
     /// Tries whether Chaos Mesh accepts a fault.
@@ -228,24 +258,20 @@ impl Pods {
         mesh::possible(&self.access, resource, &spec, &planned.machines).await
     }
 
-    /// What can send SIGKILL to the nodes.
-    async fn sender(&self, fault: &PlatformFault) -> Result<Sender, Unavailable> {
+    /// The best way to kill the nodes.
+    async fn sender(&self, fault: &PlatformFault) -> &Sender {
         if let Some(sender) = self.sender.get() {
-            return Ok(*sender);
+            return sender;
         }
-        let Err(shell) = self.check_signals().await else {
-            return Ok(*self.sender.get_or_init(|| Sender::Shell));
+        let sender = match self.check_signals().await {
+            Ok(()) => Sender::Shell,
+            Err(shell) => match self.check_resource(&Resource { daemon: true, ..POD }, fault).await
+            {
+                Ok(()) => Sender::Mesh,
+                Err(mesh) => Sender::Kubelet { shell, mesh },
+            },
         };
-        match self.check_resource(&Resource { daemon: true, ..POD }, fault).await {
-            Ok(()) => Ok(*self.sender.get_or_init(|| Sender::Mesh)),
-            Err(mesh) => Err(Unavailable::new(
-                format!(
-                    "it would not be a crash, since deleting a pod sends SIGTERM first: {}; {}",
-                    shell.reason, mesh.reason
-                ),
-                format!("{}; or {}", shell.fix, mesh.fix),
-            )),
-        }
+        self.sender.get_or_init(|| sender)
     }
 
     fn planned(&self) -> Result<&Planned, Unavailable> {
@@ -274,72 +300,6 @@ pub(super) fn quantity(text: &str) -> Option<f64> {
     let unit = units.iter().find_map(|(unit, factor)| Some((text.strip_suffix(unit)?, factor)));
     let (number, factor) = unit.unwrap_or((text, &1.0));
     number.parse::<f64>().ok().map(|number| number * factor)
-}
-
-/// Pauses the processes of nodes.
-async fn hold(
-    access: Arc<Kubectl>,
-    observed: Arc<Observed>,
-    container: String,
-    fault: &PlatformFault,
-) -> Result<ActiveFault, String> {
-    let mut paused = Vec::new();
-    let mut failed = None;
-    let pods = fault.nodes.iter().map(|node| {
-        let pod = observed.with(*node, |node| node.running()).flatten();
-        (*node, pod)
-    });
-    for (node, pod) in pods.filter_map(|(node, pod)| Some((node, pod?))).collect::<Vec<_>>() {
-        match pause::pause(&access, &pod, &container, fault.lasts).await {
-            Ok(held) => {
-                observed.observer.changed(node, NodeChange::Paused);
-                paused.push((node, pod, held));
-            }
-            // The kubelet reports the end of a container later than `kubectl exec` notices it.
-            Err(_) if observed.has_ended(node, &pod).await => {}
-            Err(why) => failed = Some(why),
-        }
-    }
-    let words = paused.iter().map(|(node, _, held)| {
-        format!("{node} (pid {} in its container) paused", held.pids.join(", "))
-    });
-    let words: Vec<String> = words.collect();
-    let detail = Value::from_entries([("stopped", words.clone().into())]);
-    let count = fault.nodes.len();
-    let heal = async move {
-        let (mut words, mut affected) = (words, 0);
-        for (node, pod, held) in &paused {
-            // In another container, the process ids would be those of other processes.
-            let resumed = match observed.with(*node, |now| now.still_runs(pod)) {
-                Some(true) => Some(pause::resume(&access, pod, &container, held).await),
-                _ => None,
-            };
-            match resumed {
-                Some(Ok(1..)) => affected += 1,
-                // A fault kills a paused container, or Kubernetes does if its liveness probe fails.
-                _ if observed.has_ended(*node, pod).await => {
-                    affected += 1;
-                    words.push(format!("the container of {node} ended meanwhile"));
-                    continue;
-                }
-                Some(Err(why)) => return Err(format!("{node} cannot be resumed: {why}")),
-                _ => words.push(format!("{node} continued before the end")),
-            }
-            observed.observer.changed(*node, NodeChange::Resumed);
-        }
-        if paused.len() < count {
-            words.push(format!("{} of {count} nodes were running", paused.len()));
-        }
-        Ok((affected == count, words.join(", ")))
-    };
-    let in_force = ActiveFault { detail, heal: Box::pin(heal) };
-    match failed {
-        None => Ok(in_force),
-        Some(why) => match in_force.heal.await {
-            Ok(_) => Err(why),
-            Err(more) => Err(format!("{why}; and {more}")),
-        },
-    }
 }
 
 impl Platform for Pods {
@@ -374,6 +334,15 @@ impl Platform for Pods {
         done
     }
 
+    fn left_out(&self, kind: &str) -> Option<String> {
+        let Sender::Kubelet { shell, mesh } = self.sender.get()? else { return None };
+        (kind == "kill").then(|| format!("{}. For a crash: {shell}. Or: {mesh}", kill::NO_CRASH))
+    }
+
+    fn overhead(&self, kind: &str) -> Duration {
+        if ["kill", "stop"].contains(&kind) { REPLACEMENT_OVERHEAD } else { OVERHEAD }
+    }
+
     fn traces(&self) -> Value {
         let namespace = wait(async { Ok(self.access.namespace().await.to_owned()) });
         Value::from_entries([
@@ -406,7 +375,11 @@ impl Platform for Pods {
             for (folder, id) in folders.into_iter().zip(1..) {
                 tasks.spawn(task::boxed(observed.clone().keep_output(NodeId(id), folder)));
             }
-            *lock(&self.run) = Some(Run { observed, _tasks: tasks });
+            let outages = Arc::new(Outages::new());
+            if !self.forwards.is_empty() {
+                tasks.spawn(task::boxed(outages.clone().poll(self.access.clone())));
+            }
+            *lock(&self.run) = Some(Run { observed, outages, _tasks: tasks });
             Ok(())
         })
     }
@@ -421,12 +394,10 @@ impl Platform for Pods {
             let context = (&place, &self.names);
             match mechanism {
                 Mechanism::Kill => {
-                    let sender = self.sender(&fault).await.map_err(|e| e.to_string())?;
-                    kill::kill(observed, sender, context, &fault).await
+                    self.has_killed.store(true, Ordering::Relaxed);
+                    kill::kill(observed, self.sender(&fault).await, context, &fault).await
                 }
-                Mechanism::Pause => {
-                    hold(self.access.clone(), observed, place.container.clone(), &fault).await
-                }
+                Mechanism::Pause => hold::hold(observed, place.container.clone(), &fault).await,
                 Mechanism::Mesh(resource) if *resource == POD => {
                     stop::stop(observed, context, &fault).await
                 }
@@ -435,6 +406,12 @@ impl Platform for Pods {
                 }
             }
         })
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let no_crash = self.left_out("kill").filter(|_| self.has_killed.load(Ordering::Relaxed));
+        let outages = lock(&self.run).as_ref().and_then(|run| run.outages.warning());
+        no_crash.into_iter().chain(outages).collect()
     }
 
     fn close(&self) -> Fut<'_, Result<(), String>> {

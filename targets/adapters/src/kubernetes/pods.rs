@@ -235,6 +235,10 @@ pub(super) struct Node {
     pub(super) starts: u64,
     /// Whether a fault is ending this pod. Whatever runs in it afterwards is not the node.
     pub(super) claimed: bool,
+    /// Whether a fault has paused its container.
+    pub(super) is_paused: bool,
+    /// How many times a disk fault has begun or ended in this pod.
+    pub(super) disk_changes: u64,
     /// Whether the image of this pod was changed during the run.
     pub(super) has_changed_image: bool,
     /// The last error of forwarding the port of this pod.
@@ -323,7 +327,7 @@ impl Node {
             (Some(pod), _) => Some(Transition::Ended(Box::new(pod.clone()))),
         };
         if let Some(end) = end.filter(|_| self.up) {
-            self.up = false;
+            (self.up, self.is_paused) = (false, false);
             report(end);
         }
         let Some(pod) = now else { return };

@@ -9,14 +9,13 @@ use std::sync::Arc;
 use danso_engine::network::{Link, Party};
 use danso_engine::platform::{ActiveFault, PlatformFault};
 use danso_vocab::NodeId;
+use danso_vocab::results::FaultReport;
+use serde_json::Value as Json;
 
-use super::chaos::{self, NETWORK, PodContext, Resource};
+use super::chaos::{self, IO, NETWORK, PodContext, Resource};
 use super::mesh::{self, Names};
-use super::pods::Node;
+use super::pods::{Node, items};
 use super::watch::Observed;
-
-/// How the evidence of these faults begins.
-const NOT_OBSERVED: &str = "applied, not observed";
 
 /// Applies a fault to those of its nodes that are running.
 pub(super) async fn inject(
@@ -40,7 +39,13 @@ pub(super) async fn inject(
     let specs = if running.is_empty() { Vec::new() } else { chaos::specs(&fault, place)? };
     let applied = mesh::apply(&observed.access, resource, &specs, names, fault.lasts).await?;
     let detail = mesh::detail(&applied.created);
+    let disks = if *resource == IO { running.clone() } else { Vec::new() };
+    let changes = count_disk_change(&observed, &disks);
     let heal = async move {
+        let mut limits = Vec::from_iter(limit(&fault.kind, &specs));
+        if count_disk_change(&observed, &disks) > changes + disks.len() as u64 {
+            limits.push("it was interrupted when another disk fault began or ended");
+        }
         let still = mesh::in_force(&observed.access, &applied.created).await;
         let escaped = before.iter().filter(|(id, before)| {
             observed.with(*id, |now| has_escaped(before, now, is_network)) == Some(true)
@@ -58,15 +63,35 @@ pub(super) async fn inject(
         } else if !still? {
             format!("at the end Chaos Mesh no longer reported {kind} as injected")
         } else {
-            let took = applied.took;
-            return Ok((
-                true,
-                format!("{NOT_OBSERVED}: Chaos Mesh reported {kind} after {took:.1?}"),
-            ));
+            let (how, took) = (FaultReport::NOT_OBSERVED, applied.took);
+            let evidence = format!("{how}: Chaos Mesh reported {kind} after {took:.1?}");
+            return Ok((true, limits.into_iter().fold(evidence, |all, one| all + "; " + one)));
         };
         Ok((false, why_not))
     };
     Ok(ActiveFault { detail, heal: Box::pin(heal) })
+}
+
+/// What a fault that Chaos Mesh reports as injected may not have done.
+fn limit(kind: &str, specs: &[Json]) -> Option<&'static str> {
+    let has_syncs = |spec: &Json| items(spec, "/methods").contains(&"fsync".into());
+    match kind {
+        "delay" | "loss" | "duplicate" | "reorder" | "corrupt" | "bandwidth" => {
+            Some("packets sent to the address of a Service are not affected")
+        }
+        "clock" => Some("no clock was read, and errors in child processes are not reported"),
+        _ => specs.iter().any(has_syncs).then_some("syncs of directories are not affected"),
+    }
+}
+
+/// Counts the beginning or the end of a disk fault of these nodes, and returns the sum of their
+/// counts. IOChaos restarts its file system at each such change.
+fn count_disk_change(observed: &Observed, nodes: &[NodeId]) -> u64 {
+    let count = |node: &mut Node| {
+        node.disk_changes += 1;
+        node.disk_changes
+    };
+    nodes.iter().filter_map(|node| observed.with(*node, count)).sum()
 }
 
 /// The nodes that a link connects.

@@ -1,5 +1,7 @@
 //! Draws the schedule of faults.
 
+use std::collections::BTreeSet;
+
 use danso_engine::capabilities::{Capabilities, Need};
 use danso_engine::nemesis::{
     self, DrawContext, DrawError, NEMESES, Nemesis, RequiredEffect, Style,
@@ -96,6 +98,13 @@ pub(super) fn draw(
             Ok(nemesis::arrange(injections, &style, &context))
         }
     }
+}
+
+/// What the target's platform leaves out of the scheduled faults, and why.
+pub(super) fn left_out_by_platform(schedule: &Schedule, target: &dyn Target) -> Vec<String> {
+    let Some(platform) = target.platform() else { return Vec::new() };
+    let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect();
+    kinds.into_iter().filter_map(|kind| platform.left_out(kind)).collect()
 }
 
 /// Records that danso chose the times of these faults, so that not each of them has to take effect.

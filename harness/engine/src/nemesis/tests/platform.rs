@@ -9,6 +9,8 @@ use crate::network::Block;
 use crate::platform::NodeObserver;
 use crate::target::Fut;
 
+const OVERHEAD: Duration = Duration::from_secs(4);
+
 /// A platform that can isolate nodes and set clocks, and remembers what it has injected.
 #[derive(Debug, Default)]
 struct Simple(Mutex<Vec<PlatformFault>>);
@@ -21,6 +23,10 @@ impl Platform for Simple {
             "clock" if mode.is_none_or(|mode| mode == "bump") => Ok(()),
             _ => Err(Unavailable::new("no such device", "buy one")),
         }
+    }
+
+    fn overhead(&self, _: &str) -> Duration {
+        OVERHEAD
     }
 
     fn traces(&self) -> Value {
@@ -64,6 +70,26 @@ fn a_platform_decides_what_is_available() {
     }
     let drift = args(&[("mode", "drift".into())]);
     assert!(clock.draw(&drift, &context, &mut Rng::new(1)).is_err());
+}
+
+#[test]
+fn drawn_faults_leave_a_platform_the_time_that_it_needs() {
+    let (nodes, capabilities) = (NodeId::all(3), on_platform());
+    let kinds = ["partition", "clock"].map(|kind| find(kind).unwrap());
+    let style = Style::parse(&BTreeMap::new(), &[]).unwrap();
+    for seed in 0..20 {
+        let draw = |load| {
+            let context = context(&nodes, &capabilities, load);
+            auto(&kinds, &style, &context, &mut Rng::new(seed)).unwrap().injections
+        };
+        assert!(!draw(2).is_empty(), "a load that is shorter than the overhead has a fault");
+        let drawn = draw(60);
+        assert!(drawn.len() >= 5, "{drawn:?}");
+        for pair in drawn.windows(2) {
+            let [first, second] = [0, 1].map(|i| pair[i].start.earliest().since_start());
+            assert!(first + pair[0].lasts + OVERHEAD <= second, "{pair:?}");
+        }
+    }
 }
 
 #[test]
