@@ -1,6 +1,7 @@
 //! [`Cluster`]: a running target.
 
 mod containers;
+mod names;
 mod points;
 mod restart;
 mod stuck;
@@ -8,7 +9,7 @@ mod versions;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -221,53 +222,24 @@ impl Cluster {
         }
         spec.group = self.network.group(node);
         self.clocks.equip(node, &mut spec).map_err(|e| format!("{node}: {e}"))?;
-        self.equip_names(Party::Node(node), &logs, &mut spec)?;
         let points = self.equip_points(node).map_err(|e| format!("{node}: its points: {e}"))?;
         spec.points = points.as_ref().map(|points| points.spec.clone());
+        let party = Party::Node(node);
         if let Some(container) = program.container(member)? {
             if !self.clocks.is_empty() && spec.clock.is_none() {
                 return Err(format!(
                     "{node}: clock faults in images need ptrace: see `danso doctor`"
                 ));
             }
-            let equipped = self.equip_container(container, &logs, assertions_file, &mut spec);
-            equipped.map_err(|e| format!("{node}: {e}"))?;
+            self.equip_container(party, container, &logs, assertions_file, &mut spec)
+                .map_err(|e| format!("{node}: {e}"))?;
+        } else {
+            self.equip_names(party, &logs, &mut spec)
+                .map_err(|e| format!("{}: {e}", logs.display()))?;
         }
         let started = self.processes.start(node, spec, &logs);
         started.map_err(|e| format!("{}: {e}", self.roles.label(node)))?;
         Ok(true)
-    }
-
-    /// Writes the files by which `party` resolves the names of all nodes.
-    fn equip_names(
-        &self,
-        party: Party,
-        folder: &Path,
-        spec: &mut LaunchSpec,
-    ) -> Result<(), String> {
-        let mut table = String::from("127.0.0.1 localhost\n");
-        if let Some(port) = self.target.ports().first() {
-            for to in self.members.iter().map(|m| m.id) {
-                let names = [self.roles.host_names(to), self.target.host_names(to)].concat();
-                table += &format!(
-                    "{} {}\n",
-                    self.network.address(party, to, *port).ip(),
-                    names.join(" ")
-                );
-            }
-        }
-        let write = |name: &str, text: &str| {
-            let path = folder.join(name);
-            std::fs::write(&path, text).map_err(|e| format!("{}: {e}", path.display()))?;
-            Ok::<_, String>(Some(path))
-        };
-        spec.hosts = write("hosts", &table)?;
-        if spec.network.is_some() {
-            // The machine's name servers are unreachable from there. This one refuses at once, and
-            // libevent rejects a file without any.
-            spec.resolv = write("resolv.conf", "nameserver 127.0.0.1\n")?;
-        }
-        Ok(())
     }
 
     /// Waits until `node` is ready.

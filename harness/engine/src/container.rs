@@ -12,15 +12,21 @@
 //! | `copy` | gives a new volume the files of the image |
 //! | `user` | the users of an image |
 //! | [`ids`] | gives an ordinary user a range of user and group IDs |
+//! | `dns` | answers queries for the names of nodes |
+//! | `published` | forwards ports of `localhost` to nodes |
+//! | `written` | finds data outside of volumes |
 //! | `cleaner` | removes the writable layers, however the run ends |
 
 pub(crate) mod cleaner;
 mod copy;
+pub(crate) mod dns;
 pub mod ids;
 mod mount;
+pub(crate) mod published;
 pub(crate) mod root;
 mod system;
 pub(crate) mod user;
+pub(crate) mod written;
 
 use std::io;
 use std::path::PathBuf;

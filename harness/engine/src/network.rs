@@ -161,12 +161,14 @@ pub struct Spec {
     /// The file for the traffic log: who sent how much to whom, and whether it arrived; no log if
     /// `None`.
     pub traffic: Option<PathBuf>,
+    /// A file to create, which the clients of the switch see as `/etc/hosts`.
+    pub hosts: Option<PathBuf>,
 }
 
 impl Spec {
     /// IPv4, seed 0, no captures and no traffic log.
     pub fn new(nodes: Vec<NodeId>, ports: Vec<u16>) -> Spec {
-        Spec { nodes, ports, ip: Ip::V4, seed: 0, capture: None, traffic: None }
+        Spec { nodes, ports, ip: Ip::V4, seed: 0, capture: None, traffic: None, hosts: None }
     }
 }
 

@@ -89,6 +89,11 @@ impl RunDir {
         self.root.join("undo.log")
     }
 
+    /// The `/etc/hosts` of the clients of a cluster with images.
+    pub fn hosts(&self) -> PathBuf {
+        self.root().join("hosts")
+    }
+
     /// The folder of a node's logs.
     pub fn node(&self, node: NodeId) -> PathBuf {
         self.root.join("nodes").join(node.to_string())

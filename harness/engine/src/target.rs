@@ -287,6 +287,13 @@ pub trait Target: Send + Sync {
         Vec::new()
     }
 
+    /// Ports of `localhost`, and the ports of `node` to which they lead.
+    #[doc(hidden)]
+    fn published(&self, node: NodeId) -> Vec<(u16, u16)> {
+        let _ = node;
+        Vec::new()
+    }
+
     /// Whether clients send requests to `node`. [`Target::connect`] is called only for such nodes.
     fn has_clients(&self, node: NodeId) -> bool {
         let _ = node;

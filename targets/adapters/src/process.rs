@@ -52,6 +52,8 @@ struct RoleSpec {
     image: Option<Arc<ImageSpec>>,
     /// Its host names besides those that follow from its name.
     host_names: Vec<String>,
+    /// Ports of `localhost`, and the ports of its first node to which they lead.
+    published: Vec<(u16, u16)>,
     /// Empty if the image supplies it.
     command: Vec<Template>,
     env: Vec<(String, Template)>,
@@ -251,6 +253,12 @@ impl Target for ProcessTarget {
 
     fn host_names(&self, node: NodeId) -> Vec<String> {
         self.recipe(node).host_names.clone()
+    }
+
+    fn published(&self, node: NodeId) -> Vec<(u16, u16)> {
+        let recipe = self.recipe(node);
+        let is_first = (1..node.0).all(|other| !std::ptr::eq(self.recipe(NodeId(other)), recipe));
+        if is_first { recipe.published.clone() } else { Vec::new() }
     }
 
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {

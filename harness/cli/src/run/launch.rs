@@ -185,6 +185,7 @@ impl Launch<'_> {
         spec.seed = danso_vocab::Rng::new(self.plan.seed).split("network").seed();
         spec.capture = self.pcap.then(|| run_dir.root().join("nodes"));
         spec.traffic = self.traffic.then(|| run_dir.root().join("traffic.jsonl"));
+        spec.hosts = self.parts.target.has_images().then(|| run_dir.hosts());
         spec
     }
 }

@@ -58,7 +58,7 @@ command = ["/opt/danso/danso", "node", "probe", "--id", "{name}", "--listen", "{
 ready = "GET http://{addr}/health"
 hooks = { leave = "{exec} true", join = "{exec} true" }
 lists.echoes = { each = "{name}={addr:7501}", nodes = "others", role = "other" }
-role = [{ name = "first", nodes = 1 }, { name = "other", nodes = 1 }]
+role = [{ name = "first", nodes = 1 }, { name = "other", nodes = 2 }]
 upgrade = [{ version = "second", image = "shell.tar" }]
 [client]
 kind = "http"
@@ -167,6 +167,115 @@ fn a_job_runs_when_its_role_is_ready_and_must_succeed() {
 }
 
 #[test]
+fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
+    if quick() {
+        return;
+    }
+    let _turn = turn();
+    let Some(dir) = with_images("redis") else { return };
+    // Only the DNS server knows `cache`, which has two nodes, and it names them in turn.
+    let test = r#"
+        workload = "register"
+        load = { time = "1s", rate = 20 }
+        faults = "none"
+        params = { mix = { read = 1, write = 1 } }
+        [client]
+        kind = "shell"
+        role = "db"
+        ops.read = { run = "redis-cli -h store GET {key}", ok = "trim | int" }
+        ops.write = { run = "redis-cli -p 16379 SET {key} {value}", ok = "trim | expect OK | nil" }
+        [target]
+        kind = "process"
+        ports = [6379]
+        image = "redis.tar"
+        args = ["redis-server", "--protected-mode", "no"]
+        role = [
+            { name = "db", nodes = 1, aliases = ["store"], publish = [[16379, 6379]] },
+            { name = "cache", nodes = 2 },
+        ]
+        setup = "for _ in 1 2; do {db:1.exec} redis-cli -h cache incr calls; done >said"
+    "#;
+    run(dir.path(), ROOT, test).exits(0);
+    assert_eq!(std::fs::read_to_string(dir.path().join("said")).unwrap(), "1\n1\n");
+}
+
+#[test]
+fn data_outside_of_volumes_is_a_warning() {
+    if quick() {
+        return;
+    }
+    let _turn = turn();
+    let Some(dir) = with_images("redis") else { return };
+    let test = REDIS.replace("faults = \"none\"\n", "")
+        + "workdir = '/srv/redis'\n[[fault]]\nkind = 'power-failure'\n\
+           args = { nodes = 'n1', at = ['1s'], for = '200ms' }";
+    run(dir.path(), ROOT, &test).says("n1 wrote /srv/redis/appendonlydir/");
+}
+
+/// A register in a file, which is not synced.
+const JAVA: &str = r#"
+import java.nio.file.*;
+import com.sun.net.httpserver.HttpServer;
+
+public class Store {
+    public static void main(String[] args) throws Exception {
+        var server = HttpServer.create(new java.net.InetSocketAddress(8080), 0);
+        server.createContext("/", exchange -> {
+            var file = Path.of("/data", "key" + exchange.getRequestURI().getPath().substring(1));
+            if (exchange.getRequestMethod().equals("PUT")) {
+                var next = Files.write(Path.of("/data/next"), exchange.getRequestBody().readAllBytes());
+                Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+            }
+            var bytes = Files.exists(file) ? Files.readAllBytes(file) : new byte[0];
+            var body = bytes.length > 0 ? bytes : "null".getBytes();
+            exchange.sendResponseHeaders(200, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
+        server.start();
+    }
+}
+"#;
+
+#[test]
+#[ignore = "nightly"]
+fn a_jvm_runs_from_an_image_and_loses_what_it_did_not_sync() {
+    let _turn = alone();
+    require!(shell(Path::new("."), "command -v javac").code == Some(0), "a JDK");
+    let Some(dir) = with_images("java") else { return };
+    std::fs::write(dir.path().join("Store.java"), JAVA).unwrap();
+    shell(dir.path(), "javac -d classes Store.java").exits(0);
+    let test = |kind: &str, args: &str| {
+        format!(
+            r#"
+            workload = "register"
+            load = {{ time = "6s", rate = 50 }}
+            params = {{ mix = {{ read = 3, write = 1 }} }}
+            fault = [{{ kind = "{kind}", args = {{ {args} nodes = "n1", at = ["2s"], for = "300ms" }} }}]
+            [client]
+            kind = "http"
+            ops.read = {{ send = "GET /{{key}}", ok = {{ 200 = "json" }} }}
+            ops.write = {{ send = "PUT /{{key}}", body = "{{value}}", ok = {{ 200 = "nil" }} }}
+            [target]
+            kind = "process"
+            nodes = 1
+            ports = [8080]
+            image = "java.tar"
+            args = ["java", "-cp", "/app", "Store"]
+            mounts = {{ "/app" = "classes" }}
+            volumes = {{ "/data" = "store" }}
+            "#
+        )
+    };
+    for danso in [ROOT, ORDINARY] {
+        run(dir.path(), danso, &test("kill", "")).exits(0);
+        run(dir.path(), danso, &test("clock", "mode = 'bump', by = '1d',")).exits(0);
+        run(dir.path(), danso, &test("power-failure", "")).exits(1);
+        shell(dir.path(), "rm -r danso-runs").exits(0);
+    }
+}
+
+#[test]
 fn nothing_of_an_image_outlives_a_killed_controller() {
     if quick() {
         return;
@@ -174,7 +283,8 @@ fn nothing_of_an_image_outlives_a_killed_controller() {
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let marker = format!("dump{}", dir.path().file_name().unwrap().display());
-    let arguments = format!(r#""--set-proc-title", "no", "--dbfilename", "{marker}", "--appendonly""#);
+    let arguments =
+        format!(r#""--set-proc-title", "no", "--dbfilename", "{marker}", "--appendonly""#);
     let test = REDIS.replace("2s", "60s").replace(r#""--appendonly""#, &arguments);
     std::fs::write(dir.path().join("test.toml"), test).unwrap();
     let mut controller = Command::new(DANSO);
@@ -196,6 +306,29 @@ fn nothing_of_an_image_outlives_a_killed_controller() {
     assert_eq!(killed::processes(&marker), [] as [std::path::PathBuf; 0]);
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
     assert!(!mounts.contains(dir.path().to_str().unwrap()), "{mounts}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn no_half_unpacked_layer_outlives_a_killed_controller() {
+    let Some(dir) = with_images("java") else { return };
+    std::fs::write(dir.path().join("test.toml"), REDIS.replace("redis.tar", "java.tar")).unwrap();
+    let mut controller = Command::new(DANSO);
+    controller.args(["run", "test.toml"]).current_dir(dir.path()).stdout(Stdio::null());
+    let mut controller =
+        controller.env("XDG_CACHE_HOME", dir.path().join("cache")).spawn().unwrap();
+    let await_count = |pattern: &str, is_enough: fn(usize) -> bool| {
+        let (pattern, since) = (dir.path().join(pattern), Instant::now());
+        while !is_enough(glob::glob(pattern.to_str().unwrap()).unwrap().count()) {
+            assert!(since.elapsed() < Duration::from_secs(60), "{}", pattern.display());
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    };
+    await_count("cache/**/tmp-*/**/jvm", |count| count > 0);
+    controller.kill().unwrap();
+    controller.wait().unwrap();
+    await_count("cache/**/tmp-*", |count| count == 0);
+    await_count("cache/**/jvm", |count| count == 0);
 }
 
 /// Runs the matrix of faults, except for `others`.

@@ -5,13 +5,13 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use danso_vocab::NodeId;
 
 use super::Cluster;
 use crate::container::cleaner::Cleaner;
-use crate::container::{Container, Job, RootSpec};
+use crate::container::{Container, Job, RootSpec, written};
 use crate::network::Party;
 use crate::process::{Isolation, LaunchSpec, ProcessManager};
 
@@ -50,6 +50,7 @@ impl Cluster {
     /// Lets `spec` start its program from an image. The node can write the file `assertions`.
     pub(super) fn equip_container(
         &self,
+        party: Party,
         container: Container,
         folder: &Path,
         assertions: Option<PathBuf>,
@@ -58,6 +59,7 @@ impl Cluster {
         if let Some(hostname) = &container.hostname {
             spec.name.clone_from(hostname);
         }
+        self.equip_container_names(party, folder, spec)?;
         let (conf, hostname) = (folder.join("conf"), folder.join("hostname"));
         fs::create_dir_all(&conf)?;
         fs::write(&hostname, format!("{}\n", spec.name))?;
@@ -84,6 +86,27 @@ impl Cluster {
         Ok(())
     }
 
+    /// A warning if the run has disk faults, and nodes have changed files beyond their reach since
+    /// `time`. The nodes must not run.
+    pub(crate) fn writes_outside_volumes(&self, time: SystemTime) -> Option<String> {
+        let describe = |node| {
+            let name = self.roles.label(node);
+            match written::largest(&self.run_dir.node(node), time) {
+                Ok(file) => file.map(|file| format!("{name} wrote {}", file.display())),
+                Err(error) => Some(format!("{name} may have written files ({error})")),
+            }
+        };
+        let nodes = self.nodes().into_iter().filter(|node| self.disks.get(*node).is_some());
+        let found: Vec<_> = nodes.filter_map(describe).collect();
+        (!found.is_empty()).then(|| {
+            format!(
+                "disk faults and power failures reach only volumes, and outside of them {}; if \
+                 this is data of the system, add its folder to `volumes`",
+                found.join(", ")
+            )
+        })
+    }
+
     /// Runs the jobs that precede this stage of the start, in the network of the caller's runtime.
     ///
     /// # Errors
@@ -104,8 +127,7 @@ impl Cluster {
         let network = File::open("/proc/thread-self/ns/net")?;
         let mut spec = LaunchSpec::new(job.command, folder.join("data"));
         (spec.name, spec.network) = (job.name, Some(network.as_raw_fd()));
-        self.equip_names(Party::Control, &folder, &mut spec).map_err(io::Error::other)?;
-        self.equip_container(job.container, &folder, None, &mut spec)?;
+        self.equip_container(Party::Control, job.container, &folder, None, &mut spec)?;
         // Its own manager, since its start and its end are not events of the history.
         let (processes, id) =
             (ProcessManager::with(exe.to_owned(), Isolation::Namespace)?, NodeId(1));

@@ -1,8 +1,11 @@
 //! [`PartyRuntime`]: a small tokio runtime whose threads all run in one network namespace.
 
+use std::fs::File;
 use std::os::fd::OwnedFd;
+use std::path::Path;
 
-use nix::sched::{CloneFlags, setns};
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, setns, unshare};
 use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::NetworkError;
@@ -26,8 +29,25 @@ impl PartyRuntime {
     ) -> Result<PartyRuntime, NetworkError> {
         PartyRuntime::with(name, workers, move || {
             if let Some(namespace) = &namespace {
-                setns(namespace, CloneFlags::CLONE_NEWNET)
-                    .expect("because this process made the namespace and has entered it before");
+                enter(namespace);
+            }
+        })
+    }
+
+    /// Like [`PartyRuntime::start`], and its threads and their children see the new file `hosts`
+    /// as `/etc/hosts`.
+    pub(super) fn with_hosts(
+        name: &str,
+        workers: usize,
+        namespace: OwnedFd,
+        hosts: &Path,
+    ) -> Result<PartyRuntime, NetworkError> {
+        File::create(hosts).map_err(|e| NetworkError(format!("{}: {e}", hosts.display())))?;
+        let hosts = hosts.to_owned();
+        PartyRuntime::with(name, workers, move || {
+            enter(&namespace);
+            if let Err(error) = replace_hosts(&hosts) {
+                tracing::warn!(%error, "clients cannot resolve the names of nodes");
             }
         })
     }
@@ -53,6 +73,19 @@ impl PartyRuntime {
     pub fn handle(&self) -> &Handle {
         &self.handle
     }
+}
+
+fn enter(namespace: &OwnedFd) {
+    setns(namespace, CloneFlags::CLONE_NEWNET)
+        .expect("because this process made the namespace and has entered it before");
+}
+
+/// Gives this thread a mount namespace in which `hosts` is `/etc/hosts`.
+fn replace_hosts(hosts: &Path) -> nix::Result<()> {
+    let none = None::<&str>;
+    unshare(CloneFlags::CLONE_NEWNS)?;
+    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_SLAVE, none)?;
+    mount(Some(hosts), "/etc/hosts", none, MsFlags::MS_BIND, none)
 }
 
 impl Drop for PartyRuntime {

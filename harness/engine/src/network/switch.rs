@@ -186,7 +186,11 @@ impl Switch {
         let runtime = |party: Party, workers| {
             let index = roster.index(party).expect("because every roster has it");
             let namespace = cables.namespaces[index].handle().map_err(refused)?;
-            PartyRuntime::start(&format!("danso-{party}"), workers, Some(namespace))
+            let name = format!("danso-{party}");
+            match spec.hosts.as_deref().filter(|_| party == Party::Clients) {
+                Some(hosts) => PartyRuntime::with_hosts(&name, workers, namespace, hosts),
+                None => PartyRuntime::start(&name, workers, Some(namespace)),
+            }
         };
         Ok(Switch {
             clients: runtime(Party::Clients, 2)?,

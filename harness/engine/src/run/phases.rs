@@ -1,7 +1,7 @@
 //! The phases of a run, in order, and those that start, heal and stop the cluster.
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use danso_vocab::event::note;
 use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, point, warning};
@@ -34,9 +34,10 @@ impl Controller {
         if self.cluster.points.are_recorded() {
             self.note(Note::new(point::POINTS, self.cluster.points.seen().to_value()));
         }
-        for text in
-            self.cluster.leaders.warning().into_iter().chain(self.cluster.actions.warnings())
-        {
+        let of_platform = self.setup.target.platform().map(|platform| platform.warnings());
+        let of_leaders = self.cluster.leaders.warning().into_iter();
+        let texts = of_leaders.chain(self.cluster.actions.warnings());
+        for text in texts.chain(of_platform.unwrap_or_default()) {
             self.note(warning::note(&text));
         }
         if self.set_up.load(Ordering::Relaxed)
@@ -49,6 +50,11 @@ impl Controller {
             warnings.push(warning);
         }
         self.cluster.down().await;
+        if let Some(time) = self.load_began.get()
+            && let Some(text) = self.cluster.writes_outside_volumes(*time)
+        {
+            self.note(warning::note(&text));
+        }
         self.finish_inspection(log_watch).await;
         collect(&self.cluster, &self.setup.run_dir).await;
         let redacted = self.cluster.nodes().into_iter().try_for_each(|node| {
@@ -82,6 +88,7 @@ impl Controller {
             ready = self.start() => ready.map_err(RunError::Start)?,
             () = interrupt.wait() => Duration::ZERO,
         };
+        self.load_began.get_or_init(SystemTime::now);
         let samples = observe::samples(&self.cluster, &self.recorder);
         let mut workers = self.create_workers();
         let cpu = cpu_time();
@@ -119,6 +126,7 @@ impl Controller {
     async fn start(&self) -> Result<Duration, String> {
         let since = Instant::now();
         let target = &self.setup.target;
+        self.cluster.serve_names().await.map_err(|e| format!("the names of nodes: {e}"))?;
         let stages = target.stages(&self.cluster.nodes());
         for (position, stage) in stages.iter().enumerate() {
             self.cluster.run_jobs(position).await?;

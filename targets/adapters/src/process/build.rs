@@ -1,6 +1,6 @@
 //! Validates `[target]` of kind `process`, and builds the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 use std::sync::Arc;
 use std::time::Duration;
@@ -134,6 +134,14 @@ fn describe(
             })
             .collect::<Result<_, _>>()?,
     };
+    let mut published = BTreeSet::new();
+    for (i, recipe) in recipes.iter().enumerate() {
+        if let Some((port, _)) = recipe.published.iter().find(|(port, _)| !published.insert(*port))
+        {
+            let why = format!("port {port} is published twice: choose another one");
+            return Err(ConfigError::new(why).at("publish").at(&i.to_string()).at("role"));
+        }
+    }
     let (levels, job_levels) = order::levels(&table)?;
     let job = |(i, stage): (usize, usize)| {
         let job = table.job[i].clone();
@@ -230,6 +238,9 @@ fn recipe(
             format!("invalid host name `{name}`: use up to 64 letters, digits, `-`, `_` and `.`");
         return Err(ConfigError::new(why).at(key));
     }
+    if !role.publish.is_empty() && image.is_none() {
+        return Err(ConfigError::new("only a role with an `image` can publish ports").at("publish"));
+    }
     let mut env = common.env.clone();
     env.extend(role.env.clone());
     let mut files = common.files.clone();
@@ -260,6 +271,7 @@ fn recipe(
     Ok(RoleSpec {
         image: image.map(Arc::new),
         host_names,
+        published: role.publish.iter().map(|[port, inside]| (*port, *inside)).collect(),
         restart_delay: restarts.then_some(restart_delay),
         command: command
             .iter()

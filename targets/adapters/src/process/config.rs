@@ -293,6 +293,11 @@ pub(super) struct RoleConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["database"]]))]
     pub(super) aliases: Vec<String>,
+    /// Pairs of a port of `localhost` and a port of the first of these nodes. Clients and commands
+    /// that connect to the one reach the other. It needs an image.
+    #[serde(default)]
+    #[schemars(extend("examples" = [[[19092, 9092]]]))]
+    pub(super) publish: Vec<[u16; 2]>,
     /// The roles that must be ready, and the jobs that must have ended, before the first start of
     /// these nodes.
     #[serde(default)]

@@ -28,6 +28,10 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(150);
 /// only every few seconds, so many checks do not notice a server that merely prepares its data.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Where images have s6-overlay or systemd.
+const INIT_PROGRAMS: [&str; 5] =
+    ["/init", "/sbin/init", "/usr/sbin/init", "/lib/systemd/systemd", "/usr/lib/systemd/systemd"];
+
 /// See the [module](self).
 pub(super) struct ImageSpec {
     source: String,
@@ -35,6 +39,8 @@ pub(super) struct ImageSpec {
     dir: PathBuf,
     args: Option<Vec<Template>>,
     healthcheck: Option<Vec<String>>,
+    /// Whether the test file replaces the entry point.
+    has_command: bool,
     /// Whether the test file names the signal that stops a node.
     has_signal: bool,
     /// What the test file adds to the image.
@@ -97,6 +103,7 @@ impl ImageSpec {
             dir: dir.to_owned(),
             args: args.transpose().map_err(|why: String| ConfigError::new(why).at("args"))?,
             healthcheck: role.healthcheck.clone().or_else(|| common.healthcheck.clone()),
+            has_command: role.command.is_some() || common.command.is_some(),
             has_signal: role.stop.signal.is_some() || common.stop.signal.is_some(),
             container,
             image: OnceLock::new(),
@@ -104,13 +111,26 @@ impl ImageSpec {
         }))
     }
 
-    /// Checks that the image and the files to mount exist.
+    /// Checks that the image and the files to mount exist, and that the image can run.
     pub(super) fn fits(&self) -> Result<(), String> {
         for (inside, ours) in &self.container.mounts {
             let (inside, shown) = (inside.display(), ours.display());
             ours.metadata().map_err(|error| format!("the mount {inside}: {shown}: {error}"))?;
         }
-        danso_images::inspect(&self.source, &self.dir).map(drop).map_err(|e| e.to_string())
+        let image = danso_images::inspect(&self.source, &self.dir).map_err(|e| e.to_string())?;
+        let mut words =
+            image.entrypoint.iter().chain(image.cmd.iter().filter(|_| self.args.is_none()));
+        match words
+            .next()
+            .filter(|word| !self.has_command && INIT_PROGRAMS.contains(&word.as_str()))
+        {
+            None => Ok(()),
+            Some(init) => Err(format!(
+                "the image {} starts {init}, but s6-overlay and systemd need pid 1, which danso's \
+                 init process has: name the program to run in `command`",
+                self.source
+            )),
+        }
     }
 
     /// Unpacks the image, unless that is done.
