@@ -2,10 +2,13 @@
 //!
 //! The file is read whenever the target is built, so a plan contains its path and none of its
 //! values. `read` runs Compose, `project` has the types of its output, `keys` lists what is ignored
-//! and what is rejected, and `translate` and `storage` write the tables of kind `process`.
+//! and what is rejected, and `translate` writes the tables of kind `process`, with `storage`, `names`
+//! and `image`.
 
 mod config;
+mod image;
 mod keys;
+mod names;
 mod project;
 mod read;
 mod storage;

@@ -134,7 +134,7 @@ pub(crate) enum Command {
     },
     /// Create a working test of an application or a system, a workload in Rust, or a CI pipeline.
     #[command(
-        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new ci github"
+        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new target shop --from compose.yaml\n  danso new ci github"
     )]
     New {
         /// What to write.
@@ -142,8 +142,9 @@ pub(crate) enum Command {
         what: Template,
         /// Its name, as in NAME.toml or NAME.rs. No file is ever overwritten.
         name: String,
-        /// Copy this test of a real system with its scripts (see `danso list targets`).
-        #[arg(long, value_name = "SYSTEM")]
+        /// Copy this test of a real system with its scripts (see `danso list targets`), or test
+        /// the services of this Compose file.
+        #[arg(long, value_name = "SYSTEM|FILE")]
         from: Option<String>,
     },
     /// Show the help of a command, or a page of the manual.

@@ -58,7 +58,7 @@ pub(super) struct Overrides {
     #[schemars(extend("examples" = [3]))]
     pub(super) nodes: Option<u16>,
     /// Whether the service runs once and exits. By default it does if another service waits for it
-    /// with `service_completed_successfully`.
+    /// with `service_completed_successfully`. It is required where nothing else shows that.
     #[schemars(extend("examples" = [true]))]
     pub(super) job: Option<bool>,
     /// Keys of the service in the Compose file that danso does not read, and so does not reject.
@@ -69,6 +69,19 @@ pub(super) struct Overrides {
     #[serde(flatten)]
     #[schemars(skip)]
     pub(super) role: Table,
+}
+
+impl Overrides {
+    /// Whether the test file says what is mounted at this path.
+    pub(super) fn has_mount(&self, path: &str) -> bool {
+        let has = |key: &str| self.role.get(key).is_some_and(|paths| paths.get(path).is_some());
+        has("volumes") || has("mounts") || self.tmpfs().any(|own| own == path)
+    }
+
+    pub(super) fn tmpfs(&self) -> impl Iterator<Item = &str> {
+        let paths = self.role.get("tmpfs").and_then(Json::as_array);
+        paths.into_iter().flatten().filter_map(Json::as_str)
+    }
 }
 
 /// The schema of the table. It adds the keys of a role to the definition of a service.

@@ -21,7 +21,7 @@ const REJECTED: &[(&str, &str)] = &[
     ("devices device_cgroup_rules gpus", "nodes have no devices of the host"),
     ("network_mode", "every node has its own address in danso's network"),
     ("ipv4_address ipv6_address link_local_ips mac_address", "danso assigns the addresses"),
-    ("dns dns_opt dns_search domainname", "danso's network has no DNS server"),
+    ("dns dns_opt dns_search domainname", "danso resolves only the names of services"),
     ("extra_hosts external_links", "nodes reach only each other"),
     ("pid ipc uts userns_mode cgroup", "danso chooses the namespaces of a node"),
     ("sysctls", "danso sets no kernel parameters"),

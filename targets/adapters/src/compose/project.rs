@@ -15,7 +15,7 @@ use crate::config::no_such;
 #[derive(Debug, Deserialize)]
 pub(super) struct Project {
     #[serde(default)]
-    name: String,
+    pub(super) name: String,
     /// Not typed yet, because the test file can remove keys and services.
     services: BTreeMap<String, Table>,
     #[serde(default)]
@@ -50,7 +50,7 @@ pub(super) struct Service {
     expose: Vec<String>,
     pub(super) depends_on: BTreeMap<String, Dependency>,
     pub(super) healthcheck: Option<Healthcheck>,
-    pub(super) restart: Option<String>,
+    restart: Option<String>,
     pub(super) stop_signal: Option<String>,
     pub(super) stop_grace_period: Option<String>,
     scale: Option<u16>,
@@ -75,6 +75,8 @@ pub(super) struct Attachment {
 #[derive(Debug, Deserialize)]
 struct Port {
     target: u16,
+    /// A port of the host, or a range of them.
+    published: Option<String>,
     protocol: Option<String>,
 }
 
@@ -105,7 +107,7 @@ pub(super) struct Deploy {
 
 #[derive(Debug, Deserialize)]
 pub(super) struct RestartPolicy {
-    pub(super) condition: Option<String>,
+    condition: Option<String>,
     pub(super) delay: Option<String>,
 }
 
@@ -116,9 +118,19 @@ pub(super) struct Mount {
     pub(super) kind: String,
     pub(super) source: Option<String>,
     pub(super) target: String,
+    #[serde(default)]
+    pub(super) read_only: bool,
     /// The options of a volume.
     #[serde(default)]
     pub(super) volume: Table,
+}
+
+impl Mount {
+    /// The folder of the host, if the container can change one through this mount.
+    pub(super) fn writable_folder(&self) -> Option<&str> {
+        let source = self.source.as_deref().filter(|_| self.kind == "bind" && !self.read_only);
+        source.filter(|source| Path::new(source).is_dir())
+    }
 }
 
 /// An entry of `secrets` or `configs`.
@@ -135,7 +147,8 @@ impl Project {
         let wrong = |error: serde_json::Error| {
             format!("expected the output of `docker compose config --format json`: {error}")
         };
-        let mut json: Json = serde_json::from_str(text).map_err(wrong)?;
+        let mut json: Json =
+            serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(wrong)?;
         unescape(&mut json);
         Ok(Project { folder: folder.to_owned(), ..Project::deserialize(json).map_err(wrong)? })
     }
@@ -165,6 +178,10 @@ impl Project {
             })?;
             service.scale = own.and_then(|own| own.nodes).or(service.scale);
             if service.replicas() > 0 {
+                for mount in service.volumes.iter_mut().filter(|mount| mount.kind == "bind") {
+                    let absolute = |source| self.folder.join(source).to_string_lossy().into_owned();
+                    mount.source = mount.source.take().map(absolute);
+                }
                 services.insert(name.clone(), service);
             }
         }
@@ -198,13 +215,40 @@ impl Service {
         self.scale.or(self.deploy.replicas).unwrap_or(1)
     }
 
+    /// Whether its replicas or its restart policy show that it does not exit after some work.
+    pub(super) fn is_long_running(&self) -> bool {
+        self.replicas() > 1
+            || matches!(self.restart_policy(), Some("always" | "unless-stopped" | "any"))
+    }
+
+    /// When Docker restarts the service.
+    pub(super) fn restart_policy(&self) -> Option<&str> {
+        let policy = self.deploy.restart_policy.as_ref();
+        let condition = policy.map(|policy| policy.condition.as_deref().unwrap_or("any"));
+        condition.or(self.restart.as_deref())?.split(':').next()
+    }
+
+    fn tcp_mappings(&self) -> impl Iterator<Item = &Port> {
+        self.ports.iter().filter(|port| port.protocol.as_deref().is_none_or(|name| name == "tcp"))
+    }
+
+    /// Pairs of a TCP port of the host and one of the container. Of a range, the first replica
+    /// has the first port.
+    pub(super) fn published(&self) -> Vec<Vec<u16>> {
+        let pair = |port: &Port| {
+            let first: u16 = port.published.as_ref()?.split('-').next()?.parse().ok()?;
+            (first != 0).then(|| vec![first, port.target])
+        };
+        let pairs: std::collections::BTreeSet<_> = self.tcp_mappings().filter_map(pair).collect();
+        pairs.into_iter().collect()
+    }
+
     /// The TCP ports of `ports` and `expose`, as the container sees them.
     ///
     /// # Errors
     /// If an entry of `expose` is invalid.
     pub(super) fn tcp_ports(&self) -> Result<Vec<u16>, ConfigError> {
-        let is_tcp = |port: &&Port| port.protocol.as_deref().is_none_or(|name| name == "tcp");
-        let mut all: Vec<u16> = self.ports.iter().filter(is_tcp).map(|port| port.target).collect();
+        let mut all: Vec<u16> = self.tcp_mappings().map(|port| port.target).collect();
         for entry in &self.expose {
             let (range, protocol) = entry.split_once('/').unwrap_or((entry, "tcp"));
             let (first, last) = range.split_once('-').unwrap_or((range, range));

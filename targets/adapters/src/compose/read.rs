@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 use super::project::Project;
-use crate::{ConfigError, program};
+use crate::ConfigError;
 
 /// The project that these files describe together. They are relative to `dir`.
 ///
@@ -24,7 +24,7 @@ pub(super) fn project(
         for file in files {
             let wrong = |error: std::io::Error| format!("{}: {error}", dir.join(file).display());
             let path = std::path::absolute(dir.join(file)).map_err(wrong)?;
-            let text = std::fs::read_to_string(&path).map_err(wrong)?;
+            let text = std::fs::read(&path).map_err(wrong)?;
             contents.push((path, text));
         }
         let (first, text) = contents.first().ok_or("the list is empty: name a Compose file")?;
@@ -37,25 +37,25 @@ pub(super) fn project(
                         `profiles`, or name the YAML file"
                 .to_owned());
         }
-        Project::parse(text, folder)
+        let not_text = |_| format!("{} is not UTF-8: save it in that encoding", first.display());
+        Project::parse(std::str::from_utf8(text).map_err(not_text)?, folder)
     };
     read().map_err(|why: String| ConfigError::new(why).at("file"))
 }
 
-/// The output of `docker compose config` for these files, each with its text.
-fn normalized(files: &[(PathBuf, String)], profiles: &[String]) -> Result<String, String> {
-    type Input = (Vec<(PathBuf, String)>, Vec<String>);
+/// The output of `docker compose config` for these files, each with its content.
+fn normalized(files: &[(PathBuf, Vec<u8>)], profiles: &[String]) -> Result<String, String> {
+    type Input = (Vec<(PathBuf, Vec<u8>)>, Vec<String>);
     static KNOWN: Mutex<BTreeMap<Input, String>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let input = (files.to_vec(), profiles.to_vec());
     if let Some(text) = known.get(&input) {
         return Ok(text.clone());
     }
-    let is_installed = |words: &&[&str]| program::exists(Path::new(words[0]), None).is_ok();
     let programs: [&[&str]; 2] = [&["docker-compose"], &["docker", "compose"]];
-    let words = programs.into_iter().find(is_installed).ok_or(
-        "neither `docker-compose` nor `docker` is in $PATH: install Compose 2 or later, or name \
-         a .json file with the output of `docker compose config --format json`",
+    let words = programs.into_iter().find(|words| is_compose(words)).ok_or(
+        "neither `docker-compose` nor `docker compose` in $PATH is Compose 2 or later: install \
+         it, or name a .json file with the output of `docker compose config --format json`",
     )?;
     let mut command = Command::new(words[0]);
     command.args(&words[1..]);
@@ -77,6 +77,13 @@ fn normalized(files: &[(PathBuf, String)], profiles: &[String]) -> Result<String
     let text = String::from_utf8(output.stdout).map_err(|error| format!("{shown}: {error}"))?;
     known.insert(input, text.clone());
     Ok(text)
+}
+
+/// Whether this command starts a Compose that prints JSON, which version 1 does not.
+fn is_compose(words: &[&str]) -> bool {
+    let mut command = Command::new(words[0]);
+    command.args(&words[1..]).args(["version", "--short"]).stdin(Stdio::null());
+    command.output().is_ok_and(|said| said.status.success() && !said.stdout.starts_with(b"1."))
 }
 
 /// The settings of an image.

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
+use super::config::Overrides;
 use super::keys::{is_set, unsupported};
 use super::project::{Mount, Project, Service};
 use super::translate::Table;
@@ -15,8 +16,14 @@ const SYSTEM_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
 /// The folders that contain the socket of the engine.
 const SOCKET_FOLDERS: [&str; 3] = ["/", "/run", "/var/run"];
 
-/// The first service that uses each named volume.
-pub(super) type VolumeUsers = BTreeMap<String, String>;
+/// Who uses what several containers could share.
+#[derive(Default)]
+pub(super) struct VolumeUsers {
+    /// The first service that uses each named volume.
+    volumes: BTreeMap<String, String>,
+    /// The first service that mounts each folder of the host, and whether it can write there.
+    folders: BTreeMap<String, (String, bool)>,
+}
 
 /// The keys `volumes`, `mounts` and `tmpfs` for a service. Paths that `own`, its table in the test
 /// file, has under one of these keys are left out.
@@ -25,15 +32,11 @@ pub(super) type VolumeUsers = BTreeMap<String, String>;
 /// If a volume is shared, or a mount is not a file or folder of the host.
 pub(super) fn translate(
     (name, service): (&str, &Service),
-    own: &Table,
+    own: &Overrides,
     project: &Project,
     users: &mut VolumeUsers,
 ) -> Result<Table, ConfigError> {
-    let strings = |key: &str| own.get(key).and_then(Json::as_array).into_iter().flatten();
-    let is_replaced = |path: &str| {
-        let has_path = |key: &str| own.get(key).is_some_and(|paths| paths.get(path).is_some());
-        has_path("volumes") || has_path("mounts") || strings("tmpfs").any(|own| own == path)
-    };
+    let is_replaced = |path: &str| own.has_mount(path);
     let (mut volumes, mut mounts) = (Table::new(), Table::new());
     let without_options = service.tmpfs.iter().filter_map(|entry| entry.split(':').next());
     let mut tmpfs: Vec<&str> = without_options.filter(|path| !is_replaced(path)).collect();
@@ -43,7 +46,9 @@ pub(super) fn translate(
         match (mount.kind.as_str(), &mount.source) {
             ("tmpfs", _) => tmpfs.push(&mount.target),
             ("bind", Some(source)) => {
-                mounts.insert(target, host_path(source, project).map_err(wrong)?.into());
+                let path = host_path(source, project).map_err(wrong)?;
+                not_shared(mount, &path, (name, service), users)?;
+                mounts.insert(target, path.into());
             }
             ("volume", _) => {
                 let folder = folder(mount, (name, service), project, users).map_err(wrong)?;
@@ -70,17 +75,41 @@ pub(super) fn translate(
             mounts.insert(target, path.into());
         }
     }
-    tmpfs.extend(strings("tmpfs").filter_map(Json::as_str));
+    tmpfs.extend(own.tmpfs());
     let keys = [("volumes", volumes.into()), ("mounts", mounts.into()), ("tmpfs", tmpfs.into())];
     let keys = keys.into_iter().filter(|(_, value): &(&str, Json)| is_set(value));
     Ok(keys.map(|(key, value)| (key.to_owned(), value)).collect())
 }
 
-fn mount_error(key: &str, target: &str, reason: &str) -> ConfigError {
+/// The error for what the Compose file mounts at `target`.
+pub(super) fn mount_error(key: &str, target: &str, reason: &str) -> ConfigError {
     ConfigError::new(format!(
-        "`{key}` of the Compose file is not supported for {target}: {reason}; give this path a \
-         replacement in `volumes`, `mounts` or `tmpfs`, or write nodes = 0 to leave the service out"
+        "`{key}` of the Compose file is not supported for {target}: {reason}; write volumes = \
+         {{ {target:?} = \"data\" }} for a new volume, or mounts = {{ {target:?} = \"PATH\" }} for a \
+         copy of your files in each node, or nodes = 0 to leave the service out"
     ))
+}
+
+/// Fails if containers could exchange data through the bind mount of `path`. A system that does
+/// would lose that data here, because each node changes its own copy.
+fn not_shared(
+    mount: &Mount,
+    path: &str,
+    (name, service): (&str, &Service),
+    users: &mut VolumeUsers,
+) -> Result<(), ConfigError> {
+    let writes = mount.writable_folder().is_some();
+    let (first, first_writes) =
+        users.folders.entry(path.to_owned()).or_insert_with(|| (name.to_owned(), writes));
+    let who = if first != name && (writes || *first_writes) {
+        format!("`{first}` also mounts")
+    } else if writes && service.replicas() > 1 {
+        "all replicas mount".to_owned()
+    } else {
+        return Ok(());
+    };
+    let why = format!("{who} the writable folder {path}, but nodes share no disk");
+    Err(mount_error("volumes", &mount.target, &why))
 }
 
 /// The folder in `{data}` for a volume.
@@ -103,7 +132,7 @@ fn folder(
     if is_set(&declared["external"]) || is_set(&declared["driver_opts"]) || !is_local {
         return Err(format!("the volume `{volume}` is external, or has a driver or its options"));
     }
-    let first = users.entry(volume.clone()).or_insert_with(|| name.to_owned());
+    let first = users.volumes.entry(volume.clone()).or_insert_with(|| name.to_owned());
     if first != name {
         return Err(format!("`{first}` also uses the volume `{volume}`, but nodes share no disk"));
     }

@@ -4,15 +4,20 @@ use serde_json::json;
 
 use super::*;
 
-/// Translates a project with these keys in `[target]`. The image `server` exposes a port, and
-/// `checked` also has a health check.
+/// Translates a project with these keys in `[target]`. The image `server` has a port and a volume,
+/// and `checked` also has a health check.
 fn translated(project: &Json, mut target: Json) -> Result<Translation, ConfigError> {
     target["file"] = "compose.json".into();
     let settings = json::from_str(&target.to_string()).unwrap().map().unwrap().clone();
     let (table, common) = config::split(&settings)?;
     let project = Project::parse(&project.to_string(), Path::new(env!("CARGO_MANIFEST_DIR")))?;
     let inspect = |image: &str| {
-        let server = danso_images::Config { ports: vec![80], ..Default::default() };
+        let server = danso_images::Config {
+            cmd: vec!["serve".into()],
+            ports: vec![80],
+            volumes: vec!["/var/lib/db".into()],
+            ..Default::default()
+        };
         match image {
             "server" => Ok(server),
             "checked" => Ok(danso_images::Config { healthcheck: vec!["true".into()], ..server }),
@@ -23,7 +28,8 @@ fn translated(project: &Json, mut target: Json) -> Result<Translation, ConfigErr
 }
 
 /// The role for a single service `web` with these changes.
-fn changed(service: Json, own: Json) -> Result<Json, ConfigError> {
+fn changed(service: Json, mut own: Json) -> Result<Json, ConfigError> {
+    own["job"] = false.into();
     let project = json!({ "name": "shop", "services": { "web": service } });
     let mut all = translated(&project, json!({ "services": { "web": own } }))?;
     Ok(all.roles.remove(0).into())
@@ -49,7 +55,12 @@ fn a_service_becomes_a_role() {
         "hostname": "front",
         "container_name": "shop",
         "networks": { "default": { "aliases": ["www", "web"] }, "back": null },
-        "ports": [{ "target": 80, "published": "8080" }, { "target": 53, "protocol": "udp" }],
+        "ports": [
+            { "target": 80, "published": "8080-8081", "host_ip": "127.0.0.1" },
+            { "target": 80, "published": "8080", "host_ip": "::1" },
+            { "target": 81, "published": "0" },
+            { "target": 53, "published": "53", "protocol": "udp" },
+        ],
         "expose": ["80", "81-82/tcp", "83/udp"],
         "deploy": { "replicas": 2, "placement": {}, "resources": { "limits": { "cpus": 0.5 } } },
         "restart": "on-failure:3",
@@ -57,7 +68,7 @@ fn a_service_becomes_a_role() {
         "stop_grace_period": "1m30s",
         "healthcheck": { "test": ["CMD-SHELL", "test $$A"], "start_period": "1.5s" },
         "volumes": [
-            { "type": "bind", "source": "src", "target": "/app" },
+            { "type": "bind", "source": "src", "target": "/app", "read_only": true },
             { "type": "volume", "target": "/var/cache", "volume": {} },
             { "type": "tmpfs", "target": "/scratch" },
         ],
@@ -77,6 +88,7 @@ fn a_service_becomes_a_role() {
         "hostname": "front",
         "aliases": ["shop", "www"],
         "ports": [80, 81, 82],
+        "publish": [[8080, 80]],
         "restart": "always",
         "stop": { "signal": "SIGINT", "grace": "90000ms" },
         "healthcheck": ["/bin/sh", "-c", "test $A"],
@@ -133,11 +145,12 @@ fn only_a_port_that_is_certain_is_probed() {
 fn an_awaited_service_is_a_job() {
     let after = |condition: &str| json!({ "condition": condition });
     let project = json!({ "services": {
-        "db": {},
+        "db": { "image": "server" },
         "admin": { "privileged": true },
         "migrate": { "image": "m", "restart": "always", "depends_on": { "db": after("service_healthy") } },
         "seed": {},
         "web": {
+            "image": "server",
             "links": ["db:database"],
             "depends_on": {
                 "admin": after("service_started"),
@@ -181,7 +194,11 @@ fn the_test_file_takes_precedence() {
 #[test]
 fn secrets_and_configs_are_mounted() {
     let project = json!({
-        "services": { "web": { "secrets": [{ "source": "key" }], "configs": [{ "source": "ini" }] } },
+        "services": { "web": {
+            "image": "server",
+            "secrets": [{ "source": "key" }],
+            "configs": [{ "source": "ini" }],
+        } },
         "secrets": { "key": { "file": "Cargo.toml" } },
         "configs": { "ini": { "file": source("Cargo.toml") } },
     });
@@ -193,6 +210,7 @@ fn secrets_and_configs_are_mounted() {
 fn what_is_rejected_has_its_service_key_and_reason() {
     let mount =
         |kind: &str, source: &str| json!([{ "type": kind, "source": source, "target": "/x" }]);
+    let data = json!({ "type": "bind", "source": "src", "target": "/var/lib/db" });
     let gpu = json!({ "resources": { "reservations": { "devices": [{}] } } });
     for (web, key, reason) in [
         (json!({ "privileged": true }), "privileged", "capabilities"),
@@ -210,11 +228,21 @@ fn what_is_rejected_has_its_service_key_and_reason() {
         (json!({ "volumes": mount("volume", "data") }), "volumes", "`db` also uses"),
         (json!({ "volumes": mount("volume", "own"), "scale": 2 }), "volumes", "all replicas"),
         (json!({ "volumes": mount("volume", "outer") }), "volumes", "external"),
+        (json!({ "volumes": mount("bind", "src"), "scale": 2 }), "volumes", "all replicas mount"),
+        (json!({ "volumes": mount("bind", "src/compose") }), "volumes", "`cache` also mounts"),
+        (json!({ "image": "server", "volumes": [data] }), "volumes", "keeps data there"),
+        (json!({ "devices": ["/dev/fuse"] }), "devices", "no devices"),
+        (json!({ "pid": "host" }), "pid", "namespaces"),
+        (json!({ "extra_hosts": ["a=10.0.0.1"] }), "extra_hosts", "only each other"),
         (json!({ "volumes": mount("image", "x") }), "volumes", "type `image`"),
         (json!({ "secrets": [{ "source": "key" }] }), "secrets", "no `file`"),
     ] {
         let project = json!({
-            "services": { "db": { "volumes": mount("volume", "data") }, "web": web },
+            "services": {
+                "cache": { "image": "server", "volumes": mount("bind", "src/compose") },
+                "db": { "image": "server", "volumes": mount("volume", "data") },
+                "web": web,
+            },
             "volumes": { "outer": { "external": true } },
             "networks": { "outer": { "external": true } },
             "secrets": { "key": { "environment": "KEY" } },
@@ -240,5 +268,56 @@ fn mistakes_in_the_test_file_are_named() {
     ] {
         let error = translated(&project, target).unwrap_err().to_string();
         assert!(error.contains(wanted), "{error}");
+    }
+}
+
+#[test]
+fn a_service_that_may_exit_needs_the_key_job() {
+    for (web, is_certain) in [
+        (json!({ "image": "server" }), true),
+        (json!({ "image": "server", "command": ["serve", "--sync"] }), true),
+        (json!({ "image": "server", "command": ["--sync"] }), true),
+        (json!({ "expose": ["80"] }), true),
+        (json!({ "healthcheck": { "test": ["CMD", "true"] } }), true),
+        (json!({ "restart": "unless-stopped" }), true),
+        (json!({ "scale": 2 }), true),
+        (json!({}), false),
+        (json!({ "restart": "on-failure" }), false),
+        (json!({ "healthcheck": { "disable": true } }), false),
+        (json!({ "image": "checked", "command": ["serve", "migrate"] }), false),
+        (json!({ "image": "server", "entrypoint": ["seed"] }), false),
+    ] {
+        let project = json!({ "services": { "web": web } });
+        let error = translated(&project, json!({})).err();
+        assert_eq!(error.is_none(), is_certain, "{web}: {error:?}");
+        assert!(error.is_none_or(|error| error.why.contains("write job = true")), "{web}");
+        translated(&project, json!({ "services": { "web": { "job": false } } })).unwrap();
+    }
+}
+
+#[test]
+fn a_name_leads_to_the_same_services_as_in_docker() {
+    let aliases = |mut services: Json| {
+        for service in services.as_object_mut().unwrap().values_mut() {
+            service["image"] = "server".into();
+        }
+        let project = json!({ "name": "shop", "services": services });
+        let all = translated(&project, json!({})).map_err(|error| error.why)?;
+        Ok::<_, String>(all.roles[0].get("aliases").cloned().unwrap_or_default())
+    };
+    let on = |network: &str| json!({ "networks": { network: { "aliases": ["db"] } } });
+    assert_eq!(aliases(json!({ "a": on("x"), "b": on("x") })), Ok(json!(["db", "shop-a-1"])));
+    assert_eq!(aliases(json!({ "3ds": {} })), Ok(json!(["3ds", "shop-3ds-1"])));
+    assert_eq!(aliases(json!({ "a": { "scale": 2 }, "a-1": {}, "n4": {} })), Ok(Json::Null));
+    for (services, wanted) in [
+        (json!({ "a": on("x"), "b": on("y") }), "`db` also names `b`"),
+        (json!({ "a": on("x"), "db": { "networks": { "y": null } } }), "`db` also names `a`"),
+        (json!({ "a": {}, "b": { "links": ["a:db"] }, "db": {} }), "`db` also names `a`"),
+        (json!({ "a": {}, "n1": {} }), "host name `n1`"),
+        (json!({ "n2": {} }), "host name `n2`"),
+        (json!({ "a": {}, "b": { "hostname": "a-1" } }), "host name `a-1`"),
+    ] {
+        let why = aliases(services).unwrap_err();
+        assert!(why.contains(wanted), "{why}");
     }
 }

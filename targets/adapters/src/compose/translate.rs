@@ -11,6 +11,7 @@ use super::config::Overrides;
 use super::keys::{self, unsupported};
 use super::project::{Healthcheck, Project, Service, is_awaited};
 use super::storage::{self, VolumeUsers};
+use super::{image, names};
 use crate::template::escape;
 use crate::{ConfigError, Settings};
 
@@ -56,13 +57,13 @@ pub(super) fn services(
 ) -> Result<Translation, ConfigError> {
     let services = project.selected(overrides)?;
     let context = Context { project, services: &services, common, inspect };
-    let (mut translation, mut users) = (Translation::default(), VolumeUsers::new());
+    let (mut translation, mut users) = (Translation::default(), VolumeUsers::default());
     let unchanged = Overrides::default();
     let own = |name: &str| overrides.get(name).unwrap_or(&unchanged);
     // All services are validated first, because reading an image can take long.
     let mut tables = Vec::new();
     for (name, service) in &services {
-        let table = context.container(name, service, &own(name).role, &mut users);
+        let table = context.container(name, service, own(name), &mut users);
         tables.push(table.map_err(|error| in_service(error, name))?);
     }
     for ((name, service), table) in services.iter().zip(tables) {
@@ -70,7 +71,7 @@ pub(super) fn services(
         let (list, table) = if own.job.unwrap_or_else(|| is_awaited(name, &services)) {
             (&mut translation.jobs, job(service, table, &own.role))
         } else {
-            (&mut translation.roles, context.role(name, service, table, &own.role))
+            (&mut translation.roles, context.role(name, service, table, own))
         };
         list.push(table.map_err(|error| in_service(error, name))?);
     }
@@ -78,6 +79,7 @@ pub(super) fn services(
         let why = "the Compose file has no service that keeps running: enable one";
         return Err(ConfigError::new(why).at("file"));
     }
+    names::validate(&translation.roles, &services)?;
     Ok(translation)
 }
 
@@ -93,14 +95,14 @@ impl Context<'_> {
         &self,
         name: &str,
         service: &Service,
-        own: &Table,
+        own: &Overrides,
         users: &mut VolumeUsers,
     ) -> Result<Table, ConfigError> {
         keys::validate(service, self.project)?;
         let mut table = storage::translate((name, service), own, self.project, users)?;
         put(&mut table, "name", name);
         put(&mut table, "image", self.project.image(name, service));
-        table.extend(program(service, own)?);
+        table.extend(program(service, &own.role)?);
         let variables = service.environment.iter();
         let env = variables
             .filter_map(|(name, text)| Some((name.clone(), escape(text.as_ref()?).into())));
@@ -117,12 +119,13 @@ impl Context<'_> {
         name: &str,
         service: &Service,
         mut table: Table,
-        own: &Table,
+        own: &Overrides,
     ) -> Result<Table, ConfigError> {
         put(&mut table, "nodes", service.replicas());
         put(&mut table, "hostname", service.hostname.clone());
-        put(&mut table, "aliases", self.aliases(name, service));
+        put(&mut table, "aliases", names::aliases(name, self.services, self.project));
         put(&mut table, "ports", service.tcp_ports()?);
+        put(&mut table, "publish", service.published());
         put(&mut table, "stop", stop(service)?);
         table.extend(restart(service)?);
         let check = service.healthcheck.as_ref();
@@ -134,44 +137,9 @@ impl Context<'_> {
         table.retain(|key, _| {
             !COMMON_FIRST.contains(&key.as_str()) || !self.common.contains_key(key)
         });
-        apply(own, &mut table);
-        self.complete_from_image(&mut table).map_err(|why| ConfigError::new(why).at("image"))?;
+        apply(&own.role, &mut table);
+        image::complete(&mut table, (service, own), self.common, self.inspect)?;
         Ok(table)
-    }
-
-    /// The host names of a service besides its own.
-    fn aliases(&self, name: &str, service: &Service) -> Vec<String> {
-        let of_networks = service.networks.values().flatten().flat_map(|network| &network.aliases);
-        let links = self.services.values().flat_map(|other| &other.links);
-        let of_links = links.filter_map(|link| link.strip_prefix(name)?.strip_prefix(':'));
-        let all = service.container_name.iter().chain(of_networks).map(String::as_str);
-        let mut all: Vec<_> = all.chain(of_links).filter(|alias| *alias != name).collect();
-        all.sort_unstable();
-        all.dedup();
-        all.into_iter().map(str::to_owned).collect()
-    }
-
-    /// Gives a role without ports those of its image, and one without a check a `tcp` probe, if it
-    /// is certain to listen on its port.
-    fn complete_from_image(&self, role: &mut Table) -> Result<(), String> {
-        let has = |key: &str| role.contains_key(key) || self.common.contains_key(key);
-        let (has_ports, has_probe) = (has("ports"), has("ready") || has("healthcheck"));
-        // Workers often run another program from the image of a server.
-        let runs_default = !has("command") && !has("args");
-        if has_ports && has_probe {
-            return Ok(());
-        }
-        let image = (self.inspect)(role["image"].as_str().ok_or("expected a string")?)?;
-        if !has_ports {
-            put(role, "ports", image.ports);
-        }
-        let has_one_port =
-            role.get("ports").and_then(Json::as_array).is_some_and(|all| all.len() == 1);
-        if !has_probe && image.healthcheck.is_empty() && has_one_port && (has_ports || runs_default)
-        {
-            put(role, "ready", "tcp {addr}");
-        }
-        Ok(())
     }
 }
 
@@ -186,7 +154,7 @@ fn job(service: &Service, mut table: Table, own: &Table) -> Result<Table, Config
 }
 
 /// Sets a key, unless the value is empty.
-fn put(table: &mut Table, key: &str, value: impl Into<Json>) {
+pub(super) fn put(table: &mut Table, key: &str, value: impl Into<Json>) {
     let value = value.into();
     if keys::is_set(&value) {
         table.insert(key.to_owned(), value);
@@ -253,9 +221,8 @@ fn check_time(check: &Healthcheck) -> Result<Duration, ConfigError> {
 /// `restart` and `restart-delay`.
 fn restart(service: &Service) -> Result<Table, ConfigError> {
     let policy = service.deploy.restart_policy.as_ref();
-    let condition = policy.map(|policy| policy.condition.as_deref().unwrap_or("any"));
     let mut table = Table::new();
-    match condition.or(service.restart.as_deref()).and_then(|word| word.split(':').next()) {
+    match service.restart_policy() {
         None | Some("no" | "none") => {}
         Some("always" | "unless-stopped" | "on-failure" | "any") => {
             put(&mut table, "restart", "always")

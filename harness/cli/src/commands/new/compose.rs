@@ -31,7 +31,15 @@ fn text(name: &str, file: &str, services: &[ServiceOutline]) -> Option<String> {
     let front = roles.min_by_key(|service| (service.ports.is_empty(), service.is_dependency))?;
     let tables: String = services.iter().map(table).collect();
     let (file, role) = (quoted(file), quoted(&front.name));
-    let values = [("NAME", name), ("FILE", &file), ("SERVICES\n", &tables), ("ROLE", &role)];
+    let nodes: u32 = services.iter().filter_map(|service| service.nodes).map(u32::from).sum();
+    let faults = quoted(if nodes > 1 { "kill,pause,partition" } else { "kill,pause" });
+    let values = [
+        ("NAME", name),
+        ("FILE", &file),
+        ("FAULTS", &faults),
+        ("SERVICES\n", &tables),
+        ("ROLE", &role),
+    ];
     Some(super::fill(TEMPLATE, &values))
 }
 
@@ -46,6 +54,8 @@ fn table(service: &ServiceOutline) -> String {
         None => lines.push("# job   = true".to_owned()),
         Some(nodes) => {
             lines.push(format!("# nodes = {nodes}"));
+            let may_exit = nodes == 1 && ports.is_empty() && !service.has_healthcheck;
+            lines.extend(may_exit.then(|| "# job   = false   # true if it runs once".to_owned()));
             lines.extend((!ports.is_empty()).then(|| format!("# ports = {ports:?}")));
             lines.extend((!service.has_healthcheck).then(|| "# ready = \"tcp {addr}\"".to_owned()));
         }

@@ -1,0 +1,78 @@
+//! What only the image of a service decides: its ports, whether it keeps running, and where it
+//! keeps its data.
+
+use std::path::Path;
+
+use danso_images::Config;
+use serde_json::Value as Json;
+
+use super::config::Overrides;
+use super::project::Service;
+use super::storage::mount_error;
+use super::translate::{Inspect, Table, put};
+use crate::{ConfigError, Settings};
+
+/// Completes a role and validates it. `common` has the keys of `[target]`. The image is read only
+/// if it is needed.
+///
+/// # Errors
+/// If it is not available, or a run could give a wrong verdict.
+pub(super) fn complete(
+    role: &mut Table,
+    (service, own): (&Service, &Overrides),
+    common: &Settings,
+    inspect: Inspect<'_>,
+) -> Result<(), ConfigError> {
+    let has = |key: &str| role.contains_key(key) || common.contains_key(key);
+    let (has_ports, has_probe) = (has("ports"), has("ready") || has("healthcheck"));
+    // Workers often run another program from the image of a server.
+    let runs_default = !has("command") && !has("args");
+    let is_bound = |path: &&str| {
+        role.get("mounts").is_some_and(|all| all.get(path).is_some()) && !own.has_mount(path)
+    };
+    let folders = service.volumes.iter().filter(|mount| mount.writable_folder().is_some());
+    let folders: Vec<_> = folders.map(|mount| mount.target.as_str()).filter(is_bound).collect();
+    if has_ports && has_probe && folders.is_empty() {
+        return Ok(());
+    }
+    let image = role["image"].as_str().ok_or_else(|| "expected a string".to_owned());
+    let image = image.and_then(inspect).map_err(|why| ConfigError::new(why).at("image"))?;
+    let has_data = |path: &&str| image.volumes.iter().any(|it| Path::new(path).starts_with(it));
+    if let Some(path) = folders.into_iter().find(has_data) {
+        let why = "the image keeps data there, but disk faults do not reach a bind mount";
+        return Err(mount_error("volumes", path, why));
+    }
+    let is_checked = role.get("healthcheck").is_some_and(|words| *words != Json::Array(Vec::new()));
+    let keeps_running = own.job == Some(false)
+        || has_ports
+        || is_checked
+        || has("ready")
+        || service.is_long_running()
+        || (!has("command") && runs_server(role.get("args"), &image));
+    if !keeps_running {
+        return Err(ConfigError::new(
+            "it has neither `ports`, `healthcheck` nor `restart`, so danso cannot tell whether an \
+             exit is a crash: write job = true if it runs once, or job = false if it keeps running",
+        ));
+    }
+    if !has_ports {
+        put(role, "ports", image.ports);
+    }
+    let ports = role.get("ports").and_then(Json::as_array).map_or(0, Vec::len);
+    // A probe is added only if the node is certain to listen on its port.
+    if !has_probe && image.healthcheck.is_empty() && ports == 1 && (has_ports || runs_default) {
+        put(role, "ready", "tcp {addr}");
+    }
+    Ok(())
+}
+
+/// Whether the image is that of a server, and `args` at most add options to its command.
+fn runs_server(args: Option<&Json>, image: &Config) -> bool {
+    let has_only_options = |args: &Vec<Json>| {
+        let args: Vec<_> = args.iter().map(|arg| arg.as_str().unwrap_or_default()).collect();
+        let cmd: Vec<_> = image.cmd.iter().map(String::as_str).collect();
+        args.strip_prefix(&cmd[..]).unwrap_or(&args).first().is_none_or(|arg| arg.starts_with('-'))
+    };
+    !(image.ports.is_empty() && image.healthcheck.is_empty())
+        && args.and_then(Json::as_array).is_none_or(has_only_options)
+}
