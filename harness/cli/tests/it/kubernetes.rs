@@ -1,8 +1,10 @@
 //! Nodes in a Kubernetes cluster: a stand-in for its API server (`kubernetes/stand_in.py`) runs nodes
 //! of `raft-kv` as pods, in network namespaces that contain nothing else. Needs root and `kubectl`;
-//! skipped with a notice otherwise.
+//! skipped with a notice otherwise. The stand-in is for Chaos Mesh and for an unreliable API server;
+//! `real` has the tests of a real cluster.
 
 mod faults;
+mod real;
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -17,29 +19,48 @@ use crate::docs::{commands, expected};
 use crate::harness::{DANSO, Ran, latest, project, results, turn};
 
 /// Programs that the stand-in requires.
-const WANTED: &[&str] = &["kubectl", "python3", "openssl", "ip", "nft", "unshare", "nsenter"];
+const WANTED: &[&str] =
+    &["kubectl", "python3", "openssl", "ip", "nft", "unshare", "nsenter", "setpriv"];
 
-/// A cluster with Chaos Mesh and three pods.
+/// A cluster with three pods.
 struct Cluster {
     dir: tempfile::TempDir,
-    server: Child,
+    server: Server,
+}
+
+/// What serves the API.
+enum Server {
+    /// The stand-in, which also has Chaos Mesh.
+    StandIn(Child),
+    /// The real programs, which `cluster-up` has started.
+    Real,
+}
+
+/// Whether this program is in `PATH`.
+fn is_installed(name: &str) -> bool {
+    let paths = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&paths).any(|dir| dir.join(name).exists())
+}
+
+/// A new folder with the files of `docs/kubernetes.md`.
+fn examples() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    for name in ["cluster.toml", "verify"] {
+        let from = project().join("docs/examples/kubernetes").join(name);
+        std::fs::copy(from, dir.path().join(name)).unwrap();
+    }
+    dir
 }
 
 impl Cluster {
     /// `None`, with a notice, where it is not possible. `config` replaces settings of the stand-in.
     fn new(config: &Value) -> Option<Cluster> {
         require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
-        let paths = std::env::var_os("PATH").unwrap_or_default();
-        let here = |name: &str| std::env::split_paths(&paths).any(|dir| dir.join(name).exists());
-        if let Some(missing) = WANTED.iter().find(|name| !here(name)) {
+        if let Some(missing) = WANTED.iter().find(|name| !is_installed(name)) {
             skip(&format!("{missing}: ci/external/install kubernetes"));
             return None;
         }
-        let dir = tempfile::tempdir().unwrap();
-        for name in ["cluster.toml", "verify"] {
-            let from = project().join("docs/examples/kubernetes").join(name);
-            std::fs::copy(from, dir.path().join(name)).unwrap();
-        }
+        let dir = examples();
         let node = [DANSO, "node", "raft-kv", "--id", "{id}", "--listen", "0.0.0.0:7000", "--seed"];
         let more = ["7", "--peers", "{peers}", "--data", "{data}"];
         let command = [&node[..], &more].concat();
@@ -52,10 +73,12 @@ impl Cluster {
         server.arg(dir.path()).arg(all.to_string());
         // It ends with its input, and everything in its namespaces with it.
         server.stdin(Stdio::piped()).stdout(log.try_clone().unwrap()).stderr(log);
-        let mut cluster = Cluster { server: server.spawn().unwrap(), dir };
+        let mut cluster = Cluster { server: Server::StandIn(server.spawn().unwrap()), dir };
         until("the stand-in serves", || {
-            let ended = cluster.server.try_wait().unwrap();
-            assert!(ended.is_none(), "{ended:?}: {}", cluster.log());
+            if let Server::StandIn(server) = &mut cluster.server {
+                let ended = server.try_wait().unwrap();
+                assert!(ended.is_none(), "{ended:?}: {}", cluster.log());
+            }
             cluster.file("kubeconfig").exists()
         });
         Some(cluster)
@@ -72,8 +95,15 @@ impl Cluster {
     /// A command in the cluster's network, which has no other. The only kubeconfig is the cluster's
     /// own, and only where it is named.
     fn command(&self, program: &str) -> Command {
-        let mut command = Command::new("nsenter");
-        command.args(["-t", &self.server.id().to_string(), "-n", program]);
+        let mut command;
+        match &self.server {
+            Server::StandIn(server) => {
+                command = Command::new("nsenter");
+                command.args(["-t", &server.id().to_string(), "-n"]);
+            }
+            Server::Real => command = self.cluster_up("in"),
+        }
+        command.arg(program);
         let bin = Path::new(DANSO).parent().unwrap().display();
         let path = format!("{bin}:{}", std::env::var("PATH").unwrap());
         command.env("PATH", path).env("HOME", self.dir.path()).env("KUBECONFIG", "/dev/null");
@@ -92,6 +122,35 @@ impl Cluster {
     /// Has the stand-in do something to a pod.
     fn happens(&self, what: &str, pod: &str) {
         self.kubectl(&format!("create --raw /stand-in/{what}/{pod} -f /dev/null")).exits(0);
+    }
+
+    /// Replaces a text of the test file.
+    fn edit(&self, old: &str, new: &str) {
+        let text = std::fs::read_to_string(self.file("cluster.toml")).unwrap();
+        assert!(text.contains(old), "{text}");
+        std::fs::write(self.file("cluster.toml"), text.replace(old, new)).unwrap();
+    }
+
+    /// Runs the example for this many seconds with these faults: their kinds and arguments. Faults may
+    /// take most of that time, so few operations have to succeed.
+    fn run(&self, seconds: u32, faults: &[(&str, &str)]) -> Ran {
+        let one = |(kind, args): &(&str, &str)| format!("{{kind=\"{kind}\", args={{{args}}}}}");
+        let faults = faults.iter().map(one).collect::<Vec<_>>().join(",").replace('\'', "\"");
+        let set = format!("--set expect.ok-rate=0.05 --set 'fault=[{faults}]'");
+        self.here(&format!("danso run cluster.toml --time {seconds}s {set}"))
+    }
+
+    /// Runs the example without faults, and does something when its load has begun.
+    fn run_while(&self, seconds: u32, act: impl FnOnce()) -> Ran {
+        if self.file("danso-runs").exists() {
+            std::fs::remove_dir_all(self.file("danso-runs")).unwrap();
+        }
+        std::thread::scope(|scope| {
+            let run = scope.spawn(|| self.run(seconds, &[]));
+            self.recorded("\"load\"");
+            act();
+            run.join().unwrap()
+        })
     }
 
     /// Starts a run that isolates the first node and pauses the second for most of a minute.
@@ -146,8 +205,13 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        drop(self.server.stdin.take());
-        let _ = self.server.wait();
+        let ended = match &mut self.server {
+            // This closes its input.
+            Server::StandIn(server) => server.wait(),
+            Server::Real => self.cluster_up("down").status(),
+        };
+        let has_ended = ended.as_ref().is_ok_and(|status| status.success());
+        assert!(has_ended || std::thread::panicking(), "the cluster ended with {ended:?}");
     }
 }
 
@@ -169,6 +233,17 @@ fn effects(cluster: &Cluster, count: usize) -> Vec<String> {
     faults.iter().map(|fault| fault["effect"].as_str().unwrap().to_owned()).collect()
 }
 
+/// The notes of the latest run after its load began, each with its first node.
+fn notes(cluster: &Cluster) -> Vec<String> {
+    let history = latest(cluster.dir.path()).join("history.jsonl");
+    let history = std::fs::read_to_string(history).unwrap();
+    let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let events = events.skip_while(|event| event["value"] != "load");
+    let note =
+        |event: Value| Some(format!("{} {}", event["f"].as_str()?, event["nodes"][0].as_str()?));
+    events.filter_map(note).filter(|note| !note.starts_with("leader")).collect()
+}
+
 #[test]
 #[ignore = "nightly"]
 fn every_command_shown_works_on_pods() {
@@ -181,7 +256,11 @@ fn every_command_shown_works_on_pods() {
         let said = cluster.here(&command);
         println!("{command}: {:?}\n{}", said.code, said.out);
         said.exits_with_any(&expected(&command));
+        if command.starts_with("./verify") {
+            said.says("yes     kill").says("applied partition").says("removed NetworkChaos");
+        }
         if command.starts_with("danso run") {
+            said.says("2 of 3 faults took effect, 1 more applied, not observed");
             let effects = effects(&cluster, 3).join("\n");
             for effect in
                 ["killed with SIGKILL", "in its container) paused", "applied, not observed"]
@@ -312,19 +391,22 @@ fn every_fault_of_chaos_mesh_is_accepted() {
         "cpu",
         "memory",
     ];
-    let one = |(i, fault): (usize, &&str)| {
-        format!(
-            "{{kind=\"{fault}\", args={{nodes=[\"n2\"], at=[\"{}s\"], for=\"1s\"}}}}",
-            1 + i * 4
-        )
+    let args = |i: usize| match i {
+        0 => "nodes=['n2'], for='1s', label='0', at=['1s'], ends-load=true".to_owned(),
+        _ => format!("nodes=['n2'], for='100ms', label='{i}', after='{}'", i - 1),
     };
-    let all: Vec<_> = faults.iter().enumerate().map(one).collect();
+    let args: Vec<_> = (0..faults.len()).map(args).collect();
+    let all: Vec<_> = faults.into_iter().zip(args.iter().map(String::as_str)).collect();
     // Clients connect to the pods directly.
-    let text = std::fs::read_to_string(cluster.file("cluster.toml")).unwrap();
-    let text = text.replace("port        = 7000", "address = \"10.244.0.{id}:7000\"");
-    std::fs::write(cluster.file("cluster.toml"), text).unwrap();
-    let set = format!("fault=[{}]", all.join(","));
-    cluster.here(&format!("danso run cluster.toml --time 55s --set '{set}'")).exits(0);
-    effects(&cluster, faults.len());
+    cluster.edit("port        = 7000", "address = \"10.244.0.{id}:7000\"\nvolume = \"/data/wal\"");
+    cluster
+        .run(180, &all)
+        .exits(0)
+        .says("1 of 13 faults took effect, 12 more applied, not observed");
+    let effects = effects(&cluster, faults.len());
+    assert!(effects[1].ends_with("address of a Service are not affected"), "{effects:?}");
+    assert!(effects[7].contains("no clock was read"), "{effects:?}");
+    let stored = results(&latest(cluster.dir.path()));
+    assert_eq!([0, 1].map(|i| stored["faults"][i]["only_applied"] == true), [false, true]);
     assert_eq!(cluster.resources(), "");
 }

@@ -39,6 +39,7 @@ class Mesh:
 
     def select(self, selector):
         names = [name for of in selector.get("pods", {}).values() for name in of]
+        names = [name for name in names if name not in self.cluster.config["skipped"]]
         return [pod for pod in map(self.cluster.named, names) if pod and pod.main]
 
     def carry_out(self, plural, thing):
@@ -50,7 +51,9 @@ class Mesh:
         chosen = [(key, pod) for key, pods in ends.items() for pod in pods]
         self.report(plural, thing, chosen, False)
         time.sleep(self.cluster.config["inject"])
-        if plural in self.cluster.config["broken"]:
+        # IOChaos replaces a mount, so it fails for any other path.
+        mounts = [mount["mountPath"] for _, pod in chosen for mount in pod.container["volumeMounts"]]
+        if plural in self.cluster.config["broken"] or (plural == "iochaos" and spec["volumePath"] not in mounts):
             self.report(plural, thing, chosen, False, "the daemon cannot apply it")
             while "deletionTimestamp" not in meta or FORCED not in meta.get("annotations", {}).items():
                 time.sleep(0.02)

@@ -75,6 +75,7 @@ class Pod:
             },
             "spec": {
                 "nodeName": f"worker-{slot % 2 + 1}",
+                "hostNetwork": config["host-network"],
                 "shareProcessNamespace": config["share"],
                 "containers": [
                     {
@@ -233,6 +234,8 @@ class Pod:
 
     def execute(self, words, **streams):
         """Starts a process inside the container."""
+        if words == ["uname", "-m"]:
+            words = ["echo", self.cluster.config["processor"]]
         inside = ["nsenter", "-t", str(self.main), "-n", "-p", "-m", *words]
         return subprocess.Popen(inside, **streams)
 

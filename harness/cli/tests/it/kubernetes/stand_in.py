@@ -38,6 +38,10 @@ CONFIG = {
     "forbidden": [],  # such as "delete pods"
     "webhook": True,  # whether Chaos Mesh's controller answers
     "broken": [],  # the resources of Chaos Mesh that its daemon cannot apply
+    "skipped": [],  # the pods that Chaos Mesh does not find
+    "runtime": "containerd",  # the container runtime that its daemons expect
+    "processor": "x86_64",
+    "host-network": False,  # only the spec of the pods says so
     "probe": False,  # whether the container has a liveness probe
     "events": 25,  # how many more events the kubelet sends about each pod
     "react": 0.5,  # seconds until the kubelet ends a container whose image was changed
@@ -265,8 +269,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def daemons(self):
         self.allowed("list", "all pods")
         ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        ready["containerStatuses"] = [{"containerID": "containerd://1f"}]
+        spec = {"containers": [{"command": ["chaos-daemon", "--runtime", self.api.config["runtime"]]}]}
         machines = self.api.config["daemons"]
-        items = [{"metadata": {"name": m}, "spec": {"nodeName": m}, "status": ready} for m in machines]
+        items = [{"metadata": {"name": m}, "spec": spec | {"nodeName": m}, "status": ready} for m in machines]
         wanted = self.query.get("labelSelector") == "app.kubernetes.io/component=chaos-daemon"
         self.respond(200, {"kind": "PodList", "metadata": {}, "items": items if wanted else []})
 
