@@ -1,6 +1,7 @@
 """The contents and settings of the test images."""
 
 import shutil
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -111,6 +112,24 @@ def python() -> Image:
     return [*lower, top], {"Env": [f"PATH={PATH}", "LANG=C.UTF-8"], "Cmd": ["python3"]}
 
 
+def shop() -> Image:
+    """What the Dockerfile of docs/examples/compose describes."""
+    lower, settings = python()
+    top = Layer(*lower)
+    script = "import sys, psycopg2, redis; print(*{name.split('.')[0] for name in sys.modules})"
+    imported = subprocess.run([program("python3"), "-Ic", script], stdout=subprocess.PIPE, text=True, check=False)
+    if imported.returncode != 0:
+        raise SystemExit("install Debian's packages python3-psycopg2 and python3-redis")
+    for name in imported.stdout.split():
+        if (package := Path("/usr/lib/python3/dist-packages", name)).is_dir():
+            top.tree(package)
+        else:
+            top.copy(package.with_suffix(".py"))
+    top.text("/app/app.py", (Path(__file__).parents[2] / "docs/examples/compose/app.py").read_text())
+    own = {"WorkingDir": "/app", "User": "999", "ExposedPorts": {"8080/tcp": {}}, "Cmd": ["python3", "app.py"]}
+    return [*lower, top], {**settings, **own}
+
+
 def java() -> Image:
     home = newest("/usr/lib/jvm", "java-*-openjdk-*/bin/java").resolve().parents[1]
     lower = base()
@@ -122,7 +141,9 @@ def java() -> Image:
     return [*lower, top], {"Env": [f"PATH={PATH}:{home}/bin", f"JAVA_HOME={home}"], "Cmd": ["java", "-version"]}
 
 
-RECIPES: dict[str, Callable[[], Image]] = {recipe.__name__: recipe for recipe in [shell, redis, postgres, python, java]}
+RECIPES: dict[str, Callable[[], Image]] = {
+    recipe.__name__: recipe for recipe in [shell, redis, postgres, python, shop, java]
+}
 
 
 def main(out: Path, names: list[str]) -> None:

@@ -8,6 +8,7 @@ mod certificates;
 mod ci;
 mod clients;
 mod compare;
+mod compose;
 mod consistency;
 mod containers;
 mod crash_points;

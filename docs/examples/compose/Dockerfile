@@ -1,0 +1,7 @@
+FROM python:3.13-slim
+RUN pip install --no-cache-dir psycopg2-binary redis
+WORKDIR /app
+COPY app.py .
+USER 999
+EXPOSE 8080
+CMD ["python3", "app.py"]

@@ -1,0 +1,203 @@
+//! Targets of kind `compose`, with the real Compose. `compose/docker` stands in for the engine, and
+//! has images of `ci/images/build`.
+
+use std::path::{Path, PathBuf};
+
+use danso_testing::require;
+use tempfile::TempDir;
+
+use crate::harness::{Ran, alone, install, latest, project, quick, results, shell, turn};
+
+/// A test of the service `store` in `compose.yaml`.
+const TEST: &str = r#"
+workload = "register"
+load = { time = "2s", rate = 50 }
+faults = "none"
+params = { mix = { read = 1, write = 1 } }
+[client]
+kind = "redis"
+role = "store"
+ops.read = { send = "GET {key}", ok = "int" }
+ops.write = { send = "SET {key} {value}", ok = "expect OK | nil" }
+[target]
+kind = "compose"
+file = "compose.yaml"
+"#;
+
+/// The job succeeds only if `store` is ready, and has these names and this variable.
+const SERVICES: &str = r#"
+name: app
+x-redis: &redis
+  image: redis:7
+  environment: ["TEXT={x} $$HOME ${WORD}"]
+services:
+  store:
+    <<: *redis
+    command: redis-server --appendonly yes
+    ports: ["127.0.0.1:16379:6379"]
+    volumes: ["data:/data"]
+    healthcheck: { test: redis-cli ping }
+    networks: { default: { aliases: [db] } }
+  seed:
+    <<: *redis
+    command: sh -ec 'redis-cli -h db set text "$$TEXT"; redis-cli -h app-store-1 ping'
+    depends_on: { store: { condition: service_healthy } }
+  worker:
+    build: .
+    profiles: [workers]
+    deploy: { replicas: 2 }
+    command: sleep 600
+    depends_on: { seed: { condition: service_completed_successfully } }
+  debugger:
+    image: missing
+    profiles: [debug]
+    privileged: true
+volumes:
+  data:
+"#;
+
+/// The Compose of `ci/external/install`, or that of `$PATH`.
+fn compose() -> Option<PathBuf> {
+    let script = ". targets/external/common/folders.sh
+        PATH=$(installed compose)/bin:$PATH; command -v docker-compose";
+    let found = shell(&project(), script);
+    (found.code == Some(0)).then(|| found.out.trim().into())
+}
+
+/// A folder whose `bin` has Compose, the engine and its images, which `build` writes there.
+fn with_engine(build: &str) -> Option<TempDir> {
+    let dir = tempfile::tempdir().unwrap();
+    let compose = require!(compose(), "Compose: ci/external/install compose");
+    let needs = "unshare -m true; command -v redis-server";
+    require!(shell(dir.path(), needs).code == Some(0), "root and redis-server");
+    let bin = dir.path().join("bin");
+    std::fs::create_dir(&bin).unwrap();
+    std::os::unix::fs::symlink(compose, bin.join("docker-compose")).unwrap();
+    for name in ["docker", "podman"] {
+        install(&project().join("harness/cli/tests/it/compose/docker"), &bin.join(name));
+    }
+    shell(&bin, &format!("PATH={}:$PATH; {build}", project().join("ci/images").display())).exits(0);
+    Some(dir)
+}
+
+fn danso(dir: &Path, arguments: &str) -> Ran {
+    let variables = "PATH=$PWD/bin:$PATH XDG_CACHE_HOME=$PWD/cache DOCKER_HOST=unix://$PWD/none";
+    shell(dir, &format!("{variables} $DANSO {arguments}"))
+}
+
+fn write(dir: &Path, name: &str, text: &str) {
+    std::fs::write(dir.join(name), text).unwrap();
+}
+
+#[test]
+fn a_file_saved_on_windows_runs_unchanged() {
+    if quick() {
+        return;
+    }
+    let _turn = turn();
+    let Some(dir) = with_engine("build . redis; ln -s redis.tar app-worker.tar") else { return };
+    let dir = dir.path();
+    write(dir, "compose.yaml", &format!("\u{feff}{}", SERVICES.replace('\n', "\r\n")));
+    write(dir, ".env", "WORD=secret\r\n");
+    let more = "profiles = ['workers']\nsetup = 'redis-cli -h localhost -p 16379 get text >said'";
+    write(dir, "test.toml", &format!("{TEST}{more}"));
+    danso(dir, "run test.toml --seed 1").exits(0).says("3 nodes");
+    assert_eq!(std::fs::read_to_string(dir.join("said")).unwrap(), "{x} $HOME secret\n");
+    let run = latest(dir);
+    assert!(run.join("nodes/n1/data/data/appendonlydir").is_dir());
+    assert!(!std::fs::read_to_string(run.join("plan.json")).unwrap().contains("secret"));
+
+    danso(dir, "new target app --from compose.yaml").exits(0);
+    danso(dir, "plan app.toml").exits(254).says("service `seed`").says("write job = true");
+    danso(dir, "plan app.toml --set target.services.seed.job=true").exits(0).says("1 node");
+    // A run folder opens without the Compose file.
+    std::fs::remove_file(dir.join("compose.yaml")).unwrap();
+    danso(dir, "check danso-runs/latest").exits(0);
+}
+
+#[test]
+fn what_cannot_run_is_rejected_before_anything_starts() {
+    let Some(dir) = with_engine("build . redis") else { return };
+    let dir = dir.path();
+    write(dir, "test.toml", TEST);
+    for (key, reason) in [
+        ("network_mode: host", "service `store`: `network_mode` of the Compose file"),
+        ("volumes: ['./bin:/data']", "/data: the image keeps data there"),
+        ("volumes: ['./engine.sock:/engine.sock']", "cannot use sockets"),
+        ("secrets: [unknown]", "undefined secret"),
+        ("user: '${DANSO_UNSET:?choose a user}'", "choose a user"),
+    ] {
+        write(dir, "compose.yaml", &format!("services: {{ store: {{ image: redis, {key} }} }}"));
+        danso(dir, "run test.toml").exits(254).says(reason);
+    }
+    write(dir, "compose.yaml", "{ name: app, services: { store: { build: . } } }");
+    danso(dir, "run test.toml").exits(254).says("app-store").says("pull or build the image first");
+    let save = "import recipes as r; r.save(r.Path('bin/s6.tar'), r.base(), {'Cmd': ['/init']})";
+    let recipes = project().join("ci/images");
+    shell(dir, &format!("PYTHONPATH={} python3 -Bc \"{save}\"", recipes.display())).exits(0);
+    let s6 = "--set target.services.store.image=s6 --set target.services.store.job=false";
+    danso(dir, &format!("run test.toml {s6}")).exits(254).says("image s6").says("need pid 1");
+    assert!(!dir.join("danso-runs").exists());
+
+    let json = "./bin/docker-compose --file compose.yaml config --format json >compose.json";
+    shell(dir, &format!("{json}; mv bin/redis.tar bin/app-store.tar; rm bin/docker-compose"))
+        .exits(0);
+    write(dir, "bin/docker-compose", "#!/bin/sh\necho 1.29.2");
+    shell(dir, "chmod +x bin/docker-compose").exits(0);
+    danso(dir, "plan test.toml").exits(254).says("Compose 2 or later");
+    danso(dir, "plan test.toml --set target.file=compose.json").exits(0);
+}
+
+#[test]
+fn the_page_shows_the_example_as_it_is() {
+    let read = |path: &str| std::fs::read_to_string(project().join("docs").join(path)).unwrap();
+    for name in ["compose.yaml", "shop.toml"] {
+        let example = read(&format!("examples/compose/{name}"));
+        assert!(read("containers.md").contains(&example), "{name}");
+    }
+}
+
+/// A copy of `docs/examples/compose`, with its images.
+fn shop() -> Option<TempDir> {
+    let needs = "/usr/bin/python3 -c 'import psycopg2, redis'; ls /usr/lib/postgresql/*/bin/initdb";
+    let is_installed = shell(&project(), needs).code == Some(0);
+    require!(is_installed, "PostgreSQL and its client: ci/external/install postgres compose");
+    let example = project().join("docs/examples/compose");
+    let images = "build . postgres redis shop; mv shop.tar shop-app.tar";
+    with_engine(&format!("{images}; cp {}/* ..", example.display()))
+}
+
+#[test]
+#[ignore = "nightly"]
+fn the_shop_is_valid() {
+    let _turn = alone();
+    let Some(dir) = shop() else { return };
+    for seed in 1..=5 {
+        danso(dir.path(), &format!("run shop.toml --seed {seed}")).exits(0);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_hunt_finds_the_race_in_the_shop() {
+    let _turn = alone();
+    let Some(dir) = shop() else { return };
+    let hunt = "hunt shop.toml --set target.services.web.env.BUG=race --set schedule.spare=db --until-found";
+    let found = danso(dir.path(), &format!("{hunt} --seed 1 --budget 20m --shrink 0s"));
+    found.exits(1).says("was lost");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_power_failure_loses_only_asynchronous_commits() {
+    let _turn = alone();
+    let Some(dir) = shop() else { return };
+    let dir = dir.path();
+    danso(dir, "run async-commit.toml --seed 1").exits(1);
+    let checkers = results(&latest(dir))["checkers"].clone();
+    let mut invalid = checkers.as_array().unwrap().iter().filter(|it| it["verdict"] == "invalid");
+    assert_eq!(invalid.next().unwrap()["name"], "linearizable");
+    assert_eq!(invalid.next(), None);
+    shell(dir, "sed -i s/synchronous_commit=off/synchronous_commit=on/ async-commit.toml").exits(0);
+    danso(dir, "run async-commit.toml --seed 1").exits(0).says("3 of 3 faults took effect");
+}
