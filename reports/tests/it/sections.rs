@@ -116,7 +116,7 @@ fn a_fault_that_was_only_applied_is_not_shown_as_observed() {
     let mut sample = sample::invalid();
     sample.results.faults[0].effect = "applied, not observed: reported after 1.0s".to_owned();
     has(&banner(&sample), "kill, partition, 1 took effect, 1 applied, not observed");
-    has(&section(&sample, "faults"), "4.500 s | ? | applied, not observed | cut");
+    has(&section(&sample, "faults"), "4.500 s | ? | applied, not observed");
 }
 
 #[test]

@@ -161,7 +161,7 @@ fn the_page_has_exactly_the_fields_of_results() {
             start: Some(Time(1)),
             stop: None,
             bit: true,
-            effect: text(),
+            effect: FaultReport::NOT_OBSERVED.to_owned(),
         }],
         counts: [(text(), Counts { ok: 1, fail: 2, info: 3 })].into(),
         environment: [(text(), text())].into(),
