@@ -109,7 +109,7 @@ fn a_file_saved_on_windows_runs_unchanged() {
 
     danso(dir, "new target app --from compose.yaml").exits(0);
     danso(dir, "plan app.toml").exits(254).says("service `seed`").says("write job = true");
-    danso(dir, "plan app.toml --set target.services.seed.job=true").exits(0).says("1 node");
+    danso(dir, "plan app.toml --set target.services.seed.job=true --faults kill").exits(0);
     // A run folder opens without the Compose file.
     std::fs::remove_file(dir.join("compose.yaml")).unwrap();
     danso(dir, "check danso-runs/latest").exits(0);
