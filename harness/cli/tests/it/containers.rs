@@ -176,14 +176,14 @@ fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
     // Only the DNS server knows `cache`, which has two nodes, and it names them in turn.
     let test = r#"
         workload = "register"
-        load = { time = "1s", rate = 20 }
+        load = { time = "1s", rate = 20, processes = 1 }
         faults = "none"
         params = { mix = { read = 1, write = 1 } }
         [client]
         kind = "shell"
         role = "db"
-        ops.read = { run = "redis-cli -h store GET {key}", ok = "trim | int" }
-        ops.write = { run = "redis-cli -p 16379 SET {key} {value}", ok = "trim | expect OK | nil" }
+        ops.read = { run = "redis-cli -h store GET {key}", ok = "int" }
+        ops.write = { run = "redis-cli -p 16379 SET {key} {value}", ok = "expect OK | nil" }
         [target]
         kind = "process"
         ports = [6379]
