@@ -17,10 +17,6 @@ use super::pause;
 use super::replace::{self, Claim};
 use super::watch::Observed;
 
-/// What users must know if the kubelet sends the signal.
-pub(super) const NO_CRASH: &str =
-    "kill: SIGKILL cannot be sent, so danso deletes the pod, which is SIGTERM, not a crash";
-
 /// What sends the signal.
 #[derive(Clone, Debug)]
 pub(super) enum Sender {
@@ -35,6 +31,17 @@ pub(super) enum Sender {
         /// Why Chaos Mesh cannot.
         mesh: Unavailable,
     },
+}
+
+impl Sender {
+    /// What users must know if it does not crash the nodes.
+    pub(super) fn warning(&self) -> Option<String> {
+        let Sender::Kubelet { shell, mesh } = self else { return None };
+        Some(format!(
+            "kill only deletes the pod, which is SIGTERM, not a crash. Signals from inside are not \
+             possible: {shell}. Chaos Mesh is not available: {mesh}"
+        ))
+    }
 }
 
 /// Kills the nodes of a fault that are running.

@@ -54,15 +54,15 @@ of_it() {
 const LIST_PROCESSES: &str = r#"read -r first </proc/1/comm; of_it; echo "$first$found""#;
 
 /// Pauses all processes, and prints the watchdog, which continues them if no one else does, and
-/// their ids.
+/// their ids. One that waits for its disk (state D) stops when that call returns, if it was signaled.
 const PAUSE: &str = r#"
 (trap '' HUP; sleep $lasts; of_it; for x in $found; do kill -CONT ${x%:*}; done) \
   </dev/null >/dev/null 2>&1 &
-dog=$! i=0
+dog=$! i=0 signaled=
 while of_it; r=; for x in $found; do
-  case ${x#*:} in T|t|D) ;; *) r="$r ${x%:*}" ;; esac
+  case "${x#*:}:$signaled " in [Tt]:*|D:*" ${x%:*} "*) ;; *) r="$r ${x%:*}" ;; esac
 done; [ -n "$r" ]; do
-  kill -STOP $r 2>/dev/null
+  kill -STOP $r 2>/dev/null; signaled=$signaled$r
   i=$((i + 1)); if [ $i -gt 100 ]; then echo "$r do not stop" >&2; exit 1; fi
   sleep 0.05 2>/dev/null || sleep 1
 done
@@ -82,7 +82,11 @@ if [ -n "$watchdog" ]; then
 fi
 of_it
 for x in $found; do
-  case ${x#*:} in T|t) kill -CONT ${x%:*} && echo ${x%:*} ;; esac
+  case ${x#*:} in
+    T|t) kill -CONT ${x%:*} && echo ${x%:*} ;;
+    # Its SIGSTOP may still be pending.
+    D) kill -CONT ${x%:*} 2>/dev/null || : ;;
+  esac
 done
 "#;
 
@@ -210,6 +214,22 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+
+    /// The signals that a script sends if the only process has the id 7 and waits for its disk.
+    fn signals(script: &str) -> String {
+        // Without `lasts`, the watchdog calls `sleep` without an argument, which ends it.
+        let functions =
+            "of_it() { found=' 7:D'; }; kill() { echo $* >&3; }; sleep() { [ $# = 1 ] || exit; }";
+        let text = format!("exec 3>&1 >/dev/null; {functions}\n{script}");
+        let done = Command::new("sh").args(["-c", &text]).output().unwrap();
+        String::from_utf8(done.stdout).unwrap()
+    }
+
+    #[test]
+    fn a_process_that_waits_for_its_disk_is_signaled() {
+        assert_eq!(signals(PAUSE), "-STOP 7\n");
+        assert_eq!(signals(RESUME), "-CONT 7\n");
+    }
 
     #[test]
     fn shells_understand_the_scripts() {

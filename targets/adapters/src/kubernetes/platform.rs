@@ -335,8 +335,8 @@ impl Platform for Pods {
     }
 
     fn left_out(&self, kind: &str) -> Option<String> {
-        let Sender::Kubelet { shell, mesh } = self.sender.get()? else { return None };
-        (kind == "kill").then(|| format!("{}. For a crash: {shell}. Or: {mesh}", kill::NO_CRASH))
+        let why = self.sender.get().filter(|_| kind == "kill")?.warning()?;
+        Some(format!("SIGKILL: {why}"))
     }
 
     fn overhead(&self, kind: &str) -> Duration {
@@ -409,9 +409,9 @@ impl Platform for Pods {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let no_crash = self.left_out("kill").filter(|_| self.has_killed.load(Ordering::Relaxed));
+        let sender = self.sender.get().filter(|_| self.has_killed.load(Ordering::Relaxed));
         let outages = lock(&self.run).as_ref().and_then(|run| run.outages.warning());
-        no_crash.into_iter().chain(outages).collect()
+        sender.and_then(Sender::warning).into_iter().chain(outages).collect()
     }
 
     fn close(&self) -> Fut<'_, Result<(), String>> {
