@@ -111,7 +111,9 @@ pub(super) fn split(settings: &Settings) -> Result<(ComposeConfig, Settings), Co
     let mut generator = SchemaGenerator::default();
     let known = properties(Some(json_schema(&mut generator).as_value()));
     let (_, target) = split_settings(settings);
-    all_known(target.map().into_iter().flat_map(BTreeMap::keys), &known)?;
+    // Every kind has these two keys, so its own schema does not list them.
+    let keys = target.map().into_iter().flat_map(BTreeMap::keys);
+    all_known(keys.filter(|key| !["kind", "nodes"].contains(&key.as_str())), &known)?;
     let (own, others): (Settings, Settings) =
         settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
     let table: ComposeConfig = config::parse(&Value::Map(own))?;
