@@ -64,7 +64,8 @@ impl Cluster {
     fn patch(&self, spec: &Value) {
         let patch = json!({"spec": {"template": {"spec": spec}}});
         self.send("patch statefulset db --patch-file input.json", &patch);
-        self.admin("delete pods -l app=db --grace-period=1").exits(0);
+        // kubectl may mistake a new pod for the old one of that name, and then never stops waiting.
+        self.admin("delete pods -l app=db --grace-period=1 --wait=false").exits(0);
         self.admin("rollout status statefulset/db --timeout=5m").exits(0);
     }
 
