@@ -57,7 +57,7 @@ impl Cluster {
         {
             self.groups = Some(Groups::new(&first.exe, &self.nodes(), &controllers)?);
         }
-        Ok(warning.iter().map(|text| warning::note(text)).collect())
+        Ok(warning.iter().chain(self.target.warnings()).map(|text| warning::note(text)).collect())
     }
 
     /// Gives the nodes private temporary folders if the target asks for them. Returns a warning.

@@ -243,6 +243,12 @@ pub trait Target: Send + Sync {
         Vec::new()
     }
 
+    /// Problems with its description that do not prevent a run.
+    #[doc(hidden)]
+    fn warnings(&self) -> &[String] {
+        &[]
+    }
+
     /// Whether any node or job runs from a container image.
     #[doc(hidden)]
     fn has_images(&self) -> bool {

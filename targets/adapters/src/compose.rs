@@ -48,7 +48,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         all.extend_from_slice(others.get(key).and_then(Value::list).unwrap_or_default());
         others.insert(key.to_owned(), Value::List(all));
     }
-    process::build_with(&others, nodes, client::build)
+    process::build_with(&others, nodes, project.warnings, client::build)
         .map_err(|error| at_service(error, &roles, &jobs))
 }
 

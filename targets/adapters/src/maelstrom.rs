@@ -169,7 +169,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     if roles.iter().any(|role| role.get("ports").is_some()) {
         return Err(of("all nodes use one port: leave `ports` out of the roles".into(), "role"));
     }
-    let inner = process::build_with(&others, nodes, |_| Ok((Arc::new(codec), None)))?;
+    let inner = process::build_with(&others, nodes, Vec::new(), |_| Ok((Arc::new(codec), None)))?;
     if let Some(named) = named.filter(|named| *named != usize::from(inner.nodes)) {
         return Err(of(format!("{named} names, but {} nodes", inner.nodes), "names"));
     }

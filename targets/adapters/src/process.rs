@@ -37,7 +37,7 @@ pub(crate) const KIND: TargetKind = TargetKind {
     name: "process",
     about: "programs that danso starts, one per node",
     network: "auto",
-    build: |settings, nodes| build_with(settings, nodes, client::build),
+    build: |settings, nodes| build_with(settings, nodes, Vec::new(), client::build),
     schema: ProcessConfig::json_schema,
 };
 
@@ -95,6 +95,8 @@ impl RoleSpec {
 #[derive(Clone)]
 struct ProcessTarget {
     names: Arc<Names>,
+    /// Those of the program that has described it.
+    warnings: Vec<String>,
     /// The ports of all roles.
     ports: Vec<u16>,
     order: StartOrder,
@@ -229,6 +231,10 @@ impl Target for ProcessTarget {
 
     fn has_images(&self) -> bool {
         self.images().next().is_some()
+    }
+
+    fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     fn load_images(&self, progress: &dyn Fn(&str)) -> Result<(), String> {

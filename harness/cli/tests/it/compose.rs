@@ -29,7 +29,7 @@ const SERVICES: &str = r#"
 name: app
 x-redis: &redis
   image: redis:7
-  environment: ["TEXT={x} $$HOME ${WORD}"]
+  environment: ["TEXT={x} $$HOME ${WORD}${NOT_SET}"]
 services:
   store:
     <<: *redis
@@ -101,7 +101,8 @@ fn a_file_saved_on_windows_runs_unchanged() {
     write(dir, ".env", "WORD=secret\r\n");
     let more = "profiles = ['workers']\nsetup = 'redis-cli -h localhost -p 16379 get text >said'";
     write(dir, "test.toml", &format!("{TEST}{more}"));
-    danso(dir, "run test.toml --seed 1").exits(0).says("3 nodes");
+    let ran = danso(dir, "run test.toml --seed 1");
+    ran.exits(0).says("3 nodes").says(r#"Compose: The "NOT_SET" variable"#);
     assert_eq!(std::fs::read_to_string(dir.join("said")).unwrap(), "{x} $HOME secret\n");
     let run = latest(dir);
     assert!(run.join("nodes/n1/data/data/appendonlydir").is_dir());

@@ -26,6 +26,9 @@ pub(super) struct Project {
     pub(super) secrets: BTreeMap<String, Json>,
     #[serde(default)]
     pub(super) configs: BTreeMap<String, Json>,
+    /// What Compose has printed about the file, such as variables that are not set.
+    #[serde(skip)]
+    pub(super) warnings: Vec<String>,
     /// Where relative paths begin.
     #[serde(skip)]
     pub(super) folder: PathBuf,

@@ -2,7 +2,7 @@
 //!
 //! A hunt builds its target for every plan, so both are kept for the lifetime of the process.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
@@ -30,7 +30,10 @@ pub(super) fn project(
         let (first, text) = contents.first().ok_or("the list is empty: name a Compose file")?;
         let folder = first.parent().unwrap_or(dir);
         if files.len() > 1 || first.extension().is_none_or(|ending| ending != "json") {
-            return Project::parse(&normalized(&contents, profiles)?, folder);
+            let (text, warnings) = normalized(&contents, profiles)?;
+            let mut project = Project::parse(&text, folder)?;
+            project.warnings = warnings;
+            return Ok(project);
         }
         if !profiles.is_empty() {
             return Err("Compose has already applied the profiles to a .json file: remove \
@@ -43,14 +46,17 @@ pub(super) fn project(
     read().map_err(|why: String| ConfigError::new(why).at("file"))
 }
 
+/// The output of Compose, and its warnings.
+type Output = (String, Vec<String>);
+
 /// The output of `docker compose config` for these files, each with its content.
-fn normalized(files: &[(PathBuf, Vec<u8>)], profiles: &[String]) -> Result<String, String> {
+fn normalized(files: &[(PathBuf, Vec<u8>)], profiles: &[String]) -> Result<Output, String> {
     type Input = (Vec<(PathBuf, Vec<u8>)>, Vec<String>);
-    static KNOWN: Mutex<BTreeMap<Input, String>> = Mutex::new(BTreeMap::new());
+    static KNOWN: Mutex<BTreeMap<Input, Output>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let input = (files.to_vec(), profiles.to_vec());
-    if let Some(text) = known.get(&input) {
-        return Ok(text.clone());
+    if let Some(output) = known.get(&input) {
+        return Ok(output.clone());
     }
     let programs: [&[&str]; 2] = [&["docker-compose"], &["docker", "compose"]];
     let words = programs.into_iter().find(|words| is_compose(words)).ok_or(
@@ -67,16 +73,19 @@ fn normalized(files: &[(PathBuf, Vec<u8>)], profiles: &[String]) -> Result<Strin
     let output = command.args(["config", "--format", "json"]).stdin(Stdio::null()).output();
     let output = output.map_err(|error| format!("{shown} cannot be started: {error}"))?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    let errors = errors.split_whitespace().collect::<Vec<_>>().join(" ");
     if !output.status.success() {
+        let errors = errors.split_whitespace().collect::<Vec<_>>().join(" ");
         return Err(format!("{shown} failed: {errors}"));
     }
-    if !errors.is_empty() {
-        tracing::warn!("{shown}: {errors}");
-    }
+    let warnings: BTreeSet<_> = errors.lines().filter(|it| !it.is_empty()).map(warning).collect();
     let text = String::from_utf8(output.stdout).map_err(|error| format!("{shown}: {error}"))?;
-    known.insert(input, text.clone());
-    Ok(text)
+    Ok(known.entry(input).or_insert((text, Vec::from_iter(warnings))).clone())
+}
+
+/// The warning in a line such as `time="…" level=warning msg="…"`.
+fn warning(line: &str) -> String {
+    let message = line.split_once(" msg=").and_then(|(_, text)| serde_json::from_str(text).ok());
+    format!("Compose: {}", message.unwrap_or_else(|| line.to_owned()))
 }
 
 /// Whether this command starts a Compose that prints JSON, which version 1 does not.

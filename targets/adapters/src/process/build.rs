@@ -27,13 +27,14 @@ const HOOKS: [&str; 6] = ["leave", "join", "equivocate", "replay", "withhold", "
 const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// Creates the target from its settings. `client` determines the protocol of clients, and the role
-/// they use if it is only one.
+/// they use if it is only one. Each run repeats `warnings`.
 ///
 /// # Errors
 /// If a setting is invalid.
 pub(crate) fn build_with(
     settings: &Settings,
     nodes: Option<u16>,
+    warnings: Vec<String>,
     client: impl FnOnce(&Settings) -> Result<(Arc<dyn ClientProtocol>, Option<String>), ConfigError>,
 ) -> Result<DeclaredTarget, ConfigError> {
     let (_, own) = split_settings(settings);
@@ -49,7 +50,11 @@ pub(crate) fn build_with(
     let target =
         describe(table, settings, roster, protocol, clients_of).map_err(ConfigError::in_target)?;
     let nodes = target.names.roster.count();
-    Ok(DeclaredTarget { target: Arc::new(target), nodes, supported_ops })
+    Ok(DeclaredTarget {
+        target: Arc::new(ProcessTarget { warnings, ..target }),
+        nodes,
+        supported_ops,
+    })
 }
 
 fn roster(table: &ProcessConfig, nodes: Option<u16>) -> Result<Roles, ConfigError> {
@@ -187,6 +192,7 @@ fn describe(
         actions: actions::build(settings, &known, has_primary)?,
         requires: requires::build(&table.requires, &dir)?,
         versions: Vec::new(),
+        warnings: Vec::new(),
         ports,
         order: table.start,
         levels,
