@@ -12,9 +12,10 @@ use std::time::{Duration, Instant};
 const LIMIT: Duration = Duration::from_millis(100);
 const ROUNDS: usize = 15;
 const IMAGES: [&str; 3] = ["shell", "python", "java"];
-/// The node ends at once, and so does the run.
+/// The node ends at once, so the verdict means nothing.
 const TEST: &str = r#"
 workload = "register"
+load = { time = "10ms", processes = 1 }
 faults = "none"
 params.mix.read = 1
 client = { kind = "shell", ops.read.run = "true" }

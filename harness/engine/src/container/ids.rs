@@ -28,7 +28,7 @@ pub fn enter() -> Result<(), String> {
             format!(
                 "images need a range of {COUNT} IDs, and {file} has none for {name}: run as root, \
                  or install the package uidmap and run `sudo usermod --add-subuids 100000-165535 \
-                 --add-subgids 100000-165535 {name}` with a range that nobody else has"
+                 --add-subgids 100000-165535 {name}` with a range that no other user has"
             )
         })
     };

@@ -6,7 +6,7 @@ use danso_adapters::compose::{self, ServiceOutline};
 
 use crate::common::error::usage;
 
-const TEMPLATE: &str = include_str!("compose.toml");
+const TEMPLATE: &str = include_str!("compose.toml.in");
 
 /// Whether `--from` names a Compose file, and not a bundled test.
 pub(super) fn is_compose_file(from: &str) -> bool {
