@@ -90,15 +90,15 @@ fn container(name: &str, script: &str) -> Value {
 fn kill_is_a_crash_or_says_that_it_is_not() {
     with_cluster(|cluster| {
         let hook = json!({"preStop": {"exec": {"command": ["touch", "/data/hook"]}}});
-        let script = format!(
-            "trap 'touch /data/terminated; exit' TERM; printf 'a \\377 z\\n'; {NODE} & wait"
-        );
+        // Only in the first container: the kubelet may start another before the pod is deleted.
+        let trap = "mkdir /data/first && trap 'touch /data/terminated; exit' TERM";
+        let script = format!("{trap}; printf 'a \\377 z\\n'; {NODE} & wait");
         let node = json!({"name": "db", "args": [script], "lifecycle": hook});
         cluster.patch(&json!({"containers": [node, container("side", "exec sleep 1d")]}));
         let pause = ("pause", "nodes=['n2'], at=['1s'], for='1s'");
         cluster.run(15, &[KILL, pause]).exits(0).says("2 of 2 faults took effect");
         assert!(effects(cluster, 2)[0].ends_with("killed with SIGKILL"));
-        assert!(!cluster.has_stored("terminated") && !cluster.has_stored("hook"));
+        assert!(cluster.has_stored("first") && !cluster.has_stored("terminated"));
         let output = latest(cluster.dir.path()).join("nodes/n1/stdout.log");
         let output = std::fs::read_to_string(output).unwrap();
         assert_eq!(output.matches("a \u{fffd} z\n").count(), 1, "{output}");
