@@ -88,6 +88,7 @@ impl Controller {
             ready = self.start() => ready.map_err(RunError::Start)?,
             () = interrupt.wait() => Duration::ZERO,
         };
+        #[allow(clippy::disallowed_methods, reason = "it is compared with the times of files")]
         self.load_began.get_or_init(SystemTime::now);
         let samples = observe::samples(&self.cluster, &self.recorder);
         let mut workers = self.create_workers();

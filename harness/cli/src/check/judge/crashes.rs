@@ -53,7 +53,8 @@ pub(super) fn judge(
     let begun = injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?)));
     let planned = plan.iter().flat_map(|plan| &plan.schedule.injections);
     let run = Run { history, faults: planned.zip(faults).collect(), begun: begun.collect() };
-    let can_restart = plan.is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
+    let can_restart =
+        plan.is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
     let (mut anomalies, mut doubts, mut excused) = (Vec::new(), Vec::new(), Vec::new());
     for (_, time, note) in history.notes() {
         let node = note.nodes.first().copied();
