@@ -28,6 +28,8 @@ pub struct HistoryBuilder {
     spares: u32,
     /// Whether the invocation of some operation is not in the file.
     any_alone: bool,
+    /// The rows that [`HistoryBuilder::learn`] changed, with the arguments of their invocations.
+    learned: Vec<(u32, u32)>,
     /// Set while events are only collected.
     scattered: Option<Scattered>,
     short: short::ShortIds,
@@ -250,8 +252,14 @@ impl HistoryBuilder {
 
     /// The collected events: a history whose operations have an invocation or a completion, and
     /// that only [`History::moments`] and [`History::body`] can interpret.
-    pub(crate) fn into_scattered(self) -> (History, Scattered) {
-        (self.history, self.scattered.unwrap_or_default())
+    pub(crate) fn into_scattered(mut self) -> (History, Scattered) {
+        let mut scattered = self.scattered.unwrap_or_default();
+        // In another order these completions may belong to other invocations.
+        for (row, invoked) in self.learned.into_iter().rev() {
+            let completed = std::mem::replace(&mut self.history.rows[row as usize].arg, invoked);
+            scattered.learned.insert(row, completed);
+        }
+        (self.history, scattered)
     }
 
     /// Records what the open operation of `process` stores, if its invocation did not contain it.
@@ -261,7 +269,8 @@ impl HistoryBuilder {
             && let Some(arg) = self.history.completed(row as usize, value)
             && let Some(id) = self.history.values.intern(Datum::Given(arg))
         {
-            self.history.rows[row as usize].arg = id;
+            let invoked = std::mem::replace(&mut self.history.rows[row as usize].arg, id);
+            self.learned.push((row, invoked));
             self.history.completed = true;
         }
     }

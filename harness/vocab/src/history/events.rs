@@ -43,12 +43,14 @@ pub(crate) struct Scattered {
     names: Vec<u32>,
     /// The position of the next event.
     pub(super) next: Option<u32>,
+    /// By row, the arguments that earlier completions without a result contained.
+    pub(super) learned: FxHashMap<u32, u32>,
 }
 
 impl Scattered {
     /// Begins with an event that has the number `first`.
     pub(super) fn from(first: u32) -> Scattered {
-        Scattered { first, names: Vec::new(), next: Some(first) }
+        Scattered { first, next: Some(first), ..Scattered::default() }
     }
 
     /// Adds one event.
@@ -121,6 +123,23 @@ impl History {
             Part::End => EventBody::End(call, end),
             _ => EventBody::Alone(call, end),
         }
+    }
+
+    /// The argument that a completion without a result contains. That of the invocation on an
+    /// earlier line does not count, since the two may belong to different operations.
+    pub(crate) fn completion_arg(
+        &self,
+        moment: &Moment,
+        scattered: &Scattered,
+    ) -> Option<Datum<'static, 'static>> {
+        let row = moment.row as usize;
+        let value = if moment.part == Part::End && self.events[row].inv_index != NONE {
+            scattered.learned.get(&moment.row).map(|id| self.values.copy(*id))
+        } else {
+            // Old logs have the reason in place of the value, but never a list.
+            Some(self.values.copy(self.rows[row].arg)).filter(|value| value.list().is_some())
+        };
+        value.map(Datum::Given)
     }
 
     /// The flags of the operation of one of the [`History::moments`].

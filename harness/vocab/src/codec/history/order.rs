@@ -180,9 +180,10 @@ impl Unordered {
                         End::Ok(value) => (call.key.clone(), value.clone()),
                         _ => (None, call.arg.clone()),
                     };
-                    // Old logs have the reason in place of the value, but never a list.
-                    if !matches!(end, End::Ok(_)) && value.value().list().is_some() {
-                        assembler.learn(process, &value);
+                    if !matches!(end, End::Ok(_))
+                        && let Some(arg) = self.events.completion_arg(moment, &self.numbers)
+                    {
+                        assembler.learn(process, &arg);
                     }
                     let whole = || Ok((call.key.clone(), value));
                     assembler.end(time, process, call.f, key, end, whole)?;

@@ -95,6 +95,23 @@ fn a_history_that_is_none_in_any_order_is_refused_where_lines_go_wrong() {
     assert!(error.message.starts_with("p0 invokes `read` while its operation #0"), "{error}");
 }
 
+#[test]
+fn a_completion_keeps_nothing_of_an_invocation_that_only_its_line_follows() {
+    for (failed, later) in [("nil", "[2]"), ("[1]", "[nil]")] {
+        let mut lines = [
+            "{:time 0 :process 1 :type :invoke :f :read}\n".to_owned(),
+            "{:time 1 :process 1 :type :ok :f :read}\n".to_owned(),
+            "{:time 2 :process 0 :type :invoke :f :write :value [nil]}\n".to_owned(),
+            format!("{{:time 3 :process 0 :type :fail :f :write :value {failed}}}\n"),
+            format!("{{:time 4 :process 0 :type :invoke :f :write :value {later}}}\n"),
+        ];
+        let want = ordered(&lines.concat(), None).unwrap();
+        lines.reverse();
+        let sorted = ordered(&lines.concat(), Some(Order::Time)).unwrap();
+        assert_eq!(shown(&sorted.history), shown(&want.history));
+    }
+}
+
 /// Lines in another order: client by client, operation by operation, or random.
 fn disarranged(lines: &[(usize, String)], how: u8, keys: &[u32]) -> String {
     let mut lines: Vec<(usize, &(usize, String))> = lines.iter().enumerate().collect();
