@@ -298,13 +298,10 @@ fn monotonic(layers: &[Applied], from: i64, old: &Line) -> Line {
     if rate == 0 && *old == Line::default() {
         return Line::default();
     }
-    Line {
-        anchor: from,
-        offset: old.at(from) - from,
-        rate,
-        before: old.slope(from),
-        ..Line::default()
-    }
+    let before = old.slope(from);
+    // Readings before the anchor are rounded down twice, and must not fall below the old ones.
+    let offset = old.at(from) - from + i64::from(before % RATE_ONE != 0);
+    Line { anchor: from, offset, rate, before, ..Line::default() }
 }
 
 /// The true readings of all clocks that have a line. Coarse clocks lag, so they get the reading of

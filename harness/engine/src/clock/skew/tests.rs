@@ -153,6 +153,17 @@ fn a_monotonic_clock_keeps_what_it_gained_and_never_steps_back() {
 }
 
 #[test]
+fn a_change_of_rate_lowers_no_earlier_reading() {
+    for rate in [RATE_ONE / 3, -RATE_ONE / 7] {
+        let old = Line { rate, ..Line::default() };
+        for from in 100..110 {
+            let new = monotonic(&[], from, &old);
+            assert!((0..=from).all(|t| (0..=1).contains(&(new.at(t) - old.at(t)))), "{new:?}");
+        }
+    }
+}
+
+#[test]
 fn what_is_invalid_is_refused() {
     for (skew, say) in [
         (Skew::Bump(i64::MAX), "100 years"),
