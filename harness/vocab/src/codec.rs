@@ -10,6 +10,7 @@ pub mod json;
 pub mod jsonl;
 mod number;
 pub mod plan;
+mod prefix;
 mod quota;
 pub mod results;
 pub mod traffic;

@@ -14,10 +14,11 @@ mod text;
 use std::collections::BTreeMap;
 
 use super::digits::integer;
+use super::prefix::Prefix;
 use super::quota::Quota;
 use crate::Value;
 use crate::history::ints;
-use crate::history::token::{Token, Tokens};
+use crate::history::token::{Token, Tokens, push};
 
 /// How deep forms may be nested.
 const MAX_DEPTH: u32 = 128;
@@ -70,7 +71,25 @@ impl<'a> Edn<'a> {
 
     /// Skips insignificant text: white space, commas, comments, discarded forms. Returns the next
     /// byte, or `None` at the end.
+    #[inline(always)]
     pub(super) fn blank(&mut self) -> Read<Option<u8>> {
+        while let Some(&byte) = self.bytes.get(self.at) {
+            match byte {
+                _ if CLASSES[byte as usize] == BLANK => self.at += 1,
+                b';' | b'#' => break,
+                _ => return Ok(Some(byte)),
+            }
+        }
+        self.blank_or_comment()
+    }
+
+    /// Skips a text if it comes next.
+    #[inline(always)]
+    pub(super) fn skip(&mut self, text: &Prefix) -> bool {
+        text.find_at_start(&self.bytes[self.at..]).map(|len| self.at += len).is_some()
+    }
+
+    fn blank_or_comment(&mut self) -> Read<Option<u8>> {
         loop {
             let Some(byte) = self.bytes.get(self.at) else {
                 return if self.last { Ok(None) } else { Err(EdnError::Incomplete) };
@@ -96,6 +115,7 @@ impl<'a> Edn<'a> {
     }
 
     /// Reads one form.
+    #[inline(always)]
     pub(super) fn form(&mut self, out: &mut Vec<Token<'a>>) -> Read<()> {
         // Discarded forms nest too, so every form counts.
         if self.depth == MAX_DEPTH {
@@ -105,13 +125,23 @@ impl<'a> Edn<'a> {
         self.count(1)?;
         let Some(byte) = self.blank()? else { return Err(EdnError::Incomplete) };
         match byte {
-            b'0'..=b'9' | b'+' | b'-' => out.push(self.number()?),
+            b'0'..=b'9' | b'+' | b'-' => self.number(out)?,
             b':' => {
                 let word = self.word()?;
-                out.push(Token::Str(word.trim_start_matches(':')));
+                let colons = word.bytes().take_while(|byte| *byte == b':').count();
+                push(out, || Token::Str(&word[colons..]));
             }
-            b'"' => out.push(self.string()?),
             b'[' => self.list(b']', out)?,
+            _ => self.other_form(byte, out)?,
+        }
+        self.depth -= 1;
+        Ok(())
+    }
+
+    /// Reads one of the less frequent forms, which begins with this byte.
+    fn other_form(&mut self, byte: u8, out: &mut Vec<Token<'a>>) -> Read<()> {
+        match byte {
+            b'"' => out.push(self.string()?),
             b'(' => self.list(b')', out)?,
             b'{' => out.push(Token::Owned(self.map()?)),
             b'\\' => out.push(self.character()?),
@@ -134,11 +164,11 @@ impl<'a> Edn<'a> {
                 symbol => Token::Str(symbol),
             }),
         }
-        self.depth -= 1;
         Ok(())
     }
 
     /// The bytes up to the next delimiter.
+    #[inline(always)]
     pub(super) fn word(&mut self) -> Read<&'a str> {
         let rest = &self.bytes[self.at..];
         let end = match rest.iter().position(|b| delimits(*b)) {
@@ -159,21 +189,21 @@ impl<'a> Edn<'a> {
         self.text.get(from..to).unwrap_or_default()
     }
 
-    fn number(&mut self) -> Read<Token<'a>> {
+    #[inline(always)]
+    fn number(&mut self, out: &mut Vec<Token<'a>>) -> Read<()> {
         // Almost all numbers are small integers.
         let rest = &self.bytes[self.at..];
-        let digits = usize::from(rest[0] == b'-');
-        let mut int = 0i64;
-        for (i, byte) in rest.iter().enumerate().skip(digits).take(18) {
-            match byte {
-                b'0'..=b'9' => int = int * 10 + i64::from(byte - b'0'),
-                _ if delimits(*byte) && i > digits && (rest[digits] != b'0' || i == digits + 1) => {
-                    self.at += i;
-                    return Ok(Token::Int(if digits == 1 { -int } else { int }));
-                }
-                _ => break,
+        match integer(rest).filter(|(_, len)| rest.get(*len).is_some_and(|byte| delimits(*byte))) {
+            Some((int, len)) => {
+                self.at += len;
+                push(out, || Token::Int(int));
             }
+            None => out.push(self.other_number()?),
         }
+        Ok(())
+    }
+
+    fn other_number(&mut self) -> Read<Token<'a>> {
         let at = self.at;
         let word = self.word()?;
         match number::read(word) {
@@ -191,7 +221,7 @@ impl<'a> Edn<'a> {
             return Ok(());
         }
         let head = out.len();
-        out.push(Token::Nil);
+        push(out, || Token::Nil);
         let (mut len, ended) = self.integers(close, out);
         self.count(len as usize)?;
         if !ended {
@@ -218,7 +248,7 @@ impl<'a> Edn<'a> {
                 Some(byte) if *byte == close => true,
                 _ => return (count, false),
             };
-            out.push(Token::Int(int));
+            push(out, || Token::Int(int));
             count += 1;
             self.at += len + 1;
             if ended {

@@ -27,6 +27,7 @@ mod json;
 mod meaning;
 mod options;
 mod order;
+mod pipeline;
 mod plume;
 mod records;
 mod refusal;
@@ -225,7 +226,8 @@ fn read_events(
                 let rest = source.rest().len();
                 source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
                 consumed += done;
-                if format == Format::Jsonl && consumed > PARALLEL_BLOCK_BYTES {
+                if matches!(format, Format::Jsonl | Format::Edn) && consumed > PARALLEL_BLOCK_BYTES
+                {
                     source.fill_to(PARALLEL_BLOCK_BYTES)?;
                 }
             }
@@ -267,6 +269,7 @@ fn complete(
             Shape::Pairs => notices.push("every value is a pair; if they are [key value] of independent objects, say --independent".to_owned()),
         }
     }
+    history.intern_pairs();
     if taken > 0 {
         notices.push(format!("{taken}×: updates name their value only in the completion"));
     }

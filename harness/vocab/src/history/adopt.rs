@@ -39,6 +39,7 @@ impl History {
     pub(super) fn completed(&self, row: usize, value: &Datum<'_, '_>) -> Option<Value> {
         let arg = self.rows[row].arg;
         if !self.values.is_transaction(arg)
+            && self.pair(arg).is_none()
             && let Some(steps) = log_steps(&self.value(arg))
         {
             return Some(value.value()).filter(|value| log_steps(value) == Some(steps));
@@ -58,7 +59,7 @@ impl History {
                 }
                 _ => false,
             }),
-            None => missing(arg),
+            None => self.pair(arg).is_none_or(|[_, value]| missing(value)) && missing(arg),
         }
     }
 

@@ -65,6 +65,17 @@ impl HistoryBuilder {
         self.order.untimed();
     }
 
+    /// Values may be `[key value]` pairs. [`History::split_keys`] or [`History::intern_pairs`] must
+    /// follow.
+    pub(crate) fn expect_pairs(&mut self) {
+        self.history.values.expects_pairs = true;
+    }
+
+    /// Whether a process can invoke an operation.
+    pub(crate) fn is_free(&self, process: Process) -> bool {
+        self.open_ops.get(process.0) == ProcessState::Free
+    }
+
     /// Gives the next event an explicit index; otherwise it gets the successor of the last one.
     ///
     /// # Errors
@@ -153,6 +164,7 @@ impl HistoryBuilder {
     }
 
     /// [`HistoryBuilder::invoke`] with values that may be borrowed.
+    #[inline(always)]
     pub(crate) fn begin(
         &mut self,
         time: Time,
@@ -330,12 +342,11 @@ impl HistoryBuilder {
     }
 
     /// Adds an open operation without a rank: its row and index.
+    #[inline(always)]
     fn row(&mut self, time: Time, call: Begin<'_, Datum<'_, '_>>) -> Result<(u32, u32), IllFormed> {
         let index = self.next_index()?;
-        let row = u32::try_from(self.history.len())
-            .ok()
-            .filter(|row| *row < NONE / 2)
-            .ok_or(IllFormed::TooMany("operations"))?;
+        let row = u32::try_from(self.history.len()).ok().filter(|row| *row < NONE / 2);
+        let row = enough(row, "operations")?;
         let h = &mut self.history;
         // Few and looked up often: faster than hashing.
         let f = h.fs.iter().take(8).position(|known| known == call.f);
@@ -344,19 +355,20 @@ impl HistoryBuilder {
             None => h.fs.intern_ref(call.f),
         };
         let f = f.and_then(|id| u16::try_from(id).ok());
-        let f = f.ok_or(IllFormed::TooMany("operation names"))?;
-        const VALUES: IllFormed = IllFormed::TooMany("values");
+        let f = enough(f, "operation names")?;
         let key = match call.key {
-            Some(key) => h.values.intern(key).ok_or(VALUES)?,
+            Some(key) => enough(h.values.intern(key), "values")?,
             None => NONE,
         };
-        let arg = h.values.intern(call.arg).ok_or(VALUES)?;
+        let arg = enough(h.values.intern(call.arg), "values")?;
+        h.values.expects_pairs &= h.values.pair(arg).is_some();
         let node = call.node.map_or(0, |n| n.0);
         let open = Row::open(call.process.0, node, f, key, arg);
         self.push_row(open, Events::open(index, time.0));
         Ok((row, index))
     }
 
+    #[inline(always)]
     fn push_row(&mut self, row: Row, events: Events) {
         if row.process <= u32::MAX - self.spares {
             self.greatest = self.greatest.max(Some(row.process));
@@ -374,6 +386,7 @@ impl HistoryBuilder {
     }
 
     /// Ends the operation in `row`.
+    #[inline(always)]
     fn close(
         &mut self,
         time: Time,
@@ -387,7 +400,7 @@ impl HistoryBuilder {
             End::Fail(reason) => (Status::Fail, h.reasons.intern_ref(reason)),
             End::Info(reason) => (Status::Info, h.reasons.intern_ref(reason)),
         };
-        self.set_result(time, row, index, status, ret.ok_or(IllFormed::TooMany("values"))?);
+        self.set_result(time, row, index, status, enough(ret, "values")?);
         Ok(status)
     }
 
@@ -410,9 +423,14 @@ impl HistoryBuilder {
     fn next_index(&self) -> Result<u32, IllFormed> {
         match self.last_index {
             None => Ok(0),
-            Some(last) => {
-                last.checked_add(1).filter(|next| *next != NONE).ok_or(IllFormed::TooMany("events"))
-            }
+            Some(last) => enough(last.checked_add(1).filter(|next| *next != NONE), "events"),
         }
     }
+}
+
+/// The number of one more of these things, if there is one. `ok_or` would drop an unused error for each.
+#[inline(always)]
+fn enough<T>(number: Option<T>, things: &'static str) -> Result<T, IllFormed> {
+    let Some(number) = number else { return Err(IllFormed::TooMany(things)) };
+    Ok(number)
 }

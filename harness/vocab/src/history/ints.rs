@@ -8,10 +8,12 @@ const MIN_LIST_BYTES: usize = if cfg!(test) { 8 } else { 32 };
 /// unless they are at least three plain integers with a `separator` between them.
 #[inline]
 pub(crate) fn list(text: &str, separator: u8, close: u8) -> Option<(&str, u32)> {
-    if !text.as_bytes().first()?.is_ascii_digit() {
+    let start: &[u8; MIN_LIST_BYTES] = text.as_bytes().first_chunk()?;
+    if !start[0].is_ascii_digit() || start.iter().fold(false, |ends, byte| ends | (*byte == close))
+    {
         return None;
     }
-    let end = memchr::memchr(close, text.as_bytes()).filter(|end| *end >= MIN_LIST_BYTES)?;
+    let end = memchr::memchr(close, text.as_bytes())?;
     let text = &text[..end];
     let separators = memchr::memchr_iter(separator, text.as_bytes()).count() as u32;
     let fits = separators > 1 && are_plain(text.as_bytes(), separator);

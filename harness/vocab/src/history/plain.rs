@@ -16,11 +16,13 @@ pub(super) const INLINE: u32 = 1 << 31;
 #[derive(Clone, Debug, Default)]
 pub(super) struct PlainValues {
     others: Interner<Stored>,
+    /// The id of nil, which half of all events have.
+    nil: Option<u32>,
 }
 
 impl PlainValues {
     /// Ids of values that are not small integers are less than this.
-    pub(super) const END: u32 = 1 << 30;
+    pub(super) const END: u32 = 1 << 29;
 
     /// The id of a value; `None` once there are 2³⁰ that are not small integers.
     pub(super) fn intern(&mut self, datum: Datum<'_, '_>) -> Option<u32> {
@@ -33,12 +35,19 @@ impl PlainValues {
         }
     }
 
+    #[inline(always)]
     pub(super) fn lent(&mut self, tokens: Tokens<'_, '_>) -> Option<u32> {
-        if let [Token::Int(int)] = tokens.0
-            && let Some(id) = inline(*int)
-        {
-            return Some(id);
+        match tokens.0 {
+            [Token::Int(int)] => inline(*int).or_else(|| self.hashed(tokens)),
+            [Token::Nil] => {
+                self.nil = self.nil.or_else(|| self.hashed(tokens));
+                self.nil
+            }
+            _ => self.hashed(tokens),
         }
+    }
+
+    fn hashed(&mut self, tokens: Tokens<'_, '_>) -> Option<u32> {
         match tokens.0 {
             [Token::Owned(value)] => self.intern(Datum::Given(value.clone())),
             _ => self

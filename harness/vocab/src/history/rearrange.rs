@@ -109,22 +109,42 @@ impl History {
         self.fs.shrink();
     }
 
+    /// The ids of the key and the value, if this is a pair of a file that is being read.
+    pub(crate) fn pair(&self, id: u32) -> Option<[u32; 2]> {
+        self.values.pair(id)
+    }
+
+    /// Makes the pairs of a file values like any other.
+    pub(crate) fn intern_pairs(&mut self) {
+        self.values.intern_pairs(self.rows.iter_mut().flat_map(|row| {
+            let ret = (row.status == Status::Ok).then_some(&mut row.ret);
+            [&mut row.key, &mut row.arg].into_iter().chain(ret)
+        }));
+    }
+
     /// Splits every argument and result `[key value]` into a key and a value. An operation whose
     /// argument is not a pair is unchanged, and so is such a result.
     pub(crate) fn split_keys(&mut self) {
         let mut values = Values::default();
-        let mut split = FxHashMap::<u32, (u32, u32)>::default();
+        let (mut split, mut moved) = (FxHashMap::default(), FxHashMap::default());
         let old = &self.values;
-        let mut of = |id: u32| {
-            *split.entry(id).or_insert_with(|| {
+        // There are fewer values than before, so the ids suffice.
+        let mut intern = |value| values.intern(Datum::Given(value)).unwrap_or(NONE - 1);
+        let mut of = |id: u32| match old.pair(id) {
+            Some(pair) => {
+                let mut new = |id| match old.is_small(id) {
+                    true => id,
+                    false => *moved.entry(id).or_insert_with(|| intern(old.copy(id))),
+                };
+                (new(pair[0]), new(pair[1]))
+            }
+            None => *split.entry(id).or_insert_with(|| {
                 let value = old.get(id);
-                // There are fewer values than before, so the ids suffice.
-                let mut intern = |v| values.intern(Datum::Given(v)).unwrap_or(NONE - 1);
                 match value.pair() {
                     Some((key, inner)) => (intern(key.clone()), intern(inner.clone())),
                     None => (NONE, intern(value.into_owned())),
                 }
-            })
+            }),
         };
         for row in 0..self.rows.len() {
             let (key, arg) = of(self.rows[row].arg);

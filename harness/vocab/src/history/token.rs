@@ -120,10 +120,20 @@ pub(super) fn flatten<'a>(value: &'a Value, out: &mut Vec<Token<'a>>) {
 }
 
 /// A value that is being added to a history.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) enum Datum<'t, 'a> {
     Lent(Tokens<'t, 'a>),
     Given(Value),
+}
+
+impl Clone for Datum<'_, '_> {
+    #[inline(always)]
+    fn clone(&self) -> Self {
+        match self {
+            Datum::Lent(tokens) => Datum::Lent(*tokens),
+            Datum::Given(value) => Datum::Given(value.clone()),
+        }
+    }
 }
 
 impl Datum<'_, '_> {
@@ -216,6 +226,17 @@ fn same<'t, 'a: 't>(rest: &mut impl Iterator<Item = &'t Token<'a>>, value: &Valu
         }
         (Some(Token::Owned(a)), b) => a == b,
         _ => false,
+    }
+}
+
+/// Appends a token that is built in place. `Vec::push` would build it first and then copy it, in
+/// larger pieces than it was written, for which the processor has to wait.
+#[inline(always)]
+pub(crate) fn push<'a>(tokens: &mut Vec<Token<'a>>, make: impl FnOnce() -> Token<'a>) {
+    if tokens.len() < tokens.capacity() {
+        tokens.push(make());
+    } else {
+        tokens.extend([make()]);
     }
 }
 

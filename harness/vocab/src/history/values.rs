@@ -2,7 +2,8 @@
 //!
 //! | ids | values |
 //! | --- | --- |
-//! | less than 2³⁰ | interned values |
+//! | less than 2²⁹ | interned values |
+//! | less than 2³⁰ | only while a file is read: `[key value]` pairs; equal ones have different ids |
 //! | less than 2³¹ | transactions, stored in columns; equal ones can have different ids |
 //! | the others | the integers from 0 to 2³¹−2, which need no memory |
 
@@ -18,10 +19,17 @@ use crate::Value;
 pub(crate) struct Values {
     plain: PlainValues,
     transactions: Transactions,
+    /// Most pairs are split when the file has been read, so only their elements are interned.
+    pairs: Vec<[u32; 2]>,
+    /// Whether all arguments so far were such pairs.
+    pub(super) expects_pairs: bool,
 }
 
+/// Ids of pairs begin here.
+const PAIRS: u32 = PlainValues::END;
+
 /// Ids of transactions begin here.
-const TRANSACTIONS: u32 = PlainValues::END;
+const TRANSACTIONS: u32 = 1 << 30;
 
 /// The number of a transaction, if the id belongs to one.
 #[inline]
@@ -33,7 +41,7 @@ fn number(id: u32) -> Option<u32> {
 impl Values {
     /// The id of a value; `None` if there are too many. Equal values have the same
     /// [`Values::unique`] id.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn intern(&mut self, datum: Datum<'_, '_>) -> Option<u32> {
         match datum {
             Datum::Lent(tokens) => match tokens.0 {
@@ -50,6 +58,13 @@ impl Values {
         match tokens.0 {
             [Token::List { .. }, Token::List { .. } | Token::Owned(Value::List(_)), ..] => {
                 self.nested(tokens)
+            }
+            [Token::List { len: 2, .. }, Token::Int(_) | Token::Str(_), ..]
+                if self.expects_pairs =>
+            {
+                let (key, value) = tokens.0[1..].split_at(1);
+                self.pairs.push([self.plain.lent(Tokens(key))?, self.plain.lent(Tokens(value))?]);
+                Some(PAIRS + self.pairs.len() as u32 - 1).filter(|id| *id < TRANSACTIONS)
             }
             [Token::Owned(value)] => self.transaction(value).or_else(|| self.plain.lent(tokens)),
             _ => self.plain.lent(tokens),
@@ -87,17 +102,37 @@ impl Values {
     /// If `id` does not come from this table.
     #[inline]
     pub(crate) fn get(&self, id: u32) -> Cow<'_, Value> {
-        match number(id) {
-            Some(number) => Cow::Borrowed(self.transactions.get(number, &self.plain)),
-            None => self.plain.get(id),
+        match id {
+            ..PAIRS | INLINE.. => self.plain.get(id),
+            PAIRS..TRANSACTIONS => Cow::Owned(self.copy(id)),
+            _ => Cow::Borrowed(self.transactions.get(id - TRANSACTIONS, &self.plain)),
+        }
+    }
+
+    /// The ids of the key and the value, if this is the id of a pair that is not interned.
+    #[inline]
+    pub(super) fn pair(&self, id: u32) -> Option<[u32; 2]> {
+        self.pairs.get(id.wrapping_sub(PAIRS) as usize).copied()
+    }
+
+    /// Interns all pairs, and replaces their ids among these.
+    pub(super) fn intern_pairs<'i>(&mut self, ids: impl Iterator<Item = &'i mut u32>) {
+        self.expects_pairs = false;
+        if !self.pairs.is_empty() {
+            for id in ids.filter(|id| (PAIRS..TRANSACTIONS).contains(id)) {
+                let pair = Datum::Given(self.copy(*id));
+                *id = self.plain.intern(pair).expect("no memory holds 2²⁹ values");
+            }
+            self.pairs = Vec::new();
         }
     }
 
     /// A copy of the value with this `id`. Of a transaction, it is the only one.
     pub(crate) fn copy(&self, id: u32) -> Value {
-        match number(id) {
-            Some(number) => self.transactions.value(number, &self.plain),
-            None => self.plain.get(id).into_owned(),
+        match (number(id), self.pair(id)) {
+            (Some(number), _) => self.transactions.value(number, &self.plain),
+            (_, Some(pair)) => Value::List(pair.map(|id| self.copy(id)).into()),
+            _ => self.plain.get(id).into_owned(),
         }
     }
 
@@ -120,7 +155,7 @@ impl Values {
     pub(super) fn micro_ops(&self, id: u32) -> Option<MicroOps<'_>> {
         match number(id) {
             Some(number) => Some(self.transactions.micro_ops(number)),
-            None if id >= INLINE => None,
+            None if id >= PAIRS => None,
             None => match &*self.plain.get(id) {
                 Value::List(list) if list.is_empty() => Some(self.transactions.none()),
                 _ => None,
@@ -146,9 +181,9 @@ impl Values {
     /// Whether `id` is that of this value. An id that means "no value" matches no value.
     #[inline]
     pub(super) fn is(&self, id: u32, datum: &Datum<'_, '_>) -> bool {
-        match number(id) {
-            Some(_) => self.copy(id) == datum.value(),
-            None => self.plain.is(id, datum),
+        match id {
+            PAIRS..INLINE => self.copy(id) == datum.value(),
+            _ => self.plain.is(id, datum),
         }
     }
 

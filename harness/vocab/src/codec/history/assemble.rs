@@ -63,6 +63,7 @@ impl Assembler {
 
     /// Gives the next event its number in the file, or another one if that does not increase and
     /// lines decide.
+    #[inline]
     pub(super) fn index(&mut self, index: u32, lines_decide: bool) -> Result<(), RowError> {
         let Err(error) = self.builder.index(index) else { return Ok(()) };
         if let IllFormed::Index { last, .. } = error
@@ -120,6 +121,7 @@ impl Assembler {
     }
 
     /// Adds an invocation; `named` is its process in the file.
+    #[inline(always)]
     pub(super) fn begin(
         &mut self,
         time: Time,
@@ -130,6 +132,10 @@ impl Assembler {
             Some(process) => self.alias(process),
             None => self.unnamed.unwrap_or_else(|| self.builder.spare()),
         };
+        if named.is_some() && self.builder.is_free(call.process) {
+            let added = self.builder.begin(time, call).map(drop);
+            return self.added(added);
+        }
         let mut result = self.builder.begin(time, call.clone());
         let remark = match &result {
             Ok(_) => None,
@@ -226,6 +232,7 @@ impl Assembler {
 
     /// Concludes a completion. One that is only collected may turn out to have no invocation, so it
     /// keeps its value even if it has no result.
+    #[inline(always)]
     fn ended<'t, 'a: 't>(
         &mut self,
         result: Result<(), IllFormed>,
@@ -243,6 +250,7 @@ impl Assembler {
     }
 
     /// Concludes the current event, which the builder has answered with `result`.
+    #[inline(always)]
     fn added(&mut self, result: Result<(), IllFormed>) -> Result<(), RowError> {
         result.map_err(|error| ill_formed(&error))?;
         self.builder.mark(self.marks);

@@ -1,7 +1,10 @@
 //! Histories of EDN maps: Jepsen's, Knossos', Elle's, Porcupine's.
 
+use std::ops::Range;
+
 use super::intake::EventLoader;
-use super::row::{Field, Row};
+use super::pipeline::{self, MIN_PARALLEL_BYTES, SECTION_BYTES};
+use super::row::{Field, Row, Spans};
 use super::{Chunks, ParseError};
 use crate::Value;
 use crate::codec::edn::{Edn, EdnError};
@@ -22,10 +25,11 @@ impl Chunks for Maps {
         last: bool,
         row: &mut Row<'a>,
         intake: &mut EventLoader<'_>,
-        _: &mut dyn FnMut() -> bool,
+        idle: &mut dyn FnMut() -> bool,
     ) -> Result<usize, ParseError> {
         let (text, end) = text(bytes, last);
         let mut edn = Edn::new(text, end == End::Input);
+        let mut is_long = text.len() >= MIN_PARALLEL_BYTES;
         loop {
             let done = edn.at;
             edn.quota = Quota::default();
@@ -54,8 +58,12 @@ impl Chunks for Maps {
                     self.close = None;
                     edn.at += 1;
                 }
+                b'{' | b'#' if std::mem::take(&mut is_long) => {
+                    edn.at = in_parallel(text, edn.at, intake, idle)?;
+                }
                 b'{' | b'#' => {
                     let at = edn.at;
+                    row.clear();
                     if let Err(fault) = map(&mut edn, row) {
                         return stop(fault, done, at, (text.len(), end));
                     }
@@ -69,6 +77,44 @@ impl Chunks for Maps {
             }
         }
     }
+}
+
+/// Operations with their places and fields. The row has the values of all of them.
+type Section<'a> = (Row<'a>, Vec<(Range<usize>, Spans)>);
+
+/// Reads the complete operations from `start` on, up to anything else, and returns where they end.
+fn in_parallel<'a>(
+    text: &'a str,
+    start: usize,
+    intake: &mut EventLoader<'_>,
+    idle: &mut dyn FnMut() -> bool,
+) -> Result<usize, ParseError> {
+    let (mut edn, mut done) = (Edn::new(text, false), start);
+    edn.at = start;
+    let parse = move |(row, maps): &mut Section<'a>| {
+        row.clear();
+        maps.clear();
+        let end = edn.at + SECTION_BYTES;
+        while edn.at < end {
+            (edn.quota, row.spans) = Default::default();
+            let (begins, at) = (edn.blank().is_ok(), edn.at);
+            if !begins || map(&mut edn, row).is_err() {
+                return false;
+            }
+            maps.push((at..edn.at, row.spans));
+        }
+        true
+    };
+    let take = |(row, maps): &mut Section<'a>| {
+        for (place, spans) in maps.drain(..) {
+            (row.spans, done) = (spans, place.end);
+            let at = place.start;
+            intake.take(row, at).map_err(|r| r.within(at, &text.as_bytes()[place]))?;
+        }
+        Ok(())
+    };
+    pipeline::run(parse, take, idle)?;
+    Ok(done)
 }
 
 /// What follows the current text.
@@ -118,9 +164,8 @@ fn stop(
     }
 }
 
-/// Reads an operation, tagged or not.
+/// Reads an operation, tagged or not, into a row without fields.
 fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), EdnError> {
-    row.clear();
     loop {
         match edn.blank()? {
             Some(b'{') => break,
@@ -130,17 +175,18 @@ fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), EdnError> {
         }
     }
     edn.at += 1;
-    loop {
+    for place in 0.. {
         match edn.blank()? {
             None => return Err(EdnError::Incomplete),
-            Some(b'}') => {
-                edn.at += 1;
-                return Ok(());
-            }
+            Some(b'}') => break,
             Some(_) => {}
         }
         let (start, at) = (row.tokens.len(), edn.at);
-        let field = field(edn, row)?;
+        let likely = row.habit.get(place).copied().flatten();
+        let field = match likely.filter(|likely| edn.skip(likely.keyword())) {
+            None => field(edn, row, place)?,
+            likely => likely,
+        };
         edn.form(&mut row.tokens)?;
         match field {
             None => row.add_other(start),
@@ -151,10 +197,16 @@ fn map<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<(), EdnError> {
             }
         }
     }
+    edn.at += 1;
+    Ok(())
 }
 
 /// Reads a key of an operation. An unknown one becomes a token.
-fn field<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<Option<Field>, EdnError> {
+fn field<'a>(
+    edn: &mut Edn<'a>,
+    row: &mut Row<'a>,
+    place: usize,
+) -> Result<Option<Field>, EdnError> {
     let name = if edn.blank()? == Some(b':') {
         Token::Str(edn.word()?.trim_start_matches(':'))
     } else {
@@ -169,6 +221,9 @@ fn field<'a>(edn: &mut Edn<'a>, row: &mut Row<'a>) -> Result<Option<Field>, EdnE
     let field = Field::from_name(text.as_bytes()).filter(|field| *field != Field::Format);
     if field.is_none() {
         row.tokens.push(name);
+    }
+    if let Some(habit) = row.habit.get_mut(place) {
+        *habit = field;
     }
     Ok(field)
 }

@@ -18,7 +18,7 @@ pub(super) enum Shape {
 pub(super) fn shape(history: &History) -> Shape {
     let mut proved = false;
     for op in history.ops() {
-        match keyed(op) {
+        match keyed(history, op) {
             Some(proves) => proved |= proves,
             None => return Shape::Plain,
         }
@@ -31,9 +31,14 @@ pub(super) fn shape(history: &History) -> Shape {
 }
 
 /// Whether an operation proves that values are keyed; `None` if it proves that they are not.
-fn keyed(op: Op<'_>) -> Option<bool> {
+fn keyed(history: &History, op: Op<'_>) -> Option<bool> {
     if op.key_id().is_some() {
         return None;
+    }
+    if let Some([key, inner]) = history.pair(op.arg_id())
+        && op.ret_id().is_none_or(|ret| history.pair(ret).is_some_and(|[again, _]| again == key))
+    {
+        return fits(op, &history.value(inner));
     }
     let arg = op.arg();
     let (key, inner) = arg.pair()?;
@@ -46,6 +51,11 @@ fn keyed(op: Op<'_>) -> Option<bool> {
     {
         ret.pair().filter(|(again, _)| *again == key)?;
     }
+    fits(op, inner)
+}
+
+/// The same, given what its argument has after the key.
+fn fits(op: Op<'_>, inner: &Value) -> Option<bool> {
     match op.f() {
         "read" => inner.is_nil().then_some(true),
         "cas" => inner.pair().map(|_| true),

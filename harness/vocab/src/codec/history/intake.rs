@@ -17,7 +17,7 @@ use crate::codec::{FORMAT, ReadError};
 use crate::event::note;
 use crate::history::token::{Datum, Tokens};
 use crate::history::{Begin, End, Part, ShortEvent, brief};
-use crate::{FaultId, History, NodeId, Note, Process, Time, Value};
+use crate::{FaultId, History, Marks, NodeId, Note, Process, Time, Value};
 
 /// Builds the history.
 pub(super) struct EventLoader<'f> {
@@ -51,6 +51,9 @@ pub(super) struct Finished {
 impl<'f> EventLoader<'f> {
     pub(super) fn new(mut options: ReadOptions, repeats: bool, fields: &'f mut Fields) -> Self {
         let mut assembler = Assembler::new(options.lenient, repeats);
+        if options.independent.is_none() {
+            assembler.builder.expect_pairs();
+        }
         if options.process_order {
             (options.order, options.time_unit) = (Some(Order::Lines), Some(TimeUnit::Nanos));
             assembler.invocations_are_optional = true;
@@ -308,8 +311,9 @@ impl<'f> EventLoader<'f> {
             Some(EventType::Ok | EventType::Fail) => Some(Part::End),
             _ => None,
         };
-        self.assembler.marks = row.marks();
-        if !self.native {
+        let has_extras = row.has_extras();
+        self.assembler.marks = if has_extras { row.marks() } else { Marks::NONE };
+        if has_extras && !self.native {
             self.unused.add(row, f, kind, process, self.assembler.at);
         }
         if self.steps.see(time.0, part) {

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use super::comment::is_comment;
 use super::intake::EventLoader;
+use super::pipeline::MIN_PARALLEL_BYTES;
 use super::repair::Remark;
 use super::row::{Field, Row};
 use super::source::Counted;
@@ -22,9 +23,6 @@ use crate::history::token::Token;
 pub(super) struct Lines {
     counted: Counted,
 }
-
-/// Blocks of this many bytes are worth a second thread.
-const MIN_PARALLEL_BYTES: usize = if cfg!(test) { 256 } else { 1 << 20 };
 
 impl Chunks for Lines {
     fn chunk<'a>(

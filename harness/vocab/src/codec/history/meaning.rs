@@ -53,6 +53,7 @@ impl EventType {
 }
 
 /// The key and the value of a row.
+#[inline(always)]
 pub(super) fn split<'t, 'a>(
     options: &ReadOptions,
     row: &'t Row<'a>,
@@ -99,6 +100,7 @@ pub(super) fn unknown_type(row: &Row<'_>) -> RowError {
 }
 
 /// The number that the file gives an event. Jepsen writes -1 for none.
+#[inline(always)]
 pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, RowError> {
     let Some(index) = row.get(Field::Index) else { return Ok(None) };
     let number = match index.str() {
@@ -120,6 +122,7 @@ pub(super) fn index(row: &Row<'_>) -> Result<Option<u32>, RowError> {
     }
 }
 
+#[inline(always)]
 pub(super) fn who(row: &Row<'_>) -> Result<EventSource, RowError> {
     let Some(process) = row.get(Field::Process) else { return Ok(EventSource::Unnamed) };
     let digits = process.str().and_then(|text| text.trim().parse().ok());

@@ -130,7 +130,9 @@ fn one(
         file(&mut source, format, collector, options)?;
         return Ok(format);
     };
-    let (loaded, native) = super::read_events(&mut source, events, options, &mut collector.fields)?;
+    let (mut loaded, native) =
+        super::read_events(&mut source, events, options, &mut collector.fields)?;
+    loaded.history.intern_pairs();
     collector.native &= native;
     let by_time = "events are taken in the order of their timestamps, not of their lines";
     let by_time = loaded.disorder.is_some().then(|| by_time.to_owned());

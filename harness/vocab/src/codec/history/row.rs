@@ -1,5 +1,6 @@
 //! [`Row`]: the fields of one event as written in a file, in any format.
 
+use crate::codec::prefix::Prefix;
 use crate::history::token::{Token, Tokens, recycle};
 use crate::{Marks, Value};
 
@@ -69,7 +70,7 @@ impl Field {
         })
     }
 
-    pub(super) fn name(self) -> &'static str {
+    pub(super) const fn name(self) -> &'static str {
         match self {
             Field::Format => "format",
             Field::Index => "index",
@@ -89,29 +90,27 @@ impl Field {
         }
     }
 
-    /// The length of the field's name as in JSON, with the colon, if text begins with it.
+    /// Its name as a key in JSON, with the colon.
     #[inline]
-    pub(super) fn begins(self, text: &[u8]) -> Option<usize> {
-        // Names of a known length are compared like numbers.
-        fn is<const N: usize>(text: &[u8], name: &[u8; N]) -> Option<usize> {
-            (text.first_chunk() == Some(name)).then_some(N)
+    pub(super) fn json_key(self) -> &'static Prefix {
+        static ALL: [Prefix; FIELDS] = Field::between("\"", "\":");
+        &ALL[self as usize]
+    }
+
+    /// Its name as a keyword of EDN, with a space.
+    #[inline]
+    pub(super) fn keyword(self) -> &'static Prefix {
+        static ALL: [Prefix; FIELDS] = Field::between(":", " ");
+        &ALL[self as usize]
+    }
+
+    const fn between(before: &str, after: &str) -> [Prefix; FIELDS] {
+        let (mut all, mut at) = ([Prefix::NONE; FIELDS], 0);
+        while at < FIELDS {
+            all[at] = Prefix::new(&[before, Field::ALL[at].name(), after]);
+            at += 1;
         }
-        match self {
-            Field::Format => is(text, b"\"format\":"),
-            Field::Index => is(text, b"\"index\":"),
-            Field::Time => is(text, b"\"time\":"),
-            Field::Process => is(text, b"\"process\":"),
-            Field::Type => is(text, b"\"type\":"),
-            Field::F => is(text, b"\"f\":"),
-            Field::Key => is(text, b"\"key\":"),
-            Field::Value => is(text, b"\"value\":"),
-            Field::Error => is(text, b"\"error\":"),
-            Field::Node => is(text, b"\"node\":"),
-            Field::Final => is(text, b"\"final?\":"),
-            Field::SeekToBeginning | Field::RebalanceLog => None,
-            Field::Fault => is(text, b"\"fault\":"),
-            Field::Nodes => is(text, b"\"nodes\":"),
-        }
+        all
     }
 }
 
@@ -174,8 +173,12 @@ impl<'a> Row<'a> {
     }
 
     /// The value of `field`; `None` if there is none or it is nil.
+    #[inline(always)]
     pub(super) fn get(&self, field: Field) -> Option<Tokens<'_, 'a>> {
         let (start, end) = self.spans[field as usize];
+        if end == 0 {
+            return None;
+        }
         let tokens = Tokens(&self.tokens[start as usize..end as usize]);
         (!tokens.is_nil()).then_some(tokens)
     }
@@ -185,8 +188,13 @@ impl<'a> Row<'a> {
         self.get(field).unwrap_or(Tokens::NIL)
     }
 
-    /// The flags that the event adds to its operation.
+    /// Whether it has any field after [`Field::Value`], or one of an unknown name.
     #[inline]
+    pub(super) fn has_extras(&self) -> bool {
+        self.spans[Field::Error as usize..].iter().fold(0, |any, span| any | span.1) != 0
+    }
+
+    /// The flags that the event adds to its operation.
     pub(super) fn marks(&self) -> Marks {
         let is_set = |field| {
             self.get(field).is_some_and(|flag| match flag.value() {

@@ -1,20 +1,13 @@
-//! Parses the lines of a long block on a second thread, while this one assembles the events of the
-//! lines before them.
+//! The lines of a long block, in sections for the [`pipeline`].
 
 use std::ops::Range;
-use std::sync::mpsc::{self, Receiver, SyncSender, TryRecvError};
-use std::thread;
 
 use super::{one, scan, short};
 use crate::codec::history::ParseError;
 use crate::codec::history::intake::EventLoader;
+use crate::codec::history::pipeline::{self, SECTION_BYTES};
 use crate::codec::history::row::{Row, Spans};
 use crate::history::ShortEvent;
-
-/// Bytes parsed at a time, at least.
-const SECTION_BYTES: usize = if cfg!(test) { 64 } else { 128 << 10 };
-/// The number of sections that may wait.
-const MAX_QUEUED_SECTIONS: usize = 4;
 
 /// Some lines, parsed as far as the fast paths support them.
 #[derive(Default)]
@@ -50,47 +43,21 @@ pub(super) fn lines<'a>(
     intake: &mut EventLoader<'_>,
     idle: &mut dyn FnMut() -> bool,
 ) -> Result<Option<usize>, ParseError> {
-    thread::scope(|scope| {
-        // The receiver must be gone before the scope waits for the parser.
-        let (parsed, next) = mpsc::sync_channel(MAX_QUEUED_SECTIONS);
-        let (done, used) = mpsc::channel();
-        let parser = thread::Builder::new().name("parser".to_owned());
-        if parser.spawn_scoped(scope, move || parse(bytes, &parsed, &used)).is_err() {
-            return Ok(None);
-        }
-        let mut count = 0;
-        loop {
-            let mut section: Section<'a> = match next.try_recv() {
-                Ok(section) => section,
-                Err(TryRecvError::Empty) if idle() => continue,
-                Err(TryRecvError::Empty) => match next.recv() {
-                    Ok(section) => section,
-                    Err(_) => return Ok(Some(count)),
-                },
-                Err(TryRecvError::Disconnected) => return Ok(Some(count)),
-            };
-            count += section.short.len() + section.lines.len() + section.empty;
-            section.take(bytes, row, intake)?;
-            // The parser may have finished.
-            let _ = done.send(section);
-        }
-    })
-}
-
-/// Parses all lines, until the receiver is gone. Uses the memory of sections that have been taken.
-fn parse<'a>(bytes: &'a [u8], parsed: &SyncSender<Section<'a>>, used: &Receiver<Section<'a>>) {
-    let mut at = 0;
-    while at < bytes.len() {
+    let (mut at, mut count) = (0, None);
+    let parse = |section: &mut Section<'a>| {
         let rest = &bytes[(at + SECTION_BYTES).min(bytes.len())..];
         let end = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);
         let end = bytes.len() - rest.len() + end;
-        let mut section = used.try_recv().unwrap_or_default();
         section.parse(bytes, at..end);
-        if parsed.send(section).is_err() {
-            return;
-        }
         at = end;
-    }
+        at < bytes.len()
+    };
+    let take = |section: &mut Section<'a>| {
+        *count.get_or_insert(0) += section.short.len() + section.lines.len() + section.empty;
+        section.take(bytes, row, intake)
+    };
+    pipeline::run(parse, take, idle)?;
+    Ok(count)
 }
 
 impl<'a> Section<'a> {
@@ -104,7 +71,10 @@ impl<'a> Section<'a> {
         let (start, mut text) = (at, None);
         while at < end {
             let rest = &bytes[at..end];
-            if let Some((event, len)) = short::line(rest) {
+            // Files of other tools have no short events.
+            if (self.lines.len() < 16 || !self.short.is_empty())
+                && let Some((event, len)) = short::line(rest)
+            {
                 self.short.push((at, event));
                 at += len;
                 continue;

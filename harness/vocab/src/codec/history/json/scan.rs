@@ -8,7 +8,7 @@ use crate::codec::digits::{integer, unquoted};
 use crate::codec::history::row::{Field, Row};
 use crate::codec::quota::Quota;
 use crate::history::ints;
-use crate::history::token::Token;
+use crate::history::token::{Token, push};
 
 /// Lists nested deeper take the slow path.
 const MAX_DEPTH: u32 = 16;
@@ -67,7 +67,7 @@ impl<'a> Scan<'a> {
             self.at += 1;
         }
         if let Some(&Some(likely)) = row.habit.get(place)
-            && let Some(len) = likely.begins(&self.bytes[self.at..])
+            && let Some(len) = likely.json_key().find_at_start(&self.bytes[self.at..])
         {
             self.at += len;
             return Some(Some(likely));
@@ -123,26 +123,27 @@ impl<'a> Scan<'a> {
         (rest[end] == b'"').then_some(text)
     }
 
-    #[inline]
+    #[inline(always)]
     fn value(&mut self, out: &mut Vec<Token<'a>>, depth: u32) -> Option<()> {
-        let token = match self.next()? {
-            b'"' => Token::Str(self.string()?),
+        match self.next()? {
+            b'"' => {
+                let text = self.string()?;
+                push(out, || Token::Str(text));
+            }
             first @ (b'-' | b'0'..=b'9') => {
                 let negative = first == b'-';
                 self.at -= usize::from(!negative);
                 let int = self.digits()?;
                 // Minus zero is a float.
                 (int != 0 || !negative).then_some(())?;
-                Token::Int(if negative { -int } else { int })
+                push(out, || Token::Int(if negative { -int } else { int }));
             }
-            b'n' => self.literal(b"ull", Token::Nil)?,
-            b't' => self.literal(b"rue", Token::Bool(true))?,
-            b'f' => self.literal(b"alse", Token::Bool(false))?,
+            b'n' => self.literal(b"ull").then(|| push(out, || Token::Nil))?,
+            b't' => self.literal(b"rue").then(|| out.push(Token::Bool(true)))?,
+            b'f' => self.literal(b"alse").then(|| out.push(Token::Bool(false)))?,
             b'[' if depth < MAX_DEPTH => return self.list(out, depth),
             _ => return None,
-        };
-        // The only place that adds one, so that `push` is inlined in this hot loop.
-        out.push(token);
+        }
         Some(())
     }
 
@@ -153,7 +154,7 @@ impl<'a> Scan<'a> {
             return Some(());
         }
         let head = out.len();
-        out.push(Token::Nil);
+        push(out, || Token::Nil);
         let (mut len, ended) = self.integers(out);
         if !ended && (len > 0 || self.next()? != b']') {
             self.at -= usize::from(len == 0);
@@ -185,7 +186,7 @@ impl<'a> Scan<'a> {
                 Some(b']') => true,
                 _ => return (count, false),
             };
-            out.push(Token::Int(int));
+            push(out, || Token::Int(int));
             count += 1;
             self.at += len + 1;
             if ended {
@@ -195,11 +196,9 @@ impl<'a> Scan<'a> {
     }
 
     #[inline]
-    fn literal(&mut self, rest: &[u8], token: Token<'a>) -> Option<Token<'a>> {
-        self.bytes[self.at..].starts_with(rest).then(|| {
-            self.at += rest.len();
-            token
-        })
+    fn literal<const N: usize>(&mut self, rest: &[u8; N]) -> bool {
+        self.at += N;
+        self.bytes[self.at - N..].first_chunk() == Some(rest)
     }
 
     /// A number of up to 18 digits, with no leading zero, sign, fraction or exponent.

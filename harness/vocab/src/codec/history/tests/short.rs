@@ -67,7 +67,10 @@ fn written(events: &[Likely], first: &str) -> String {
 fn result(text: &str, options: &ReadOptions) -> Result<String, (usize, String)> {
     let loaded = read_with(text.as_bytes(), options).map_err(|e| (e.line, e.message))?;
     let Loaded { history, notices, disorder, .. } = loaded;
-    let values: Vec<_> = history.ops().map(|op| (op.key_id(), op.arg_id(), op.ret_id())).collect();
+    // Which values share an id matters, but not which id that is.
+    let ids = history.ops().flat_map(|op| [op.key_id(), Some(op.arg_id()), op.ret_id()]);
+    let ids: Vec<Option<u32>> = ids.collect();
+    let values: Vec<_> = ids.iter().map(|id| ids.iter().position(|other| other == id)).collect();
     let times: Vec<_> = history.ops().map(|op| (op.inv_time(), op.res_time())).collect();
     Ok(format!("{:?} {values:?} {times:?} {notices:?} {disorder:?}", seen(&history)))
 }
