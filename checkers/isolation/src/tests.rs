@@ -86,11 +86,9 @@ fn levels_are_those_of_brute_force() {
         let shape = shape(&mut rng);
         let history = untied(&random(&mut rng, shape, kind));
         let (finding, levels) = survey(&history, Some(kind.lists));
-        if kind.lists {
-            // The templates know no conditions on the writers.
-            let mut certain = finding.clone();
-            certain.anomalies.retain(|it| !it.because.contains("several possible writers"));
-            truth::hold(truth::LISTS, &history, &certain);
+        // The templates take for granted that an element has one writer.
+        if kind.lists && !finding.stats.contains_key("ambiguous-reads") {
+            truth::hold(truth::LISTS, &history, &finding);
         }
         let Some(levels) = &levels else {
             assert_eq!(finding.verdict, Verdict::Unknown, "{}", show(&history));

@@ -8,9 +8,11 @@ use crate::oracle::{OracleLevel, SmallHistory, TimeOrder, replay};
 use crate::proof::PROVABLE_LEVELS;
 use crate::tests::{checker, script, untied};
 
-/// The history with only two different values. Registers begin with 0, which may be one of them.
+/// The history with few different values. Registers begin with 0, which may be one of their two. A list
+/// gets an element at most four times, since the search can try all orders of equal appends.
 fn with_few_values(history: &History, lists: bool, least: i64) -> History {
-    let change = |value: &mut Value| *value = value.int().map_or(0, |it| least + it % 2).into();
+    let merge = |old: i64| least + old % 2 + if lists { (old - 1) / 8 * 2 } else { 0 };
+    let change = |value: &mut Value| *value = value.int().map_or(0, merge).into();
     let mut events = events_of(history);
     for (_, event) in &mut events {
         let txn = match event {
