@@ -39,6 +39,8 @@ pub(super) enum Visibility {
     /// Those that its process has made or read, and all earlier updates of the same processes.
     Pram,
     /// Its causal past: the transitive closure of session order and reads-from.
+    Convergent,
+    /// The same with the order of each log, which is part of the view of every process.
     Causal,
     /// Those before it in one order of all operations.
     Sequential,

@@ -27,7 +27,7 @@ use super::ids::{KeyIdx, OpIdx, ProcessIdx};
 use super::rule::SessionGuarantee::{
     self, MonotonicReads, MonotonicWrites, ReadYourWrites, WritesFollowReads,
 };
-use super::rule::Visibility::{self, Causal, Pram, Sequential, Session};
+use super::rule::Visibility::{self, Causal, Convergent, Pram, Sequential, Session};
 use cycle::find_cycle;
 
 /// The greatest number of operations that are visited, over all processes.
@@ -134,7 +134,7 @@ struct ProcessView<'e> {
     visits: u64,
 }
 
-impl ProcessView<'_> {
+impl<'e> ProcessView<'e> {
     /// A read that lacks what it must include, with the reason.
     fn find_violation(&mut self, process: ProcessIdx) -> Option<Cycle> {
         let (entries, session) = (self.entries, self.sessions.of(process));
@@ -145,7 +145,8 @@ impl ProcessView<'_> {
         self.visible.clear();
         self.read_length.clear();
         self.seen.clear();
-        let sees_own = matches!(self.visibility, Session(ReadYourWrites) | Pram | Causal);
+        let sees_own =
+            matches!(self.visibility, Session(ReadYourWrites) | Pram | Convergent | Causal);
         for at in session.iter().copied() {
             self.current = at;
             if let Some(entry) = entries.ops[at].adds.get().filter(|_| sees_own) {
@@ -168,21 +169,11 @@ impl ProcessView<'_> {
     /// Adds what follows from what an operation shows.
     fn read(&mut self, read: OpIdx) -> Option<Cycle> {
         let entries = self.entries;
-        let mut shown = entries.shown(read);
-        match self.visibility {
+        let shown = match self.visibility {
             Session(ReadYourWrites) | Sequential => return None,
-            // A session guarantee needs each entry of a log, but only once.
-            Session(MonotonicWrites | WritesFollowReads) if entries.is_log => {
-                let op = &entries.ops[read];
-                if matches!(op.lacks, Absent::From { .. }) {
-                    let length = self.read_length.entry(op.key).or_default();
-                    let known = shown.len().min(*length);
-                    *length = shown.len().max(*length);
-                    shown = &shown[known..];
-                }
-            }
-            _ => shown = entries.last_shown(read),
-        }
+            Session(MonotonicWrites | WritesFollowReads) | Convergent => self.newly_shown(read),
+            _ => entries.last_shown(read),
+        };
         for entry in shown.iter().copied() {
             match self.visibility {
                 Session(MonotonicReads) => self.make_visible(entry, read),
@@ -195,7 +186,7 @@ impl ProcessView<'_> {
                 }
                 _ => {
                     self.make_visible(entry, read);
-                    if let Some(write) = entries.nearest_writer(entry)
+                    if let Some(write) = self.source(entry)
                         && let Some(cycle) = self.reach(write, read, EdgeKinds::WR)
                     {
                         return Some(cycle);
@@ -204,6 +195,26 @@ impl ProcessView<'_> {
             }
         }
         self.drain_stack()
+    }
+
+    /// What a read shows, for the levels that need each entry of a log, but only once.
+    fn newly_shown(&mut self, read: OpIdx) -> &'e [EntryIdx] {
+        let (op, shown) = (&self.entries.ops[read], self.entries.shown(read));
+        if !self.entries.is_log || !matches!(op.lacks, Absent::From { .. }) {
+            return shown;
+        }
+        let length = self.read_length.entry(op.key).or_default();
+        let known = shown.len().min(*length);
+        *length = shown.len().max(*length);
+        &shown[known..]
+    }
+
+    /// The last operation that a process has seen because it has read an entry.
+    fn source(&self, entry: EntryIdx) -> Option<OpIdx> {
+        match self.visibility {
+            Convergent => self.entries.entries[entry].writer.get(),
+            _ => self.entries.nearest_writer(entry),
+        }
     }
 
     /// Adds what a session guarantee requires after a read of another process's write.
@@ -277,9 +288,18 @@ impl ProcessView<'_> {
     /// Adds what an operation read, and the entry before the one that it appended to a log.
     fn follow_data(&mut self, op: OpIdx) -> Option<Cycle> {
         let entries = self.entries;
-        let shown = if self.visibility == Causal { entries.last_shown(op) } else { &[] };
-        for write in shown.iter().filter_map(|entry| entries.nearest_writer(*entry)) {
-            if let Some(cycle) = self.reach(write, op, EdgeKinds::WR) {
+        let shown = match self.visibility {
+            Convergent => self.newly_shown(op),
+            Causal => entries.last_shown(op),
+            _ => &[],
+        };
+        for entry in shown {
+            if self.visibility == Convergent && self.source(*entry).is_none() {
+                self.make_visible(*entry, op);
+            }
+            if let Some(write) = self.source(*entry)
+                && let Some(cycle) = self.reach(write, op, EdgeKinds::WR)
+            {
                 return Some(cycle);
             }
         }

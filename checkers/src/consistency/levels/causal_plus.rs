@@ -32,5 +32,5 @@ pub(in crate::consistency) const RULE: Rule = Rule {
         causal_convergence::find_violation(execution, limits)
     },
     scope: ReadScope::CausalPast,
-    visibility: Visibility::Causal,
+    visibility: Visibility::Convergent,
 };
