@@ -7,9 +7,7 @@
 //! Keys and values are dense ids. Values are numbered for all keys together, so that a [`ValueId`]
 //! identifies a value *of its key*: tables can be indexed by it.
 
-mod ambiguity;
 mod builder;
-mod selection;
 #[cfg(test)]
 mod tests;
 mod value_table;
@@ -22,15 +20,12 @@ use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::history::MicroOps;
 use danso_vocab::{History, Op, Process, Status, Value};
 use index_vec::IndexVec;
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 
 use crate::ids::{Indices, KeyId, Rank, Span, TxnId, TxnName, ValueId, indices};
 use crate::index_rows::IndexRows;
 use crate::initial::InitialValues;
 use builder::TxnsBuilder;
-
-pub(crate) use ambiguity::{Ambiguity, Write};
-pub(crate) use selection::Writers;
 
 /// What transactions read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,36 +107,9 @@ pub(crate) struct Txns<'h> {
     /// A transaction that may have written anything.
     unrecorded: Option<Op<'h>>,
     initial: InitialValues,
-    /// The number of each key in the history.
-    keys: IndexVec<KeyId, u32>,
-    /// Whether a value is written twice by transactions that did not fail, or is in `rewritten`.
-    has_repeats: bool,
-    /// The initial values that such transactions write again.
-    rewritten: FxHashMap<KeyId, ValueId>,
-    /// See [`selection`].
-    anonymous: FxHashSet<ValueId>,
 }
 
 impl<'h> Txns<'h> {
-    fn empty(history: &'h History, objects: ObjectType, initial: InitialValues) -> Txns<'h> {
-        Txns {
-            history,
-            objects,
-            rows: IndexVec::new(),
-            mops: IndexRows::default(),
-            values: IndexVec::new(),
-            unwritten: FxHashMap::default(),
-            longest: IndexRows::default(),
-            divergent: Vec::new(),
-            unrecorded: None,
-            initial,
-            keys: IndexVec::new(),
-            has_repeats: false,
-            rewritten: FxHashMap::default(),
-            anonymous: FxHashSet::default(),
-        }
-    }
-
     /// Reads the transactions of a history. Other operations are left out.
     ///
     /// # Errors
@@ -153,7 +121,7 @@ impl<'h> Txns<'h> {
     /// Reads the transactions of a history whose registers begin with these values.
     ///
     /// # Errors
-    /// As [`Txns::new`].
+    /// Also if it is not clear whether a read shows the initial value or a write of the same value.
     pub(crate) fn with_initial(
         history: &'h History,
         objects: ObjectType,
@@ -161,17 +129,7 @@ impl<'h> Txns<'h> {
     ) -> Result<Txns<'h>, CheckError> {
         let mut builder = TxnsBuilder::new(history, objects, initial.clone());
         history.ops().try_for_each(|op| builder.add(op))?;
-        Ok(builder.finish())
-    }
-
-    /// Whether a value was written, but it is left open by which transaction.
-    pub(crate) fn is_anonymous(&self, value: ValueId) -> bool {
-        self.anonymous.contains(&value)
-    }
-
-    /// The write at this position of a transaction. Those of one value to a register count as one.
-    fn write(&self, txn: TxnId, at: usize) -> Write {
-        (txn, if self.objects == ObjectType::Lists { at } else { 0 })
+        builder.finish()
     }
 
     /// A transaction that may have taken effect although the history does not say what it wrote.
@@ -226,7 +184,7 @@ impl<'h> Txns<'h> {
     }
 
     pub(crate) fn key_count(&self) -> usize {
-        self.keys.len()
+        self.history.txn_keys()
     }
 
     pub(crate) fn keys(&self) -> Indices<KeyId> {
@@ -296,7 +254,7 @@ impl<'h> Txns<'h> {
     }
 
     pub(crate) fn key(&self, key: KeyId) -> Cow<'h, Value> {
-        self.history.value(self.history.txn_key(self.keys[key]))
+        self.history.value(self.history.txn_key(key.raw()))
     }
 
     /// A transaction that writes a value: one that did not fail, if possible.

@@ -9,7 +9,6 @@ mod exhaustive;
 mod field;
 mod figures;
 pub(super) mod fuzz;
-mod guided;
 mod limits;
 mod metamorphic;
 mod models;
