@@ -32,6 +32,7 @@ pub mod consistency;
 pub mod list_append;
 pub mod registry;
 mod released;
+mod serial;
 #[cfg(test)]
 mod tests;
 pub mod ties;

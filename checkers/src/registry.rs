@@ -56,7 +56,7 @@ pub static CHECKERS: &[CheckerSpec] = &[
     object(models::mutex::REENTRANT_MUTEX),
     object(models::rw_lock::RW_LOCK),
     object(models::semaphore::SEMAPHORE),
-    object(models::multi_register::MULTI_REGISTER),
+    object(crate::serial::MULTI_REGISTER),
     object(models::kv::KV),
     object(models::kv::KV_MAP),
     object(models::bank::LIN_BANK),

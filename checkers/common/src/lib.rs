@@ -1,6 +1,8 @@
 //! What several checkers need.
 
+pub mod assignment;
 pub mod brief;
+pub mod derived;
 pub mod figure;
 pub mod finding;
 pub mod index;

@@ -10,7 +10,7 @@ const POLL_INTERVAL: usize = 1 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LimitExceeded {
     /// The stop flag was set during a search.
-    #[error("out of time; raise --timeout")]
+    #[error("out of time; raise --timeout, or record fewer operations of fewer clients")]
     Time,
     /// The stop flag was set during a pass over the operations.
     #[error("stopped because the time was up; raise --timeout")]
@@ -30,7 +30,7 @@ pub enum LimitExceeded {
     #[error("{0}")]
     Memory(&'static str),
     /// A search visited as many states as it may. The text names what it orders: `versions`.
-    #[error("too many orders of the {0} are possible")]
+    #[error("too many orders of the {0} are possible; use fewer clients, more keys or more reads")]
     States(&'static str),
     /// The history exceeds a fixed bound of the algorithm. The text says which.
     #[error("{0}")]

@@ -15,7 +15,7 @@ use crate::levels::{LevelStatuses, Requirement};
 use crate::proof::{ProofSubject, verify};
 use crate::prove::prove;
 use crate::report::AnomalyCollector;
-use crate::txns::ObjectType;
+use crate::txns::{ObjectType, Txns};
 
 /// Decides which isolation levels allow a history of transactions on objects of type `O`.
 #[derive(Clone, Debug, Default)]
@@ -43,8 +43,8 @@ pub struct ObjectModel {
     pub(super) fit: fn(Op<'_>) -> Fit,
     /// Finds the anomalies of a history and the levels that allow it, or says why there is no answer.
     pub(super) analyze: Analyze,
-    /// The objects in proofs, if there are any.
-    pub(super) proofs: Option<ObjectType>,
+    /// The objects in proofs, if there are any, and the check by which a proof chooses writers.
+    pub(super) proofs: Option<(ObjectType, AnalyzeDistinct)>,
 }
 
 type Analyze = fn(
@@ -54,6 +54,17 @@ type Analyze = fn(
     &Limits,
     &mut AnomalyCollector<'_>,
 ) -> Result<LevelStatuses, CheckError>;
+
+/// The same for transactions in which each value has at most one writer.
+type AnalyzeDistinct = fn(
+    &Txns<'_>,
+    Assumptions,
+    &InitialValues,
+    &Limits,
+    &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError>;
+
+const NO_PROOFS: &str = "there are no proofs about these objects";
 
 impl<O: Transactional> Isolation<O> {
     /// Requires these isolation levels, and the absence of these anomalies. Without any, it requires
@@ -79,7 +90,7 @@ impl<O: Transactional> Isolation<O> {
     }
 
     fn subject(&self) -> Result<ProofSubject<'_>, &'static str> {
-        let objects = O::MODEL.proofs.ok_or("there are no proofs about these objects")?;
+        let (objects, _) = O::MODEL.proofs.ok_or(NO_PROOFS)?;
         let Isolation { requirement, assumptions, initial, .. } = self;
         Ok(ProofSubject { objects, requirement, assumptions: *assumptions, initial })
     }
@@ -168,7 +179,11 @@ impl<O: Transactional> TxnCertifier for Isolation<O> {
         limits: &Limits,
     ) -> Result<TxnProof, String> {
         check_memory(history, O::MODEL.bytes, limits)?;
-        prove(self.subject()?, finding, history, limits)
+        let (_, analyze) = O::MODEL.proofs.ok_or(NO_PROOFS)?;
+        let analysis = |txns: &Txns<'_>, report: &mut AnomalyCollector<'_>| {
+            analyze(txns, self.assumptions, &self.initial, limits, report)
+        };
+        prove(self.subject()?, &analysis, finding, history, limits)
     }
 
     fn verify(&self, history: &History, proof: &TxnProof) -> Result<Claim, Rejected> {

@@ -66,6 +66,9 @@ impl LevelDecider<'_> {
             report.anomaly(name, explain);
         }
         let mut statuses = LevelStatuses::new(report.names());
+        if report.names().any(|name| report.ends_with(name)) {
+            return Ok(statuses);
+        }
         for (bound, why) in &classification.undecided {
             report.undecided(bound.name(), why);
         }

@@ -193,6 +193,11 @@ fn prohibiting(anomaly: &str) -> LevelSet {
     PROHIBITING[severity(anomaly)]
 }
 
+/// Of some anomalies, one that the fewest levels prohibit.
+pub(crate) fn weakest(anomalies: impl Iterator<Item = &'static str>) -> &'static str {
+    anomalies.min_by_key(|name| prohibiting(name).count_ones()).expect("there is an anomaly")
+}
+
 /// The anomalies that users can name, with their other names.
 fn nameable() -> impl Iterator<Item = (&'static str, Names)> {
     ANOMALIES
@@ -344,6 +349,12 @@ impl Requirement {
         })?;
         let levels = levels.unwrap_or_else(|| Requirement::default().levels);
         Ok(Requirement { levels, anomalies, lists_all })
+    }
+
+    /// Each level with the requirement that it holds, the strongest first.
+    pub(crate) fn each_level() -> impl Iterator<Item = (&'static str, Requirement)> {
+        let alone = |level| Requirement { levels: vec![level], ..Requirement::default() };
+        (0..LEVELS.len()).rev().map(move |level| (LEVELS[level].name, alone(level)))
     }
 
     /// Whether the rarely used levels are listed, too.

@@ -7,6 +7,7 @@
 //! | `ids`, `index_rows` | index types, and tables with one row for each index |
 //! | `txns`, `initial`, `assumptions` | the transactions of a history, and what users state about its keys |
 //! | `lists`, `registers` | who wrote what each transaction reads; anomalies of single reads (`local_anomaly`) |
+//! | `repeats` | the search for the writers of values that were written twice |
 //! | `partial` | the dependencies between transactions, where the order of some versions is not known |
 //! | `graph`, `cycles`, `reach` | the dependency graph, shortest paths and reachability |
 //! | `visit`, `components`, `topological` | petgraph's traits, and algorithms on graphs that implement them |
@@ -41,6 +42,7 @@ mod proof;
 mod prove;
 mod reach;
 mod registers;
+mod repeats;
 mod report;
 mod rw_register;
 #[cfg(test)]

@@ -14,14 +14,14 @@ use crate::levels::{self, LevelStatuses};
 use crate::lists::{AppendOrder, reads};
 use crate::partial::{Classification, search_order};
 use crate::report::AnomalyCollector;
-use crate::txns::{ObjectType, Txns, is_txn};
-use crate::{views, weak};
+use crate::txns::{Ambiguity, ObjectType, Txns, is_txn};
+use crate::{repeats, views, weak};
 
 /// Decides which isolation levels allow a history of transactions that append to lists and read
-/// them: `txn [[append key element] [r key nil] …]`. No element that is read was appended to its
-/// key twice.
+/// them: `txn [[append key element] [r key nil] …]`.
 ///
-/// Time and memory are linear in the number of micro-operations and of elements read.
+/// Time and memory are linear in the number of micro-operations and of elements read, unless an
+/// element is appended to its key twice.
 pub type ListAppend = Isolation<ListObjects>;
 
 /// Lists to which elements are appended.
@@ -51,7 +51,9 @@ impl Transactional for ListObjects {
         },
         fit,
         analyze,
-        proofs: Some(ObjectType::Lists),
+        proofs: Some((ObjectType::Lists, |txns, _, _, limits, report| {
+            analyze_distinct(txns, limits, report)
+        })),
     };
 }
 
@@ -68,7 +70,16 @@ fn analyze(
     report: &mut AnomalyCollector<'_>,
 ) -> Result<LevelStatuses, CheckError> {
     let txns = Txns::new(history, ObjectType::Lists)?;
-    let lists = AppendOrder::new(&txns)?;
+    repeats::analyze(&txns, &|txns, report| analyze_distinct(txns, limits, report), limits, report)
+}
+
+/// Checks transactions in which each element has at most one writer.
+fn analyze_distinct(
+    txns: &Txns<'_>,
+    limits: &Limits,
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let lists = AppendOrder::new(txns);
     check_time(&limits.stop)?;
     reads::check(&lists, report)?;
     let mut edges = lists.dependencies().certain_edges();
@@ -81,7 +92,8 @@ fn analyze(
     let mut classification =
         Classification { cycles, evidence: Vec::new(), undecided: Vec::new(), graph };
     let mut views = Vec::new();
-    if lists.is_open() && !classification.cycles.is_empty() {
+    let is_enough = classification.cycles.iter().any(|cycle| report.ends_with(cycle.bound.name()));
+    if lists.is_open() && !classification.cycles.is_empty() && !is_enough {
         views = views::required(report.requirement(), &|| lists.reads_from(), &limits.stop);
         check_snapshots(&lists, &mut classification, limits);
     }
@@ -135,7 +147,10 @@ pub(super) fn check_snapshots(
 #[doc(hidden)]
 pub fn weak_levels(history: &History) -> Result<impl Fn(&str) -> Option<bool>, String> {
     let txns = Txns::new(history, ObjectType::Lists)?;
-    let reads_from = AppendOrder::new(&txns)?.reads_from();
+    if Ambiguity::new(&txns, true).is_some() {
+        return Err("an element is appended twice".to_owned());
+    }
+    let reads_from = AppendOrder::new(&txns).reads_from();
     Ok(move |level: &str| {
         let level = match level {
             "read-committed" => weak::WeakLevel::ReadCommitted,

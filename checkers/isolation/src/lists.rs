@@ -16,10 +16,8 @@ pub(crate) mod reads;
 mod tests;
 
 use danso_checkers_common::index::OptionIdx;
-use danso_checkers_common::limits::CheckError;
 use danso_vocab::Status;
 use index_vec::{IndexVec, index_vec};
-use rustc_hash::FxHashSet;
 
 use crate::cases::CycleCases;
 use crate::classes::OrderKind;
@@ -69,9 +67,8 @@ pub(crate) struct AppendOrder<'t, 'h> {
 }
 
 impl<'t, 'h> AppendOrder<'t, 'h> {
-    /// # Errors
-    /// If a read shows an element that was appended twice, and so does not show by which transaction.
-    pub(crate) fn new(txns: &'t Txns<'h>) -> Result<AppendOrder<'t, 'h>, CheckError> {
+    /// For transactions that append no element again, unless the first attempt failed.
+    pub(crate) fn new(txns: &'t Txns<'h>) -> AppendOrder<'t, 'h> {
         let unwritten = Append { txn: OptionIdx::NONE, nth: 0, position: Position::ABSENT };
         let mut lists = AppendOrder {
             txns,
@@ -80,16 +77,14 @@ impl<'t, 'h> AppendOrder<'t, 'h> {
             committed: txns.ids().map(|txn| txns.status(txn) == Status::Ok).collect(),
             tails: IndexRows::default(),
         };
-        let repeated = lists.find_writers();
+        lists.find_writers();
         lists.find_positions();
-        lists.reject_if_read(&repeated)?;
         lists.find_tails();
-        Ok(lists)
+        lists
     }
 
-    /// Returns the elements that were appended more than once, each with two of these transactions.
-    fn find_writers(&mut self) -> Vec<(ValueId, [TxnId; 2])> {
-        let (txns, mut repeated) = (self.txns, Vec::new());
+    fn find_writers(&mut self) {
+        let txns = self.txns;
         // The transaction that appended last, how many elements, and the last of them.
         let mut own: IndexVec<KeyId, (OptionIdx<TxnId>, u32, ValueId)> =
             index_vec![(OptionIdx::NONE, 0, ValueId::default()); txns.key_count()];
@@ -104,12 +99,8 @@ impl<'t, 'h> AppendOrder<'t, 'h> {
                 let (append, nth) = (&mut self.appends[value], *count);
                 *count += 1;
                 // A client may append an element again after it failed.
-                match append.txn.get().filter(|other| *other == txn || !failed(*other)) {
-                    None => (append.txn, append.nth) = (txn.into(), nth),
-                    Some(other) if other == txn || !failed(txn) => {
-                        repeated.push((value, [other, txn]))
-                    }
-                    Some(_) => {}
+                if append.txn.get().is_none_or(|other| other != txn && failed(other)) {
+                    (append.txn, append.nth) = (txn.into(), nth);
                 }
             }
             for (key, value) in appends(txns, txn) {
@@ -119,38 +110,6 @@ impl<'t, 'h> AppendOrder<'t, 'h> {
                 }
             }
         }
-        repeated
-    }
-
-    /// # Errors
-    /// If a read shows one of these elements.
-    fn reject_if_read(&self, repeated: &[(ValueId, [TxnId; 2])]) -> Result<(), CheckError> {
-        if repeated.is_empty() {
-            return Ok(());
-        }
-        let txns = self.txns;
-        let mops = txns.ids().flat_map(|txn| txns.mops(txn));
-        let lists = mops.filter_map(|mop| match *mop {
-            Mop::ReadList { key, list } if list.prefix().is_none() => {
-                Some(txns.elements(key, list))
-            }
-            _ => None,
-        });
-        let others: FxHashSet<ValueId> = lists.flatten().copied().collect();
-        let is_shown = |value: ValueId| {
-            self.appends[value].position != Position::ABSENT || others.contains(&value)
-        };
-        let Some((value, by)) = repeated.iter().find(|(value, _)| is_shown(*value)) else {
-            return Ok(());
-        };
-        let [one, two] = by.map(|txn| txns.name(txn));
-        let key = appends(txns, by[0]).find(|(_, appended)| appended == value);
-        let key = key.map_or_else(String::new, |(key, _)| format!(" to key {}", txns.key(key)));
-        let value = txns.value(*value);
-        Err(CheckError::Input(format!(
-            "element {value} was appended{key} twice (by {one} and {two}), so reads do not show which \
-             of the two they saw"
-        )))
     }
 
     fn find_positions(&mut self) {
@@ -160,7 +119,7 @@ impl<'t, 'h> AppendOrder<'t, 'h> {
                 let append = &mut self.appends[*value];
                 if append.position == Position::ABSENT {
                     append.position = position.into();
-                } else {
+                } else if !txns.is_anonymous(*value) {
                     // The element is there twice, so its order is open.
                     self.known[key] = self.known[key].min(append.position.index());
                 }

@@ -12,6 +12,7 @@
 //! read.
 
 pub(crate) mod axioms;
+mod readings;
 pub(crate) mod replay;
 pub(crate) mod replicas;
 pub(crate) mod stores;
@@ -95,17 +96,20 @@ pub(crate) const DECIDED: [(&str, OracleLevel, TimeOrder); 17] = [
 ];
 
 /// A small history of transactions on lists or registers.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct SmallHistory {
     /// Whether writes append to lists. Otherwise they replace the value of a register.
     pub(crate) lists: bool,
     pub(crate) keys: usize,
     /// Those that did not fail.
     pub(crate) txns: Vec<SmallTxn>,
+    /// What each object holds before the first write; only [`replay`] supports any.
+    initial: Vec<u32>,
+    values: Ids,
 }
 
 /// A transaction.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct SmallTxn {
     /// Whether it certainly committed.
     pub(crate) ok: bool,
@@ -124,7 +128,7 @@ pub(crate) enum SmallStep {
 }
 
 /// Dense ids for keys or values.
-#[derive(Default)]
+#[derive(Clone, Debug, Default)]
 struct Ids(FxHashMap<Value, usize>);
 
 impl Ids {
@@ -165,7 +169,13 @@ impl SmallHistory {
             txns.push(SmallTxn::new(op, steps));
         }
         assert!(txns.len() <= 64, "brute force is for small histories");
-        SmallHistory { lists, keys: keys.0.len(), txns }
+        SmallHistory { lists, keys: keys.0.len(), txns, initial: Vec::new(), values }
+    }
+
+    /// The same transactions on registers with this initial value.
+    pub(crate) fn beginning_with(mut self, value: &Value) -> SmallHistory {
+        self.initial = vec![self.values.id(value) as u32];
+        self
     }
 
     /// For each transaction those that must precede it, as a set.

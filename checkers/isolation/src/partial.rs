@@ -10,14 +10,18 @@
 mod dynamic_order;
 mod events;
 mod forbidden;
+mod guesses;
 mod known;
 mod links;
 mod neighborhood;
 mod orders;
+mod pruning;
 mod search;
 mod solver;
 #[cfg(test)]
 mod tests;
+
+use std::cell::LazyCell;
 
 use danso_checkers_common::index::OptionIdx;
 use danso_checkers_common::limits::LimitExceeded;
@@ -26,9 +30,11 @@ use index_vec::{IndexVec, index_vec};
 
 use crate::cases::{CycleCases, CycleStep};
 use crate::classes::{Cycle, CycleBound, CycleClass, OrderKind, classify};
+use crate::cycles::Path;
 use crate::graph::{DependencyGraph, EdgeKinds, GraphBuilder};
 use crate::ids::{KeyId, Span, TxnId, VersionId};
 use forbidden::forbidden;
+use guesses::Guesses;
 use links::{AccessIndex, required_orders};
 use orders::VersionOrder;
 use search::{SearchResult, search};
@@ -37,6 +43,9 @@ pub(crate) use links::CycleLink;
 
 /// The search visited as many configurations as it may.
 pub(crate) const TOO_MANY_ORDERS: LimitExceeded = LimitExceeded::States("versions");
+
+/// The number of shortest cycles around which a violation is looked for first.
+const FIRST_WALKS: usize = 8;
 
 /// A version of a key.
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +75,8 @@ pub struct PartialGraph {
     reads: Vec<(TxnId, KeyVersion)>,
     /// Pairs of versions whose order is given.
     given: Vec<(VersionId, VersionId)>,
+    /// Whether the guess rests on real time, and `fixed` has only reads and the order of processes.
+    pub(crate) follows_real_time: bool,
 }
 
 /// What was found out about the classes of cycles.
@@ -118,6 +129,7 @@ impl PartialGraph {
             times: IndexVec::new(),
             reads: Vec::new(),
             given: Vec::new(),
+            follows_real_time: false,
         }
     }
 
@@ -176,9 +188,21 @@ impl PartialGraph {
         wanted: &[CycleBound],
         limits: &Limits,
     ) -> Result<Classification, LimitExceeded> {
-        let mut orders = VersionOrder::new(self);
-        let index = AccessIndex::new(self);
-        let mut graph = self.graph(&orders);
+        self.classify_until(wanted, &|_| false, limits)
+    }
+
+    /// As [`PartialGraph::classify`], but the result says nothing about other classes once it has one
+    /// that `is_enough`.
+    pub(crate) fn classify_until(
+        &self,
+        wanted: &[CycleBound],
+        is_enough: &dyn Fn(CycleBound) -> bool,
+        limits: &Limits,
+    ) -> Result<Classification, LimitExceeded> {
+        let mut guesses = Guesses::new(self);
+        let serial = CycleBound { class: CycleClass::G2Item, order: OrderKind::Process };
+        guesses.select(self, serial, &limits.stop);
+        let mut graph = self.graph(&guesses.orders);
         let mut found = classify(&graph, &limits.stop)?;
         let (mut cycles, mut evidence) = (Vec::<Cycle>::new(), Vec::new());
         let mut add = |cycles: &mut Vec<Cycle>, bound: CycleBound, links: &[Vec<CycleLink>]| {
@@ -187,33 +211,52 @@ impl PartialGraph {
             evidence.push((bound, self.cases(links)));
         };
         let (mut avoidable, mut undecided) = (Vec::<CycleBound>::new(), Vec::new());
-        let mut best = found.len();
+        let (mut best, mut is_new) = (found.len(), true);
         // Most histories have an order without any cycle, or a cycle in every order.
         let strictest = CycleBound { class: CycleClass::G2Item, order: OrderKind::Realtime };
-        let is_fixed = |cycle: &Cycle| index.certain(self, &orders, cycle).is_some();
-        let lead = wanted.contains(&strictest) && !found.iter().any(is_fixed);
+        let is_fixed =
+            |cycle: &Cycle| guesses.index.certain(self, &guesses.orders, cycle).is_some();
+        let mut lead = (!found.iter().any(is_fixed)).then_some(strictest);
+        if !guesses.is_timely() {
+            // Then reads probably contradict real time, which settles most bounds that include it.
+            lead = Some(CycleBound { class: CycleClass::G1c, ..strictest });
+        }
+        lead = lead.filter(|lead| wanted.contains(lead));
         loop {
             // Cycles that need no order of versions exist anyway.
-            for cycle in &found {
+            for cycle in found.iter().filter(|_| is_new) {
                 let is_known = is_implied(&cycles, cycle.bound)
                     || avoidable.iter().any(|b| b.covers(cycle.bound));
-                if !is_known && let Some(links) = index.certain(self, &orders, cycle) {
+                if !is_known
+                    && let Some(links) = guesses.index.certain(self, &guesses.orders, cycle)
+                {
                     add(&mut cycles, cycle.bound, &[links]);
                 }
             }
+            if cycles.iter().any(|cycle| is_enough(cycle.bound)) {
+                break;
+            }
             avoidable.extend(CycleBound::all().filter(|bound| !is_implied(&found, *bound)));
             let mut pending: Vec<CycleBound> =
-                lead.then_some(strictest).into_iter().chain(wanted.iter().copied()).collect();
+                lead.into_iter().chain(wanted.iter().copied()).collect();
             pending.retain(|bound| {
                 !is_implied(&cycles, *bound)
                     && !avoidable.iter().any(|b| b.covers(*bound))
                     && !undecided.iter().any(|(b, _): &(CycleBound, LimitExceeded)| b == bound)
             });
             let Some(next) = pending.first().copied() else { break };
-            let (mut tried, mut seen) = (orders.clone(), Vec::new());
-            match self.find_order(&index, &mut tried, next, limits, &mut |cycle| seen.push(cycle)) {
+            is_new = false;
+            guesses.select(self, next, &limits.stop);
+            let (mut tried, mut seen) = (guesses.orders.clone(), Vec::new());
+            match self
+                .find_order(&guesses.index, &mut tried, next, limits, &mut |cycle| seen.push(cycle))
+            {
                 Ok(Some(other)) => {
                     avoidable.push(next);
+                    if next.class == CycleClass::G0 {
+                        // Such an order ignores all reads, so it proves nothing else.
+                        continue;
+                    }
                     let Ok(classes) = classify(&other, &limits.stop) else {
                         pending.retain(|bound| !next.covers(*bound));
                         undecided.extend(pending.into_iter().map(|b| (b, LimitExceeded::Time)));
@@ -223,7 +266,7 @@ impl PartialGraph {
                     if found.len() <= best {
                         (best, graph) = (found.len(), other);
                     }
-                    orders = tried;
+                    (guesses.orders, is_new) = (tried, true);
                 }
                 Ok(None) => {
                     let common = links::common(&seen).filter(|bound| next.covers(*bound));
@@ -258,7 +301,9 @@ impl PartialGraph {
     /// # Errors
     /// If the time is up, or too many orders are possible.
     pub fn solve(&self, bound: CycleBound, limits: &Limits) -> Result<Solution, LimitExceeded> {
-        let (index, mut orders) = (AccessIndex::new(self), VersionOrder::new(self));
+        let mut guesses = Guesses::new(self);
+        guesses.select(self, bound, &limits.stop);
+        let Guesses { index, mut orders, .. } = guesses;
         let mut cycles = Vec::new();
         let mut seen = |cycle| cycles.push(cycle);
         if let Some(graph) = self.find_order(&index, &mut orders, bound, limits, &mut seen)? {
@@ -281,9 +326,14 @@ impl PartialGraph {
     ) -> Result<Option<DependencyGraph>, LimitExceeded> {
         let (mut states, mut radius, mut is_sure) =
             (limits.states, neighborhood::INITIAL_RADIUS, false);
+        let by_time = LazyCell::new(|| {
+            let mut txns: Vec<TxnId> = index.times.indices().collect();
+            txns.sort_by_key(|txn| index.is_reordered.then(|| index.times[*txn]));
+            txns
+        });
         loop {
             let graph = self.graph(orders);
-            let walks = forbidden(&graph, bound, &limits.stop)?;
+            let mut walks = forbidden(&graph, bound, &limits.stop)?;
             if walks.is_empty() {
                 return Ok(Some(graph));
             }
@@ -293,8 +343,26 @@ impl PartialGraph {
             }
             states = states.checked_sub(walks.len() as u64).ok_or(TOO_MANY_ORDERS)?;
             limits.progress.visited(walks.len() as u64);
+            let around =
+                |walks: &[Path]| neighborhood::nodes(index, self, &graph, &by_time, walks, radius);
+            // One small violation saves correcting everything else.
+            if index.is_reordered && walks.len() > FIRST_WALKS {
+                walks.sort_by_key(Vec::len);
+                if let Some(nodes) = around(&walks[..FIRST_WALKS])
+                    && !self.find_order_among(
+                        index,
+                        &mut orders.clone(),
+                        &nodes,
+                        bound,
+                        limits,
+                        seen,
+                    )?
+                {
+                    return Ok(None);
+                }
+            }
             if radius <= neighborhood::MAX_RADIUS
-                && let Some(nodes) = neighborhood::nodes(index, self, &graph, &walks, radius)
+                && let Some(nodes) = around(&walks)
             {
                 radius = radius * 2 + 1;
                 if !self.find_order_among(index, orders, &nodes, bound, limits, seen)? {

@@ -8,13 +8,15 @@
 //! dependency of a cycle is derived again from what was read and written (`cycles`). Some need an
 //! order of two versions that no read shows. Then every such order must have one of the cycles, each
 //! of which the same level must prohibit; orders are tried, but only of the pairs in the proof. Levels
-//! below snapshot isolation prohibit only some cycles with one rw dependency (`views`).
+//! below snapshot isolation prohibit only some cycles with one rw dependency (`views`). If a
+//! value has several writers, all this must hold for each of them (`writers`).
 
 pub(super) mod cycles;
 pub(super) mod facts;
 mod reads;
 mod replay;
 mod views;
+mod writers;
 
 use danso_vocab::certificate::{Claim, Rejected, TxnProof};
 use danso_vocab::{History, OpId, Verdict};
@@ -61,7 +63,7 @@ pub(super) fn verify(
     history: &History,
     proof: &TxnProof,
 ) -> Result<Claim, Rejected> {
-    let facts = HistoryFacts::new(history, subject)?;
+    let mut facts = HistoryFacts::new(history, subject)?;
     let replayed = |events: &[OpId], snapshots: bool| {
         let time = replay::replay(&facts, events)?;
         let level = PROVABLE_LEVELS[usize::from(snapshots)][time];
@@ -77,7 +79,7 @@ pub(super) fn verify(
             return replayed(&events, false);
         }
         TxnProof::Snapshots(events) => return replayed(events, true),
-        TxnProof::Cycles(cycles) => facts.refute(cycles, subject.requirement)?,
+        TxnProof::Cycles(cycles) => facts.refute_for_all_writers(cycles, subject.requirement)?,
         TxnProof::Anomaly { name, key, ops } => {
             let ops = ops.iter().map(|id| facts.find(*id)).collect::<Result<Vec<_>, _>>()?;
             ensure(reads::shows(&facts, name, key, &ops), || {

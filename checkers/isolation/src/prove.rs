@@ -19,7 +19,8 @@ use crate::partial::{PartialGraph, Solution};
 use crate::proof::facts::HistoryFacts;
 use crate::proof::{PROVABLE_LEVELS, ProofSubject, verify};
 use crate::registers::{RegisterEvidence, RegisterVersions};
-use crate::txns::{ObjectType, Txns};
+use crate::repeats::{Analysis, Choice, WriterSearch};
+use crate::txns::{Mop, ObjectType, Txns};
 use crate::views::{VIEWS, ViewLevel};
 use crate::weak::ReadsFrom;
 use schedule::schedule;
@@ -32,6 +33,7 @@ const ORDERS: [OrderKind; 3] = [OrderKind::Data, OrderKind::Process, OrderKind::
 /// With the reason why there is none.
 pub(super) fn prove(
     subject: ProofSubject<'_>,
+    analysis: Analysis<'_>,
     finding: &Finding,
     history: &History,
     limits: &Limits,
@@ -40,32 +42,60 @@ pub(super) fn prove(
         return Err(finding.reason.clone());
     }
     let txns = Txns::with_initial(history, subject.objects, subject.initial)?;
-    let run = |partial, committed, evidence: &dyn Evidence, reads_from: &dyn Fn() -> ReadsFrom| {
-        let prover = Prover {
-            subject,
-            history,
-            txns: &txns,
-            partial,
-            committed,
-            evidence,
-            reads_from,
-            limits,
-        };
-        if finding.verdict == Verdict::Valid {
-            prover.order()
-        } else {
-            prover.contradiction(finding)
+    let direct = |txns: &Txns<'_>| {
+        with_prover(subject, history, txns, limits, &|prover| match finding.verdict {
+            Verdict::Valid => prover.order(finding),
+            _ => prover.contradiction(finding),
+        })
+    };
+    let Some(search) = WriterSearch::new(&txns, subject.requirement, analysis, limits) else {
+        return direct(&txns);
+    };
+    if finding.verdict == Verdict::Invalid {
+        let certain = direct(&search.whole(&|_| None));
+        if certain.is_ok() || search.ambiguity.reads.is_empty() {
+            return certain;
         }
+    }
+    let cases = match search.run()? {
+        Choice::Possible(writers, ..) => return direct(&search.whole(&|read| Some(writers[read]))),
+        Choice::Impossible(cases) => cases,
+    };
+    let mut cycles = Vec::new();
+    for case in &cases {
+        let (txns, _) = search.ambiguity.select(&case.txns, &|it| case.writers.get(&it).copied());
+        match with_prover(subject, history, &txns, limits, &|prover| prover.case(&case.anomaly))? {
+            TxnProof::Cycles(more) => cycles.extend(more),
+            local if verify(subject, history, &local).is_ok() => return Ok(local),
+            // The verifier leaves out the writers that read committed excludes.
+            _ => {}
+        }
+    }
+    let proof = TxnProof::Cycles(cycles);
+    let why = |why| format!("there is no proof for all writers of the repeated values yet: {why}");
+    verify(subject, history, &proof).map(|_| proof).map_err(why)
+}
+
+/// Calls `prove` for transactions in which each value has at most one writer.
+fn with_prover(
+    subject: ProofSubject<'_>,
+    history: &History,
+    txns: &Txns<'_>,
+    limits: &Limits,
+    prove: &dyn Fn(Prover<'_, '_>) -> Result<TxnProof, String>,
+) -> Result<TxnProof, String> {
+    let run = |partial, committed, evidence: &dyn Evidence, reads_from: &dyn Fn() -> ReadsFrom| {
+        prove(Prover { subject, history, txns, partial, committed, evidence, reads_from, limits })
     };
     match subject.objects {
         ObjectType::Lists => {
-            let lists = AppendOrder::new(&txns)?;
+            let lists = AppendOrder::new(txns);
             run(lists.partial_graph(), lists.all_committed().collect(), &lists, &|| {
                 lists.reads_from()
             })
         }
         ObjectType::Registers => {
-            let (registers, assumptions) = (RegisterVersions::new(&txns), subject.assumptions);
+            let (registers, assumptions) = (RegisterVersions::new(txns), subject.assumptions);
             if registers.is_numbered() {
                 return Err(
                     "a history with the database's version numbers has no certificate".into()
@@ -93,7 +123,7 @@ struct Prover<'p, 'h> {
 
 impl Prover<'_, '_> {
     /// An order of the transactions that proves what is required.
-    fn order(&self) -> Result<TxnProof, String> {
+    fn order(&self, finding: &Finding) -> Result<TxnProof, String> {
         // The weakest level that is enough. Whatever else is enough implies it.
         let all = [true, false].into_iter().flat_map(|snapshots| [0, 1, 2].map(|t| (snapshots, t)));
         let mut enough =
@@ -107,8 +137,13 @@ impl Prover<'_, '_> {
             )
         };
         let class = if snapshots { CycleClass::GNonadjacent } else { CycleClass::G2Item };
-        let graph = match self.partial.solve(CycleBound { class, order: ORDERS[time] }, self.limits)
-        {
+        let solve =
+            |class| self.partial.solve(CycleBound { class, order: ORDERS[time] }, self.limits);
+        // A serial order serves for snapshots, too, and has half as many events.
+        let is_serial = snapshots && !finding.stats.keys().any(|name| name.starts_with("G2-item"));
+        let serial = is_serial.then(|| solve(CycleClass::G2Item));
+        let serial = serial.filter(|found| matches!(found, Ok(Solution::Avoidable(_))));
+        let graph = match serial.unwrap_or_else(|| solve(class)) {
             Ok(Solution::Avoidable(graph)) => graph,
             Ok(Solution::Unavoidable(_)) => return Err(weaker()),
             Err(why) => return Err(why.into()),
@@ -134,14 +169,7 @@ impl Prover<'_, '_> {
         let mut reason = None;
         for anomaly in &finding.anomalies {
             check_time(&self.limits.stop)?;
-            let bound = CycleBound::all().find(|bound| anomaly.name == bound.name());
-            let view = VIEWS.into_iter().find(|view| anomaly.name == view.anomaly);
-            let proof = match (bound, view) {
-                (Some(bound), _) => self.cycles(bound, anomaly).and_then(|c| self.proof(&c)),
-                (_, Some(view)) => self.violation(view).and_then(|cases| self.proof(&cases)),
-                _ => Ok(self.anomaly(anomaly)),
-            };
-            let checked = proof.and_then(|proof| {
+            let checked = self.unverified(anomaly).and_then(|proof| {
                 let checked = verify(self.subject, self.history, &proof);
                 checked.map(|_| proof).map_err(|why| why.to_string())
             });
@@ -153,6 +181,25 @@ impl Prover<'_, '_> {
         check_time(&self.limits.stop)?;
         let (name, why) = reason.ok_or("the history has no anomaly")?;
         Err(format!("there is no proof of {name} yet: {why}"))
+    }
+
+    fn unverified(&self, anomaly: &Anomaly) -> Result<TxnProof, String> {
+        let bound = CycleBound::all().find(|bound| anomaly.name == bound.name());
+        let view = VIEWS.into_iter().find(|view| anomaly.name == view.anomaly);
+        match (bound, view) {
+            (Some(bound), _) => self.proof(&self.cycles(bound, anomaly)?),
+            (_, Some(view)) => self.proof(&self.violation(view)?),
+            _ => Ok(self.anomaly(anomaly)),
+        }
+    }
+
+    /// A proof of an anomaly that is one case of several. Only cycles can be combined.
+    fn case(&self, anomaly: &Anomaly) -> Result<TxnProof, String> {
+        if anomaly.name != "lost-update" {
+            return self.unverified(anomaly);
+        }
+        let bound = CycleBound { class: CycleClass::GSingle, order: OrderKind::Data };
+        self.proof(&self.cycles(bound, anomaly)?)
     }
 
     fn anomaly(&self, anomaly: &Anomaly) -> TxnProof {
@@ -224,6 +271,13 @@ impl Prover<'_, '_> {
         }
         // The key on which the next one certainly depends on this one.
         let mut all = self.txns.mops(step.from).iter().map(|mop| on(Some(mop.key())));
-        all.find(|found| facts.is_certain(found, id(to))).unwrap_or_else(|| on(None))
+        all.find(|found| facts.is_certain(found, id(to))).unwrap_or_else(|| {
+            // A read of a value that has other writers, too.
+            let is_read = |mop: &&Mop| {
+                let read = |value| Mop::Read { key: mop.key(), value };
+                mop.written().is_some_and(|value| self.txns.mops(to).contains(&read(value)))
+            };
+            on(self.txns.mops(step.from).iter().find(is_read).map(|mop| mop.key()))
+        })
     }
 }

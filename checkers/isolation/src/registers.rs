@@ -47,8 +47,6 @@ pub(crate) struct RegisterVersions<'t, 'h> {
     reads: IndexRows<TxnId, ExternalRead>,
     /// Anomalies that need no order of versions.
     pub(crate) local_anomalies: Vec<LocalAnomaly>,
-    /// A value that was read of a key, and the two transactions that wrote it.
-    pub(crate) ambiguous: Option<(KeyId, ValueId, [TxnId; 2])>,
 }
 
 /// A version of a register.
@@ -86,10 +84,10 @@ enum Writer {
     Failed(TxnId),
     /// One transaction, and whether it was its last value.
     One(TxnId, bool),
-    Several(TxnId, TxnId),
 }
 
 impl<'t, 'h> RegisterVersions<'t, 'h> {
+    /// For transactions of which no two that did not fail write the same value.
     pub(crate) fn new(txns: &'t Txns<'h>) -> RegisterVersions<'t, 'h> {
         let mut registers = RegisterVersions {
             txns,
@@ -97,11 +95,10 @@ impl<'t, 'h> RegisterVersions<'t, 'h> {
             versions: IndexVec::new(),
             reads: IndexRows::default(),
             local_anomalies: Vec::new(),
-            ambiguous: None,
         };
         let writers = writers(txns);
         let values = registers.read(&writers);
-        registers.install(&writers, &values);
+        registers.install(&values);
         registers.lost_updates();
         registers
     }
@@ -190,26 +187,20 @@ impl<'t, 'h> RegisterVersions<'t, 'h> {
                 (LocalAnomalyKind::IntermediateValue, Some(from))
             }
             Writer::Failed(writer) => (LocalAnomalyKind::AbortedRead, Some(writer)),
+            Writer::Unknown if self.txns.is_anonymous(value) => return None,
             Writer::Unknown => (LocalAnomalyKind::InventedValue, None),
-            Writer::Several(one, two) => {
-                self.ambiguous.get_or_insert((key, value, [one, two]));
-                return None;
-            }
         };
         self.local_anomalies.push(LocalAnomaly { kind, txn, other, key, value });
         other.filter(|_| kind == LocalAnomalyKind::IntermediateValue)
     }
 
     /// Numbers the versions, and adds them to `reads`, which have these values.
-    fn install(&mut self, writers: &IndexVec<ValueId, Writer>, values: &[ValueId]) {
+    fn install(&mut self, values: &[ValueId]) {
         let mut versions: IndexVec<ValueId, _> =
             index_vec![OptionIdx::NONE; self.txns.value_count()];
         each_write(self.txns, |writer, key, value, last| {
             if last && self.committed[writer] {
-                let version = self.versions.push(Version { key, value, writer });
-                if matches!(writers[value], Writer::One(..)) {
-                    versions[value] = version.into();
-                }
+                versions[value] = self.versions.push(Version { key, value, writer }).into();
             }
         });
         for (read, value) in self.reads.items_mut().iter_mut().zip(values) {
@@ -307,6 +298,7 @@ impl<'t, 'h> RegisterVersions<'t, 'h> {
     ) -> (PartialGraph, Vec<LocalAnomaly>) {
         let txns = self.txns;
         let mut partial = PartialGraph::new(txns.spans(), txns.key_count());
+        partial.follows_real_time = true;
         for (version, guess) in self.versions.iter().zip(guess) {
             partial.add_version(version.key, version.writer, *guess);
         }
@@ -373,10 +365,8 @@ fn writers(txns: &Txns<'_>) -> IndexVec<ValueId, Writer> {
                 Writer::Unknown => Writer::Failed(txn),
                 known => known,
             },
+            Writer::One(_, was_last) => Writer::One(txn, last || was_last),
             Writer::Unknown | Writer::Failed(_) => Writer::One(txn, last),
-            Writer::One(other, was_last) if other == txn => Writer::One(txn, last || was_last),
-            Writer::One(other, _) => Writer::Several(other, txn),
-            several @ Writer::Several(..) => several,
         };
     });
     writers

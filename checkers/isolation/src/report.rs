@@ -24,13 +24,40 @@ pub(crate) struct AnomalyCollector<'r> {
     /// Anomalies that may or may not exist, and why that is not known.
     undecided: Vec<(&'static str, String)>,
     stats: BTreeMap<Name, u64>,
+    /// Whether only the first violation is of interest.
+    needs_one: bool,
 }
 
 impl<'r> AnomalyCollector<'r> {
     pub(crate) fn new(requirement: &'r Requirement) -> AnomalyCollector<'r> {
         let (shown, undecided) = (Vec::new(), Vec::new());
         let (found, stats) = (BTreeMap::new(), BTreeMap::new());
-        AnomalyCollector { requirement, shown, examples: Vec::new(), found, undecided, stats }
+        let (examples, needs_one) = (Vec::new(), false);
+        AnomalyCollector { requirement, shown, examples, found, undecided, stats, needs_one }
+    }
+
+    /// A collector for a check that may end at the first violation.
+    pub(crate) fn until_violated(requirement: &'r Requirement) -> AnomalyCollector<'r> {
+        AnomalyCollector { needs_one: true, ..AnomalyCollector::new(requirement) }
+    }
+
+    /// Whether the check may end when it has found this anomaly.
+    pub(crate) fn ends_with(&self, name: &str) -> bool {
+        self.needs_one && self.requirement.prohibits(name)
+    }
+
+    /// The first anomaly that violates the requirement.
+    pub(crate) fn take_violation(&mut self) -> Option<(&'static str, Anomaly)> {
+        let anomaly = self.shown.drain(..).next()?;
+        Some((self.names().find(|name| anomaly.name == reported(name))?, anomaly))
+    }
+
+    /// Leaves undecided what another check of the same history did.
+    pub(crate) fn undecided_as(&mut self, other: AnomalyCollector<'_>) {
+        let left_out = self.requirement.left_out(other.found.keys().copied());
+        self.undecided = other.undecided;
+        self.undecided
+            .extend(left_out.map(|(named, found)| (named, format!("there may be a {found}"))));
     }
 
     /// Adds an anomaly. `make` is called only if it is shown.

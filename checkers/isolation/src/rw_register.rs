@@ -21,11 +21,10 @@ use crate::partial::{PartialGraph, Solution, search_order};
 use crate::registers::{RegisterEvidence, RegisterVersions};
 use crate::report::AnomalyCollector;
 use crate::txns::{Mop, ObjectType, Txns};
-use crate::views;
+use crate::{repeats, views};
 
 /// Decides which isolation levels allow a history of transactions that read and write registers:
-/// `txn [[w key value] [r key nil] …]`. No value that is read was
-/// written to its register twice.
+/// `txn [[w key value] [r key nil] …]`.
 pub type RwRegister = Isolation<RegisterObjects>;
 
 /// Registers that are read and written.
@@ -79,7 +78,7 @@ impl Transactional for RegisterObjects {
         },
         fit,
         analyze,
-        proofs: Some(ObjectType::Registers),
+        proofs: Some((ObjectType::Registers, analyze_distinct)),
     };
 }
 
@@ -91,18 +90,32 @@ fn analyze(
     report: &mut AnomalyCollector<'_>,
 ) -> Result<LevelStatuses, CheckError> {
     let txns = Txns::with_initial(history, ObjectType::Registers, initial)?;
-    let registers = RegisterVersions::new(&txns);
+    let analysis = |txns: &Txns<'_>, report: &mut AnomalyCollector<'_>| {
+        analyze_distinct(txns, assumptions, initial, limits, report)
+    };
+    repeats::analyze(&txns, &analysis, limits, report)
+}
+
+/// Checks transactions in which each value has at most one writer.
+fn analyze_distinct(
+    txns: &Txns<'_>,
+    assumptions: Assumptions,
+    initial: &InitialValues,
+    limits: &Limits,
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let registers = RegisterVersions::new(txns);
     let (partial, contradictions) = registers.partial_graph(assumptions);
     let evidence = RegisterEvidence::new(&registers, assumptions);
     for local in &registers.local_anomalies {
-        report.local_anomaly(&txns, local)?;
+        report.local_anomaly(txns, local)?;
     }
     if initial.is_nil() {
-        report.add_hint("invented-value", || hint(&txns, &registers));
+        report.add_hint("invented-value", || hint(txns, &registers));
     }
     for local in &contradictions {
         report.anomaly(local.name(), || {
-            let mut anomaly = local.explain(&txns);
+            let mut anomaly = local.explain(txns);
             for reason in evidence.contradiction(local.key) {
                 add_ops(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
                 anomaly.explain.push(reason.text);
@@ -110,23 +123,14 @@ fn analyze(
             anomaly
         });
     }
-    if let Some((key, value, [one, two])) = registers.ambiguous {
-        return Err(CheckError::Input(format!(
-            "value {} was written twice to key {} (by {} and {}), so reads do not show which of the \
-             two they saw",
-            txns.value(value),
-            txns.key(key),
-            txns.name(one),
-            txns.name(two)
-        )));
-    }
     let reads_from = || registers.reads_from(assumptions);
     let views = views::required(report.requirement(), &reads_from, &limits.stop);
     let greatest =
         |level: &str| CycleBound::all().filter(|b| level_prohibits(level, b.name())).last();
     let required = report.requirement().levels().filter_map(greatest);
     let wanted: Vec<CycleBound> = required.chain(search_order()).collect();
-    let classification = partial.classify(&wanted, limits)?;
+    let classification =
+        partial.classify_until(&wanted, &|bound| report.ends_with(bound.name()), limits)?;
     report.stat("transactions", txns.len());
     let mut nodes = classification.graph.nodes();
     // The order of writes that no transaction read is only a guess.

@@ -67,7 +67,7 @@ pub(super) fn status(levels: &IsolationLevels, name: &str) -> LevelStatus {
 
 /// Events with the same timestamp are concurrent even if one process caused both. In this history the
 /// order of a process is part of real-time order.
-fn untied(history: &History) -> History {
+pub(super) fn untied(history: &History) -> History {
     let events = events_of(history).into_iter().map(|(_, event)| event);
     History::from_events((0..).map(Time).zip(events)).unwrap()
 }
@@ -86,11 +86,12 @@ fn levels_are_those_of_brute_force() {
         let shape = shape(&mut rng);
         let history = untied(&random(&mut rng, shape, kind));
         let (finding, levels) = survey(&history, Some(kind.lists));
-        if kind.lists {
+        // The templates take for granted that an element has one writer.
+        if kind.lists && !finding.stats.contains_key("ambiguous-reads") {
             truth::hold(truth::LISTS, &history, &finding);
         }
         let Some(levels) = &levels else {
-            assert!(finding.verdict == Verdict::Unknown || kind.repeats, "{}", show(&history));
+            assert_eq!(finding.verdict, Verdict::Unknown, "{}", show(&history));
             continue;
         };
         let small = SmallHistory::new(&history);
@@ -146,7 +147,7 @@ pub(super) fn script(txns: &[(&str, &str)]) -> History {
 }
 
 #[test]
-fn a_value_may_be_written_again_if_no_transaction_reads_it() {
+fn a_value_may_be_written_again() {
     for (lists, write, seen) in [(true, "append", "[1]"), (false, "w", "1")] {
         let again = format!("[[:{write} :z 1]]");
         let history = |last: &str| {
@@ -156,8 +157,7 @@ fn a_value_may_be_written_again_if_no_transaction_reads_it() {
         let (finding, _) = check(&history("[[:r :y nil]]"), lists);
         assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
         let (finding, _) = check(&history(&format!("[[:r :z {seen}]]")), lists);
-        assert_eq!(finding.verdict, Verdict::Unknown);
-        assert!(finding.reason.contains("do not show which of the two"), "{}", finding.reason);
+        assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
     }
 }
 
@@ -200,7 +200,7 @@ fn levels_without_a_search_say_so() {
 fn what_is_proved_remains_when_the_time_is_up() {
     let history = script(&FORK);
     let (txns, limits) = (Txns::new(&history, ObjectType::Lists).unwrap(), Limits::default());
-    let lists = AppendOrder::new(&txns).unwrap();
+    let lists = AppendOrder::new(&txns);
     limits.stop.trip();
     for (required, verdict) in
         [("read-committed", Verdict::Valid), ("parallel-snapshot-isolation", Verdict::Unknown)]

@@ -7,7 +7,9 @@
 //! Keys and values are dense ids. Values are numbered for all keys together, so that a [`ValueId`]
 //! identifies a value *of its key*: tables can be indexed by it.
 
+mod ambiguity;
 mod builder;
+mod selection;
 #[cfg(test)]
 mod tests;
 mod value_table;
@@ -20,12 +22,15 @@ use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::history::MicroOps;
 use danso_vocab::{History, Op, Process, Status, Value};
 use index_vec::IndexVec;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::ids::{Indices, KeyId, Rank, Span, TxnId, TxnName, ValueId, indices};
 use crate::index_rows::IndexRows;
 use crate::initial::InitialValues;
 use builder::TxnsBuilder;
+
+pub(crate) use ambiguity::{Ambiguity, Write};
+pub(crate) use selection::Writers;
 
 /// What transactions read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,9 +112,36 @@ pub(crate) struct Txns<'h> {
     /// A transaction that may have written anything.
     unrecorded: Option<Op<'h>>,
     initial: InitialValues,
+    /// The number of each key in the history.
+    keys: IndexVec<KeyId, u32>,
+    /// Whether a value is written twice by transactions that did not fail, or is in `rewritten`.
+    has_repeats: bool,
+    /// The initial values that such transactions write again.
+    rewritten: FxHashMap<KeyId, ValueId>,
+    /// See [`selection`].
+    anonymous: FxHashSet<ValueId>,
 }
 
 impl<'h> Txns<'h> {
+    fn empty(history: &'h History, objects: ObjectType, initial: InitialValues) -> Txns<'h> {
+        Txns {
+            history,
+            objects,
+            rows: IndexVec::new(),
+            mops: IndexRows::default(),
+            values: IndexVec::new(),
+            unwritten: FxHashMap::default(),
+            longest: IndexRows::default(),
+            divergent: Vec::new(),
+            unrecorded: None,
+            initial,
+            keys: IndexVec::new(),
+            has_repeats: false,
+            rewritten: FxHashMap::default(),
+            anonymous: FxHashSet::default(),
+        }
+    }
+
     /// Reads the transactions of a history. Other operations are left out.
     ///
     /// # Errors
@@ -121,7 +153,7 @@ impl<'h> Txns<'h> {
     /// Reads the transactions of a history whose registers begin with these values.
     ///
     /// # Errors
-    /// Also if it is not clear whether a read shows the initial value or a write of the same value.
+    /// As [`Txns::new`].
     pub(crate) fn with_initial(
         history: &'h History,
         objects: ObjectType,
@@ -129,7 +161,17 @@ impl<'h> Txns<'h> {
     ) -> Result<Txns<'h>, CheckError> {
         let mut builder = TxnsBuilder::new(history, objects, initial.clone());
         history.ops().try_for_each(|op| builder.add(op))?;
-        builder.finish()
+        Ok(builder.finish())
+    }
+
+    /// Whether a value was written, but it is left open by which transaction.
+    pub(crate) fn is_anonymous(&self, value: ValueId) -> bool {
+        self.anonymous.contains(&value)
+    }
+
+    /// The write at this position of a transaction. Those of one value to a register count as one.
+    fn write(&self, txn: TxnId, at: usize) -> Write {
+        (txn, if self.objects == ObjectType::Lists { at } else { 0 })
     }
 
     /// A transaction that may have taken effect although the history does not say what it wrote.
@@ -184,7 +226,7 @@ impl<'h> Txns<'h> {
     }
 
     pub(crate) fn key_count(&self) -> usize {
-        self.history.txn_keys()
+        self.keys.len()
     }
 
     pub(crate) fn keys(&self) -> Indices<KeyId> {
@@ -254,7 +296,7 @@ impl<'h> Txns<'h> {
     }
 
     pub(crate) fn key(&self, key: KeyId) -> Cow<'h, Value> {
-        self.history.value(self.history.txn_key(key.raw()))
+        self.history.value(self.history.txn_key(self.keys[key]))
     }
 
     /// A transaction that writes a value: one that did not fail, if possible.

@@ -28,19 +28,23 @@
 //! observed are dropped, those whose effect some operation must have observed get a deadline, and
 //! the search begins without counting them. Where no value is written twice it is close to linear.
 //! Where it runs out of memory, or takes long and a thread is free, a breadth-first engine takes
-//! over or joins (`search/portfolio.rs`).
+//! over or joins (`search/portfolio.rs`). On other objects than registers, a beam search looks for a
+//! likely order as soon as the first guesses fail (`search/guided.rs`).
 //!
 //! **Trust.** A linearization is replayed against the model and real time before the history is
 //! called valid. A refutation is repeated, within bounds, by a search without any reasoning about
 //! values; and the plain search refutes the few operations of the counterexample once more. If
 //! these disagree, the answer is `unknown`, with that reason.
 
+mod advice;
+mod beam;
 mod certify;
 mod impossible;
 #[doc(hidden)]
 pub mod live;
 mod object;
 mod object_checker;
+mod overwritten;
 pub mod polynomial;
 mod search;
 mod standalone;
@@ -64,6 +68,8 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, LiveChecker, Model
 pub use crate::verify::RemovalRules;
 use object::erased::{BoxedModel, ErasedModel};
 use object_checker::{ObjectChecker, ObjectResult, ObjectVerdict};
+#[doc(hidden)]
+pub use overwritten::{CellAccess, Cells};
 use polynomial::Polynomial;
 use search::reduce::Reductions;
 use violation::Violation;
@@ -198,6 +204,7 @@ pub struct Linearizable<M> {
 struct Decider {
     model: Box<ErasedModel>,
     procedures: Vec<Box<dyn Polynomial>>,
+    cells: Option<Box<dyn Cells>>,
     algorithm: Algorithm,
     reductions: Reductions,
     /// Whether `impossible.rs` and `unwritten.rs` run before the search. Tests of the search turn them
@@ -211,11 +218,23 @@ impl<M: Model + 'static> Linearizable<M> {
         let decider = Decider {
             model: Box::new(BoxedModel(model)),
             procedures: Vec::new(),
+            cells: None,
             algorithm: Algorithm::Auto,
             reductions: Reductions::ALL,
             linear_passes: true,
         };
         Linearizable { decider, model: PhantomData }
+    }
+
+    /// Creates a checker that finds stale reads of cells even where the search is too slow.
+    #[doc(hidden)]
+    pub fn of_cells(model: M) -> Self
+    where
+        M: Cells + Clone,
+    {
+        let mut checker = Linearizable::new(model.clone());
+        checker.decider.cells = Some(Box::new(model));
+        checker
     }
 
     /// Adds a procedure that runs before the search, after the procedures added earlier.
@@ -253,6 +272,7 @@ impl Decider {
         ObjectChecker {
             model: &*self.model,
             procedures: &self.procedures,
+            cells: self.cells.as_deref(),
             algorithm: self.algorithm,
             witness,
             reductions: self.reductions,

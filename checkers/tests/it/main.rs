@@ -6,6 +6,7 @@
 mod accounts;
 mod accounts_by_hand;
 mod etcd;
+mod hard;
 mod jepsen;
 mod knossos;
 mod levels;

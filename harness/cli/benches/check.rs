@@ -13,6 +13,7 @@ mod lists;
 mod registers;
 mod shapes;
 
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -49,8 +50,11 @@ fn main() {
     isolation(&table);
     weak_levels(&table);
     models(&table);
+    published(&table);
+    pairs(&table, 1);
     whole(&table, 1, Duration::from_millis(350), 300);
     if full {
+        pairs(&table, 10);
         whole(&table, 10, Duration::from_secs(5), 1000);
     }
 }
@@ -116,8 +120,8 @@ fn recorded(table: &Table) {
     table.time("  the worst of them", worst.unwrap(), Duration::from_millis(1), "");
 }
 
-/// Histories that Porcupine decides as well, with its time on a similar machine and how many times
-/// faster danso is to be. To measure it again, add `github.com/anishathalye/porcupine` to a Go
+/// Histories that Porcupine decides as well, with its time on a similar machine; danso is to be 50
+/// times as fast. To measure it again, add `github.com/anishathalye/porcupine` to a Go
 /// module and pass the events of the same histories to its `CheckEvents` with a model of a
 /// register. `PORCUPINE_MS=323,67,2100,453,5600` then replaces the times of the five rows.
 fn beside_porcupine(table: &Table) {
@@ -132,16 +136,14 @@ fn beside_porcupine(table: &Table) {
     let wide = Shape { processes: 20, ..shape };
     let keyed = Shape { ops: 1_000_000, keys: 100, processes: 50, ..shape };
     type Make<'a> = &'a dyn Fn() -> History;
-    let cases: [(&str, u64, u32, Make<'_>); 5] = [
-        ("register, unique values, 10 clients, 10 k", 323, 50, &|| {
-            register::register(unique, false)
-        }),
-        ("compare-and-set, 5 values, 10 clients, 10 k", 67, 15, &|| contended::history(shape)),
-        ("compare-and-set, 5 values, 10 clients, 100 k", 2_100, 50, &|| contended::history(long)),
-        ("compare-and-set, 5 values, 20 clients, 10 k", 453, 50, &|| contended::history(wide)),
-        ("compare-and-set, 100 keys, 50 clients, 1 M", 5_600, 20, &|| contended::history(keyed)),
+    let cases: [(&str, u64, Make<'_>); 5] = [
+        ("register, unique values, 10 clients, 10 k", 323, &|| register::register(unique, false)),
+        ("compare-and-set, 5 values, 10 clients, 10 k", 67, &|| contended::history(shape)),
+        ("compare-and-set, 5 values, 10 clients, 100 k", 2_100, &|| contended::history(long)),
+        ("compare-and-set, 5 values, 20 clients, 10 k", 453, &|| contended::history(wide)),
+        ("compare-and-set, 100 keys, 50 clients, 1 M", 5_600, &|| contended::history(keyed)),
     ];
-    for (row, (what, recorded, times, make)) in cases.into_iter().enumerate() {
+    for (row, (what, recorded, make)) in cases.into_iter().enumerate() {
         let name = format!("Porcupine: {what}");
         if !table.wants(&name) {
             continue;
@@ -156,7 +158,7 @@ fn beside_porcupine(table: &Table) {
         let place = if measured.is_some() { "" } else { " on another machine" };
         let faster = peer.as_secs_f64() / spent.as_secs_f64();
         let more = format!("{said}; {faster:.0} times faster than {peer:?}{place}");
-        table.time(&name, spent, peer / times, &more);
+        table.time(&name, spent, peer / 50, &more);
     }
 }
 
@@ -451,27 +453,68 @@ fn whole(table: &Table, millions: usize, wanted: Duration, wanted_mib: u64) {
     let size = Size { ops: millions * 1_000_000, processes: 10, unknown: 0, wrong: false };
     let text = text::of(&register::register(size, false));
     std::fs::write(&file, &text).unwrap();
-    let mut kib = 0;
-    let run = || {
-        let mut danso = Command::new(env!("CARGO_BIN_EXE_danso"));
-        danso.arg("check").arg(&file).args(["--model", "register", "--initial", "0"]);
-        let mut danso = danso.stdout(Stdio::piped()).spawn().unwrap();
-        // What the kernel reports afterwards includes the memory of this process when it forked.
-        while danso.try_wait().unwrap().is_none() {
-            kib = resident(danso.id()).max(kib);
-            std::thread::sleep(Duration::from_millis(2));
-        }
-        danso.wait_with_output().unwrap()
-    };
-    let (spent, output) = best(5, run);
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let mib = kib / 1024;
-    let verdict = said.lines().find(|line| line.starts_with("verdict")).unwrap_or("no verdict");
+    let (spent, mib, verdict) = process(&file, &["--model", "register", "--initial", "0"]);
     let more = format!(
         "{} MB, {mib} MiB resident (wanted: {wanted_mib}), {verdict}",
         text.len() / 1_000_000
     );
     table.time(&name, spent, wanted, &more);
+}
+
+/// The binary on Jepsen's `[key value]` pairs.
+fn pairs(table: &Table, millions: u64) {
+    for (what, format, wanted) in [("JSONL", Format::Jsonl, 450), ("EDN", Format::Edn, 850)] {
+        let name = format!("danso check of {millions} M [key value] pairs in {what}");
+        if table.wants(&name) {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, text::pairs(millions * 1_000_000, format)).unwrap();
+            let (spent, mib, verdict) = process(file.path(), &["--model", "register"]);
+            let wanted = Duration::from_millis(millions * wanted);
+            table.time(&name, spent, wanted, &format!("{mib} MiB resident, {verdict}"));
+        }
+    }
+}
+
+/// The binary on the histories of Cobra and PolySI, with explanation and certificate. It may take half a
+/// second, or ten times as long as reading.
+fn published(table: &Table) {
+    let Some(folder) = danso_testing::histories::external("published") else { return };
+    let rows = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
+    for row in rows.lines().filter(|row| row.starts_with("cobra/") || row.starts_with("polysi/")) {
+        let [file, args, ..] = row.split('\t').collect::<Vec<_>>()[..] else { panic!("{row}") };
+        let name = format!("published: {}", file.trim_end_matches(".jsonl.zst"));
+        if !table.wants(&name) {
+            continue;
+        }
+        let (file, dir) = (folder.join(file), tempfile::tempdir().unwrap());
+        let load = || read(std::fs::File::open(&file).unwrap(), &Options::default()).unwrap();
+        let wanted = Duration::from_millis(500).max(10 * best(3, load).0);
+        let proof = format!("--certificate={}", dir.path().join("proof.json").display());
+        let (spent, mib, verdict) =
+            process(&file, &Vec::from_iter(args.split(' ').chain([&*proof])));
+        table.time(&name, spent, wanted, &format!("{mib} MiB resident, {verdict}"));
+    }
+}
+
+/// The best time of five runs of `danso check`, the resident MiB, and the line with the verdict.
+fn process(file: &Path, args: &[&str]) -> (Duration, u64, String) {
+    let mut kib = 0;
+    let run = || {
+        // A long explanation would fill a pipe.
+        let output = tempfile::NamedTempFile::new().unwrap();
+        let mut danso = Command::new(env!("CARGO_BIN_EXE_danso"));
+        danso.arg("check").arg(file).args(args).stderr(Stdio::null());
+        let mut danso = danso.stdout(output.reopen().unwrap()).spawn().unwrap();
+        // What the kernel reports afterwards includes the memory of this process when it forked.
+        while danso.try_wait().unwrap().is_none() {
+            kib = resident(danso.id()).max(kib);
+            std::thread::sleep(Duration::from_millis(2));
+        }
+        std::fs::read_to_string(output).unwrap()
+    };
+    let (spent, said) = best(5, run);
+    let verdict = said.lines().find(|line| line.starts_with("verdict")).unwrap_or("no verdict");
+    (spent, kib / 1024, verdict.to_owned())
 }
 
 /// The maximum resident size of a process so far, in KiB.

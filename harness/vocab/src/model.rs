@@ -141,6 +141,19 @@ pub trait Model: Send + Sync {
         next.map(|next| *state = next).is_some()
     }
 
+    /// As [`Model::step`], in a state that the history may exclude. The answer only guides the search, so
+    /// a model that reports errors of its steps must not report this one.
+    #[doc(hidden)]
+    fn probe(
+        &self,
+        state: &Self::State,
+        f: &str,
+        arg: &Value,
+        ret: Ret<'_>,
+    ) -> Option<Self::State> {
+        self.step(state, f, arg, ret)
+    }
+
     /// Whether `f(arg)` is an operation of this model. A history with any other is `unknown`.
     fn knows(&self, f: &str, arg: &Value) -> bool {
         self.step(&self.init(), f, arg, Ret::Unknown).is_some()

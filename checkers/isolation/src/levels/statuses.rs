@@ -8,7 +8,7 @@ use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 use super::lattice::{
     IMPLIED, IMPLIED_WITH_SEARCHES, Implications, LEVELS, LevelSpec, contains, level_index,
 };
-use super::{Requirement, prohibiting, reported, severity};
+use super::{Requirement, prohibiting, reported, severity, weakest};
 
 /// Levels that allow a history without the cycles that they prohibit.
 const DECIDED_BY_CYCLES: [&str; 18] = [
@@ -60,7 +60,13 @@ impl LevelStatuses {
 
     /// Rules out all levels that prohibit an anomaly.
     pub(crate) fn rule_out(&mut self, anomaly: &'static str) {
-        let set = prohibiting(anomaly);
+        self.rule_out_each([anomaly].into_iter());
+    }
+
+    /// Rules out the levels that prohibit each of these anomalies, of which the history has one.
+    pub(crate) fn rule_out_each(&mut self, anomalies: impl Iterator<Item = &'static str> + Clone) {
+        let anomaly = weakest(anomalies.clone());
+        let set = anomalies.fold(prohibiting(anomaly), |set, other| set & prohibiting(other));
         for (at, status) in self.levels.iter_mut().enumerate() {
             if contains(set, at) && !matches!(status, LevelStatus::RuledOut { .. }) {
                 *status = LevelStatus::RuledOut { anomaly: reported(anomaly).into() };
@@ -92,6 +98,17 @@ impl LevelStatuses {
                     LEVELS[at].name
                 );
                 *status = LevelStatus::Allowed;
+            }
+        }
+    }
+
+    /// Allows the levels that allow one reading of the history.
+    pub(crate) fn allow_as(&mut self, reading: LevelStatuses) {
+        for LevelSpec { name, .. } in LEVELS {
+            if reading.is_allowed(name) {
+                self.allow(name);
+            } else if reading.is_undecided(name) {
+                self.give_up(name, reading.why_undecided(name));
             }
         }
     }

@@ -170,6 +170,9 @@ impl AppendOrder<'_, '_> {
         again: bool,
     ) -> Option<LocalAnomalyKind> {
         let append = self.appends[list[position]];
+        if append.txn.is_none() && self.txns.is_anonymous(list[position]) {
+            return None;
+        }
         if again {
             return Some(LocalAnomalyKind::DuplicateElement);
         }

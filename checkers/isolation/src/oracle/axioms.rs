@@ -4,17 +4,17 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{OracleLevel, SmallHistory, SmallStep, TimeOrder};
+use super::{OracleLevel, SmallHistory, SmallStep, TimeOrder, readings};
 
 /// Whether some order of commits satisfies the level.
 pub(crate) fn holds(small: &SmallHistory, level: OracleLevel, order: TimeOrder) -> bool {
-    search(small, level, order, false)
+    readings::any(small, |small| search(small, level, order, false))
 }
 
 /// Whether some order of commits satisfies read committed and loses no update: if a transaction reads
 /// a key and then writes it, no other one writes it in between.
 pub(crate) fn keeps_updates(small: &SmallHistory, order: TimeOrder) -> bool {
-    search(small, OracleLevel::ReadCommitted, order, true)
+    readings::any(small, |small| search(small, OracleLevel::ReadCommitted, order, true))
 }
 
 fn search(small: &SmallHistory, level: OracleLevel, order: TimeOrder, cursor: bool) -> bool {

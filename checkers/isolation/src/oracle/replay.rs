@@ -9,13 +9,13 @@ type State = Vec<Vec<u32>>;
 
 /// Whether the transactions can have run one after the other.
 pub(crate) fn serializable(small: &SmallHistory, order: TimeOrder) -> bool {
-    Search::new(small, order, false).finds(0, 0, &mut vec![Vec::new(); small.keys])
+    Search::new(small, order, false).finds(0, 0, &mut vec![small.initial.clone(); small.keys])
 }
 
 /// Whether each transaction can have run on the state at its start, with no commit between its
 /// start and its own commit that writes what it writes.
 pub(crate) fn snapshot(small: &SmallHistory, order: TimeOrder) -> bool {
-    Search::new(small, order, true).finds(0, 0, &mut vec![Vec::new(); small.keys])
+    Search::new(small, order, true).finds(0, 0, &mut vec![small.initial.clone(); small.keys])
 }
 
 struct Search<'a> {

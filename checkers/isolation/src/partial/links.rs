@@ -63,6 +63,8 @@ pub(super) struct AccessIndex {
     pub(super) reads: IndexRows<TxnId, KeyVersion>,
     /// When each transaction is likely to have run.
     pub(super) times: IndexVec<TxnId, u64>,
+    /// Whether these times have little to do with the numbers of the transactions.
+    pub(super) is_reordered: bool,
 }
 
 impl AccessIndex {
@@ -89,7 +91,8 @@ impl AccessIndex {
                 times[version.writer] = *time;
             }
         }
-        AccessIndex { writes, reads: IndexRows::new(count, partial.reads.iter().copied()), times }
+        let reads = IndexRows::new(count, partial.reads.iter().copied());
+        AccessIndex { writes, reads, times, is_reordered: false }
     }
 
     /// A cycle without the steps through versions between the first and the last one of a key, if

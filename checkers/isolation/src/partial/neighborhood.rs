@@ -16,7 +16,7 @@ use super::{AccessIndex, CycleLink, PartialGraph, Solution};
 use crate::classes::CycleBound;
 use crate::cycles::Path;
 use crate::graph::{DependencyGraph, EdgeKinds, renumbering};
-use crate::ids::{KeyId, TxnId, VersionId};
+use crate::ids::{KeyId, TxnId, VersionId, positions};
 
 /// The transactions before and after each one of a conflict that are searched first, and at most.
 /// Tests need parts of small histories.
@@ -38,6 +38,7 @@ pub(super) fn nodes(
     index: &AccessIndex,
     partial: &PartialGraph,
     graph: &DependencyGraph,
+    by_time: &[TxnId],
     walks: &[Path],
     radius: usize,
 ) -> Option<PartTxns> {
@@ -45,9 +46,11 @@ pub(super) fn nodes(
         return None;
     }
     let mut around: IndexVec<TxnId, bool> = index_vec![false; graph.len()];
-    for node in walks.iter().flatten().map(|(node, _)| node.index()) {
-        around.raw[node.saturating_sub(radius)..graph.len().min(node + radius + 1)].fill(true);
+    let position = positions(by_time);
+    for at in walks.iter().flatten().map(|(node, _)| position[*node].index()) {
+        around.raw[at.saturating_sub(radius)..graph.len().min(at + radius + 1)].fill(true);
     }
+    around = position.iter().map(|at| around.raw[at.index()]).collect();
     let mut taken = around.clone();
     for node in graph.nodes().filter(|node| around[*node]) {
         for (next, kind) in graph.successors(node) {
@@ -57,7 +60,7 @@ pub(super) fn nodes(
             taken[partial.versions[version].writer] = true;
         }
     }
-    let nodes: PartTxns = graph.nodes().filter(|node| taken[*node]).collect();
+    let nodes: PartTxns = by_time.iter().copied().filter(|node| taken[*node]).collect();
     (nodes.len() * 4 <= taken.len() * 3).then_some(nodes)
 }
 

@@ -68,7 +68,7 @@ impl VersionOrder {
     }
 
     /// Sorts the versions of each key.
-    pub(super) fn sort_by(&mut self, position: impl Fn(VersionId) -> Position) {
+    pub(super) fn sort_by<K: Ord>(&mut self, position: impl Fn(VersionId) -> K) {
         for key in self.versions.indices() {
             self.versions[key].sort_by_key(|version| position(*version));
         }

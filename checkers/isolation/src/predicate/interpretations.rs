@@ -26,8 +26,9 @@ use crate::partial::{PartialGraph, search_order};
 const BUDGET: u64 = 1 << 20;
 
 /// Why a level is undecided if not all interpretations were tried.
-pub(super) const TOO_MANY_INTERPRETATIONS: LimitExceeded =
-    LimitExceeded::TooLarge("too many versions of rows explain what the searches did not find");
+pub(super) const TOO_MANY_INTERPRETATIONS: LimitExceeded = LimitExceeded::TooLarge(
+    "too many versions of rows explain what the searches did not find; use fewer writes for each row",
+);
 
 /// Why every explanation violates a level: the cycles of each one, with what its reads see; or those
 /// of the reads that only one version explains.

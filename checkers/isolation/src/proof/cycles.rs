@@ -40,7 +40,7 @@ impl<'h> HistoryFacts<'h> {
     }
 
     /// The pairs of versions whose order a cycle needs and no read shows.
-    fn needs(&self, cycle: &[Dependency]) -> Result<Vec<WriteOrder>, Rejected> {
+    pub(super) fn needs(&self, cycle: &[Dependency]) -> Result<Vec<WriteOrder>, Rejected> {
         ensure(cycle.len() > 1, || "a cycle needs two transactions".to_owned())?;
         let mut pairs = Vec::new();
         for (step, next) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
@@ -76,7 +76,7 @@ impl<'h> HistoryFacts<'h> {
             DependencyKind::RealTime => certain(from.res_rank() < to.inv_rank()),
             DependencyKind::Wr => {
                 let key = key()?;
-                let is_source = |value: &u32| self.writer(key, *value) == Some(Row::from(from));
+                let is_source = |value: &u32| self.origin(to, key, *value) == Some(Row::from(from));
                 certain(
                     self.on(to, key).iter().filter_map(KeyAccess::seen).flatten().any(is_source),
                 )
@@ -121,10 +121,10 @@ impl<'h> HistoryFacts<'h> {
             return None;
         }
         let Some(version) = by.version else {
-            return reads.any(<[u32]>::is_empty).then(Vec::new);
+            return reads.any(|seen| self.sees_initial(from, key, seen)).then(Vec::new);
         };
         let writer = self.history.op(version)?;
-        let is_source = |value: &u32| self.writer(key, *value) == Some(Row::from(writer));
+        let is_source = |value: &u32| self.origin(from, key, *value) == Some(Row::from(writer));
         let reads = reads.flatten().any(is_source);
         (reads && writer.row() != to.row()).then(|| self.pair(key, writer, to))
     }

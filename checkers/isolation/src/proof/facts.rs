@@ -59,6 +59,10 @@ pub(crate) struct HistoryFacts<'h> {
     values: FxHashMap<(KeyId, u32), ValueFacts>,
     /// The longest list that was read of each key, and up to where no read contradicts it.
     longest: IndexVec<KeyId, (&'h [u32], usize)>,
+    /// The initial values that are written again. They count as values with several writers.
+    rewritten: FxHashSet<(KeyId, u32)>,
+    /// For a reader and such a value, the writer that is assumed; none for the initial value.
+    pub(super) chosen: FxHashMap<(Row, KeyId, u32), Option<Row>>,
 }
 
 /// A value that no transaction writes.
@@ -74,8 +78,17 @@ impl<'h> HistoryFacts<'h> {
         let ProofSubject { objects, assumptions, .. } = subject;
         let initial = subject.initial.clone();
         let longest = index_vec![(&[][..], usize::MAX); history.txn_keys()];
-        let values = FxHashMap::default();
-        let mut facts = HistoryFacts { history, assumptions, objects, initial, values, longest };
+        let (values, rewritten, chosen) = Default::default();
+        let mut facts = HistoryFacts {
+            history,
+            assumptions,
+            objects,
+            initial,
+            values,
+            longest,
+            rewritten,
+            chosen,
+        };
         ensure(history.unrecorded().next().is_none(), || "some writes are unknown".to_owned())?;
         for op in history.ops() {
             if facts.is_txn(op) {
@@ -91,9 +104,12 @@ impl<'h> HistoryFacts<'h> {
                 known.position = known.position.or(Some(position));
             }
         }
-        ensure(!facts.repeats_initial(), || {
-            "an initial value is written again and read".to_owned()
-        })?;
+        let written = facts.values.iter().filter(|(_, known)| known.writer.is_some());
+        let again = written.map(|(value, _)| *value).filter(|it| facts.is_initial_id(it.0, it.1));
+        facts.rewritten = again.collect();
+        for value in &facts.rewritten {
+            facts.values.entry(*value).or_default().several = true;
+        }
         Ok(facts)
     }
 
@@ -102,16 +118,9 @@ impl<'h> HistoryFacts<'h> {
         value == self.initial.get(&self.history.value(self.history.txn_key(key.raw())))
     }
 
-    /// Whether a read of the initial value of a register can also show a write of the same value.
-    fn repeats_initial(&self) -> bool {
-        let written = self.values.iter().filter(|(_, known)| known.writer.is_some());
-        let again = written.filter(|((key, id), _)| {
-            !self.has_lists() && self.is_initial(*key, &self.history.value(*id))
-        });
-        let keys: FxHashSet<KeyId> = again.map(|((key, _), _)| *key).collect();
-        let mut steps = self.history.ops().flat_map(|op| self.steps(op));
-        !keys.is_empty()
-            && steps.any(|(key, step)| step == KeyAccess::Value(None) && keys.contains(&key))
+    /// The same for the id of a value.
+    pub(crate) fn is_initial_id(&self, key: KeyId, id: u32) -> bool {
+        !self.has_lists() && id != UNWRITTEN && self.is_initial(key, &self.history.value(id))
     }
 
     /// Whether the objects are lists. Otherwise they are registers.
@@ -197,8 +206,7 @@ impl<'h> HistoryFacts<'h> {
                 (self.history.value_id(&value).unwrap_or(UNWRITTEN), self.is_initial(key, &value))
             };
             let read = |(id, is_initial): (u32, bool)| {
-                let is_initial = is_initial
-                    && (self.initial.is_nil() || !steps.contains(&(key, KeyAccess::Write(id))));
+                let is_initial = is_initial && !self.rewritten.contains(&(key, id));
                 KeyAccess::Value((!is_initial).then_some(id))
             };
             let step = match kind {
@@ -226,14 +234,14 @@ impl<'h> HistoryFacts<'h> {
         self.steps(op).into_iter().filter(|(k, _)| *k == key).map(|(_, step)| step).collect()
     }
 
-    /// What it writes to one key, as far as it alone writes that.
+    /// What it writes to one key; to a list, as far as it alone writes that.
     pub(crate) fn writes(&self, op: Op<'h>, key: KeyId) -> Vec<u32> {
         let row = Some(Row::from(op));
         let steps = self.on(op, key).into_iter().filter_map(|step| match step {
             KeyAccess::Write(value) => Some(value),
             _ => None,
         });
-        steps.filter(|value| self.writer(key, *value) == row).collect()
+        steps.filter(|value| !self.has_lists() || self.writer(key, *value) == row).collect()
     }
 
     /// The number of a key that a transaction uses.
@@ -258,6 +266,21 @@ impl<'h> HistoryFacts<'h> {
     pub(crate) fn writer(&self, key: KeyId, value: u32) -> Option<Row> {
         let known = self.known(key, value);
         known.writer.filter(|_| !known.several)
+    }
+
+    /// Whether a read of a value does not show its writer.
+    pub(crate) fn is_repeated(&self, key: KeyId, value: u32) -> bool {
+        self.known(key, value).several
+    }
+
+    /// The transaction from which `reader` has a value, if that is known or assumed.
+    pub(crate) fn origin(&self, reader: Op<'h>, key: KeyId, value: u32) -> Option<Row> {
+        self.writer(key, value).or_else(|| *self.chosen.get(&(reader.into(), key, value))?)
+    }
+
+    /// Whether it is known or assumed that `reader` saw the initial value of a register.
+    pub(crate) fn sees_initial(&self, reader: Op<'h>, key: KeyId, seen: &[u32]) -> bool {
+        seen.iter().all(|value| self.chosen.get(&(reader.into(), key, *value)) == Some(&None))
     }
 
     /// Whether only failed transactions write a value.
@@ -285,6 +308,8 @@ impl<'h> HistoryFacts<'h> {
             }
             _ => false,
         };
-        op.is_ok() || self.steps(op).iter().any(read)
+        op.is_ok()
+            || self.steps(op).iter().any(read)
+            || self.chosen.values().any(|row| *row == Some(op.into()))
     }
 }

@@ -1,6 +1,6 @@
 //! The definitions of anomalies that one or two transactions show on one key.
 
-use danso_vocab::{Op, Value};
+use danso_vocab::{Op, Status, Value};
 
 use super::facts::{HistoryFacts, KeyAccess};
 use crate::ids::KeyId;
@@ -13,23 +13,43 @@ pub(super) fn shows<'h>(facts: &HistoryFacts<'h>, name: &str, key: &Value, ops: 
     let reads = || steps.iter().filter_map(KeyAccess::seen);
     let mut values = reads().flatten().copied();
     let other = ops.get(1).copied().filter(|other| other.row() != op.row());
+    // Whether no other transaction can have installed a value that has several writers.
+    let has_no_other = |value: &u32| {
+        !facts.is_repeated(key, *value)
+            || !facts.has_lists() && facts.possible_writers(op, key, *value).is_empty()
+    };
     match (name, other) {
         ("internal", _) => contradicts_itself(&steps),
         ("missed-own-write", _) => misses_own_write(&steps),
         ("G1a", _) => values.any(|value| facts.is_aborted(key, value)),
         ("invented-value", _) => values.any(|value| facts.is_invented(key, value)),
         ("duplicate-element", _) => {
-            reads().any(|list| (1..list.len()).any(|at| list[..at].contains(&list[at])))
+            let appends = |value: u32| {
+                let happened = facts.history.ops().filter(|op| op.status() != Status::Fail);
+                let steps = happened.flat_map(|op| facts.on(op, key));
+                steps.filter(|step| *step == KeyAccess::Write(value)).count()
+            };
+            let is_excess = |list: &[u32], value: u32| {
+                let count = list.iter().filter(|other| **other == value).count();
+                count > 1 && count > appends(value)
+            };
+            reads().any(|list| list.iter().any(|value| is_excess(list, *value)))
         }
         ("future-read", _) => (0..steps.len()).any(|at| {
             let written = |steps: &[KeyAccess<'_>], value| steps.contains(&KeyAccess::Write(value));
-            let mut seen = steps[at].seen().into_iter().flatten();
+            let mut seen = steps[at]
+                .seen()
+                .into_iter()
+                .flatten()
+                .filter(|value| !facts.is_repeated(key, **value));
             seen.any(|value| written(&steps[at..], *value) && !written(&steps[..at], *value))
         }),
         ("G1b", Some(other)) => {
             let written = facts.writes(other, key);
             let is_early = |value: &u32| written.contains(value) && written.last() != Some(value);
-            reads().filter_map(<[u32]>::last).any(is_early)
+            let own = facts.writes(op, key);
+            let mut lasts = reads().filter_map(<[u32]>::last);
+            lasts.any(|value| is_early(value) && !own.contains(value) && has_no_other(value))
         }
         ("incompatible-order", other) => {
             // One transaction may have made both reads.
@@ -100,7 +120,8 @@ fn is_lost<'h>(facts: &HistoryFacts<'h>, key: KeyId, one: Op<'h>, two: Op<'h>) -
         return false;
     };
     if !facts.has_lists() {
-        return other_seen == Some(seen);
+        return !seen.iter().any(|value| facts.is_repeated(key, *value))
+            && other_seen == Some(seen);
     }
     let lacks = |seen: &[u32], written: &[u32]| written.iter().any(|value| !seen.contains(value));
     // The other one came first, or did not see this one, either.

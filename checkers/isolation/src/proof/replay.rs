@@ -76,7 +76,10 @@ impl<'h> Store<'_, 'h> {
                 KeyAccess::List(seen) => {
                     seen.strip_prefix(before.as_slice()) == Some(mine.as_slice())
                 }
-                KeyAccess::Value(seen) => seen == mine.last().or(before.last()).copied(),
+                KeyAccess::Value(seen) => match mine.last().or(before.last()) {
+                    None => seen.is_none_or(|id| self.facts.is_initial_id(key, id)),
+                    last => seen == last.copied(),
+                },
             };
             ensure(fits, || format!("{} cannot have read that in this order", brief(op)))?;
         }

@@ -52,7 +52,7 @@ impl<'h> HistoryFacts<'h> {
     /// The row of the transaction whose version a step of `reader` shows: that of the last element
     /// which the reader did not write itself.
     fn source(&self, reader: Op<'h>, key: KeyId, step: &KeyAccess<'_>) -> Option<Row> {
-        let mut writers = step.seen()?.iter().rev().map(|value| self.writer(key, *value));
+        let mut writers = step.seen()?.iter().rev().map(|value| self.origin(reader, key, *value));
         writers.find(|row| *row != Some(Row::from(reader)))?
     }
 
@@ -77,9 +77,10 @@ impl<'h> HistoryFacts<'h> {
             KeyAccess::Write(_) => false,
             KeyAccess::List(list) => written.iter().any(|value| !list.contains(value)),
             KeyAccess::Value(None) => version.is_none(),
-            KeyAccess::Value(Some(value)) => {
-                version.is_some() && self.writer(key, value) == version
+            KeyAccess::Value(Some(value)) if version.is_none() => {
+                self.sees_initial(reader, key, &[value])
             }
+            KeyAccess::Value(Some(value)) => self.origin(reader, key, value) == version,
         };
         Some(self.steps(reader)[position + 1..].iter().any(|(of, step)| *of == key && misses(step)))
     }

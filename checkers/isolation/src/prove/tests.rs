@@ -22,8 +22,9 @@ fn verify(checker: &dyn Checker, history: &History, proof: &TxnProof) -> Result<
 #[test]
 fn proofs_say_what_brute_force_says() {
     let (mut rng, mut seen, mut changes) = (Rng::new(5), [[0; 3]; 2], [0; 2]);
-    for _ in 0..cases(6_000) {
+    for _ in 0..cases(8_000) {
         let (shape, kind) = (shape(&mut rng), StoreConfig::random(&mut rng));
+        let kind = StoreConfig { repeats: rng.chance(1, 4), ..kind };
         // Events with the same timestamp would be concurrent even within a process.
         let events = events_of(&random(&mut rng, shape, kind));
         let history =
@@ -42,8 +43,8 @@ fn proofs_say_what_brute_force_says() {
             Err(why) => {
                 assert!(!why.contains("does not hold"), "{}", show());
                 let verdict = checker.check(&history, &Limits::default()).verdict;
-                let is_proved =
-                    verdict == Verdict::Invalid || is_strong && verdict == Verdict::Valid;
+                let is_proved = verdict == Verdict::Invalid && !kind.repeats
+                    || is_strong && verdict == Verdict::Valid;
                 assert!(!is_proved, "{}", show());
                 seen[usize::from(truth)][2] += 1;
                 continue;

@@ -75,7 +75,7 @@ pub(super) fn pairs(
 fn by_number(registers: &RegisterVersions<'_, '_>, pairs: &mut Vec<OrderedPair>) -> bool {
     let txns = registers.txns;
     let mut numbers = Vec::<(KeyId, i64, VersionOrInitial)>::new();
-    let mut known = FxHashMap::<(KeyId, ValueId), Option<VersionId>>::default();
+    let mut known = FxHashMap::<ValueId, VersionId>::default();
     for txn in txns.ids() {
         let Some(answered) = txns.op(txn).ret_micro_ops() else { continue };
         for (mop, number) in txns.mops(txn).iter().zip(answered.map(|mop| mop.version)) {
@@ -85,15 +85,11 @@ fn by_number(registers: &RegisterVersions<'_, '_>, pairs: &mut Vec<OrderedPair>)
                 continue;
             };
             if known.is_empty() {
-                // A value that was written more than once may be any of its versions.
-                for (version, v) in registers.versions.iter_enumerated() {
-                    let known = known.entry((v.key, v.value));
-                    known.and_modify(|known| *known = None).or_insert(Some(version));
-                }
+                known.extend(registers.versions.iter_enumerated().map(|(id, v)| (v.value, id)));
             }
             if value == ValueId::INITIAL {
                 numbers.push((key, number, OptionIdx::NONE));
-            } else if let Some(Some(version)) = known.get(&(key, value)) {
+            } else if let Some(version) = known.get(&value) {
                 numbers.push((key, number, (*version).into()));
             }
         }

@@ -65,11 +65,11 @@ fn nil_is_then_a_value_like_any_other() {
 }
 
 #[test]
-fn a_write_of_the_initial_value_matters_only_if_that_value_is_read() {
+fn the_initial_value_may_be_written_again() {
     let (one, stale) = (("ok", "[[:w :x 1]]"), ("ok", "[[:r :x 0]]"));
     let finding = from_zero(&[one, ("ok", "[[:w :x 0]]"), stale]);
-    assert_eq!(finding.verdict, Verdict::Unknown);
-    assert!(finding.reason.contains("also its initial value"), "{}", finding.reason);
+    assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
+    assert_eq!(from_zero(&[("ok", "[[:w :x 0]]"), one, stale]).verdict, Verdict::Invalid);
     assert_eq!(from_zero(&[one, ("fail", "[[:w :x 0]]"), stale]).verdict, Verdict::Invalid);
     let own = ("ok", "[[:r :x 1] [:w :x 0] [:r :x 0]]");
     assert_eq!(from_zero(&[one, own]).verdict, Verdict::Valid);

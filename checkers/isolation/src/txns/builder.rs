@@ -1,7 +1,6 @@
 //! [`TxnsBuilder`]: from the operations of a history to [`Txns`].
 
 use danso_checkers_common::brief::brief;
-use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::CheckError;
 use danso_vocab::history::{MicroOp, MicroOpKind, ReadList};
 use danso_vocab::{History, Op, Status, Value};
@@ -11,7 +10,6 @@ use rustc_hash::FxHashMap;
 use super::value_table::ValueTable;
 use super::{InitialValues, ListRef, Mop, ObjectType, Txns, requested};
 use crate::ids::{KeyId, TxnName, ValueId};
-use crate::index_rows::IndexRows;
 
 /// Whether this is the result of a requested micro-operation.
 fn is_result_of(requested: MicroOp, result: MicroOp) -> bool {
@@ -64,9 +62,8 @@ pub(super) struct TxnsBuilder<'h> {
     table: ValueTable,
     /// The longest list of each key, as ids of the history.
     longest: IndexVec<KeyId, &'h [u32]>,
-    /// By register: the last transaction that writes its initial value again, and one that does so
-    /// and did not fail.
-    rewritten: FxHashMap<KeyId, (Row, Option<Op<'h>>)>,
+    /// Whether a transaction that did not fail writes each value.
+    is_written: IndexVec<ValueId, bool>,
     /// Values of registers that are not in the history on their own, by key.
     unwritten: FxHashMap<(KeyId, Value), ValueId>,
     /// The lists that contradict a longer one, by their number in the history.
@@ -80,22 +77,15 @@ impl<'h> TxnsBuilder<'h> {
         initial: InitialValues,
     ) -> TxnsBuilder<'h> {
         let txns = Txns {
-            history,
-            objects,
             rows: IndexVec::with_capacity(history.len()),
-            mops: IndexRows::default(),
-            values: IndexVec::new(),
-            unwritten: FxHashMap::default(),
-            longest: IndexRows::default(),
-            divergent: Vec::new(),
-            unrecorded: None,
-            initial,
+            keys: (0..history.txn_keys() as u32).collect(),
+            ..Txns::empty(history, objects, initial)
         };
         let longest = longest(history);
         let table = ValueTable::new(history, &longest);
         let (unwritten, divergent) = (FxHashMap::default(), FxHashMap::default());
-        let rewritten = FxHashMap::default();
-        let mut builder = TxnsBuilder { txns, table, longest, rewritten, unwritten, divergent };
+        let is_written = IndexVec::new();
+        let mut builder = TxnsBuilder { txns, table, longest, is_written, unwritten, divergent };
         for key in builder.txns.keys() {
             for element in builder.longest[key] {
                 let id = builder.value(key, *element);
@@ -106,25 +96,8 @@ impl<'h> TxnsBuilder<'h> {
         builder
     }
 
-    /// # Errors
-    /// If a transaction writes the initial value of a register again, and one reads that value.
-    pub(super) fn finish(self) -> Result<Txns<'h>, CheckError> {
-        let mops = if self.rewritten.is_empty() { &[] } else { self.txns.mops.items() };
-        for mop in mops {
-            if let Mop::Read { key, value: ValueId::INITIAL } = *mop
-                && let Some((_, Some(writer))) = self.rewritten.get(&key)
-            {
-                return Err(CheckError::Input(format!(
-                    "{} writes {} to key {}, which is also its initial value, so reads do not show \
-                     which of the two they saw; if the history writes its initial values itself, \
-                     pass --initial nil",
-                    TxnName::from(*writer),
-                    self.txns.value_of(key, ValueId::INITIAL),
-                    self.txns.key(key)
-                )));
-            }
-        }
-        Ok(self.txns)
+    pub(super) fn finish(self) -> Txns<'h> {
+        self.txns
     }
 
     pub(super) fn add(&mut self, op: Op<'h>) -> Result<(), CheckError> {
@@ -167,26 +140,16 @@ impl<'h> TxnsBuilder<'h> {
         let key = KeyId::from_raw(mop.key);
         Ok(match (mop.kind, self.txns.objects) {
             (MicroOpKind::Append(value), ObjectType::Lists) => {
-                Mop::Append { key, value: self.value(key, value) }
+                Mop::Append { key, value: self.written(op, key, value) }
             }
-            (MicroOpKind::Write(value), ObjectType::Registers) if !self.txns.initial.is_nil() => {
-                if self.txns.history.value(value) == self.txns.value_of(key, ValueId::INITIAL) {
-                    let (last, writer) = self.rewritten.entry(key).or_default();
-                    *last = op.into();
-                    *writer = writer.or((op.status() != Status::Fail).then_some(op));
+            (MicroOpKind::Write(id), ObjectType::Registers) => {
+                let value = self.written(op, key, id);
+                if op.status() != Status::Fail && self.is_initial(key, &self.txns.history.value(id))
+                {
+                    self.txns.rewritten.insert(key, value);
+                    self.txns.has_repeats = true;
                 }
-                Mop::Write { key, value: self.value(key, value) }
-            }
-            (MicroOpKind::Write(value), ObjectType::Registers)
-                if op.status() != Status::Fail && self.txns.history.value(value).is_nil() =>
-            {
-                return Err(CheckError::Input(format!(
-                    "{} writes nil, which is also the initial state",
-                    brief(op)
-                )));
-            }
-            (MicroOpKind::Write(value), ObjectType::Registers) => {
-                Mop::Write { key, value: self.value(key, value) }
+                Mop::Write { key, value }
             }
             (MicroOpKind::Append(_), ObjectType::Registers) => {
                 return Err(CheckError::Input(format!(
@@ -206,18 +169,18 @@ impl<'h> TxnsBuilder<'h> {
             }
             (MicroOpKind::ReadNil, ObjectType::Registers) => {
                 let value = self.number(key, Value::Nil);
-                self.read(op, key, value)
+                self.read(key, value)
             }
             (MicroOpKind::Read(value), ObjectType::Registers) => {
                 let value = self.value(key, value);
-                self.read(op, key, value)
+                self.read(key, value)
             }
             (MicroOpKind::ReadList(list), ObjectType::Registers) => {
                 let history = self.txns.history;
                 let elements = history.txn_list(key.raw(), list).iter();
                 let list = elements.map(|id| history.value(*id).into_owned()).collect();
                 let value = self.number(key, Value::List(list));
-                self.read(op, key, value)
+                self.read(key, value)
             }
             (MicroOpKind::ReadNil, ObjectType::Lists) => Mop::ReadList { key, list: ListRef(0) },
             (MicroOpKind::ReadList(list), ObjectType::Lists) => {
@@ -239,11 +202,29 @@ impl<'h> TxnsBuilder<'h> {
         })
     }
 
-    /// A read of a register. It shows the initial value, unless its own transaction wrote the same.
-    fn read(&self, op: Op<'h>, key: KeyId, value: ValueId) -> Mop {
-        let is_initial = !self.txns.initial.is_nil()
-            && self.txns.value(value) == self.txns.value_of(key, ValueId::INITIAL)
-            && self.rewritten.get(&key).is_none_or(|(last, _)| *last != Row::from(op));
+    /// The number of a value that a transaction writes.
+    fn written(&mut self, op: Op<'h>, key: KeyId, id: u32) -> ValueId {
+        let value = self.value(key, id);
+        if op.status() != Status::Fail {
+            if self.is_written.len() <= value {
+                self.is_written.resize(2 * self.txns.values.len(), false);
+            }
+            self.txns.has_repeats |= std::mem::replace(&mut self.is_written[value], true);
+        }
+        value
+    }
+
+    fn is_initial(&self, key: KeyId, value: &Value) -> bool {
+        match self.txns.initial.is_nil() {
+            true => value.is_nil(),
+            false => *value == *self.txns.value_of(key, ValueId::INITIAL),
+        }
+    }
+
+    /// A read of a register.
+    fn read(&self, key: KeyId, value: ValueId) -> Mop {
+        let is_initial =
+            !self.txns.initial.is_nil() && self.is_initial(key, &self.txns.value(value));
         Mop::Read { key, value: if is_initial { ValueId::INITIAL } else { value } }
     }
 

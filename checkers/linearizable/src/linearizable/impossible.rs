@@ -14,7 +14,6 @@ use index_vec::{IndexVec, index_vec};
 
 use super::object::{Access, ClassIdx, Item, Object, OpClass, ValueIdx};
 use super::search::reduce::with_evidence;
-use super::search::timeline::events;
 
 /// The first operation, by response, that no order can explain, if there is one.
 pub(super) fn find(object: &Object<'_>) -> Option<Item> {
@@ -57,7 +56,7 @@ fn sweep(object: &Object<'_>, mut accept: impl FnMut(Item, u64) -> bool) -> Opti
     let accesses: IndexVec<ClassIdx, FlatAccess> =
         object.classes.iter().map(flatten).collect::<Option<_>>()?;
     let mut sweep = Sweep::new(object);
-    for (at, is_end) in events(&items) {
+    for (at, is_end) in object.events(&items) {
         let touch = accesses[items[at].class];
         if !is_end {
             sweep.begin(at, &items[at], touch);

@@ -4,11 +4,13 @@
 //! is linearizable exactly if its restriction to each object is.
 
 pub(super) mod erased;
+pub(super) mod events;
 pub(super) mod parts;
 pub(super) mod stepper;
 
 use std::borrow::Cow;
 use std::collections::hash_map::Entry;
+use std::sync::OnceLock;
 
 use danso_checkers_common::index::Row;
 use danso_checkers_common::index_types;
@@ -81,6 +83,8 @@ pub(super) struct Object<'h> {
     pub(super) values: Values,
     /// By invocation.
     pub(super) items: Vec<Item>,
+    /// See [`Object::events`].
+    pub(super) events: OnceLock<Vec<u32>>,
     /// Every class has an `access`, to the same part.
     pub(super) register: bool,
     /// The value before the first operation, if any class touches it.
@@ -108,6 +112,7 @@ impl<'h> Object<'h> {
             classes: IndexVec::new(),
             values: Values::default(),
             items: Vec::with_capacity(rows.len()),
+            events: OnceLock::new(),
             register: true,
             initial: None,
             partial: false,

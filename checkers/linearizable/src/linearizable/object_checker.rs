@@ -5,18 +5,21 @@ use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{History, Limits, Op, OpId, Value};
 
+use super::advice::{advice, shorter};
 use super::object::Object;
 use super::object::erased::ErasedModel;
 use super::object::parts;
+use super::overwritten::{self, Cells};
 use super::polynomial::{DecideOptions, NoOrder, Polynomial, Refuted, Subhistory, Unsupported};
 use super::search::machine::StateMachine;
-use super::search::portfolio::{decide, head_start};
+use super::search::portfolio::{attempt, decide, head_start, is_open, take_turns};
 use super::search::reduce::{Reductions, reduce};
 use super::search::timeline::{EventIdx, Timeline, TimelineEvent};
 use super::search::{Budget, Problem, SearchOutcome, SearchResult};
 use super::violation::prober::Prober;
 use super::violation::{
-    RecordedObject, Violation, explain, explain_another, explain_known, explain_unwritten,
+    RecordedObject, Violation, explain, explain_another, explain_known, explain_overwritten,
+    explain_unwritten,
 };
 use super::witness::replays;
 use super::{Algorithm, impossible, unwritten};
@@ -38,6 +41,7 @@ const MAX_EXPLAINED_OPS: usize = 64;
 pub(super) struct ObjectChecker<'a> {
     pub(super) model: &'a ErasedModel,
     pub(super) procedures: &'a [Box<dyn Polynomial>],
+    pub(super) cells: Option<&'a dyn Cells>,
     pub(super) algorithm: Algorithm,
     /// Whether a linearization of every object is requested, large ones included.
     pub(super) witness: bool,
@@ -118,7 +122,10 @@ impl ObjectChecker<'_> {
                 Ok(None) => ObjectVerdict::Linearizable(None),
                 Ok(Some(order)) => self.replayed(history, rows, order),
                 Err(Refuted(hint)) => self.explained(procedure.as_ref(), history, rows, &hint),
-                Err(NoOrder::Limit(limit)) => ObjectVerdict::Undecided(self.describe_limit(limit)),
+                Err(NoOrder::Limit(limit)) => ObjectVerdict::Undecided(match limit {
+                    LimitExceeded::TooLarge(why) => why.to_owned(),
+                    _ => format!("{}; {}", self.describe_limit(limit), shorter(rows.len())),
+                }),
             };
             return Ok(ObjectResult::new(procedure.name(), rows.len() as u64, verdict));
         }
@@ -307,6 +314,7 @@ impl ObjectChecker<'_> {
     pub(super) fn budget(&self) -> Budget {
         Budget {
             states: self.limits.states,
+            excess: u64::MAX,
             memory: self.limits.memory / self.threads,
             stop: self.limits.stop.clone(),
             progress: self.limits.progress.clone(),
@@ -322,7 +330,21 @@ impl ObjectChecker<'_> {
         let alone = self.spare.then(|| head_start(&line));
         let (model, problem) =
             (self.model, Problem { object, line: &line, reductions: self.reductions });
-        let searched = decide(alone, model, problem, &mut machine, &budget);
+        // What the exact engines know about registers guides them better.
+        let mut searched = (!object.register).then(|| attempt(problem, &mut machine, &budget));
+        // Even if another object took all the time.
+        if let Some(SearchResult { outcome: SearchOutcome::Undecided(_), .. }) = searched
+            && let Some(found) = self.cells.and_then(|cells| overwritten::find(object, cells))
+        {
+            let verdict = ObjectVerdict::Violated(explain_overwritten(object, &found));
+            return ObjectResult::new("search", object.items.len() as u64, verdict);
+        }
+        if let Some(first) = searched.take_if(|searched| is_open(searched, &budget)) {
+            searched = Some(take_turns(first, (model, &items), problem, &mut machine, &budget));
+        }
+        let searched = searched
+            .filter(|searched| !is_open(searched, &budget))
+            .unwrap_or_else(|| decide(alone, model, problem, &mut machine, &budget));
         let verdict = match &searched.outcome {
             SearchOutcome::Linearizable(order) => {
                 let order = order.iter().map(|i| items[i.index()].row).collect();
@@ -391,7 +413,8 @@ impl ObjectChecker<'_> {
         let next: OpId = object.op(&items[item.index()]).id();
         let (key, limit) = (prefix(object.key.as_ref()), self.describe_limit(limit));
         format!(
-            "{key}linearizable up to operation {next} ({done} of {all} responses), then {limit}"
+            "{key}linearizable up to operation {next} ({done} of {all} responses), then {limit}; {}",
+            advice(object, line)
         )
     }
 

@@ -21,6 +21,8 @@ mod breadth_first;
 mod dead;
 mod demand;
 mod depth_first;
+pub(super) mod guided;
+mod hints;
 mod layer;
 pub(super) mod machine;
 mod mask;
@@ -66,10 +68,15 @@ const RESTART_AFTER_WITH_POOLS: u64 = 1_000;
 /// The number of steps between two checks of the memory limit.
 const MEMORY_CHECK_INTERVAL: u64 = 1024;
 
+/// A search that takes no more steps for each event makes good progress.
+const STEPS_PER_EVENT: u64 = 4;
+
 /// The limits of one search.
 #[derive(Clone, Debug)]
 pub(super) struct Budget {
     pub(super) states: u64,
+    /// The steps beyond [`STEPS_PER_EVENT`] for each event that was passed.
+    pub(super) excess: u64,
     pub(super) memory: u64,
     pub(super) stop: Stop,
     pub(super) progress: Progress,
@@ -203,6 +210,8 @@ struct Search<'s, 'a, M> {
     /// that, the end may have been reached too easily.
     reached: EventIdx,
     visited: u64,
+    /// The moves that were tried.
+    steps: u64,
     /// The order of candidates in new configurations.
     preference: MoveOrder,
     /// Whether so many operations have an unknown outcome that it is worth the time to look for
@@ -241,6 +250,7 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             furthest: EventIdx::FIRST,
             reached: EventIdx::FIRST,
             visited: 0,
+            steps: 0,
             preference: MoveOrder::Open,
             // More than one in a hundred; the others have two events each.
             many_unknown: 200 * unknown > line.len(),
@@ -363,12 +373,17 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         config.key.event == self.line.end()
     }
 
-    fn check_limits(&self, steps: u64, budget: &Budget) -> Result<(), LimitExceeded> {
+    fn check_limits(&mut self, steps: u64, budget: &Budget) -> Result<(), LimitExceeded> {
         if self.visited > budget.states {
             return Err(Budget::OUT_OF_STATES);
         }
         // Checked at every step, since a step takes longer the more operations are open.
         check_time(&budget.stop)?;
+        self.steps += 1;
+        let usual = STEPS_PER_EVENT * self.furthest.index() as u64;
+        if self.steps.saturating_sub(usual) > budget.excess {
+            return Err(Budget::OUT_OF_STATES);
+        }
         if steps % MEMORY_CHECK_INTERVAL != 1 {
             return Ok(());
         }

@@ -9,6 +9,7 @@ mod exhaustive;
 mod field;
 mod figures;
 pub(super) mod fuzz;
+mod guided;
 mod limits;
 mod metamorphic;
 mod models;

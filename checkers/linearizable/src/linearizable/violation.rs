@@ -41,6 +41,7 @@ use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
 use super::object::erased::ErasedModel;
 use super::object::{Access, Item, Object};
+use super::overwritten::Overwritten;
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
 use counterexample::Failure;
@@ -253,6 +254,27 @@ pub(super) fn explain_unwritten(prober: &mut Prober<'_>, found: &Unwritten) -> O
     shown(prober, &found.item, pattern)
 }
 
+/// Explains a read of a value that was gone, under the name that the search would give it.
+pub(super) fn explain_overwritten(object: &Object<'_>, found: &Overwritten) -> Violation {
+    let Overwritten { read, value, by, source } = found;
+    let origin = source.map_or("the initial value".to_owned(), |source| {
+        format!("what {} left", words::whose(object, &source))
+    });
+    let because = || {
+        format!(
+            "{} read {}, which is {origin}, although {} changed that and had finished {} it began",
+            words::who(object, read),
+            brief(value),
+            words::whose(object, by),
+            words::before(object, by, read)
+        )
+    };
+    let rows = [read, by].into_iter().chain(source).map(|item| item.row).collect();
+    let pattern = Pattern::new(NON_LINEARIZABLE, rows, None);
+    let anomaly = anomaly(object, &Orders::default(), &[], pattern, because);
+    Violation { anomaly, at: object.op(read).res_rank() }
+}
+
 /// A known anomaly that `stuck` completes, unless the operations that show it are linearizable.
 fn known(prober: &mut Prober<'_>, stuck: &Item) -> Option<Violation> {
     let pattern = kinds::find(&prober.whole, prober.object, stuck)?;
@@ -292,7 +314,7 @@ fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<
     // A read of all elements also shows those that other operations added.
     let is_part =
         whole.is_set() && !object.register && core.len() > 1 || pattern.name == "divergent-offset";
-    let orders = match is_part {
+    let orders = match is_part || pattern.begins_later {
         true => Orders::default(),
         false => Orders::new(object, &mut prober.machine, &core, only),
     };

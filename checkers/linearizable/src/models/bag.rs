@@ -1,7 +1,7 @@
 //! Elements without an order.
 
 use danso_checkers_common::spec::Spec;
-use danso_vocab::{AnyOf, DataFlow, Nondeterministic, Ret, Unit, Value};
+use danso_vocab::{AnyOf, DataFlow, Model, Nondeterministic, Ret, Unit, Value};
 
 use super::words::{ContainerOp, data_flow, inserted, listed, nothing, unit};
 use crate::linearizable::{Linearizability, polynomial};
@@ -11,7 +11,7 @@ pub const BAG: Spec<dyn Linearizability> = Spec {
     name: "bag",
     about: "add value, remove -> any or nil",
     params: &[],
-    make: |_| Ok(super::with(AnyOf(Bag), polynomial::Bag)),
+    make: |_| Ok(super::with(DeferredBag, polynomial::Bag)),
 };
 
 /// A bag (multiset, pool) that is empty at first.
@@ -81,9 +81,92 @@ impl Nondeterministic for Bag {
     }
 }
 
+/// Accepts the same as `AnyOf(Bag)`, whose state lists all that removals of unknown result can have
+/// left: exponentially many bags.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DeferredBag;
+
+impl Model for DeferredBag {
+    /// The elements, and nil for each removal that took one of those before it. Between two such
+    /// removals they ascend. Every prefix has more elements than removals, so each element can be left.
+    type State = Vec<Value>;
+
+    fn name(&self) -> &'static str {
+        Bag.name()
+    }
+
+    fn init(&self) -> Vec<Value> {
+        Vec::new()
+    }
+
+    fn step(&self, state: &Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<Value>> {
+        let mut next = state.clone();
+        self.step_in_place(&mut next, f, arg, ret).then_some(next)
+    }
+
+    fn step_in_place(&self, state: &mut Vec<Value>, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
+        match (Bag::word(f), ret) {
+            (Some(ContainerOp::Insert), ret) if inserted(ret) && !nothing(arg) => {
+                let before = state.iter().rposition(|other| other.is_nil() || other < arg);
+                state.insert(before.map_or(0, |at| at + 1), arg.clone());
+                return true;
+            }
+            (word, _) if word != Some(ContainerOp::Remove) || !arg.is_nil() => return false,
+            (_, Ret::Unknown) if state.is_empty() => {}
+            (_, Ret::Unknown) => state.push(Value::Nil),
+            (_, Ret::Saw(ret)) if nothing(ret) => return state.is_empty(),
+            // Earlier copies are of use to more removals.
+            (_, Ret::Saw(ret)) => match state.iter().rposition(|element| element == ret) {
+                Some(at) => drop(state.remove(at)),
+                None => return false,
+            },
+        }
+        let removals = state.iter().enumerate().filter(|(_, element)| element.is_nil());
+        let balanced = (1..).zip(removals).filter(|(count, (at, _))| at + 1 == 2 * count);
+        state.drain(..balanced.last().map_or(0, |(count, _)| 2 * count));
+        true
+    }
+
+    fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
+        AnyOf(Bag).unit(f, arg, ret)
+    }
+
+    fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {
+        Bag.data_flow(f, arg, ret)
+    }
+
+    fn describe(&self, state: &Vec<Value>) -> String {
+        let elements: Vec<Value> = state.iter().filter(|it| !it.is_nil()).cloned().collect();
+        match state.len() - elements.len() {
+            0 => listed(&elements),
+            taken => format!("{} without {taken} of these", listed(&elements)),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn deferred_removals_allow_the_same_results() {
+        let mut rng = danso_vocab::Rng::new(1);
+        for _ in 0..3_000 {
+            let (mut all, mut deferred) = (AnyOf(Bag).init(), DeferredBag.init());
+            for _ in 0..30 {
+                let value = Value::Int(rng.below(4) as i64);
+                let (f, arg, ret) = match rng.below(8) {
+                    0..3 => ("add", &value, Ret::Unknown),
+                    3 => ("remove", &Value::Nil, Ret::Unknown),
+                    4 => ("remove", &Value::Nil, Ret::Saw(&Value::Nil)),
+                    _ => ("remove", &Value::Nil, Ret::Saw(&value)),
+                };
+                let wanted = AnyOf(Bag).step_in_place(&mut all, f, arg, ret);
+                let found = DeferredBag.step_in_place(&mut deferred, f, arg, ret);
+                assert_eq!(found, wanted, "{f} {ret:?} {all:?} {deferred:?}");
+            }
+        }
+    }
 
     #[test]
     fn any_element_may_leave() {

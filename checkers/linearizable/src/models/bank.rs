@@ -62,9 +62,12 @@ impl Bank {
     fn moved(&self, state: &Balances, transfer: &Transfer<'_>) -> Option<Balances> {
         let mut next = state.clone();
         let mut add = |account: &str, amount: i64| {
-            let balance = next.get(account).copied().unwrap_or(0).checked_add(amount)?;
-            next.insert(account.to_owned(), balance);
-            Some(balance)
+            let balance = match next.get_mut(account) {
+                Some(balance) => balance,
+                None => next.entry(account.to_owned()).or_default(),
+            };
+            *balance = balance.checked_add(amount)?;
+            Some(*balance)
         };
         let left = add(&transfer.from, transfer.amount.checked_neg()?)?;
         if left < 0 && !self.negative {
@@ -138,7 +141,11 @@ impl Model for Bank {
             ("read", Ret::Unknown) => Some(state.clone()),
             ("read", Ret::Saw(saw)) => {
                 let same = match (arg, saw) {
-                    (Value::Nil, Value::Map(saw)) => balances(saw)? == *state,
+                    (Value::Nil, Value::Map(saw)) => {
+                        let saw = saw.iter().map(|(name, balance)| (balance.int(), name));
+                        let all = state.iter().map(|(name, balance)| (Some(*balance), name));
+                        saw.filter(|(balance, _)| *balance != Some(0)).eq(all)
+                    }
                     (one, Value::Int(saw)) => {
                         state.get(&*account(one)?).copied().unwrap_or(0) == *saw
                     }

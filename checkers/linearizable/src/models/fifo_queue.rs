@@ -4,7 +4,6 @@ use danso_checkers_common::spec::Spec;
 use danso_vocab::{AnyOf, DataFlow, Model, Nondeterministic, Ret, Unit, Value};
 
 use super::words::{self, ContainerOp, container_model};
-use crate::linearizable;
 use crate::linearizable::{Linearizability, polynomial};
 
 /// The checker `fifo-queue`.
@@ -20,7 +19,7 @@ pub const DRAINED_QUEUE: Spec<dyn Linearizability> = Spec {
     name: "drained-queue",
     about: "as fifo-queue, and drain -> list of the oldest",
     params: &[],
-    make: |_| Ok(linearizable(AnyOf(DrainedQueue))),
+    make: |_| Ok(super::with(AnyOf(DrainedQueue), polynomial::Drains)),
 };
 
 /// A queue that is initially empty.
@@ -89,6 +88,10 @@ impl Nondeterministic for DrainedQueue {
             }
             _ => FifoQueue.step(state, f, arg, ret).into_iter().collect(),
         }
+    }
+
+    fn unit<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Unit<'a> {
+        FifoQueue.unit(f, arg, ret)
     }
 
     fn data_flow<'a>(&self, f: &str, arg: &'a Value, ret: Ret<'a>) -> Option<DataFlow<'a>> {

@@ -7,15 +7,14 @@ use danso_checkers_common::spec::{INITIAL, Spec};
 use danso_vocab::{Access, DataFlow, Model, Parts, Ret, Value};
 
 use super::register::swapped;
-use crate::linearizable;
-use crate::linearizable::Linearizability;
+use crate::linearizable::{CellAccess, Cells, Linearizability, Linearizable};
 
 /// The checker `kv`.
 pub const KV: Spec<dyn Linearizability> = Spec {
     name: "kv",
     about: "one key: get -> value, put value, append text, delete, cas [old new]",
     params: &[INITIAL],
-    make: |params| Ok(linearizable(Kv::new(params.get("initial").clone()))),
+    make: |params| Ok(Box::new(Linearizable::of_cells(Kv::new(params.get("initial").clone())))),
 };
 
 /// The checker `kv-map`.
@@ -23,7 +22,7 @@ pub const KV_MAP: Spec<dyn Linearizability> = Spec {
     name: "kv-map",
     about: "all keys: get k -> value, put [k value], append [k text], delete k, cas [k old new]",
     params: &[INITIAL],
-    make: |params| Ok(linearizable(KvMap::new(params.get("initial").clone()))),
+    make: |params| Ok(Box::new(Linearizable::of_cells(KvMap::new(params.get("initial").clone())))),
 };
 
 const NIL: &Value = &Value::Nil;
@@ -133,6 +132,25 @@ impl Model for Kv {
     }
 }
 
+impl Cells for Kv {
+    fn accesses(&self, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<(Value, CellAccess)>> {
+        let all = match f {
+            "append" => vec![CellAccess::Appends(arg.str()?.to_owned())],
+            "delete" => vec![CellAccess::Writes(self.missing.clone())],
+            _ => {
+                let access = self.access(f, arg, ret)?;
+                let read = access.needs().cloned().map(CellAccess::Reads);
+                read.into_iter().chain(access.leaves().cloned().map(CellAccess::Writes)).collect()
+            }
+        };
+        Some(all.into_iter().map(|access| (Value::Nil, access)).collect())
+    }
+
+    fn initial_value(&self, _: &Value) -> &Value {
+        &self.missing
+    }
+}
+
 /// All keys of a key-value store as one object, for histories whose operations have their key in
 /// the argument: `get k`, `put [k value]`, `append [k text]`, `delete k`, `cas [k old new]` or `cas
 /// [k [old new]]`; also `read` and `write`. The result of `get` may also be `[k value]`. Each key
@@ -178,6 +196,18 @@ impl KvMap {
             },
             _ => ret,
         }
+    }
+}
+
+impl Cells for KvMap {
+    fn accesses(&self, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<(Value, CellAccess)>> {
+        let (key, rest) = keyed(f, arg)?;
+        let all = self.one.accesses(f, &rest, self.answer(f, arg, key, ret))?;
+        Some(all.into_iter().map(|(_, access)| (key.clone(), access)).collect())
+    }
+
+    fn initial_value(&self, _: &Value) -> &Value {
+        &self.one.missing
     }
 }
 

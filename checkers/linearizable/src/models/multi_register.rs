@@ -6,15 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers_common::spec::{INITIAL, Spec};
 use danso_vocab::{DataFlow, Model, Parts, Ret, Unit, Value};
 
-use crate::linearizable;
-use crate::linearizable::Linearizability;
+use crate::linearizable::{CellAccess, Cells, Linearizability, Linearizable};
 
 /// The checker `multi-register`.
 pub const MULTI_REGISTER: Spec<dyn Linearizability> = Spec {
     name: "multi-register",
     about: "txn [[read x nil] [write y 2]], read {x nil} -> {x 1}, write {x 1}",
     params: &[INITIAL],
-    make: |params| Ok(linearizable(MultiRegister::new(params.get("initial").clone()))),
+    make: |params| {
+        Ok(Box::new(Linearizable::of_cells(MultiRegister::new(params.get("initial").clone()))))
+    },
 };
 
 /// Registers by name. `txn` reads and writes some of them atomically, one step after the other:
@@ -53,7 +54,8 @@ impl MultiRegister {
             Ret::Saw(Value::Nil) | Ret::Unknown => None,
             Ret::Saw(_) => return None,
         };
-        let mut next = state.clone();
+        // Most transactions that a search tries fail at a read, so the state is copied last.
+        let mut written = BTreeMap::new();
         for (i, step) in steps.iter().enumerate() {
             let (f, register, value) = micro(step)?;
             let name = name(register)?;
@@ -62,16 +64,17 @@ impl MultiRegister {
                     let Some(answers) = answers else { continue };
                     let (f, register, saw) = micro(&answers[i])?;
                     let same = matches!(f, "read" | "r") && self::name(register)? == name;
-                    if !same || !self.holds(&next, &name, saw) {
+                    let own = written.get(&name).map(|own| *own == saw);
+                    if !same || !own.unwrap_or_else(|| self.holds(state, &name, saw)) {
                         return None;
                     }
                 }
-                "write" | "w" => {
-                    next.insert(name.into_owned(), value.clone());
-                }
+                "write" | "w" => _ = written.insert(name, value),
                 _ => return None,
             }
         }
+        let mut next = state.clone();
+        next.extend(written.into_iter().map(|(name, value)| (name.into_owned(), value.clone())));
         Some(next)
     }
 
@@ -155,6 +158,38 @@ fn part(register: &Value) -> Option<&Value> {
         Value::Str(name) if name.parse::<i64>().is_ok() => None,
         Value::Str(_) | Value::Int(_) => Some(register),
         _ => None,
+    }
+}
+
+impl Cells for MultiRegister {
+    fn accesses(&self, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Vec<(Value, CellAccess)>> {
+        let each = |map: &Value, access: fn(Value) -> CellAccess| {
+            let all = map.map()?.iter();
+            Some(all.map(|(name, value)| (name.as_str().into(), access(value.clone()))).collect())
+        };
+        let answers = match (f, ret) {
+            ("write", _) => return each(arg, CellAccess::Writes),
+            ("read", Ret::Saw(ret)) => return each(ret, CellAccess::Reads),
+            ("txn", Ret::Saw(Value::List(answers))) => answers.as_slice(),
+            ("txn", _) => &[],
+            _ => return None,
+        };
+        let (mut all, mut written) = (Vec::new(), BTreeMap::new());
+        for (i, step) in arg.list()?.iter().enumerate() {
+            let (f, register, value) = micro(step)?;
+            let cell = Value::from(name(register)?.into_owned());
+            if matches!(f, "write" | "w") {
+                written.insert(cell, CellAccess::Writes(value.clone()));
+            } else if let Some(answer) = answers.get(i).filter(|_| !written.contains_key(&cell)) {
+                all.push((cell, CellAccess::Reads(micro(answer)?.2.clone())));
+            }
+        }
+        all.extend(written);
+        Some(all)
+    }
+
+    fn initial_value(&self, cell: &Value) -> &Value {
+        self.initial(cell.str().unwrap_or_default())
     }
 }
 

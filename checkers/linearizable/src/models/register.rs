@@ -129,6 +129,13 @@ impl Model for CasRegister {
         }
     }
 
+    fn step_in_place(&self, state: &mut Value, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
+        match (f, ret) {
+            ("read", Ret::Saw(value)) => state == plain(value),
+            _ => self.step(state, f, arg, ret).map(|next| *state = next).is_some(),
+        }
+    }
+
     fn is_read(&self, f: &str) -> bool {
         f == "read"
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use danso_vocab::codec::history::Format;
 use danso_vocab::codec::jsonl::Writer;
 use danso_vocab::{Call, Event, History, Outcome, Rng, Status, Time};
 
@@ -69,6 +70,31 @@ pub(crate) fn edn(ops: u64) -> String {
             "{{:type :{kind}, :f :{f}, :value {value}, :process {process}, :time {time}, :index {index}}}"
         )
         .unwrap();
+    });
+    out
+}
+
+/// A valid history whose values are `[key value]` pairs, in EDN or else in JSON lines.
+pub(crate) fn pairs(ops: u64, format: Format) -> String {
+    let (mut out, mut stored) = (String::new(), [None; KEYS as usize]);
+    let mut values = [None; PROCESSES as usize];
+    events(ops, |index, process, kind, f, key, written| {
+        let (value, stored) = (&mut values[process as usize], &mut stored[key as usize]);
+        match (kind, f) {
+            ("invoke", _) => *value = written,
+            (_, "read") => *value = *stored,
+            _ => *stored = *value,
+        }
+        let nil = if format == Format::Edn { "nil" } else { "null" };
+        let (value, time) = (value.map_or(nil.to_owned(), |it| it.to_string()), index * 104_729);
+        out += &match format {
+            Format::Edn => format!(
+                "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{f}, :value [{key} {value}]}}\n"
+            ),
+            _ => format!(
+                "{{\"index\":{index},\"time\":{time},\"type\":\"{kind}\",\"process\":{process},\"f\":\"{f}\",\"value\":[{key},{value}]}}\n"
+            ),
+        };
     });
     out
 }

@@ -93,6 +93,17 @@ fn states_are_equal_by_value_unless_their_order_is_observed() {
     assert_eq!(results["checkers"][0]["stats"]["model-states"], json!(16), "{results}");
 }
 
+/// The order of each of 40 pairs shows only at the end. The search asks the model about a few operations
+/// alone to guess it, and the model throws at some of these questions.
+#[test]
+fn a_long_queue_is_ordered_by_its_dequeues() {
+    let pairs = || (0..80).step_by(2).map(|first| (first, first + 1));
+    let enqueues = pairs().map(|(a, b)| format!("enqueue {a} | enqueue {b}"));
+    let dequeues = pairs().flat_map(|(a, b)| [b, a]).map(|value| format!("dequeue -> {value}"));
+    let steps: Vec<String> = enqueues.chain(dequeues).collect();
+    check("NeverEmpty", &Vec::from_iter(steps.iter().map(String::as_str))).exits(0);
+}
+
 #[test]
 fn a_generator_yields_several_outcomes() {
     let write = r#"write 1 -> "ok""#;

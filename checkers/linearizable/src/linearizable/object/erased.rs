@@ -52,6 +52,10 @@ impl<M: Model + 'static> Model for BoxedModel<M> {
         Some(State(Arc::new(next)))
     }
 
+    fn probe(&self, state: &State, f: &str, arg: &Value, ret: Ret<'_>) -> Option<State> {
+        Some(State(Arc::new(self.0.probe(state.downcast::<M>()?, f, arg, ret)?)))
+    }
+
     fn step_in_place(&self, state: &mut State, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
         // A state that something else still refers to is copied.
         let own = Arc::get_mut(&mut state.0).and_then(|own| (own as &mut dyn Any).downcast_mut());

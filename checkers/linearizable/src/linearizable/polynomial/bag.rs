@@ -18,7 +18,7 @@ use super::container::{Container, Discipline, ElementIdx};
 use super::{DecideOptions, Decision};
 use crate::alphabet::container::ContainerOp;
 
-/// Decides [`Bag`](crate::models::Bag) where no element is inserted twice. Exact, with a
+/// Decides [`Bag`](crate::models::Bag). Exact except for many repeated values, with a
 /// linearization, in linear time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bag;

@@ -1,5 +1,6 @@
 //! The common part of queues, stacks, priority queues and bags: elements that are inserted once and
-//! removed at most once, and answers that the container is empty.
+//! removed at most once, and answers that the container is empty. `repeats.rs` reduces repeated
+//! values to such elements.
 //!
 //! An element is *certainly inside* from the first event that proves its insertion to the last event
 //! before which it was not removed; both strictly. It can be inside only between the invocation of its
@@ -15,6 +16,7 @@
 mod lost;
 mod parse;
 pub(super) mod ranks;
+mod repeats;
 pub(super) mod sweep;
 #[cfg(test)]
 pub(super) mod testing;
@@ -26,6 +28,7 @@ use index_vec::{IndexVec, index_vec};
 
 use super::{DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory, unsupported};
 use crate::alphabet::container::ContainerOp;
+pub(super) use lost::Deadlines;
 use ranks::Rank;
 
 use parse::parse;
@@ -94,8 +97,8 @@ impl Container {
         indices(self.len())
     }
 
-    /// The rows of these elements and this answer, and all removals of unknown result: an element may
-    /// be gone thanks to any of them.
+    /// The rows of these elements and this answer, and the first removals of unknown result, one for
+    /// each element: any later one could only do the same.
     pub(super) fn conflict(&self, elements: &[ElementIdx], empty: Option<&OpInterval>) -> NoOrder {
         let mut suspected = index_vec![false; self.len()];
         elements.iter().for_each(|v| suspected[*v] = true);
@@ -106,7 +109,7 @@ impl Container {
             rows.push(self.put[v]);
             rows.extend(self.taken[v].get());
         }
-        rows.extend(self.crashed.iter().map(|crashed| crashed.row));
+        rows.extend(self.crashed.iter().take(elements.len()).map(|crashed| crashed.row));
         Refuted(rows)
     }
 
@@ -139,9 +142,13 @@ pub(super) trait Discipline: Send + Sync {
         false
     }
 
-    /// Guesses which of the remaining elements the removals of unknown result took, so that the
-    /// rest can be decided without them. Returns whether a guess was possible.
-    fn guess(&self, _: &History, _: &mut Container) -> bool {
+    /// When the elements must be gone that only removals of unknown result can have taken.
+    fn deadlines(&self, _: &History, _: &Container) -> Option<Deadlines> {
+        None
+    }
+
+    /// Whether the newest of equal elements leaves first.
+    fn takes_newest(&self) -> bool {
         false
     }
 }
@@ -152,37 +159,57 @@ impl<D: Discipline> Polynomial for D {
     }
 
     fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
-        decide(self, part, options)
+        match parse(self, part, None)? {
+            Some(container) => decide_distinct(self, part, container, options),
+            None => repeats::decide(self, part, options),
+        }
     }
 }
 
-/// Decides a history of a container of this kind.
+/// How often a guess is corrected of what the removals of unknown result took.
+const MAX_CORRECTIONS: usize = 32;
+
+/// Decides a container of this kind.
 ///
-/// Where removals of unknown result are not taken into account, the answer is still exact in three
-/// cases: the history is linearizable as if they had not happened; it is linearizable as if they
-/// had taken the guessed elements; or it is not linearizable even without all elements that they
-/// may have taken.
-pub(super) fn decide(
+/// Where removals of unknown result are not taken into account, the answer is still exact in these
+/// cases: the history is linearizable as if they had not happened, or as if they had taken guessed
+/// elements; it is not linearizable even without all elements that they may have taken; or they are
+/// too few for the elements that must be gone by some time.
+fn decide_distinct(
     kind: &dyn Discipline,
     part: &Subhistory<'_>,
+    mut whole: Container,
     options: &DecideOptions,
 ) -> Decision {
-    let mut whole = parse(kind, part)?;
-    let exact = whole.crashed.is_empty() || kind.counts_crashed(&whole);
-    match kind.solve(part.history, &mut whole, options) {
-        Err(Refuted(_)) if !exact => {}
-        decision => return decision,
+    let quick = DecideOptions { witness: false, ..options.clone() };
+    if whole.crashed.is_empty() || kind.counts_crashed(&whole) {
+        let decision = kind.solve(part.history, &mut whole, options);
+        if !whole.crashed.is_empty() && matches!(decision, Err(Refuted(_))) {
+            // A conflict without the remaining elements is shorter.
+            kind.solve(part.history, &mut whole.without_left(), &quick)?;
+        }
+        return decision;
     }
-    if kind.guess(part.history, &mut whole)
-        && let Ok(order) = kind.solve(part.history, &mut whole, options)
-    {
-        return Ok(order);
+    let mut deadlines = kind.deadlines(part.history, &whole);
+    if deadlines.as_ref().is_none_or(|deadlines| !deadlines.any()) {
+        match kind.solve(part.history, &mut whole, options) {
+            Err(Refuted(_)) => {}
+            decision => return decision,
+        }
+    }
+    kind.solve(part.history, &mut whole.clone().without_left(), &quick)?;
+    if let Some(deadlines) = &mut deadlines {
+        deadlines.check(&whole)?;
+        deadlines.use_surplus(&whole);
+        for _ in 0..=MAX_CORRECTIONS {
+            let mut guess = deadlines.assign(whole.clone());
+            match kind.solve(part.history, &mut guess, options) {
+                Err(Refuted(rows)) if deadlines.tighten(&guess, &rows) => {}
+                Err(Refuted(_)) => break,
+                decision => return decision,
+            }
+        }
     }
     let crashed = part.op(whole.crashed[0].row);
-    kind.solve(
-        part.history,
-        &mut whole.without_left(),
-        &DecideOptions { witness: false, ..options.clone() },
-    )?;
     Err(unsupported(crashed, "of unknown result may have taken any of several elements"))
 }

@@ -11,11 +11,12 @@
 //! before the first read completed and is still open. Each read is within its bounds, but together
 //! they are impossible.
 //!
-//! Steps of several sizes make the problem NP-hard (subset sum): then this procedure can only
-//! refute by bounds, and otherwise the search decides.
+//! Steps of several sizes make the problem NP-hard (subset sum). Then bounds can refute, and
+//! `sums.rs` decides most counters that go in one direction. The search decides the others.
 
 mod bounds;
 mod schedule;
+mod sums;
 #[cfg(test)]
 mod tests;
 
@@ -29,7 +30,7 @@ use super::{
 use crate::alphabet::numbers::added;
 
 /// Decides a counter (the alphabet of [`Counter`](crate::models::Counter)) if all steps have one
-/// size, up or down; otherwise refutes by bounds or rejects the history. A counter without reads is
+/// size, up or down; otherwise it rejects some histories. A counter without reads is
 /// always linearizable. O(n log c) for c concurrent operations, about 20 bytes per operation.
 #[derive(Clone, Debug)]
 pub struct Counting {

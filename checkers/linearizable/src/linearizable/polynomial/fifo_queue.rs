@@ -29,7 +29,7 @@ use super::container::{Container, Discipline};
 use super::{DecideOptions, Decision};
 use crate::alphabet::container::ContainerOp;
 
-/// Decides [`FifoQueue`](crate::models::FifoQueue) where no element is enqueued twice. Exact except
+/// Decides [`FifoQueue`](crate::models::FifoQueue). Exact except for many repeated values and
 /// for `peek` together with dequeues of unknown result, where it rejects some histories. Gives a
 /// linearization. O(n); 1 M operations take about 60 ms and 30 bytes each.
 #[derive(Clone, Copy, Debug, Default)]

@@ -21,8 +21,8 @@ use crate::alphabet::numbers::offset;
 use claims::{Claims, LogRead, Offset};
 
 /// Decides an [`AppendLog`](crate::models::AppendLog) if every append either reports its offset or
-/// is read somewhere; appends of unknown outcome are exempt. Unsupported if one value was appended
-/// twice and not every offset of it is known, or if nil was appended. O(n) plus the sizes of all
+/// is read somewhere; appends of unknown outcome are exempt. Unsupported if nil was appended, and sometimes
+/// if a value was appended twice and not every offset of it is known. O(n) plus the sizes of all
 /// lists read; about 30 bytes per operation.
 #[derive(Clone, Debug, Default)]
 pub struct Offsets;
@@ -47,8 +47,14 @@ impl Polynomial for Offsets {
     }
 
     fn decide(&self, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
-        let claims = Claims::new(part, options)?;
-        let schedule = Schedule::new(part, &claims)?;
+        let claims = Claims::new(part, true, options)?;
+        let schedule = match Schedule::new(part, &claims) {
+            Err(Refuted(_)) if claims.is_ambiguous => {
+                Schedule::new(part, &Claims::new(part, false, options)?)?;
+                return Err(Unsupported("a value is appended again".to_owned()));
+            }
+            schedule => schedule?,
+        };
         Ok(options.witness.then(|| schedule.order(part, &claims)))
     }
 }

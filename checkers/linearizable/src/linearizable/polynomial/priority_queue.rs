@@ -8,8 +8,7 @@
 //! Where it is inside beyond that interval, there is no such instant, so an element before it is
 //! certainly inside; and it blocks no operation that could have taken effect there.
 //!
-//! Polls of unknown result are taken into account only as described for
-//! [`decide`](super::container::decide).
+//! Polls of unknown result are taken into account only as described in `container.rs`.
 
 mod schedule;
 #[cfg(test)]
@@ -25,13 +24,13 @@ use index_vec::{IndexSlice, IndexVec, index_vec};
 
 use super::container::ranks::Rank;
 use super::container::sweep::{chain, sweep};
-use super::container::{Container, Discipline, ElementIdx, Observation, PeekIdx};
+use super::container::{Container, Deadlines, Discipline, ElementIdx, Observation, PeekIdx};
 use super::ranks::Endpoint;
 use super::{DecideOptions, Decision};
 use crate::alphabet::container::ContainerOp;
 
-/// Decides [`PriorityQueue`](crate::models::PriorityQueue) where no element is inserted twice.
-/// Exact except for polls of unknown result, where it rejects some histories. Gives a
+/// Decides [`PriorityQueue`](crate::models::PriorityQueue). Exact except for many repeated values
+/// and for polls of unknown result, where it rejects some histories. Gives a
 /// linearization, unless a peek can only have come before its element was certainly inside. O(n log
 /// n); 1 M operations take about 110 ms.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,6 +54,10 @@ impl Discipline for PriorityQueue {
         ContainerOp::parse_priority_queue(f, self.max)
     }
 
+    fn takes_newest(&self) -> bool {
+        self.max
+    }
+
     fn solve(&self, history: &History, queue: &mut Container, options: &DecideOptions) -> Decision {
         let instants = sweep(queue, false, options)?;
         let priorities = priorities(history, queue, self.max);
@@ -74,14 +77,15 @@ impl Discipline for PriorityQueue {
         Ok(options.witness.then(schedule).flatten())
     }
 
-    fn guess(&self, history: &History, queue: &mut Container) -> bool {
+    fn deadlines(&self, history: &History, queue: &Container) -> Option<Deadlines> {
         // An element that comes before another one leaves before it.
         let priorities = priorities(history, queue, self.max);
-        queue.give_if_needed(&priorities, &priorities)
+        Some(queue.deadlines(&priorities, &priorities))
     }
 }
 
-/// The greater the number, the earlier the element leaves.
+/// The greater the number, the earlier the element leaves. Equal values are ordered by insertion:
+/// results do not show which of them left.
 type Priorities = IndexVec<ElementIdx, u32>;
 
 fn priorities(history: &History, queue: &Container, max: bool) -> Priorities {
@@ -89,7 +93,7 @@ fn priorities(history: &History, queue: &Container, max: bool) -> Priorities {
     let id = |v: &ElementIdx| queue.id[*v];
     if queue.id.iter().all(|id| is_small(*id)) {
         // Ids of small integers are in order.
-        order.sort_unstable_by_key(id);
+        order.sort_unstable_by_key(|v| u64::from(id(v)) << 32 | u64::from(v.raw()));
     } else {
         order.sort_by_cached_key(|v| history.value(id(v)).into_owned());
     }

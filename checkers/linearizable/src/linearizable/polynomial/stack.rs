@@ -27,11 +27,11 @@ use index_vec::{IndexVec, index_vec};
 
 use super::container::ranks::Rank;
 use super::container::sweep::{chain, sweep};
-use super::container::{Container, Discipline, ElementIdx, PeekIdx};
+use super::container::{Container, Deadlines, Discipline, ElementIdx, PeekIdx};
 use super::{DecideOptions, Decision, NoOrder};
 use crate::alphabet::container::ContainerOp;
 
-/// Decides [`Stack`](crate::models::Stack) where no element is pushed twice. Exact except for pops
+/// Decides [`Stack`](crate::models::Stack). Exact except for many repeated values and for pops
 /// of unknown result, where it rejects some histories. Gives a linearization. O(n log n); 1 M
 /// operations take about 180 ms.
 #[derive(Clone, Copy, Debug, Default)]
@@ -57,10 +57,13 @@ impl Discipline for Stack {
         Ok(options.witness.then(|| schedule::schedule(stack, &segments, &peeled, &instants)))
     }
 
-    fn guess(&self, _: &History, stack: &mut Container) -> bool {
+    fn deadlines(&self, _: &History, stack: &Container) -> Option<Deadlines> {
         // An element above another one leaves before it.
-        let (comes, under) = (stack.insert_inv.clone(), stack.inside_from.clone());
-        stack.give_if_needed(&comes, &under)
+        Some(stack.deadlines(&stack.insert_inv, &stack.inside_from))
+    }
+
+    fn takes_newest(&self) -> bool {
+        true
     }
 }
 

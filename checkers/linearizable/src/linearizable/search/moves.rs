@@ -169,6 +169,9 @@ impl<M: Mask> Search<'_, '_, M> {
 
     fn pool_candidate(&mut self, config: &Configuration<M>, pool: PoolIdx) -> Option<Candidate> {
         let class = self.line.pools[pool].class;
+        // It may not be invoked yet.
+        self.line.pools[pool].next(0, config.key.event)?;
+        self.steps += 1;
         let state = self.machine.step(config.key.state, class)?;
         let same = state == config.key.state;
         // An operation that changes nothing need not take effect, unless it hides other writes.

@@ -5,15 +5,19 @@
 //! its frontier; and if a thread is free, it runs in parallel once the depth-first search has taken
 //! long, and the first answer counts. Both are exact, so the verdict does not depend on which one
 //! is first.
+//!
+//! Before all that, if the first guesses fail, the guided engine and the depth-first one take turns
+//! with growing limits.
 
 use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::Stop;
 
+use super::super::object::Item;
 use super::super::object::erased::ErasedModel;
 use super::Engine::{BreadthFirst, DepthFirst};
 use super::machine::StateMachine;
 use super::timeline::Timeline;
-use super::{Budget, Problem, SearchOutcome, SearchResult};
+use super::{Budget, Problem, SearchOutcome, SearchResult, guided};
 
 /// The minimum number of configurations that the depth-first search visits alone: a fraction of a
 /// second.
@@ -26,6 +30,53 @@ const HEAD_START_PER_EVENT: u64 = 4;
 /// The number of configurations that the depth-first search may visit alone.
 pub(crate) fn head_start(line: &Timeline) -> u64 {
     MIN_HEAD_START.max(HEAD_START_PER_EVENT * line.len() as u64)
+}
+
+/// The moves that an engine may try without progress in each of its turns.
+const TURNS: [u64; 5] = [2_000, 16_000, 64_000, 256_000, 1_000_000];
+
+/// Searches depth first, as long as that makes good progress.
+pub(crate) fn attempt(
+    problem: Problem<'_>,
+    machine: &mut StateMachine<'_>,
+    budget: &Budget,
+) -> SearchResult {
+    problem.search(DepthFirst, machine, &Budget { excess: TURNS[0], ..budget.clone() })
+}
+
+/// Continues after an [`attempt`], with the guided and the depth-first engine in turns.
+pub(crate) fn take_turns(
+    mut last: SearchResult,
+    (model, items): (&ErasedModel, &[Item]),
+    problem: Problem<'_>,
+    machine: &mut StateMachine<'_>,
+    budget: &Budget,
+) -> SearchResult {
+    let Some(mut beam) = guided::beam(model, problem, items, &budget.stop) else { return last };
+    for &states in &TURNS[1..] {
+        let (before, left) = (beam.visited, budget.states.saturating_sub(last.visited));
+        let found = beam.run(4 * states, before.saturating_add(left), &budget.stop);
+        budget.progress.visited(beam.visited - before);
+        last.visited += beam.visited - before;
+        match found {
+            Ok(Some(end)) => last.outcome = SearchOutcome::Linearizable(end.order.to_vec()),
+            Err(limit) => last.outcome = SearchOutcome::Undecided(limit),
+            Ok(None) => {
+                let budget = Budget { excess: states, ..budget.clone() };
+                let next = problem.search(DepthFirst, machine, &budget);
+                last = SearchResult { visited: last.visited + next.visited, ..next };
+            }
+        }
+        if !is_open(&last, budget) {
+            break;
+        }
+    }
+    last
+}
+
+/// Whether another engine may decide what this one did not.
+pub(crate) fn is_open(searched: &SearchResult, budget: &Budget) -> bool {
+    !decided(searched) && searched.visited <= budget.states && !budget.stop.is_tripped()
 }
 
 /// Looks for a linearization, on two threads after `alone` configurations were visited,

@@ -10,7 +10,6 @@ use std::borrow::Cow;
 use index_vec::index_vec;
 
 use super::super::object::{Access, Item, Object};
-use super::timeline::events;
 
 /// Which reductions to use. The product searches with all of them, and confirms refutations with
 /// fewer. Each has its own switch so that tests can compare it with an oracle on its own, where no
@@ -137,7 +136,8 @@ fn evidence(object: &Object<'_>, items: &mut Cow<'_, [Item]>, applies: fn(&Item)
     }
     let items = items.to_mut();
     // Earliest completion first, so that the first deadline found for an operation is the tightest.
-    let mut todo: Vec<usize> = events(items).filter(|(_, end)| *end).map(|(i, _)| i).collect();
+    let mut todo: Vec<usize> =
+        object.events(items).filter(|(_, end)| *end).map(|(i, _)| i).collect();
     todo.reverse();
     while let Some(i) = todo.pop() {
         let Some(value) = object.needs(&items[i]) else { continue };

@@ -3,6 +3,7 @@
 use danso_checkers_common::index_types;
 use index_vec::{IndexVec, index_vec};
 
+use super::super::object::events::sink;
 use super::super::object::{ClassIdx, Item, Object};
 
 index_types! {
@@ -30,55 +31,6 @@ impl PoolIdx {
     }
 }
 
-/// The invocations and completions of these items in order: the position of the item, and whether
-/// it is the completion.
-pub(crate) fn events(items: &[Item]) -> impl Iterator<Item = (usize, bool)> + use<> {
-    // A stamp has 33 bits. Numbers are sorted and merged much faster than pairs.
-    let event = |stamp: u64, at: usize| stamp << 31 | at as u64;
-    let [mut begins, mut ends] = [(); 2].map(|()| Vec::with_capacity(items.len() + 1));
-    for (at, item) in items.iter().enumerate() {
-        begins.push(event(item.inv, at));
-        if item.is_required() {
-            ends.push(event(item.res, at));
-        }
-    }
-    // They are in order already, unless that is the order in which a coarse clock saw them.
-    begins.sort_unstable();
-    sort_nearly_sorted(&mut ends);
-    let (len, mut begun, mut ended) = (begins.len() + ends.len(), 0, 0);
-    begins.push(u64::MAX);
-    ends.push(u64::MAX);
-    (0..len).map(move |_| {
-        let is_end = ends[ended] >> 31 < begins[begun] >> 31;
-        let event = std::hint::select_unpredictable(is_end, ends[ended], begins[begun]);
-        (begun, ended) = (begun + usize::from(!is_end), ended + usize::from(is_end));
-        (event as usize & ((1 << 31) - 1), is_end)
-    })
-}
-
-/// Insertion sort, as long as that is fast: an operation completes near the time when it began.
-fn sort_nearly_sorted(numbers: &mut [u64]) {
-    let mut moves = 0;
-    for at in 1..numbers.len() {
-        moves += at - sink(&mut numbers[..=at], |number| *number);
-        if moves > 32 * numbers.len() {
-            return numbers.sort_unstable();
-        }
-    }
-}
-
-/// Moves the last element to its place among the others, which are sorted. Returns that place.
-fn sink<T: Copy, K: Ord>(sorted: &mut [T], key: impl Fn(&T) -> K) -> usize {
-    let mut at = sorted.len() - 1;
-    let last = sorted[at];
-    while at > 0 && key(&sorted[at - 1]) > key(&last) {
-        sorted[at] = sorted[at - 1];
-        at -= 1;
-    }
-    sorted[at] = last;
-    at
-}
-
 /// The events of one object. Operations that may never be linearized have no events: they are
 /// grouped into [`Pool`]s.
 pub(crate) struct Timeline {
@@ -104,6 +56,11 @@ pub(crate) struct Pool {
 }
 
 impl Pool {
+    /// Its items, each after the event before which it was invoked.
+    pub(crate) fn invocations(&self) -> impl Iterator<Item = (EventIdx, ItemIdx)> {
+        self.since.iter().copied().zip(self.items.iter().copied())
+    }
+
     /// The item to use at `event` after `used` others.
     pub(crate) fn next(&self, used: u32, event: EventIdx) -> Option<ItemIdx> {
         let used = used as usize;
@@ -136,7 +93,7 @@ impl Timeline {
         let mut free = Vec::new();
         let mut pool_of = index_vec![None; object.classes.len()];
         // Completions that share a stamp are deadlines set by the same event: any order is correct.
-        for (i, is_end) in events(items) {
+        for (i, is_end) in object.events(items) {
             let (item, at) = (ItemIdx::new(i), line.end());
             if !items[i].is_required() {
                 let known = pool_of[items[i].class].filter(|_| merge);

@@ -35,7 +35,7 @@ fn breadth_first<M: Model + Clone + 'static>(
         let items = reduce(&object, &object.items, reductions);
         let line = Timeline::new(&object, &items, reductions.pools);
         let Limits { states, memory, stop, progress, .. } = limits.clone();
-        let budget = Budget { states, memory, stop, progress };
+        let budget = Budget { states, excess: u64::MAX, memory, stop, progress };
         let searched = Problem { object: &object, line: &line, reductions }.search(
             Engine::BreadthFirst,
             &mut machine,
@@ -138,7 +138,13 @@ fn portfolio() {
         let mut machine = StateMachine::new(&queue, &object.classes);
         let line = Timeline::new(&object, &object.items, true);
         let progress = danso_vocab::Progress::default();
-        let budget = Budget { states: u64::MAX, memory: 1 << 30, stop: Stop::new(), progress };
+        let budget = Budget {
+            states: u64::MAX,
+            excess: u64::MAX,
+            memory: 1 << 30,
+            stop: Stop::new(),
+            progress,
+        };
         let all = Reductions::ALL;
         let raced = decide(
             Some(1),
@@ -181,7 +187,7 @@ fn depth_first<M: Model + Clone + 'static>(
     let mut machine = StateMachine::new(&model, &object.classes);
     let line = Timeline::new(&object, &object.items, true);
     let progress = danso_vocab::Progress::default();
-    let budget = Budget { states: u64::MAX, memory, stop: Stop::new(), progress };
+    let budget = Budget { states: u64::MAX, excess: u64::MAX, memory, stop: Stop::new(), progress };
     Problem { object: &object, line: &line, reductions: Reductions::ALL }.search(
         Engine::DepthFirst,
         &mut machine,

@@ -9,7 +9,7 @@ use danso_vocab::{
 use super::fuzz::{env, show};
 use super::shrunk;
 use super::simulate::process;
-use super::{figures, oracle, truth};
+use super::{figures, guided, oracle, truth};
 use crate::linearizable::Algorithm;
 use crate::models::*;
 
@@ -258,7 +258,7 @@ fn trial<M: Model + Clone + 'static>(model: M, alphabet: Alphabet) {
     let mut parts = rng.split("parts");
     let mut checker = crate::models::testing::checker(name);
     let (mut valid, mut invalid, mut fast, mut drawn) = (0_u64, 0_u64, 0_u64, 0_u64);
-    let cases = env("DANSO_FUZZ_CASES", 2_000);
+    let (cases, mut ordered) = (env("DANSO_FUZZ_CASES", 2_000), 0);
     for case in 0..cases {
         let history = history(&model, alphabet, &mut rng);
         if history.ops().all(|op| !op.is_ok()) {
@@ -286,6 +286,7 @@ fn trial<M: Model + Clone + 'static>(model: M, alphabet: Alphabet) {
                 fast += u64::from(!finding.stats.contains_key("by-search"));
             }
         }
+        ordered += u64::from(guided::finds_order(&model, &history));
         checker.decide_by(Algorithm::Auto);
         match want {
             Verdict::Valid => shrunk::parts_are_valid(&model, &history, &*checker, &mut parts),
@@ -304,6 +305,7 @@ fn trial<M: Model + Clone + 'static>(model: M, alphabet: Alphabet) {
     println!(
         "{name}: {valid} valid, {invalid} invalid, {fast} decided without search, {drawn} drawn"
     );
+    assert!(ordered * 100 >= valid * 99, "{name}: the guided engine orders {ordered} of {valid}");
     assert!(drawn >= invalid, "{name}: figures of too few anomalies");
     assert!(valid > cases / 20 && invalid > cases / 200, "{name}: {valid} {invalid} of {cases}");
 }

@@ -82,7 +82,9 @@ fn limits_end_in_unknown_with_the_place() {
     let finding = check(&h, &limits);
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(
-        finding.reason.ends_with("the memory limit of 1 MiB was reached"),
+        finding.reason.ends_with(
+            "the memory limit of 1 MiB was reached; use more keys with fewer operations each (here 15), or fewer clients for each key (here 14 at once)"
+        ),
         "{}",
         finding.reason
     );

@@ -235,6 +235,7 @@ fn read(op: Op<'_>) -> Vec<String> {
             "add" | "insert" | "write" | "put" | "enqueue" | "push" | "append" | "delete" | "cas",
             ..,
         ) => Vec::new(),
+        ("dequeue", _, Some(list @ Value::List(_))) => vec![list.to_string()],
         (_, _, Some(Value::List(all))) => all.iter().map(Value::to_string).collect(),
         (_, _, Some(Value::Map(map)))
             if crate::alphabet::register::version(&Value::Map(map.clone())).is_none() =>

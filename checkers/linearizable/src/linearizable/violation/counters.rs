@@ -10,6 +10,7 @@
 use danso_vocab::{Op, Status};
 
 use super::super::object::Item;
+use super::MAX_LISTED_OPS;
 use super::case::PatternCase;
 use super::pattern::Pattern;
 use crate::alphabet::numbers::added;
@@ -26,8 +27,10 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let first = steps().next().unwrap_or(1);
     let size = Some(first).filter(|size| *size != 0 && steps().all(|other| other == *size));
     if case.minimal {
-        return size.and_then(|_| case.named("stale-read"));
+        return case.named("stale-read").filter(|_| size.is_some() || behind_read(case).is_some());
     }
+    // The steps since the beginning are too many to list.
+    let behind = || behind_read(case).filter(|_| case.items.len() > MAX_LISTED_OPS);
     // The least or greatest value that *x* can have seen, and the steps that prove it.
     let bound = |least: bool| {
         let by = |item: &Item| added(case.class(item).f, &case.class(item).arg).map(i128::from);
@@ -50,7 +53,7 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
             (true, _) if is_lost(case, initial, is_low) => case.pattern("lost-update", low, beyond),
             (true, _) => case.pattern("stale-read", low, beyond),
             (false, true) => case.pattern("future-read", high, beyond),
-            (false, false) => None,
+            (false, false) => behind(),
         };
     };
     let goes_up = size > 0;
@@ -65,7 +68,7 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
         return case.pattern("thin-air", [], because);
     }
     let name = match (is_low, value > most) {
-        (false, false) => return None,
+        (false, false) => return behind(),
         // It lacks steps that had ended.
         _ if is_low == goes_up && is_lost(case, initial, is_low) => "lost-update",
         _ if is_low == goes_up => "stale-read",
@@ -73,6 +76,40 @@ pub(super) fn counter(case: &PatternCase<'_, '_>) -> Option<Pattern> {
         _ => "future-read",
     };
     case.pattern(name, proof.iter().copied(), beyond)
+}
+
+/// On a counter that goes in one direction: *x* lacks what an earlier read and the steps between
+/// them add up to.
+fn behind_read(case: &PatternCase<'_, '_>) -> Option<Pattern> {
+    let all = case.whole.ops().filter(|op| op.status() != Status::Fail);
+    let all = all.filter_map(|op| added(op.f(), &op.arg())).map(i128::from);
+    let (sum, reach) = all.fold((0, 0), |(sum, reach), by| (sum + by, reach + by.abs()));
+    let initial = i128::from(case.initial().parse::<i64>().ok()?);
+    if sum.abs() != reach || i64::try_from(initial + sum).is_err() {
+        return None;
+    }
+    let value = i128::from(case.ret(case.x).filter(|_| case.class(case.x).observer)?.int()?);
+    let (mut reads, steps): (Vec<&Item>, Vec<&Item>) =
+        case.others().filter(|item| item.res < case.x.inv).partition(|it| case.class(it).observer);
+    reads.sort_unstable_by_key(|read| read.res);
+    let (mut first, mut between) = (steps.len(), 0);
+    for read in reads.into_iter().rev() {
+        while let Some(step) = steps[..first].last().filter(|step| step.inv > read.res) {
+            between += i128::from(added(case.class(step).f, &case.class(step).arg)?);
+            first -= 1;
+        }
+        let seen = i128::from(case.ret(read)?.int()?);
+        if (seen + between - value) * sum.signum() > 0 {
+            let mut because = format!("{} and returned {seen}", case.although(read));
+            if between != 0 {
+                because += &format!(", and the steps between them add {between}");
+            }
+            let others = [read].into_iter().chain(steps[first..].iter().copied());
+            let pattern = case.pattern("stale-read", others, because)?;
+            return Some(Pattern { begins_later: true, ..pattern });
+        }
+    }
+    None
 }
 
 /// Whether every read that began after all acknowledged steps had ended lacks some of them.

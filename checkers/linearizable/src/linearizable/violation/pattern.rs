@@ -15,10 +15,20 @@ pub(super) struct Pattern {
     pub(super) hint: Option<String>,
     /// The dependency graph of these operations, if they form a cycle.
     pub(super) figure: Option<Figure>,
+    /// Whether the operations begin in another state than the initial one.
+    pub(super) begins_later: bool,
 }
 
 impl Pattern {
     pub(super) fn new(name: &'static str, rows: Vec<Row>, because: Option<String>) -> Pattern {
-        Pattern { name, rows, because, explain: Vec::new(), hint: None, figure: None }
+        Pattern {
+            name,
+            rows,
+            because,
+            explain: Vec::new(),
+            hint: None,
+            figure: None,
+            begins_later: false,
+        }
     }
 }

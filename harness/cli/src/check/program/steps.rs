@@ -255,20 +255,16 @@ impl Transition<'_> {
     }
 }
 
-impl Model for Steps {
-    type State = Possible;
-
-    fn name(&self) -> &'static str {
-        self.name
-    }
-
-    fn init(&self) -> Possible {
-        Possible::One(Branch { state: 0, guessed: 0 })
-    }
-
-    fn step(&self, state: &Possible, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Possible> {
+impl Steps {
+    fn next(
+        &self,
+        shared: &mut Shared,
+        state: &Possible,
+        f: &str,
+        arg: &Value,
+        ret: Ret<'_>,
+    ) -> Option<Possible> {
         let Some(branches) = state.branches() else { return Some(Possible::Anything) };
-        let shared = &mut *lock(&self.shared);
         let call = shared.session.call(f, arg);
         let mut transition =
             Transition { steps: self, shared, f, arg, call, next: Vec::new(), is_open: false };
@@ -303,6 +299,32 @@ impl Model for Steps {
             [only] => Some(Possible::One(*only)),
             _ => Some(Possible::Several(next.into())),
         }
+    }
+}
+
+impl Model for Steps {
+    type State = Possible;
+
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn init(&self) -> Possible {
+        Possible::One(Branch { state: 0, guessed: 0 })
+    }
+
+    fn step(&self, state: &Possible, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Possible> {
+        self.next(&mut lock(&self.shared), state, f, arg, ret)
+    }
+
+    /// A doubtful step is impossible here, and is not noted.
+    fn probe(&self, state: &Possible, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Possible> {
+        let shared = &mut *lock(&self.shared);
+        let before = std::mem::take(&mut shared.notes);
+        let next = self.next(shared, state, f, arg, ret);
+        shared.notes =
+            Notes { must_restart: before.must_restart || shared.notes.must_restart, ..before };
+        next.filter(|next| *next != Possible::Anything)
     }
 
     fn is_read(&self, f: &str) -> bool {

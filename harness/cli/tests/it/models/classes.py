@@ -39,6 +39,11 @@ class Queue:
         return self.items.popleft() if self.items else None
 
 
+class NeverEmpty(Queue):
+    def dequeue(self):
+        return self.items.popleft()
+
+
 class Set:
     def __init__(self):
         self.items = set()

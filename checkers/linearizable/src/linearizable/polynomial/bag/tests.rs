@@ -33,3 +33,11 @@ fn agrees_with_the_oracle() {
     let counts = bag.fuzz("bag", |rng| shape(rng, act, draw));
     assert!(counts.unsupported == 0 && counts.silent == 0, "{counts:?}");
 }
+
+#[test]
+fn agrees_with_the_oracle_on_repeated_values() {
+    let subject = Subject { model: AnyOf(Model), procedure: Bag, units };
+    let counts =
+        subject.fuzz("bag-repeats", |rng| Shape { unique: false, ..shape(rng, act, draw) });
+    assert!(counts.unsupported * 20 < counts.valid, "{counts:?}");
+}

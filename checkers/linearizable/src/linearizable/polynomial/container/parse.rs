@@ -8,14 +8,22 @@ use index_vec::{IndexVec, index_vec};
 use super::ranks::{ElementNumbers, Rank, Ranks};
 use super::{Container, Discipline, ElementIdx, Observation, OpInterval};
 use crate::alphabet::container::{ContainerOp, inserted, nothing};
-use crate::linearizable::polynomial::{NoOrder, Refuted, Subhistory, Unsupported, unsupported};
+use crate::linearizable::polynomial::{NoOrder, Refuted, Subhistory, unsupported};
 
-/// Parses the operations of a container.
+/// For an operation that returned a repeated value, the insertion that it comes from.
+pub(super) type Sources<'s> = &'s dyn Fn(Row) -> Option<Row>;
+
+/// Parses the operations of a container. `None` if a value is inserted twice and there are no
+/// `sources`.
 ///
 /// # Errors
-/// Returns the decision if parsing already settles it: an unsupported operation, an
-/// element inserted twice, an answer that nothing can explain.
-pub(super) fn parse(kind: &dyn Discipline, part: &Subhistory<'_>) -> Result<Container, NoOrder> {
+/// Returns the decision if parsing already settles it: an unsupported operation, or an answer that
+/// nothing can explain.
+pub(super) fn parse(
+    kind: &dyn Discipline,
+    part: &Subhistory<'_>,
+    sources: Option<Sources<'_>>,
+) -> Result<Option<Container>, NoOrder> {
     let Subhistory { history, rows } = *part;
     let words: Vec<Option<ContainerOp>> = history.fs().map(|f| kind.word(f)).collect();
     let word = |op: Op<'_>| words[usize::from(op.f_id())];
@@ -37,10 +45,10 @@ pub(super) fn parse(kind: &dyn Discipline, part: &Subhistory<'_>) -> Result<Cont
         if word != Some(ContainerOp::Insert) {
             continue;
         }
-        let (number, new) = numbers.number(op.arg_id());
-        if !new {
-            let (arg, first) = (op.arg(), part.op(read.put[number]).id());
-            return Err(Unsupported(format!("{arg} is inserted twice ({first} and {})", op.id())));
+        match (numbers.number(op.arg_id()), sources) {
+            ((_, true), _) => {}
+            (_, Some(_)) => numbers.skip(),
+            (_, None) => return Ok(None),
         }
         read.id.push(op.arg_id());
         read.put.push(Row::from(op));
@@ -59,7 +67,11 @@ pub(super) fn parse(kind: &dyn Discipline, part: &Subhistory<'_>) -> Result<Cont
                 read.empties.push(OpInterval { row, inv, res });
             }
             (Some(ret), _) => {
-                let element = numbers.get(ret).ok_or_else(|| Refuted(vec![row]))?;
+                let element = match sources.and_then(|source| source(row)) {
+                    Some(put) => read.put.binary_search(&put).ok(),
+                    None => numbers.get(ret),
+                };
+                let element = element.ok_or_else(|| Refuted(vec![row]))?;
                 if res < read.insert_inv[element] {
                     return Err(Refuted(vec![row, read.put[element]]));
                 }
@@ -71,11 +83,11 @@ pub(super) fn parse(kind: &dyn Discipline, part: &Subhistory<'_>) -> Result<Cont
         }
     }
     read.tighten()?;
-    Ok(read)
+    Ok(Some(read))
 }
 
 /// Fails with the reason if this procedure does not support an operation.
-fn check_supported(op: Op<'_>, word: Option<ContainerOp>) -> Result<(), NoOrder> {
+pub(super) fn check_supported(op: Op<'_>, word: Option<ContainerOp>) -> Result<(), NoOrder> {
     let odd = |what| Err(unsupported(op, what));
     match word {
         None => odd("is not an operation of this object"),

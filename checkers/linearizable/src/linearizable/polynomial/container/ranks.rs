@@ -102,6 +102,11 @@ impl ElementNumbers {
         }
     }
 
+    /// Leaves out the next number.
+    pub(in super::super) fn skip(&mut self) {
+        self.len += 1;
+    }
+
     /// The number of `id`, a new one if it has none, and whether it is new.
     pub(in super::super) fn number(&mut self, id: u32) -> (ElementIdx, bool) {
         if let Some(number) = self.get(id) {

@@ -69,6 +69,9 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
             for _ in 0..rng.below(shape.lies.min(2) + 1) {
                 lie(&mut rng, &mut events);
             }
+            if !shape.unique {
+                merge_values(&mut rng, &mut events);
+            }
             if case % 8 == 0 {
                 events = pad(events);
             }
@@ -230,6 +233,18 @@ fn replays<M: Model + Clone + 'static>(
     match ops.iter().find(|op| op.is_ok() && !done[op.row()]) {
         Some(op) => Err(format!("{op} is missing")),
         None => Ok(()),
+    }
+}
+
+/// Makes different elements equal.
+fn merge_values(rng: &mut Rng, events: &mut [Event]) {
+    let (width, count) = (rng.between(1, 3) as i64, rng.between(2, 4) as i64);
+    for event in events {
+        if let Event::Invoke { call: Call { arg: Value::Int(value), .. }, .. }
+        | Event::Complete { outcome: Outcome::Ok(Value::Int(value)), .. } = event
+        {
+            *value = *value / width % count;
+        }
     }
 }
 

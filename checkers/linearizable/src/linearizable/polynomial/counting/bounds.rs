@@ -2,9 +2,9 @@
 
 use super::super::ranks::events;
 use super::super::{DecideOptions, Decision, Subhistory, Unsupported};
-use super::{CounterOp, CounterParser, conflict};
+use super::{CounterOp, CounterParser, conflict, sums};
 
-/// Refutes such a counter if a read is out of its bounds.
+/// Refutes such a counter if a read is out of its bounds, before anything is searched.
 pub(super) fn decide(initial: i64, part: &Subhistory<'_>, options: &DecideOptions) -> Decision {
     let parser = CounterParser::new(part.history);
     let (mut begun, mut ended) = (Sums::default(), Sums::default());
@@ -26,7 +26,11 @@ pub(super) fn decide(initial: i64, part: &Subhistory<'_>, options: &DecideOption
             _ => {}
         }
     }
-    Err(Unsupported("the steps are of several sizes".to_owned()))
+    match (begun.up, begun.down) {
+        (_, 0) => sums::decide(initial, 1, part, options),
+        (0, _) => sums::decide(initial, -1, part, options),
+        _ => Err(Unsupported("the steps go both up and down".to_owned())),
+    }
 }
 
 /// The sums of the steps up and of the steps down.

@@ -83,6 +83,24 @@ fn agrees_with_the_oracle() {
 }
 
 #[test]
+fn agrees_with_the_oracle_on_steps_of_several_sizes() {
+    fn sizes<const SIGN: i64>(rng: &mut Rng, _: &Shape, _: &mut i64) -> Call {
+        match rng.below(7) as i64 {
+            size @ 0..4 => Call::new("add", SIGN * size),
+            _ => Call::new("read", ()),
+        }
+    }
+    for draw in [sizes::<1>, sizes::<-1>] {
+        let tally = trial(2).fuzz("counting sizes", 4_000, |rng| {
+            let shape = Shape { draw, ..shape(rng) };
+            simulate::history(rng, &shape)
+        });
+        tally.shows_both();
+        assert!(tally.unsupported * 8 < tally.valid, "{tally:?}");
+    }
+}
+
+#[test]
 fn agrees_with_the_search_on_longer_histories() {
     trial(2).longer("counting longer", 100, |rng| {
         let shape = Shape {

@@ -170,7 +170,6 @@ fn a_queue_that_cannot_be_empty() {
 fn what_it_cannot_decide() {
     let rows: Vec<Row> = [0, 1].map(Row::new).into();
     for (f, arg, ret) in [
-        ("enqueue", 1.into(), NIL),
         ("enqueue", NIL, NIL),
         ("enqueue", 2.into(), false.into()),
         ("dequeue", 1.into(), 1.into()),
@@ -192,4 +191,13 @@ fn gives_up_when_asked() {
         FifoQueue.decide(&Subhistory { history: &history, rows: &[Row::new(0)] }, &options),
         Err(NoOrder::Limit(LimitExceeded::Time))
     );
+}
+
+#[test]
+fn agrees_with_the_oracle_on_repeated_values() {
+    for draw in [draw, draw_peeks] {
+        let counts = QUEUE
+            .fuzz("fifo-queue-repeats", |rng| Shape { unique: false, ..shape(rng, act, draw) });
+        assert!(counts.unsupported * 20 < counts.valid, "{counts:?}");
+    }
 }

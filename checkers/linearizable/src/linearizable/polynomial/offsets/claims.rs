@@ -8,6 +8,7 @@ use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::{Numbering, entry};
 use danso_vocab::{History, Op, Value};
 use index_vec::IndexVec;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::ranks::{begins, ends};
 use super::super::{DecideOptions, NoOrder, Refuted, Subhistory, Unsupported, unsupported};
@@ -58,12 +59,15 @@ struct Appends {
 }
 
 /// The facts reported by the operations.
+#[derive(Default)]
 pub(super) struct Claims {
     pub(super) spots: IndexVec<Offset, LogEntry>,
     /// Appends of unknown outcome that no operation saw, by invocation.
     pub(super) unknown: Vec<Row>,
     /// Reads and what they saw.
     pub(super) saw: Vec<(Row, LogRead)>,
+    /// Whether a read shows a repeated value at an offset that no append reported.
+    pub(super) is_ambiguous: bool,
 }
 
 /// The state while the claims are parsed.
@@ -75,16 +79,21 @@ struct Parser<'p, 'h> {
 }
 
 impl Claims {
-    /// The claims of these operations.
+    /// The claims of these operations. An offset that shows a repeated value gets the likely append
+    /// with `guess`, and otherwise any append of unknown outcome.
     ///
     /// # Errors
     /// Returns the decision if they contradict each other or the history is not supported.
-    pub(super) fn new(part: &Subhistory<'_>, options: &DecideOptions) -> Result<Claims, NoOrder> {
+    pub(super) fn new(
+        part: &Subhistory<'_>,
+        guess: bool,
+        options: &DecideOptions,
+    ) -> Result<Claims, NoOrder> {
         let mut parser = Parser {
             part,
             values: Numbering::new(part.rows.len()),
             items: Vec::new(),
-            claims: Claims { spots: IndexVec::new(), unknown: Vec::new(), saw: Vec::new() },
+            claims: Claims::default(),
         };
         let fs: Vec<&str> = part.history.fs().collect();
         for (i, op) in part.happened().enumerate() {
@@ -101,7 +110,7 @@ impl Claims {
                 parser.read(op)?;
             }
         }
-        parser.assign()?;
+        parser.assign(guess)?;
         parser.observers();
         Ok(parser.claims)
     }
@@ -190,16 +199,16 @@ impl<'h> Parser<'_, 'h> {
     }
 
     /// Assigns offsets without a known append to appends without a known offset.
-    fn assign(&mut self) -> Result<(), NoOrder> {
+    fn assign(&mut self, guess: bool) -> Result<(), NoOrder> {
+        let mut shown = FxHashMap::<ValueIdx, Vec<Offset>>::default();
         for at in self.claims.spots.indices() {
             let spot = self.claims.spots[at];
             let (None, Some(value)) = (spot.row.get(), spot.value.get()) else { continue };
             let item = *self.item(value);
-            if let Some(row) = item.row.get().filter(|_| item.open > 0 && item.appends > 1) {
-                return Err(Unsupported(format!(
-                    "the value of {} is appended again",
-                    self.part.op(row)
-                )));
+            if item.open > 0 && item.appends > 1 {
+                self.claims.is_ambiguous = true;
+                shown.entry(value).or_default().push(at);
+                continue;
             }
             // It was never appended, or only elsewhere.
             if item.open == 0 || item.given.is_some() {
@@ -211,10 +220,14 @@ impl<'h> Parser<'_, 'h> {
             self.item(value).given = at.into();
             self.claims.spots[at].row = item.row;
         }
-        for op in self.part.happened() {
-            if op.f() != "append" || op.ret().as_deref().and_then(offset).is_some() {
-                continue;
-            }
+        let is_open =
+            |op: &Op<'_>| op.f() == "append" && op.ret().as_deref().and_then(offset).is_none();
+        let mut open: Vec<Op<'h>> = self.part.happened().filter(is_open).collect();
+        if guess && !shown.is_empty() {
+            let assigned = self.guess(&shown, &open)?;
+            open.retain(|op| !assigned.contains(&Row::from(*op)));
+        }
+        for op in open {
             let value = self.number(op.arg_id());
             match self.item(value).given {
                 // Assigned to this append, since there is no other.
@@ -226,6 +239,29 @@ impl<'h> Parser<'_, 'h> {
             }
         }
         Ok(())
+    }
+
+    /// Gives the offsets of each repeated value to its appends in order, as far as possible to those
+    /// that took effect. Returns the appends that got one.
+    fn guess(
+        &mut self,
+        shown: &FxHashMap<ValueIdx, Vec<Offset>>,
+        open: &[Op<'h>],
+    ) -> Result<FxHashSet<Row>, NoOrder> {
+        let (mut appends, mut assigned) = (FxHashMap::<_, Vec<_>>::default(), FxHashSet::default());
+        open.iter().for_each(|op| appends.entry(self.number(op.arg_id())).or_default().push(*op));
+        for (value, offsets) in shown {
+            let mut all = appends.remove(value).unwrap_or_default();
+            all.sort_by_key(|op| !op.is_ok());
+            let why = || Unsupported("a value was read more often than it was appended".to_owned());
+            let chosen = all.get_mut(..offsets.len()).ok_or_else(why)?;
+            chosen.sort_by_key(|op| op.inv_rank());
+            for (at, op) in offsets.iter().zip(chosen) {
+                self.claims.spots[*at].row = Row::from(*op).into();
+                assigned.insert(Row::from(*op));
+            }
+        }
+        Ok(assigned)
     }
 
     /// Records for each offset the operation that saw it first and the one that missed it last.

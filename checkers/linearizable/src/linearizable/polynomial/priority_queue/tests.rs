@@ -87,3 +87,15 @@ fn several_in_turn_are_in_the_way() {
     let (name, rows, _) = refuted("priority-queue", &history);
     assert_eq!((&*name, rows.len()), ("lost-element", 5));
 }
+
+#[test]
+fn agrees_with_the_oracle_on_repeated_values() {
+    let subject = Subject { model: Model::min(), procedure: PriorityQueue::new(false), units };
+    for draw in [draw, draw_peeks] {
+        let counts = subject.fuzz("priority-queue-repeats", |rng| Shape {
+            unique: false,
+            ..shape(rng, act::<false>, draw)
+        });
+        assert!(counts.unsupported * 20 < counts.valid, "{counts:?}");
+    }
+}

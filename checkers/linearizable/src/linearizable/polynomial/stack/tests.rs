@@ -101,3 +101,12 @@ fn a_peek_that_sees_what_is_below() {
     let (name, rows, _) = refuted("stack", &history);
     assert_eq!((&*name, rows[0]), ("stale-read", 2));
 }
+
+#[test]
+fn agrees_with_the_oracle_on_repeated_values() {
+    for draw in [draw, draw_peeks] {
+        let counts =
+            STACK.fuzz("stack-repeats", |rng| Shape { unique: false, ..shape(rng, act, draw) });
+        assert!(counts.unsupported * 20 < counts.valid, "{counts:?}");
+    }
+}

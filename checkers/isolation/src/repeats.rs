@@ -1,0 +1,255 @@
+//! Transactions that write a value twice.
+//!
+//! The history is checked first without knowing the writers of such values: anomalies that exist even
+//! then are reported at once. A level holds if it does for some choice of the writers, which
+//! [`assignment::search`] looks for. If each choice has an anomaly, these are the cases of one.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
+use danso_checkers_common::brief::joined;
+use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::minimize::minimize;
+use danso_vocab::{Anomaly, Limits};
+
+use crate::explain::add_ops;
+use crate::ids::TxnId;
+use crate::levels::{LevelStatuses, Requirement, weakest};
+use crate::report::AnomalyCollector;
+use crate::txns::{Ambiguity, Txns, Write, Writers};
+
+/// The transactions in the smallest window. Tests need windows of small histories.
+const WINDOW: usize = if cfg!(test) { 1 } else { 64 };
+
+/// The maximum number of cases that are spelled out.
+const MAX_CASES: usize = 8;
+
+/// Checks transactions in which each value that is read has at most one writer.
+pub(crate) type Analysis<'a> =
+    &'a dyn Fn(&Txns<'_>, &mut AnomalyCollector<'_>) -> Result<LevelStatuses, CheckError>;
+
+/// An anomaly that some transactions have if some reads have these writers.
+pub(crate) struct WriterCase {
+    pub(crate) txns: Vec<TxnId>,
+    pub(crate) writers: BTreeMap<usize, Write>,
+    name: &'static str,
+    pub(crate) anomaly: Anomaly,
+}
+
+/// The result of a search for writers.
+pub(crate) enum Choice<'r> {
+    /// With these writers the requirement is not violated, and this is what the check found.
+    Possible(Vec<Write>, LevelStatuses, AnomalyCollector<'r>),
+    /// Every choice is one of these cases.
+    Impossible(Vec<WriterCase>),
+}
+
+/// Checks any transactions.
+pub(crate) fn analyze(
+    txns: &Txns<'_>,
+    analysis: Analysis<'_>,
+    limits: &Limits,
+    report: &mut AnomalyCollector<'_>,
+) -> Result<LevelStatuses, CheckError> {
+    let requirement = report.requirement();
+    let Some(search) = WriterSearch::new(txns, requirement, analysis, limits) else {
+        return analysis(txns, report);
+    };
+    let certain = analysis(&search.whole(&|_| None), report);
+    if search.ambiguity.reads.is_empty() {
+        return certain;
+    }
+    report.stat("ambiguous-reads", search.ambiguity.reads.len());
+    // Whatever else it found, or could not decide, depends on the writers.
+    let mut statuses = LevelStatuses::new(report.names());
+    if !report.is_violated() {
+        match search.run()? {
+            Choice::Possible(_, found, details) => {
+                statuses.allow_as(found);
+                report.undecided_as(details);
+            }
+            Choice::Impossible(cases) => {
+                let name = weakest(cases.iter().map(|case| case.name));
+                report.anomaly(name, || search.explain(&cases));
+                statuses.rule_out_each(cases.iter().map(|case| case.name));
+            }
+        }
+    }
+    for (level, alone) in Requirement::each_level().filter(|_| requirement.lists_all()) {
+        let search = statuses.is_undecided(level).then_some(&alone);
+        let search = search.and_then(|alone| WriterSearch::new(txns, alone, analysis, limits));
+        match search.map(|search| search.run()) {
+            Some(Ok(Choice::Possible(_, found, _))) => statuses.allow_as(found),
+            Some(Ok(Choice::Impossible(cases))) => {
+                statuses.rule_out_each(cases.iter().map(|case| case.name));
+            }
+            Some(Err(why)) => statuses.give_up(level, why),
+            None => {}
+        }
+    }
+    Ok(statuses)
+}
+
+/// Two occurrences of an element with the same append, or with those of one transaction in the wrong
+/// order. Such a choice is no reading of the history, so it needs no anomaly.
+fn out_of_order(mut occurrences: Range<usize>, writers: Writers<'_>) -> Option<[usize; 2]> {
+    let mut last = BTreeMap::new();
+    occurrences.find_map(|read| {
+        let (txn, at) = writers(read)?;
+        let (earlier, _) = last.insert(txn, (read, at)).filter(|(_, before)| *before >= at)?;
+        Some([earlier, read])
+    })
+}
+
+/// The search for writers with which a requirement holds.
+pub(crate) struct WriterSearch<'s, 'h> {
+    pub(crate) ambiguity: Ambiguity<'s, 'h>,
+    requirement: &'s Requirement,
+    analysis: Analysis<'s>,
+    limits: &'s Limits,
+}
+
+impl<'s, 'h> WriterSearch<'s, 'h> {
+    /// `None` if no value is written twice.
+    pub(crate) fn new(
+        txns: &'s Txns<'h>,
+        requirement: &'s Requirement,
+        analysis: Analysis<'s>,
+        limits: &'s Limits,
+    ) -> Option<Self> {
+        let ambiguity = Ambiguity::new(txns, requirement.prohibits("internal"))?;
+        Some(WriterSearch { ambiguity, requirement, analysis, limits })
+    }
+
+    /// All transactions with these writers.
+    pub(crate) fn whole(&self, writers: Writers<'_>) -> Txns<'h> {
+        self.ambiguity.select(&Vec::from_iter(self.ambiguity.txns.ids()), writers).0
+    }
+
+    pub(crate) fn run(&self) -> Result<Choice<'s>, CheckError> {
+        let (ambiguity, len) = (&self.ambiguity, self.ambiguity.txns.len());
+        let candidates = ambiguity.candidates()?;
+        let variables = ambiguity.reads.iter().zip(&candidates);
+        let variables: Vec<Variable> = variables
+            .map(|(read, all)| Variable { position: read.txn.index(), candidates: all.len() })
+            .collect();
+        let groups = ambiguity.ordered_groups();
+        let (mut last, stop) = (None, &self.limits.stop);
+        let found = assignment::search(&variables, (len, WINDOW), stop, |window, choices| {
+            let writers = |read: usize| Some(candidates[read][choices[read]]);
+            // The first choices are in order.
+            let changed = |it: &&Range<usize>| choices[(*it).clone()].iter().any(|nth| *nth > 0);
+            let mut changed = groups.iter().filter(changed);
+            if let Some(pair) = changed.find_map(|it| out_of_order(it.clone(), &writers)) {
+                return Ok(Some(Conflict { variables: pair.into(), evidence: None }));
+            }
+            let is_whole = window.len() == len;
+            let selected = match window.map(TxnId::new) {
+                all if is_whole => all.collect(),
+                window => ambiguity.with_writers(window, &writers),
+            };
+            let (txns, used) = ambiguity.select(&selected, &writers);
+            let mut report = AnomalyCollector::until_violated(self.requirement);
+            let statuses = (self.analysis)(&txns, &mut report);
+            let Some(found) = report.take_violation() else {
+                last = Some((statuses, report));
+                return Ok::<_, CheckError>(None);
+            };
+            self.limits.progress.visited(1);
+            let case = self.reduced(self.case(&selected, &used, &writers, found));
+            Ok(Some(Conflict {
+                variables: case.writers.keys().copied().collect(),
+                evidence: Some(case),
+            }))
+        })?;
+        Ok(match found {
+            Assignment::Impossible(cases) => {
+                Choice::Impossible(cases.into_iter().flatten().collect())
+            }
+            Assignment::Found(choices) => {
+                let (statuses, report) = last.expect("the whole history was checked last");
+                let writers = candidates.iter().zip(choices).map(|(all, choice)| all[choice]);
+                Choice::Possible(writers.collect(), statuses?, report)
+            }
+        })
+    }
+
+    fn case(
+        &self,
+        txns: &[TxnId],
+        groups: &BTreeSet<usize>,
+        writers: Writers<'_>,
+        (name, anomaly): (&'static str, Anomaly),
+    ) -> WriterCase {
+        let reads = groups.iter().flat_map(|first| self.ambiguity.reads[*first].group.clone());
+        let writers = reads.filter_map(|read| Some((read, writers(read)?))).collect();
+        WriterCase { txns: txns.to_vec(), writers, name, anomaly }
+    }
+
+    /// The violation that these transactions have with these writers, if one is found.
+    pub(crate) fn violation(&self, selected: &[TxnId], writers: Writers<'_>) -> Option<WriterCase> {
+        let (txns, used) = self.ambiguity.select(selected, writers);
+        let mut report = AnomalyCollector::until_violated(self.requirement);
+        (self.analysis)(&txns, &mut report).ok()?;
+        Some(self.case(selected, &used, writers, report.take_violation()?))
+    }
+
+    /// A case with only the transactions and the choices that it needs.
+    fn reduced(&self, case: WriterCase) -> WriterCase {
+        let is_named = |txn: &TxnId| case.anomaly.ops.contains(&self.ambiguity.txns.op(*txn).id());
+        let named: Vec<TxnId> = case.txns.iter().copied().filter(is_named).collect();
+        let fewer = self.violation(&named, &|read| case.writers.get(&read).copied());
+        let (case, mut best) = (fewer.unwrap_or(case), None);
+        let group = |read: usize| self.ambiguity.reads[read].group.start;
+        let groups: Vec<usize> =
+            case.writers.keys().copied().filter(|it| group(*it) == *it).collect();
+        minimize(&(), vec![true; groups.len()], &self.limits.stop, |kept| {
+            let is_kept = |read| groups.binary_search(&group(read)).is_ok_and(|at| kept[at]);
+            let found = self.violation(&case.txns, &|it| is_kept(it).then(|| case.writers[&it]));
+            found.map(|found| best = Some(found)).is_some()
+        });
+        best.unwrap_or(case)
+    }
+
+    fn explain(&self, cases: &[WriterCase]) -> Anomaly {
+        let (ambiguity, txns) = (&self.ambiguity, self.ambiguity.txns);
+        let condition = |case: &WriterCase| {
+            joined(
+                case.writers.iter().map(|(read, write)| ambiguity.describe(*read, *write)),
+                "and",
+            )
+        };
+        let mut anomaly = cases[0].anomaly.clone();
+        let differ = cases.iter().any(|case| case.anomaly.because != anomaly.because);
+        let read = cases[0].writers.keys().next().filter(|_| differ);
+        let Some(read) = read.map(|at| &ambiguity.reads[*at]) else { return anomaly };
+        anomaly.because = format!(
+            "value {} of key {} has several possible writers, and each causes an anomaly: if {}, then {}",
+            txns.value(read.value),
+            txns.key(read.key),
+            condition(&cases[0]),
+            anomaly.because
+        );
+        anomaly.explain.clear();
+        for case in cases.iter().take(MAX_CASES) {
+            let Anomaly { name, because, explain, .. } = &case.anomaly;
+            anomaly.explain.push(format!("if {} ({name}): {because}", condition(case)));
+            anomaly.explain.extend(explain.iter().map(|line| format!("  {line}")));
+        }
+        if cases.len() > MAX_CASES {
+            anomaly.explain.push(format!("and {} more cases", cases.len() - MAX_CASES));
+        }
+        let named = cases.iter().flat_map(|case| {
+            case.txns
+                .iter()
+                .map(|txn| txns.op(*txn))
+                .filter(|op| case.anomaly.ops.contains(&op.id()))
+        });
+        add_ops(&mut anomaly, named);
+        anomaly
+    }
+}
