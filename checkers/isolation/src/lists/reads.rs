@@ -16,6 +16,8 @@
 //! Time: linear in the number of micro-operations and of different elements read, except for lists
 //! that contradict a longer one.
 
+use std::iter::successors;
+
 use danso_checkers_common::brief::joined;
 use danso_checkers_common::index::OptionIdx;
 use danso_checkers_common::limits::CheckError;
@@ -76,8 +78,16 @@ pub(crate) fn check(
                     }
                 }
                 (Mop::Append { key, value }, Some(previous)) => {
-                    let Mop::ReadList { list, .. } = mops[previous] else { continue };
-                    if lists.shows(key, list, value) {
+                    let read = |at: usize| match mops[at] {
+                        Mop::ReadList { list, .. } => Some(list),
+                        _ => None,
+                    };
+                    if read(previous).is_none() {
+                        continue;
+                    }
+                    // A read before an earlier append would show that one too, or break their order.
+                    let mut reads = successors(Some(previous), |at| before[*at]).map_while(read);
+                    if reads.any(|list| lists.shows(key, list, value)) {
                         let kind = LocalAnomalyKind::FutureRead;
                         report.local_anomaly(
                             txns,

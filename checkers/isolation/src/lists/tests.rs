@@ -10,7 +10,7 @@ use danso_vocab::{
 
 use crate::ListAppend;
 use crate::oracle::tests::recorded;
-use crate::tests::judged;
+use crate::tests::{judged, script};
 
 fn check(history: &History) -> (Finding, Option<IsolationLevels>) {
     ListAppend::default().check_levels(history, &Limits::default())
@@ -43,6 +43,15 @@ fn a_transaction_does_not_precede_its_own_append() {
         assert_eq!(finding.verdict, verdict, "{readers} {finding:#?}");
         assert_eq!(finding.stats.contains_key("G2-item"), readers > 1, "{finding:#?}");
     }
+}
+
+#[test]
+fn a_later_read_does_not_hide_a_future_read() {
+    let history = script(&[("ok", "[[:r :x [1]] [:r :x []] [:append :x 1]]")]);
+    let checker = ListAppend::requiring(&["read-committed".to_owned()], &[]).unwrap();
+    let finding = checker.check(&history, &Limits::default());
+    assert_eq!(finding.verdict, Verdict::Invalid, "{}", finding.reason);
+    assert!(finding.stats.contains_key("future-read"), "{finding:#?}");
 }
 
 #[test]
