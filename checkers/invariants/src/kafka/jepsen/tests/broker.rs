@@ -253,6 +253,20 @@ impl Broker {
         }
     }
 
+    /// Whether a consumer went to the beginning after all sends, which promises to read everything.
+    fn has_begun_final_polls(&self) -> bool {
+        let ok = || self.records.iter().filter(|record| record.status == Status::Ok);
+        let sends = |record: &&Record| match &record.action {
+            Action::Transaction { micros, .. } => {
+                micros.iter().any(|micro| matches!(micro, Micro::Send { .. }))
+            }
+            _ => false,
+        };
+        let sent = ok().filter(sends).map(|record| record.end).max();
+        let mut late = ok().filter(|record| Some(record.begin) > sent);
+        late.any(|record| matches!(record.action, Action::Assign { rewinds: true, .. }))
+    }
+
     /// A new consumer reads all logs from their beginnings.
     fn drain(&mut self) {
         let mut client = Client { process: 1_000, positions: [Some(0); KEYS], ..Client::default() };
@@ -286,7 +300,7 @@ pub(super) fn simulate(rng: &mut Rng, steps: u64, drains: bool) -> Vec<Record> {
             broker.step(rng, client);
         }
     }
-    if drains {
+    if drains || broker.has_begun_final_polls() {
         broker.drain();
     }
     broker.records
