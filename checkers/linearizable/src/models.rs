@@ -23,6 +23,8 @@ pub mod words;
 
 pub use append_log::{AppendLog, Log, append_log};
 pub use bag::Bag;
+#[cfg(test)]
+pub(crate) use bag::DeferredBag;
 pub use bank::Bank;
 pub use counter::{Counter, counter};
 pub use fetch_and_increment::FetchAndIncrement;

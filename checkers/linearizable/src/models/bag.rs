@@ -136,11 +136,13 @@ impl Model for DeferredBag {
     }
 
     fn describe(&self, state: &Vec<Value>) -> String {
-        let elements: Vec<Value> = state.iter().filter(|it| !it.is_nil()).cloned().collect();
-        match state.len() - elements.len() {
-            0 => listed(&elements),
-            taken => format!("{} without {taken} of these", listed(&elements)),
-        }
+        let runs = state.chunk_by(|a, b| a.is_nil() == b.is_nil());
+        let mut runs = runs.map(|run| (run[0].is_nil(), run));
+        let first = listed(runs.next().map_or(&[], |(_, run)| run));
+        runs.fold(first, |text, (removes, run)| match removes {
+            true => format!("{text} minus any {}", run.len()),
+            false => format!("{text} plus {}", listed(run)),
+        })
     }
 }
 

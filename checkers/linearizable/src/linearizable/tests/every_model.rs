@@ -88,8 +88,9 @@ fn every_model_agrees_with_the_oracle() {
     );
     trial(PriorityQueue::min(), of("priority-queue", heap));
     trial(PriorityQueue::max(), of("max-priority-queue", heap));
-    trial(
+    trial_shown_as(
         AnyOf(Bag),
+        &DeferredBag,
         of("bag", |rng, v| match rng.below(2) {
             0 => Call::new("add", v),
             _ => Call::new("remove", ()),
@@ -252,6 +253,15 @@ fn lie(alphabet: Alphabet, rng: &mut Rng, calls: &[(u32, Call)], events: &mut [E
 }
 
 fn trial<M: Model + Clone + 'static>(model: M, alphabet: Alphabet) {
+    trial_shown_as(model.clone(), &model, alphabet);
+}
+
+/// Explanations have the states of `explained`, which accepts the same histories as `model`.
+fn trial_shown_as<M: Model + Clone + 'static>(
+    model: M,
+    explained: &(impl Model + Clone + 'static),
+    alphabet: Alphabet,
+) {
     let name = alphabet.name;
     let seed = env("DANSO_FUZZ_SEED", 1);
     let mut rng = Rng::new(seed).split(name);
@@ -277,8 +287,8 @@ fn trial<M: Model + Clone + 'static>(model: M, alphabet: Alphabet) {
             let said = &finding.reason;
             assert_eq!(finding.verdict, want, "{algorithm:?}: {said}\n{}", shown());
             for anomaly in &finding.anomalies {
-                drawn += u64::from(figures::hold(&model, &history, anomaly) > 0);
-                if let Err(why) = truth::of_anomaly(&model, &history, anomaly) {
+                drawn += u64::from(figures::hold(explained, &history, anomaly) > 0);
+                if let Err(why) = truth::of_anomaly(explained, &history, anomaly) {
                     panic!("{algorithm:?}: {why}\n{anomaly:#?}\n{}", shown());
                 }
             }

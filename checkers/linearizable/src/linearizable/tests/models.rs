@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use danso_checkers_common::index::{Row, indices};
 use danso_vocab::{Call, Checker, History, Limits, Model, Parts, Ret, Rng, Value, Verdict};
 
-use super::Linearizable;
 use super::clients::{self, Described, Does, Memory, World};
 use super::fuzz::env;
+use super::{Linearizable, oracle};
 use crate::models::{
     Bank, FencedMutex, Kv, KvMap, MultiRegister, Mutex, OwnedMutex, ReentrantMutex, RwLock,
     Semaphore,
@@ -38,9 +38,10 @@ fn fuzz<M: Model + Clone + 'static>(
         let why = || format!("{finding:#?}\n{}", clients::show(&history));
         assert_eq!(finding.verdict, want, "{}", why());
         for anomaly in &finding.anomalies {
-            let row = |id: &danso_vocab::OpId| Row::from(history.op(*id).unwrap());
-            let core: Vec<Row> = anomaly.ops.iter().map(row).collect();
-            assert!(!clients::linearizable(&model, &history, &core), "{}", why());
+            let core: Vec<_> = anomaly.ops.iter().map(|id| history.op(*id).unwrap()).collect();
+            let model = Described(model.clone());
+            let (start, _) = oracle::start(&model, &history, anomaly);
+            assert!(!oracle::from(&model, &core, start), "{}", why());
         }
         if let Some(parts) = parts(&model, &history) {
             let all = |part: &BTreeSet<u32>| {

@@ -290,18 +290,24 @@ impl<'f, 'p> Finder<'f, 'p> {
         some.iter().filter_map(certain).map(|item| item.inv).fold(self.x.inv, u64::min)
     }
 
-    /// A minimal proof with this cut, if one is found within the limits.
-    fn prove(&mut self, cut: u64, guess: &[usize]) -> Option<Proof> {
+    /// The frontier at a cut, with its limit of states.
+    fn start_of_proof(&mut self, cut: u64) -> Option<Frontier> {
         let mut start = self.frontier_at(cut).ok()?;
-        let after_cut = |at: &usize| (cut..NEVER).contains(&self.path.items[*at].res);
-        let all: Vec<usize> = (0..self.path.len()).filter(after_cut).collect();
-        let guess: Vec<usize> = guess.iter().copied().filter(after_cut).collect();
-        let changes: Vec<usize> = all.iter().copied().filter(|at| self.path.changes(*at)).collect();
         let mut recorded = start.clone();
         recorded.widest = 1;
         self.effort.allow(self.pass_work);
         recorded.advance(&self.events, NEVER, &|_| true, &mut self.effort).ok()?;
         start.max_states = MAX_EXTRA_STATES + 4 * recorded.widest;
+        Some(start)
+    }
+
+    /// A minimal proof with this cut, if one is found within the limits.
+    fn prove(&mut self, cut: u64, guess: &[usize]) -> Option<Proof> {
+        let start = self.start_of_proof(cut)?;
+        let after_cut = |at: &usize| (cut..NEVER).contains(&self.path.items[*at].res);
+        let all: Vec<usize> = (0..self.path.len()).filter(after_cut).collect();
+        let guess: Vec<usize> = guess.iter().copied().filter(after_cut).collect();
+        let changes: Vec<usize> = all.iter().copied().filter(|at| self.path.changes(*at)).collect();
         self.effort.allow(PROOF_WORK + WORK_PER_OP * all.len() as u64);
         let is_late = cut >= self.x.inv;
         let mut proves = |kept: &[usize]| match self.proves(&start, kept) {
@@ -356,7 +362,9 @@ impl<'f, 'p> Finder<'f, 'p> {
         let mut origin = self.origin.clone();
         origin.retain(|at| example.listed.contains(at));
         let listed = fewest(&example.listed, &origin, |some| {
-            Ok(self.leads_to_x(example.from, some) && self.proves(&proof.start, some)?)
+            // If these leave too many states, others may still be omitted.
+            self.effort.spend(0)?;
+            Ok(self.leads_to_x(example.from, some) && self.proves(&proof.start, some) == Ok(true))
         });
         Example { listed, ..example }
     }

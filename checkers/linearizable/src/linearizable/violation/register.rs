@@ -246,12 +246,15 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         };
         let saw = || self.items.iter().filter(saw_new);
         let seen = saw().find(|item| self.ended(item, &self.x));
+        // Readers compare the sentence with the recorded times, which have no deadlines.
+        let is_unseen =
+            || saw().next().is_none() && !self.object.items.iter().any(|it| saw_new(&it));
         let (v, u) = (self.v(), self.object.value(new));
         let plain = self.missed(m);
         let (name, because) = match (self.object.access(&self.x), self.again(new), seen) {
             _ if self.element.is_some() => (self.name_in_set()?, plain),
             (Some(Access::Swaps { .. }), ..) => ("lost-update", plain),
-            (_, Some(again), _) if saw().next().is_none() => {
+            (_, Some(again), _) if is_unseen() => {
                 ("lost-write", format!("{plain}; {again} {v} as well, and none saw {u} any more"))
             }
             (_, Some(again), Some(seen)) => {

@@ -102,7 +102,7 @@ impl<'c> Case<'c> {
     }
 
     /// Returns whether the listed operations are a proof from the first of them on.
-    fn check(&self, origin: &[usize], sentence: &str) -> Result<bool, &'static str> {
+    fn check(&self, finder: &mut Finder<'_, '_>, sentence: &str) -> Result<bool, &'static str> {
         let Example { listed, cut, .. } = &self.example;
         let ensure = |so: bool, why_not| if so { Ok(()) } else { Err(why_not) };
         ensure(self.proves(listed, *cut), "not a proof")?;
@@ -111,9 +111,15 @@ impl<'c> Case<'c> {
         ensure(has_order(self.model, &self.start(), &ops), "wrong even without x")?;
         ops.push(self.x.clone());
         ensure(!has_order(self.model, &self.start(), &ops), "linearizable")?;
+        let origin = finder.origin.clone();
         for gone in listed.iter().filter(|at| !origin.contains(at)).filter(|_| self.model.lists) {
             let fewer: Vec<usize> = listed.iter().copied().filter(|at| at != gone).collect();
-            ensure(!self.leads_to_x(&fewer) || !self.proves(&fewer, *cut), "not minimal")?;
+            if self.leads_to_x(&fewer) && self.proves(&fewer, *cut) {
+                // Only the limit of states may prevent that proof.
+                let start = finder.start_of_proof(*cut).unwrap();
+                finder.effort.allow(u64::MAX);
+                ensure(finder.proves(&start, &fewer).is_err(), "not minimal")?;
+            }
         }
         let (sentence, others) =
             sentence.split_once("; other orders allow ").unwrap_or((sentence, ""));
@@ -162,7 +168,7 @@ fn check_counterexample(model: &Plain, history: &History) -> bool {
     };
     let (all, path) = (prefix.iter().map(plan), finder.path.items.iter().map(plan));
     let case = Case { model, all: all.collect(), path: path.collect(), x: plan(&x), example };
-    let checked = case.check(&finder.origin, &anomaly.because);
+    let checked = case.check(&mut finder, &anomaly.because);
     checked
         .unwrap_or_else(|why| panic!("{why}: {:?} {anomaly:#?}\n{}", case.example, show(history)))
 }
