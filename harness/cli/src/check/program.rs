@@ -11,6 +11,7 @@
 
 mod decide;
 mod guesses;
+mod output;
 mod process;
 mod protocol;
 mod session;

@@ -10,15 +10,14 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use danso_engine::task;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 
+use super::output::Output;
 use crate::plan::model_program::ProgramKind;
 
 /// The program that serves a Python class.
@@ -31,9 +30,6 @@ const BOOTSTRAP: &str = "import os, sys; sys.path[:] = filter(None, sys.path); \
 
 /// The longest line that a program may send, in bytes.
 const MAX_LINE: usize = 64 << 20;
-
-/// The bytes kept from the start of a program's standard error, and from its end.
-const KEPT_OUTPUT: usize = 1_500;
 
 /// How often the limits are checked while danso waits, in milliseconds.
 const POLL_MS: u8 = 50;
@@ -68,7 +64,7 @@ pub(super) struct Process {
 struct Group {
     leader: Child,
     program: Option<Child>,
-    output: Arc<Mutex<Vec<u8>>>,
+    output: Option<Output>,
 }
 
 impl Process {
@@ -114,7 +110,7 @@ impl Process {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()?;
-        let mut group = Group { leader, program: None, output: Arc::default() };
+        let mut group = Group { leader, program: None, output: None };
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let id = group.id();
         let program = group.program.insert(command.process_group(id.as_raw()).spawn()?);
@@ -123,8 +119,7 @@ impl Process {
         else {
             unreachable!("all three are pipes")
         };
-        let output = group.output.clone();
-        task::spawn_thread("model output", move || collect(errors, &output))?;
+        group.output = Some(Output::collect(errors.into())?);
         Process::new(questions.into(), answers.into(), Some(group))
     }
 
@@ -194,12 +189,12 @@ impl Process {
 
     /// How a program that has closed its end ended, as the end of a sentence.
     pub(super) fn ending(&mut self) -> String {
-        let Some(Group { program: Some(program), output, .. }) = &mut self.group else {
+        let Some(Group { program: Some(program), output: Some(output), .. }) = &mut self.group
+        else {
             return "closed the connection".to_owned();
         };
         let began = Instant::now();
-        // The thread that collects the output drops its reference at the end.
-        while (matches!(program.try_wait(), Ok(None)) || Arc::strong_count(output) > 1)
+        while (matches!(program.try_wait(), Ok(None)) || !output.has_ended())
             && began.elapsed() < GRACE
         {
             std::thread::sleep(Duration::from_millis(2));
@@ -212,9 +207,8 @@ impl Process {
 
     /// The start and the end of what the program has written to standard error.
     pub(super) fn output(&self) -> String {
-        let Some(group) = &self.group else { return String::new() };
-        let output = group.output.lock().unwrap_or_else(PoisonError::into_inner);
-        String::from_utf8_lossy(&output).trim_end().to_owned()
+        let output = self.group.as_ref().and_then(|group| group.output.as_ref());
+        output.map(Output::text).unwrap_or_default()
     }
 
     /// The resident memory of the program and its descendants, in bytes.
@@ -268,18 +262,4 @@ pub(super) fn resident_bytes(process: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
     let field = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     field.and_then(|field| field.split_whitespace().next()?.parse().ok()).unwrap_or(0) << 10
-}
-
-/// Reads a pipe to its end, and keeps the start and the end of its text.
-fn collect(mut pipe: impl Read, output: &Mutex<Vec<u8>>) {
-    const GAP: &[u8] = b"\n...\n";
-    let mut chunk = [0; 1 << 12];
-    while let Ok(read @ 1..) = pipe.read(&mut chunk) {
-        let mut output = output.lock().unwrap_or_else(PoisonError::into_inner);
-        output.extend_from_slice(&chunk[..read]);
-        if output.len() > 2 * KEPT_OUTPUT + GAP.len() {
-            let end = output.len() - KEPT_OUTPUT;
-            output.splice(KEPT_OUTPUT..end, GAP.iter().copied());
-        }
-    }
 }
