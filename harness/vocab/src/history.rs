@@ -27,6 +27,7 @@ mod order;
 mod plain;
 mod prefetch;
 mod rearrange;
+mod rebuilt;
 mod row;
 mod ties;
 pub(crate) mod token;
@@ -337,6 +338,15 @@ impl<'h> Op<'h> {
     #[inline]
     pub fn arg(self) -> Cow<'h, Value> {
         self.history.value(self.history.rows[self.row].arg)
+    }
+
+    /// The argument and the result while a file is read: the history keeps no copy of a pair.
+    pub(crate) fn while_reading(self) -> (Cow<'h, Value>, Option<Cow<'h, Value>>) {
+        if self.history.pair(self.history.rows[self.row].arg).is_none() {
+            return (self.arg(), self.ret());
+        }
+        let (arg, ret) = self.copies();
+        (Cow::Owned(arg), ret.map(Cow::Owned))
     }
 
     /// Copies of the argument and, if it is known to have happened, of the result.

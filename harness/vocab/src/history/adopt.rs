@@ -59,7 +59,10 @@ impl History {
                 }
                 _ => false,
             }),
-            None => self.pair(arg).is_none_or(|[_, value]| missing(value)) && missing(arg),
+            None => match self.pair(arg) {
+                Some([_, value]) => missing(value) && has_hole(&self.values.copy(arg)),
+                None => missing(arg),
+            },
         }
     }
 

@@ -6,18 +6,17 @@
 mod identity;
 mod lists;
 mod micro_op;
-mod rebuilt;
 
 #[cfg(test)]
 mod tests;
 
 use std::sync::OnceLock;
 
+use super::rebuilt::Rebuilt;
 use identity::Identity;
 use lists::Lists;
 pub use lists::ReadList;
 pub use micro_op::{MicroOp, MicroOpKind, MicroOps};
-use rebuilt::Rebuilt;
 
 use super::Interner;
 use super::plain::PlainValues;

@@ -10,6 +10,7 @@
 use std::borrow::Cow;
 
 use super::plain::{INLINE, PlainValues};
+use super::rebuilt::Rebuilt;
 use super::token::{Datum, Token, Tokens, flatten};
 use super::transactions::{self, MicroOps, Transactions};
 use crate::Value;
@@ -21,6 +22,7 @@ pub(crate) struct Values {
     transactions: Transactions,
     /// Most pairs are split when the file has been read, so only their elements are interned.
     pairs: Vec<[u32; 2]>,
+    rebuilt_pairs: Rebuilt,
     /// Whether all arguments so far were such pairs.
     pub(super) expects_pairs: bool,
 }
@@ -63,6 +65,7 @@ impl Values {
                 if self.expects_pairs =>
             {
                 let (key, value) = tokens.0[1..].split_at(1);
+                self.rebuilt_pairs.add(self.pairs.len() as u32);
                 self.pairs.push([self.plain.lent(Tokens(key))?, self.plain.lent(Tokens(value))?]);
                 Some(PAIRS + self.pairs.len() as u32 - 1).filter(|id| *id < TRANSACTIONS)
             }
@@ -104,8 +107,17 @@ impl Values {
     pub(crate) fn get(&self, id: u32) -> Cow<'_, Value> {
         match id {
             ..PAIRS | INLINE.. => self.plain.get(id),
-            PAIRS..TRANSACTIONS => Cow::Owned(self.copy(id)),
-            _ => Cow::Borrowed(self.transactions.get(id - TRANSACTIONS, &self.plain)),
+            // If only integers are owned, callers need no code that drops the result.
+            _ => Cow::Borrowed(self.rebuilt(id)),
+        }
+    }
+
+    /// A transaction or a pair as a value, which is kept.
+    #[cold]
+    fn rebuilt(&self, id: u32) -> &Value {
+        match number(id) {
+            Some(number) => self.transactions.get(number, &self.plain),
+            None => self.rebuilt_pairs.get(id - PAIRS, || self.copy(id)),
         }
     }
 
@@ -123,7 +135,7 @@ impl Values {
                 let pair = Datum::Given(self.copy(*id));
                 *id = self.plain.intern(pair).expect("no memory holds 2²⁹ values");
             }
-            self.pairs = Vec::new();
+            (self.pairs, self.rebuilt_pairs) = Default::default();
         }
     }
 

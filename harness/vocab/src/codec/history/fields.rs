@@ -304,9 +304,10 @@ impl Fields {
     /// If an unused field probably carries meaning.
     pub(super) fn close_events(&mut self, history: &History) -> Result<Option<String>, ReadError> {
         let operations = history.ops().map(|op| {
-            let ret = op.ret().unwrap_or(Cow::Owned(Value::Nil));
+            let (arg, ret) = op.while_reading();
+            let ret = ret.unwrap_or(Cow::Owned(Value::Nil));
             // The value of an update may be in its completion only.
-            let arg = Some(op.arg()).filter(|arg| !arg.is_nil() || words::answers(op.f()));
+            let arg = Some(arg).filter(|arg| !arg.is_nil() || words::answers(op.f()));
             Summary { f: op.f(), status: op.status(), arg: arg.unwrap_or_else(|| ret.clone()), ret }
         });
         close(std::mem::take(&mut self.events), operations).map_err(

@@ -40,13 +40,13 @@ fn keyed(history: &History, op: Op<'_>) -> Option<bool> {
     {
         return fits(op, &history.value(inner));
     }
-    let arg = op.arg();
+    let (arg, ret) = op.while_reading();
     let (key, inner) = arg.pair()?;
     if !matches!(key, Value::Int(_) | Value::Str(_)) {
         return None;
     }
     // A result repeats the key; that of a write may be empty.
-    if let Some(ret) = op.ret()
+    if let Some(ret) = ret
         && !(ret.is_nil() && op.f() != "read")
     {
         ret.pair().filter(|(again, _)| *again == key)?;

@@ -1,21 +1,22 @@
-//! [`Rebuilt`]: transactions as values, each built when it is first needed.
+//! [`Rebuilt`]: transactions or pairs as values, each built when it is first needed.
 
 use std::sync::OnceLock;
 
 use crate::Value;
 use crate::history::plain::heap;
 
-/// The number of transactions that get memory together.
+/// The number of values that get memory together.
 const CHUNK: usize = 64;
 
-/// Values by transaction. Checkers of transactions need none of them, and a report needs few.
+/// Values by number. Checkers of transactions need none of them, and a report needs few.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rebuilt {
     chunks: Vec<OnceLock<Box<[OnceLock<Value>]>>>,
 }
 
 impl Rebuilt {
-    /// Prepares for the transaction with this number, the next one.
+    /// Prepares for the value with this number, the next one.
+    #[inline]
     pub(super) fn add(&mut self, number: u32) {
         if number as usize / CHUNK == self.chunks.len() {
             self.chunks.push(OnceLock::new());
