@@ -100,7 +100,13 @@ fn works(document: &Path) {
     let dir = tempfile::tempdir().unwrap();
     // As in a checkout, but with run folders of its own.
     for folder in ["ci", "docs"] {
-        std::os::unix::fs::symlink(project().join(folder), dir.path().join(folder)).unwrap();
+        let original = project().join(folder);
+        // A hunt writes the test that it finds beside its own.
+        if text.contains(&format!("danso hunt {folder}/")) {
+            shell(dir.path(), &format!("cp -R '{}' .", original.display())).exits(0);
+        } else {
+            std::os::unix::fs::symlink(original, dir.path().join(folder)).unwrap();
+        }
     }
     let bin = Path::new(DANSO).parent().unwrap().display().to_string();
     let no_runs = quick() || NIGHTLY_RUNS.iter().any(|page| document.ends_with(page)) && !nightly();

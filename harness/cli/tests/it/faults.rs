@@ -389,9 +389,12 @@ fn silence(seen: &Seen<'_>) -> Result<(), String> {
 
 /// An echo over TCP is lost, while those over UDP return from the same peer.
 fn one_connection(seen: &Seen<'_>) -> Result<(), String> {
-    let is_alone =
-        |line: &Value| line["echo"]["tcp n2"].is_string() && line["echo"]["udp n2"].is_u64();
-    let shows = seen.during.iter().any(is_alone);
+    let is_alone = |echo: &Value, peer| {
+        echo[format!("tcp {peer}")].is_string() && echo[format!("udp {peer}")].is_u64()
+    };
+    // Either peer may have the first connection.
+    let mut echo = seen.during.iter().map(|line| &line["echo"]);
+    let shows = echo.any(|echo| is_alone(echo, "n2") || is_alone(echo, "n3"));
     if shows { Ok(()) } else { Err(format!("{:?}", echoes(&seen.during))) }
 }
 
@@ -426,7 +429,9 @@ fn tomorrow(seen: &Seen<'_>) -> Result<(), String> {
     // earlier.
     let calm = |l: &&Value| l["monotonic"].as_u64().unwrap() + 200_000_000 < seen.start;
     let before: Vec<Value> = seen.before.iter().filter(calm).cloned().collect();
-    let (before, during) = (offsets(&before), offsets(&seen.during));
+    // It counts as ended once the clocks were read again: they may be right a moment earlier.
+    let first_half = &seen.during[..seen.during.len().div_ceil(2)];
+    let (before, during) = (offsets(&before), offsets(first_half));
     let after = offsets(&seen.after);
     let true_offset = *before.first().ok_or("nothing before")?;
     let near = |all: &BTreeSet<i64>, by: i64| {

@@ -7,7 +7,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, start, turn};
+use crate::harness::{Ran, alone, danso, start, turn};
 use crate::killed::processes;
 use crate::suite::nothing_runs;
 
@@ -83,7 +83,8 @@ fn the_window_is_found_within_a_minute_and_its_test_is_reliable() {
 #[test]
 #[ignore = "nightly"]
 fn the_corrected_store_is_valid_at_every_point() {
-    let (_turn, dir) = (turn(), store());
+    // The budget must suffice for all points.
+    let (_turn, dir) = (alone(), store());
     danso(dir.path(), &["hunt", "fixed.toml", "--budget", "90s", "--seed", "2"]).exits(0);
     let hunt = stored(dir.path());
     for point in hunt["crash_points"]["points"].as_array().unwrap() {

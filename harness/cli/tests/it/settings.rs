@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::harness::{danso, latest, project, turn};
+use crate::harness::{alone, danso, latest, project};
 
 const BASE: &str = r#"workload = "register"
 params = { keys = "{keys}" }
@@ -166,7 +166,8 @@ fn a_copy_of_a_bundled_test_has_the_tests_of_its_hunts() {
 #[test]
 #[ignore = "nightly"]
 fn shrinking_says_which_settings_matter_and_writes_them() {
-    let _turn = turn();
+    // On a busy machine some reads are stale without a fault, too rarely to tell settings apart.
+    let _turn = alone();
     let dir = tempfile::tempdir().unwrap();
     for name in ["kv.py", "kv.toml", "kv-settings.toml"] {
         std::fs::copy(project().join("docs/examples").join(name), dir.path().join(name)).unwrap();

@@ -215,7 +215,7 @@ fn a_budget_is_spent_and_explained() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("s.toml"), MIXED).unwrap();
     let said = danso(dir.path(), &["suite", "s.toml", "--budget", "30s", "--filter", "noop"]);
-    said.exits(0).says("never run before").says("curiosity").says("rarity");
+    said.exits(0).says("never run before").says("exploration").says("rarity");
     let folder = dir.path().join("danso-suites/latest");
     let first = outcomes(&folder);
     assert!(first.iter().filter(|o| *o == "passed").count() > 2, "{first:?}");

@@ -169,8 +169,9 @@ fn verdicts(dir: &Path, files: &[String], model: &str) -> Vec<String> {
 }
 
 fn verdicts_of_one_process(dir: &Path, files: &[String], model: &str) -> Vec<String> {
-    let args =
-        ["check", "--json", "--model", model].into_iter().chain(files.iter().map(String::as_str));
+    let args = ["check", "--json", "--timeout", "10m", "--model", model]
+        .into_iter()
+        .chain(files.iter().map(String::as_str));
     let ran = danso(dir, &args.collect::<Vec<_>>());
     let documents: Vec<Value> = serde_json::from_str(&ran.exits(1).out).unwrap();
     assert!(!ran.out.contains("model-errors") && !ran.out.contains("defect"), "{}", ran.out);
