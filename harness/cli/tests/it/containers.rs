@@ -189,6 +189,7 @@ fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
         ports = [6379]
         image = "redis.tar"
         args = ["redis-server", "--protected-mode", "no"]
+        ready = "tcp {addr}"
         role = [
             { name = "db", nodes = 1, aliases = ["store"], publish = [[16379, 6379]] },
             { name = "cache", nodes = 2 },
