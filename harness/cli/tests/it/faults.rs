@@ -459,8 +459,9 @@ fn restart(seen: &Seen<'_>) -> Result<(), String> {
 
 /// The node is another process afterwards, whatever happened in between.
 fn again(seen: &Seen<'_>) -> Result<(), String> {
-    let started = |lines: &[Value]| lines.last().map(|l| l["started"].as_u64());
-    let (before, after) = (started(&seen.before), started(&seen.after));
+    let started = |line: &Value| line["started"].as_u64();
+    // The fault may count as started only when the new process has printed a line.
+    let (before, after) = (seen.before.first().map(started), seen.after.last().map(started));
     if before.is_some() && after.is_some() && before != after {
         Ok(())
     } else {
