@@ -29,6 +29,8 @@ pub(crate) fn probe() -> Result<(), Unavailable> {
     // SAFETY: the child makes async-signal-safe calls only.
     let child = match unsafe { fork() }.map_err(|errno| no_notifications(&errno.into()))? {
         ForkResult::Child => {
+            // If danso is killed, the listener in this socket must close, or the call never returns.
+            drop(ours);
             let sent = handover::install_and_send(&filter, &theirs);
             // SAFETY: the path is a constant, and the descriptor is invalid, so nothing is removed.
             unsafe {
