@@ -99,12 +99,18 @@ fn standalone(
 ) -> Option<Shrunk> {
     let rows = checker.standalone(history, anomaly, limits)?;
     let blamed = history.op(*anomaly.ops.first()?)?;
-    let upto = blamed.res_rank();
     let limits = Limits { progress: Progress::default(), ..limits.clone() };
-    let part = restrict(history, &rows, upto)?;
-    let found = checker.check(&part.history, &limits).anomalies;
-    let mut found = found.iter().map(|found| part.original(found));
-    let same = found.find(|it| it.name == anomaly.name && it.ops.first() == Some(&blamed.id()))?;
+    let shown = |upto: u32| {
+        let part = restrict(history, &rows, upto)?;
+        let found = checker.check(&part.history, &limits).anomalies;
+        let mut found = found.iter().map(|found| part.original(found));
+        let same = found.find(|it| it.name == anomaly.name && it.ops.first() == Some(&blamed.id()));
+        Some((upto, same?))
+    };
+    // The anomaly may depend on the result of an operation that completes later.
+    let ok = rows.iter().map(|row| history.row(*row as usize)).filter(|op| op.is_ok());
+    let last = ok.map(|op| op.res_rank()).max().filter(|last| *last > blamed.res_rank());
+    let (upto, same) = shown(blamed.res_rank()).or_else(|| shown(last?))?;
     let without = |row: &u32| {
         let fewer: Vec<u32> = rows.iter().copied().filter(|other| other != row).collect();
         let finding = restrict(history, &fewer, upto).map(|it| checker.check(&it.history, &limits));
