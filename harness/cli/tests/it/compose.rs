@@ -185,7 +185,10 @@ fn a_hunt_finds_the_race_in_the_shop() {
     let Some(dir) = shop() else { return };
     let hunt = "hunt shop.toml --set target.services.web.env.BUG=race --set schedule.spare=db --until-found";
     let found = danso(dir.path(), &format!("{hunt} --seed 1 --budget 20m --shrink 0s"));
-    found.exits(1).says("was lost");
+    // The loss is named only if a read has shown the item before.
+    let out = &found.exits(1).says("'s read of k").out;
+    let names = ["was lost", "non-linearizable", "stale-read"];
+    assert!(names.iter().any(|name| out.contains(name)), "{out}");
 }
 
 #[test]
