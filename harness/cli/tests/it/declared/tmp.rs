@@ -103,7 +103,7 @@ fn isolated(more: &str, wrapper: &str, command: &str) -> Ran {
     for node in ["n1", "n2"] {
         assert_eq!(folder.read(&format!("seen-{node}")), "old\nmachine\n");
     }
-    assert_eq!(folder.read("looked"), "n2\nfirst\nagain\n");
+    assert_eq!(folder.read("looked"), "n2\nfirst\nagain\n", "{}{}", said.out, said.err);
     assert_eq!(notes(&run, "leader")[0]["nodes"], serde_json::json!(["n2"]));
     let log = |node: &str| read(run.join(format!("nodes/{node}/{id}-own")));
     assert_eq!(log("n1"), "n1\n");
