@@ -53,7 +53,7 @@ fn faults_show_inside_hosts_and_end_with_the_controller() {
         }
         let reaches = |from, to| {
             let connect = format!(
-                "timeout 2 python3 -c 'import socket; socket.create_connection((\"10.0.0.{to}\", 7000))'"
+                "python3 -c 'import socket; socket.create_connection((\"10.0.0.{to}\", 7000), 2)'"
             );
             lab.on(from, &connect).code == Some(0)
         };
