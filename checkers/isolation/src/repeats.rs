@@ -95,7 +95,7 @@ pub(crate) fn analyze(
 }
 
 /// Two occurrences of an element with the same append, or with those of one transaction in the wrong
-/// order. Such a choice is no reading of the history, so it needs no anomaly.
+/// order. Such a choice is impossible, so it is rejected without an anomaly.
 fn out_of_order(mut occurrences: Range<usize>, writers: Writers<'_>) -> Option<[usize; 2]> {
     let mut last = BTreeMap::new();
     occurrences.find_map(|read| {
