@@ -20,7 +20,7 @@ use crate::plan::planner;
 use crate::plan::spec::Spec;
 use crate::run::repeat::{Frequency, anomalies};
 use crate::shrink::rerun::write_regression;
-use crate::shrink::schedule::{Recurrence, in_milliseconds, minimize};
+use crate::shrink::schedule::{Recurrence, Steps, in_milliseconds, minimize};
 use crate::shrink::settings::{Relevance, to_defaults};
 
 /// How often a test has its faults: at first, and if that is not enough.
@@ -160,7 +160,7 @@ impl Regression {
             false => Ok(Recurrence::Over),
         };
         let (usual, relevance) = to_defaults(&round, &mut recurs)?;
-        let smaller = minimize(&usual, None, recurs)?;
+        let smaller = minimize(&usual, None, Steps::All, recurs)?;
         if smaller != round {
             let once = Frequency { found: 1, of: 1 };
             let again = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS + 1, effort)?;

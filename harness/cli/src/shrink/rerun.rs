@@ -9,9 +9,9 @@ use danso_engine::inspect::InspectionRequest;
 use danso_engine::progress::Interrupt;
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
-use super::schedule::{Recurrence, described, in_milliseconds, minimize};
+use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
-use super::test_file;
+use super::{sequence, test_file};
 use crate::check::load;
 use crate::common::clock::now;
 use crate::common::error::usage;
@@ -91,6 +91,7 @@ pub(crate) fn shrink(
         count: 0,
         recurred: None,
         accepted: Vec::new(),
+        too_rare: Vec::new(),
     };
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
@@ -108,10 +109,11 @@ pub(crate) fn shrink(
     let search_ends = limit.map(|limit| began + limit * 2 / 3);
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
-    let (smallest, relevance) = runner.search(&plan, at)?;
+    let (smallest, mut relevance) = runner.search(&plan, at)?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let Confirmed { plan: small, rate, folder } = runner.confirm(smallest, options.confirm)?;
+    relevance.disregard(&runner.too_rare);
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
     if let Some(settings) = relevance.described(&small) {
@@ -140,6 +142,8 @@ struct Runner<'a> {
     recurred: Option<(PathBuf, BTreeSet<String>)>,
     /// The plans with which it recurred, each smaller than the one before.
     accepted: Vec<Plan>,
+    /// The plans that failed their confirmation.
+    too_rare: Vec<Plan>,
 }
 
 impl Runner<'_> {
@@ -166,19 +170,22 @@ impl Runner<'_> {
         Ok(found > 0)
     }
 
-    /// The smallest plan, and which of its settings matter. These are tried when the schedule is
-    /// small, which makes their runs short, or else when half of the time is spent.
+    /// The smallest plan, and which of its settings matter. These are tried as soon as runs are
+    /// short, or else when half of the time is spent.
     fn search(&mut self, plan: &Plan, at: Option<Duration>) -> anyhow::Result<(Plan, Relevance)> {
-        let until = self.until;
-        if !Relevance::new(plan).is_empty() {
-            self.until -= until.saturating_duration_since(Instant::now()) / 2;
+        let (until, relevance) = (self.until, Relevance::new(plan));
+        if relevance.is_empty() {
+            return Ok((minimize(plan, at, Steps::All, |plan| self.answer(plan))?, relevance));
         }
-        let smaller = minimize(plan, at, |plan| self.answer(plan))?;
-        let is_unfinished = self.over().is_some();
+        self.until -= until.saturating_duration_since(Instant::now()) / 2;
+        let smaller = minimize(plan, at, Steps::ShorterRuns, |plan| self.answer(plan))?;
+        // There are no further steps for injections that wait for events.
+        let is_unfinished =
+            self.over().is_some() || !sequence::has_events(&smaller.schedule.injections);
         self.until = until;
         let (mut smallest, relevance) = to_defaults(&smaller, &mut |plan| self.answer(plan))?;
         if is_unfinished {
-            smallest = minimize(&smallest, None, |plan| self.answer(plan))?;
+            smallest = minimize(&smallest, None, Steps::All, |plan| self.answer(plan))?;
         }
         Ok((smallest, relevance))
     }
@@ -267,11 +274,12 @@ impl Runner<'_> {
             let Some((rate, folder)) = self.confirmed(&candidate, times, step)? else { break };
             self.observer.message(&format!("recurs in   {rate}: {}", described(&candidate)));
             if best.rate.is_none_or(|before| before.share() < rate.share()) {
-                best = Confirmed { plan: candidate, rate: Some(rate), folder };
+                best = Confirmed { plan: candidate.clone(), rate: Some(rate), folder };
             }
             if rate.found * 2 >= rate.of {
                 break;
             }
+            self.too_rare.push(candidate);
             let Some(before) = self.accepted.pop() else { break };
             self.observer.message("that is too rare for a test: reverting the last step");
             candidate = before;

@@ -28,6 +28,15 @@ pub(crate) enum Recurrence {
     Over,
 }
 
+/// Which steps a search takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Steps {
+    /// One round of those that make runs shorter. It leaves out shorter injections and fewer
+    /// clients, which tend to end with a plan that shows the anomaly only just often enough.
+    ShorterRuns,
+    All,
+}
+
 /// How a plan differs from the previous one, in a few words.
 pub(crate) fn described(plan: &Plan) -> String {
     let of = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
@@ -55,6 +64,7 @@ pub(crate) fn described(plan: &Plan) -> String {
 pub(crate) fn minimize(
     plan: &Plan,
     at: Option<Duration>,
+    steps: Steps,
     recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<Plan> {
     let mut search = Search { best: plan.clone(), recurs, over: false };
@@ -73,6 +83,9 @@ pub(crate) fn minimize(
         search.drop_injections()?;
         search.close_up()?;
         search.shorten_load()?;
+        if steps == Steps::ShorterRuns {
+            return Ok(search.best);
+        }
         search.shorten()?;
         search.fewer_clients()?;
         if search.over || search.best == before {
@@ -319,7 +332,7 @@ mod tests {
         let all = (0..12).map(|i| injection(kinds[i % 6], 5_000 * i as u64 + 123, 3_000));
         let whole = plan(all.collect());
         let mut runs = 0;
-        let small = minimize(&whole, Some(Duration::from_secs(40)), |plan| {
+        let small = minimize(&whole, Some(Duration::from_secs(40)), Steps::All, |plan| {
             runs += 1;
             let all = &plan.schedule.injections;
             assert!(all.iter().all(|i| end(i) <= plan.load.time), "{plan:#?}");
@@ -341,17 +354,27 @@ mod tests {
     }
 
     #[test]
+    fn shorter_runs_keep_the_clients_and_the_length_of_injections() {
+        let whole = plan((0..4).map(|i| injection("kill", 5_000 * i + 4_000, 1_000)).collect());
+        let short = minimize(&whole, None, Steps::ShorterRuns, |plan| {
+            let is_healthy = plan.schedule.injections.is_empty();
+            Ok(if is_healthy { Recurrence::Gone } else { Recurrence::Recurs })
+        });
+        assert_eq!(described(&short.unwrap()), "1 injection of 1s in 2s, 10 clients");
+    }
+
+    #[test]
     fn without_time_the_best_so_far_stays() {
         let whole = plan((0..4).map(|i| injection("kill", 2_000 * i + 1_000, 1_000)).collect());
         let mut left = 1;
-        let small = minimize(&whole, None, |_| {
+        let small = minimize(&whole, None, Steps::All, |_| {
             left -= 1;
             Ok(if left < 0 { Recurrence::Over } else { Recurrence::Recurs })
         })
         .unwrap();
         assert_eq!(small.schedule.injections.len(), 0, "the first candidate was accepted");
         assert_eq!(left, -1, "and after the end nothing is tried");
-        let same = minimize(&whole, None, |_| Ok(Recurrence::Gone)).unwrap();
+        let same = minimize(&whole, None, Steps::All, |_| Ok(Recurrence::Gone)).unwrap();
         assert_eq!(same, whole);
     }
 }

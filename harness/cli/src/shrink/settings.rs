@@ -16,24 +16,29 @@ use crate::plan::settings::fill::{Choice, NODES};
 use crate::plan::settings::{ChosenSettings, listed};
 
 /// What the trials have shown about the settings of a plan.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Relevance {
     /// Those that differed from their defaults at first.
     changed: Vec<String>,
-    /// Those with whose default the anomaly was gone.
-    needed: Vec<String>,
+    /// Those with whose default the anomaly was gone, each with the plan that it was tried in.
+    needed: BTreeMap<String, Plan>,
 }
 
 impl Relevance {
     /// Nothing is known yet about the settings of this plan.
     pub(crate) fn new(plan: &Plan) -> Relevance {
         let changed = ChosenSettings::from_plan(plan).changed().into_keys().collect();
-        Relevance { changed, needed: Vec::new() }
+        Relevance { changed, needed: BTreeMap::new() }
     }
 
     /// Whether all settings had their defaults.
     pub(crate) fn is_empty(&self) -> bool {
         self.changed.is_empty()
+    }
+
+    /// Disregards the trials in plans that rarely show the anomaly anyway.
+    pub(crate) fn disregard(&mut self, too_rare: &[Plan]) {
+        self.needed.retain(|_, plan| !too_rare.contains(plan));
     }
 
     /// Which settings matter, in one line; `plan` is the one that was kept in the end.
@@ -42,7 +47,7 @@ impl Relevance {
         let reset = self.changed.iter().filter(|name| !left.contains_key(*name));
         let reset = reset.cloned().collect::<Vec<_>>().join(", ");
         let (needed, open): (Choice, Choice) =
-            left.into_iter().partition(|(name, _)| self.needed.contains(name));
+            left.into_iter().partition(|(name, _)| self.needed.contains_key(name));
         let parts =
             [("needed", listed(&needed)), ("undecided", listed(&open)), ("not needed", reset)];
         let parts = parts.iter().filter(|(_, list)| !list.is_empty());
@@ -76,7 +81,9 @@ pub(crate) fn to_defaults(
         match (answer, group) {
             (Some(Recurrence::Over), _) => break,
             (Some(Recurrence::Recurs), _) => best = candidate,
-            (Some(Recurrence::Gone), [name]) => relevance.needed.push(name.clone()),
+            (Some(Recurrence::Gone), [name]) => {
+                _ = relevance.needed.insert(name.clone(), best.clone())
+            }
             (None, [_]) => {}
             _ => {
                 let (first, second) = group.split_at(group.len() / 2);

@@ -53,7 +53,7 @@ fn exactly_the_settings_that_matter_are_left() {
         .unwrap();
         assert_eq!(small, expected);
         assert_eq!(relevance.needed.len(), needed.len());
-        assert!(relevance.needed.iter().all(|name| needed.contains_key(name)));
+        assert!(relevance.needed.keys().all(|name| needed.contains_key(name)));
     }
 }
 
@@ -66,6 +66,19 @@ fn settings_that_were_not_tried_are_undecided() {
     let (small, relevance) = to_defaults(&plan, &mut |_| Ok(answers.pop().unwrap())).unwrap();
     let line = "needed: b = 2; undecided: nodes = 5; not needed: a";
     assert_eq!(relevance.described(&small).as_deref(), Some(line));
+}
+
+#[test]
+fn a_plan_that_rarely_shows_the_anomaly_decides_no_setting() {
+    let (_dir, file) = written(TEST);
+    let plan = draw(&file, &["b=2"], "");
+    let (tried, mut relevance) = to_defaults(&plan, &mut |_| Ok(Recurrence::Gone)).unwrap();
+    let mut smaller = tried.clone();
+    smaller.load.streams.pop();
+    relevance.disregard(&[smaller]);
+    assert_eq!(relevance.described(&plan).as_deref(), Some("needed: b = 2"));
+    relevance.disregard(&[tried]);
+    assert_eq!(relevance.described(&plan).as_deref(), Some("undecided: b = 2"));
 }
 
 #[test]
