@@ -183,7 +183,11 @@ impl Runner<'_> {
         let is_unfinished =
             self.over().is_some() || !sequence::has_events(&smaller.schedule.injections);
         self.until = until;
+        // One recurrence proves that a setting is not needed. If its default makes the anomaly too
+        // rare, the confirmation reverts the step.
+        let usually_needed = std::mem::replace(&mut self.needed, 1);
         let (mut smallest, relevance) = to_defaults(&smaller, &mut |plan| self.answer(plan))?;
+        self.needed = usually_needed;
         if is_unfinished {
             smallest = minimize(&smallest, None, Steps::All, |plan| self.answer(plan))?;
         }

@@ -176,10 +176,12 @@ fn shrinking_says_which_settings_matter_and_writes_them() {
     let run = [&["run", "kv-settings.toml", "--faults", "partition", "--time", "6s"], &set[..]];
     danso(dir.path(), &run.concat()).exits(1);
     let run = latest(dir.path());
-    let shrink = ["shrink", run.to_str().unwrap(), "--schedule", "--tries", "2", "--confirm", "2"];
+    let shrink = ["shrink", run.to_str().unwrap(), "--schedule", "--confirm", "2"];
     danso(dir.path(), &[&shrink[..], &["--budget", "3m"]].concat())
         .exits(1)
-        .says("settings    needed: reads = \"local\"; not needed: buffer");
+        .says("settings    needed: reads = \"local\"; not needed: buffer")
+        // The plan with all defaults is given up only after every try.
+        .says(" clients: gone, 0 of 3");
     let test = std::fs::read_to_string(dir.path().join("shrunk.toml")).unwrap();
     assert!(test.contains("[settings]\nreads = [\"local\"] # default: \"primary\"\n\n"), "{test}");
     danso(dir.path(), &["run", "shrunk.toml", "--set", "settings.reads=primary"])
