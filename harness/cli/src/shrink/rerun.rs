@@ -82,7 +82,7 @@ pub(crate) fn shrink(
     let mut runner = Runner {
         wanted: &wanted,
         tries: options.tries,
-        needed: options.tries,
+        min_hits: options.tries,
         out: &out,
         interrupt,
         observer,
@@ -129,7 +129,7 @@ struct Runner<'a> {
     wanted: &'a BTreeSet<String>,
     tries: u32,
     /// The number of runs in which the anomaly must recur.
-    needed: u32,
+    min_hits: u32,
     out: &'a Path,
     interrupt: &'a Interrupt,
     observer: &'a dyn Observer,
@@ -166,7 +166,7 @@ impl Runner<'_> {
             return Ok(false);
         }
         let found = self.tried(plan, true)?;
-        self.needed = found.clamp(1, self.tries / 2 + 1);
+        self.min_hits = found.clamp(1, self.tries / 2 + 1);
         Ok(found > 0)
     }
 
@@ -185,9 +185,9 @@ impl Runner<'_> {
         self.until = until;
         // One recurrence proves that a setting is not needed. If its default makes the anomaly too
         // rare, the confirmation reverts the step.
-        let usually_needed = std::mem::replace(&mut self.needed, 1);
+        let usual_min_hits = std::mem::replace(&mut self.min_hits, 1);
         let (mut smallest, relevance) = to_defaults(&smaller, &mut |plan| self.answer(plan))?;
-        self.needed = usually_needed;
+        self.min_hits = usual_min_hits;
         if is_unfinished {
             smallest = minimize(&smallest, None, Steps::All, |plan| self.answer(plan))?;
         }
@@ -199,7 +199,7 @@ impl Runner<'_> {
             return Ok(Recurrence::Over);
         }
         let found = self.tried(plan, false)?;
-        Ok(match found >= self.needed {
+        Ok(match found >= self.min_hits {
             true => Recurrence::Recurs,
             false if self.interrupt.raised().is_some() || self.is_late() => Recurrence::Over,
             false => Recurrence::Gone,
@@ -222,8 +222,8 @@ impl Runner<'_> {
             |attempt| {
                 let counted = if found(attempt) { &hits } else { &misses };
                 counted.fetch_add(1, Ordering::Relaxed);
-                let reported = hits.load(Ordering::Relaxed) >= self.needed
-                    || misses.load(Ordering::Relaxed) > tries - self.needed;
+                let reported = hits.load(Ordering::Relaxed) >= self.min_hits
+                    || misses.load(Ordering::Relaxed) > tries - self.min_hits;
                 reported && !all || self.is_late()
             },
         )?;
@@ -242,7 +242,7 @@ impl Runner<'_> {
         let word = if recurring.is_empty() { "gone".to_owned() } else { recurring.join(", ") };
         self.observer.message(&format!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}"));
         let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
-        match folder.filter(|_| often >= self.needed || all) {
+        match folder.filter(|_| often >= self.min_hits || all) {
             Some(folder) => {
                 if let Some((before, _)) = self.recurred.replace((folder, names)) {
                     self.forget(&before);
