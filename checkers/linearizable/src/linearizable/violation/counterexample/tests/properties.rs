@@ -2,7 +2,8 @@
 //! `DANSO_FUZZ_CASES` scales the number of histories.
 
 use danso_checkers_common::index::Row;
-use danso_vocab::{Checker, History, Limits, Model, Ret, Rng, Value, Verdict};
+use danso_checkers_common::testing::Script;
+use danso_vocab::{Call, Checker, History, Limits, Model, Ret, Rng, Status, Value, Verdict};
 use rustc_hash::FxHashSet;
 
 use super::super::super::RecordedObject;
@@ -192,6 +193,25 @@ fn check_uses(model: &Plain, history: &History) {
     let certifier = checker.certifier().unwrap();
     let proof = certifier.prove(history, &limits).unwrap();
     assert_eq!(certifier.verify(history, &proof).unwrap().verdict, Verdict::Invalid);
+}
+
+#[test]
+fn a_shrunk_history_keeps_a_later_result_that_it_needs() {
+    let (take, put) = (|| Call::new("take", ()), |value: i64| Call::new("put", value));
+    let history = Script::default()
+        .begin(2, 0, take())
+        .begin(0, 0, put(101))
+        .op(1, 0, put(102), Status::Ok, ())
+        .end(0, Status::Ok, Value::Nil)
+        .begin(0, 0, take())
+        .op(3, 0, Call::new("peek", ()), Status::Ok, 101)
+        .begin(3, 0, put(103))
+        .op(1, 0, take(), Status::Ok, 102)
+        .end(3, Status::Ok, Value::Nil)
+        .end(0, Status::Ok, Value::Int(102))
+        .end(2, Status::Ok, Value::Nil)
+        .history();
+    check_uses(&QUEUE, &history);
 }
 
 fn fuzz(name: &str, model: Plain) {
