@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::waitpid;
-use nix::unistd::{ForkResult, fork};
+use nix::unistd::{ForkResult, Pid, fork};
 
 use super::caller::Caller;
 use super::calls::{Operand, rules};
@@ -24,10 +24,20 @@ const TIMEOUT_MS: u16 = 20_000;
 /// # Errors
 /// The obstacle, and how to remove it.
 pub(crate) fn probe() -> Result<(), Unavailable> {
+    let (child, socket) = start_child().map_err(|error| no_notifications(&error))?;
+    let result = inspect_call(&socket);
+    // It may have exited already.
+    let _ = kill(child, Signal::SIGKILL);
+    while waitpid(child, None) == Err(Errno::EINTR) {}
+    result
+}
+
+/// Starts a child that sends its listener to the socket, and then makes a call that is stopped.
+fn start_child() -> io::Result<(Pid, UnixStream)> {
     let filter = Filter::new(&rules());
-    let (theirs, ours) = UnixStream::pair().map_err(|error| no_notifications(&error))?;
+    let (theirs, ours) = UnixStream::pair()?;
     // SAFETY: the child makes async-signal-safe calls only.
-    let child = match unsafe { fork() }.map_err(|errno| no_notifications(&errno.into()))? {
+    match unsafe { fork() }? {
         ForkResult::Child => {
             // If danso is killed, the listener in this socket must close, or the call never returns.
             drop(ours);
@@ -38,14 +48,8 @@ pub(crate) fn probe() -> Result<(), Unavailable> {
                 libc::_exit(i32::from(sent.is_err()))
             }
         }
-        ForkResult::Parent { child } => child,
-    };
-    drop(theirs);
-    let result = inspect_call(&ours);
-    // It may have exited already.
-    let _ = kill(child, Signal::SIGKILL);
-    while waitpid(child, None) == Err(Errno::EINTR) {}
-    result
+        ForkResult::Parent { child } => Ok((child, ours)),
+    }
 }
 
 fn inspect_call(socket: &UnixStream) -> Result<(), Unavailable> {
@@ -85,4 +89,30 @@ fn no_notifications(error: &io::Error) -> Unavailable {
         _ => "allow the system call seccomp (in a container: --security-opt seccomp=unconfined)",
     };
     Unavailable::new(format!("seccomp notifications are not available: {error}"), fix)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+    use std::time::Duration;
+
+    use nix::sys::wait::WaitStatus;
+
+    use super::*;
+
+    #[test]
+    fn the_child_exits_if_its_listener_is_never_received() {
+        danso_testing::require!(probe().is_ok(), "seccomp notifications");
+        let (child, socket) = start_child().unwrap();
+        let mut sent = [PollFd::new(socket.as_fd(), PollFlags::POLLIN)];
+        while poll(&mut sent, PollTimeout::from(TIMEOUT_MS)) == Err(Errno::EINTR) {}
+        drop(socket);
+        let (sender, exited) = mpsc::channel();
+        std::thread::spawn(move || sender.send(waitpid(child, None)));
+        let status = exited.recv_timeout(Duration::from_millis(TIMEOUT_MS.into()));
+        if status.is_err() {
+            kill(child, Signal::SIGKILL).unwrap();
+        }
+        assert_eq!(status, Ok(Ok(WaitStatus::Exited(child, 0))));
+    }
 }
