@@ -213,7 +213,9 @@ impl Drop for Lab {
             let _ = server.wait();
         }
         for number in 1..=self.count {
-            run(&format!("ip netns del {}", self.host(number)));
+            // An ssh session outlives its server, and would keep the namespace.
+            let host = self.host(number);
+            run(&format!("ip netns pids {host} | xargs -r kill -KILL; ip netns del {host}"));
         }
         run(&format!("ip netns del {}", self.middle()));
     }
