@@ -185,9 +185,9 @@ fn a_hunt_finds_the_race_in_the_shop() {
     let Some(dir) = shop() else { return };
     let hunt = "hunt shop.toml --set target.services.web.env.BUG=race --set schedule.spare=db --until-found";
     let found = danso(dir.path(), &format!("{hunt} --seed 1 --budget 20m --shrink 0s"));
-    // The loss is named only if a read has shown the item before.
+    // The name depends on whether a read has shown the item before it was overwritten.
     let out = &found.exits(1).says("'s read of k").out;
-    let names = ["was lost", "non-linearizable", "stale-read"];
+    let names = ["divergent-offset", "non-linearizable", "stale-read"];
     assert!(names.iter().any(|name| out.contains(name)), "{out}");
 }
 
