@@ -34,6 +34,7 @@ use crate::process::cgroup::Groups;
 use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
 use crate::roles::Roles;
+use crate::rules::Rules;
 use crate::run_dir::RunDir;
 use crate::shaping::Shaper;
 use crate::target::{Fut, Member, StopPolicy, Target};
@@ -54,6 +55,8 @@ pub struct Cluster {
     pub members: Vec<Member>,
     /// Their roles.
     pub roles: Roles,
+    /// The rules of the plan, if it records any.
+    pub rules: Option<Rules>,
     /// Their processes.
     pub processes: ProcessManager,
     /// Their network.
@@ -111,6 +114,7 @@ impl Cluster {
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
             roles: Roles::new(target.roles()),
+            rules: members.first().and_then(|member| Rules::from_options(&member.options)),
             actions: ActionLog::default(),
             versions: Versions::new(target.versions()),
             target,

@@ -31,6 +31,7 @@
 //! | [`deadline`] | the timeout of the current operation, for clients |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`inspect`] | the user's checks, and the logs and assertions of nodes |
+//! | [`rules`] | the version of the rules by which a plan is carried out |
 //! | [`mod@run`] | all phases of a run, in order |
 //! | [`task`] | starts tasks and threads |
 //! | [`run_dir`], [`undo`], [`progress`] | the run folder, the undo log, the progress to display |
@@ -70,6 +71,7 @@ pub mod redact;
 pub mod remote;
 mod resilience;
 pub mod roles;
+pub mod rules;
 pub mod run;
 pub mod run_dir;
 pub mod schedule;

@@ -5,6 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use danso_engine::inspect::InspectionRequest;
+use danso_engine::rules::Rules;
 use danso_reports::trigger;
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
@@ -72,7 +73,7 @@ fn described(plan: &Plan) -> Vec<String> {
     };
     lines.extend(settings(
         &plan.target.options,
-        &["client", "dir", "actions", InspectionRequest::OPTION, SOURCE],
+        &["client", "dir", "actions", InspectionRequest::OPTION, Rules::OPTION, SOURCE],
     ));
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use danso_engine::inspect::InspectionRequest;
+use danso_engine::rules::Rules;
 use danso_engine::target::Target;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::plan::TargetPlan;
@@ -69,6 +70,7 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 pub(crate) fn build_target(plan: &TargetPlan) -> Result<Arc<dyn Target>, LookupError> {
     let mut settings = plan.options.clone();
     settings.remove(InspectionRequest::OPTION);
+    settings.remove(Rules::OPTION);
     settings.remove(danso_vocab::point::OPTION);
     super::settings::remove(&mut settings);
     let Some(kind) = danso_adapters::find(&plan.name) else {

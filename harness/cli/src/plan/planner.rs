@@ -190,6 +190,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     spec.inspection_request().store(&mut target_plan.options);
     inspection::build(&target_plan, &*target)
         .map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
+    spec.rules.store(&mut target_plan.options);
     Ok(Plan {
         name: spec.name.clone(),
         seed,

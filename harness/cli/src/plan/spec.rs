@@ -23,6 +23,7 @@ use std::time::Duration;
 use danso_adapters::ConfigError;
 use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis::Request;
+use danso_engine::rules::Rules;
 use danso_vocab::plan::Resilience;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
@@ -64,6 +65,7 @@ pub(crate) struct Spec {
     pub(crate) anomalies: Vec<String>,
     pub(crate) ok_rate: f64,
     pub(crate) min_ops: u64,
+    pub(crate) rules: Rules,
     /// The share of operations that must succeed during each fault.
     pub(crate) fault_ok_rate: Option<f64>,
     /// The table `[settings]`.
@@ -171,6 +173,7 @@ impl Spec {
             anomalies: Vec::new(),
             ok_rate: 0.8,
             min_ops: 1,
+            rules: Rules::default(),
             fault_ok_rate: None,
             settings: BTreeMap::new(),
             hunt: HuntTable::default(),

@@ -11,6 +11,7 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis;
+use danso_engine::rules::Rules;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
@@ -105,7 +106,11 @@ impl Trial<'_> {
         let (drawn, plan) = (self.drawn(file)?, self.plan);
         // The values of the settings are filled in; their defaults may differ.
         let mut targets = [drawn.target.clone(), plan.target.clone()];
-        targets.iter_mut().for_each(|target| crate::plan::settings::remove(&mut target.options));
+        for options in targets.iter_mut().map(|target| &mut target.options) {
+            crate::plan::settings::remove(options);
+            // A test file always gets the current rules.
+            Rules::from_options(options).unwrap_or_default().store(options);
+        }
         let differs = [
             ("the target", targets[0] != targets[1]),
             ("the workload", drawn.workload != plan.workload),
@@ -199,6 +204,9 @@ fn without_faults(plan: &Plan) -> TestFile {
     let InspectionRequest { checks, logs_lack, assertions, .. } =
         InspectionRequest::from_options(&options);
     options.remove(InspectionRequest::OPTION);
+    let rules = Rules::from_options(&options).filter(|rules| *rules != Rules::default());
+    options.remove(Rules::OPTION);
+    file.expect.extend(rules.map(|rules| ("deadline".to_owned(), time(rules.deadline))));
     file.checks = checks;
     file.expect.extend((!logs_lack.is_empty()).then(|| ("logs-lack".to_owned(), logs_lack.into())));
     file.expect.extend(assertions.then(|| ("assertions".to_owned(), true.into())));

@@ -137,6 +137,7 @@ pub(super) struct Expect {
     pub(super) anomaly: Option<OneOrMore>,
     pub(super) ok_rate: Option<f64>,
     pub(super) min_ops: Option<u64>,
+    pub(super) deadline: Option<String>,
 }
 
 /// A name, or a list of them.
@@ -164,6 +165,7 @@ impl Expect {
         );
         set("ok-rate", self.ok_rate.map(|rate| rate.to_string()));
         set("min-ops", self.min_ops.map(|ops| ops.to_string()));
+        set("deadline", self.deadline.clone());
         sets
     }
 }

@@ -125,6 +125,7 @@ fn a_seed_gives_the_plan_of_the_first_release() {
         // Workloads have more parameters now.
         let params = plan["workload"]["params"].as_object_mut().unwrap();
         params.retain(|name, _| stored["workload"]["params"].get(name).is_some());
+        plan["target"]["params"].as_object_mut().unwrap().remove("run rules").unwrap();
         assert_eq!(plan, stored, "{name}");
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use danso_adapters::{ConfigError, reword_serde_error};
 use danso_engine::nemesis::Request;
+use danso_engine::rules::Rules;
 use danso_vocab::plan::Resilience;
 use serde::Deserialize;
 
@@ -186,6 +187,16 @@ impl Spec {
         self.ok_rate = expect.ok_rate.unwrap_or(self.ok_rate);
         self.fault_ok_rate = expect.ok_rate_during_faults.or(self.fault_ok_rate);
         self.min_ops = expect.min_ops.unwrap_or(self.min_ops);
+        if let Some(text) = &expect.deadline {
+            let blame = |why: String| self.blame(Some(setting(&["expect", "deadline"])), &why);
+            let deadline = duration("expect.deadline", text).map_err(blame)?;
+            if deadline.as_millis() == 0 || deadline > Rules::MAX_DEADLINE {
+                return Err(blame(format!(
+                    "expect.deadline is {text}, but must be from 1ms to 1h"
+                )));
+            }
+            self.rules.deadline = deadline;
+        }
         Ok(())
     }
 

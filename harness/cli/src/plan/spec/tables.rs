@@ -244,6 +244,11 @@ pub(super) struct ExpectTable {
     /// The least number of operations that must succeed.
     #[schemars(example = 100, extend("default" = 1))]
     pub(super) min_ops: Option<u64>,
+    /// How long a run waits after healing for effects that may be late, and for each kind of operation
+    /// to succeed again. At most an hour.
+    #[serde(default, deserialize_with = "time")]
+    #[schemars(example = &"2m", extend("default" = "30s"))]
+    pub(super) deadline: Option<String>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the
     /// anomaly `log-matched`.
     #[schemars(example = json!(["panicked", "DATA RACE"]))]
