@@ -39,7 +39,7 @@ mod tracee;
 pub use elf::fuzz as fuzz_elf;
 pub use line::Line;
 pub use nodes::Clocks;
-pub use probe::{ClockMethod, probe, way, witness};
+pub use probe::{ClockMethod, probe, probe_exec, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub use tracee::PatchError;
 pub(crate) use tracee::process_of;

@@ -6,6 +6,7 @@ mod points;
 mod restart;
 mod stuck;
 mod versions;
+mod writes;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,6 +22,7 @@ use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
 pub use self::stuck::NODE_STUCK;
 use self::versions::Versions;
+use self::writes::Writes;
 use crate::access;
 use crate::action::ActionLog;
 use crate::clock::Clocks;
@@ -84,6 +86,7 @@ pub struct Cluster {
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
     restarts: Mutex<Restarts>,
+    writes: Mutex<Writes>,
     /// The last field: it must wait for the end of processes and disks.
     cleaner: Option<Cleaner>,
 }
@@ -134,6 +137,7 @@ impl Cluster {
             holds: Mutex::default(),
             starts: Mutex::default(),
             restarts: Mutex::default(),
+            writes: Mutex::default(),
             cleaner: None,
         })
     }

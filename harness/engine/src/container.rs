@@ -14,19 +14,21 @@
 //! | [`ids`] | gives an ordinary user a range of user and group IDs |
 //! | `dns` | answers queries for the names of nodes |
 //! | `published` | forwards ports of `localhost` to nodes |
-//! | `written` | finds data outside of volumes |
+//! | `bind` | copies mounts onto the disk of a node |
+//! | [`probe`] | whether this machine can run images |
 //! | `cleaner` | removes the writable layers, however the run ends |
 
+pub(crate) mod bind;
 pub(crate) mod cleaner;
 mod copy;
 pub(crate) mod dns;
 pub mod ids;
 mod mount;
+pub mod probe;
 pub(crate) mod published;
 pub(crate) mod root;
 mod system;
 pub(crate) mod user;
-pub(crate) mod written;
 
 use std::io;
 use std::path::PathBuf;
@@ -51,7 +53,8 @@ pub struct Container {
     pub hostname: Option<String>,
     /// Paths inside, and the folders of the data directory that are mounted there.
     pub volumes: Vec<(PathBuf, String)>,
-    /// Paths inside, and the files or folders of the machine of which it has a copy there.
+    /// Paths inside, and the files or folders of the machine of which it has a copy there. If a
+    /// path is also that of a volume, the volume is this copy.
     pub mounts: Vec<(PathBuf, PathBuf)>,
     /// Paths inside that are empty at every start.
     pub tmpfs: Vec<PathBuf>,
@@ -72,6 +75,8 @@ pub struct Job {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RootSpec {
     pub(crate) container: Container,
+    /// The folder of the run.
+    pub(crate) run: PathBuf,
     /// The folder of the node.
     pub(crate) folder: PathBuf,
     /// Its data directory, which has the same path inside.

@@ -84,5 +84,6 @@ pub mod task;
 mod tmp;
 mod trial;
 pub mod undo;
+mod written;
 
 pub use run::{RunError, RunStats, Setup, run};

@@ -67,7 +67,7 @@ pub use self::auto::auto;
 pub use self::custom::fill_commands;
 pub use self::error::DrawError;
 pub(crate) use self::request::selecting;
-pub use self::required::RequiredEffect;
+pub use self::required::{RequiredEffect, expects_failover};
 pub use self::sequence::{drop_orphans, drop_unused_labels, link};
 pub(crate) use self::spare::{chosen_primaries, spared};
 pub use self::spare::{spare, spared_by};
@@ -442,6 +442,7 @@ pub fn draw(
     let windows = timing::windows(&request.args, context.load, rng).map_err(invalid)?;
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
+    let failover = Args(&request.args).flag(required::FAILOVER).map_err(invalid)?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
     let pool = select::Pool::new(context.nodes, &context.capabilities.roles);
     let instead = instead.map(|name| pool.single(name)).transpose();
@@ -454,6 +455,9 @@ pub fn draw(
             require(&mut fault, rate);
         }
         required.store(&mut fault);
+        if let (true, Value::Map(args)) = (failover, &mut fault.args) {
+            args.insert(required::FAILOVER.to_owned(), true.into());
+        }
         if let (Some(node), Value::Map(args)) = (&instead, &mut fault.args) {
             args.insert(arrange::WITHOUT_LEADER.to_owned(), node.to_string().into());
         }

@@ -41,6 +41,7 @@ pub(crate) use self::calls::rules;
 pub use self::message::PointSpec;
 use self::message::{Channel, Command, Counters, MAX_NAME_BYTES};
 pub(crate) use self::probe::probe;
+pub use self::probe::probe_sockets;
 pub use self::sockets::Peers;
 use self::state::{NodePoints, State};
 pub(crate) use self::tracker::Tracker;

@@ -36,10 +36,11 @@ impl Cluster {
             return Ok(Vec::new());
         }
         self.prepare_containers()?;
-        let warning = self.prepare_tmp(schedule);
+        let mut warnings = Vec::from_iter(self.prepare_tmp(schedule));
         if nemesis::needed(schedule, Need::Clock) {
             let way = crate::clock::way().map_err(|e| io::Error::other(e.to_string()))?;
             self.clocks = Clocks::create(&self.run_dir, &self.nodes(), way)?;
+            warnings.extend(crate::clock::probe_exec().err().map(|why| why.to_string()));
         }
         if let Some(way) = crate::disk::way(|need| nemesis::needed(schedule, need))?
             && let Some(first) = self.members.first()
@@ -57,7 +58,7 @@ impl Cluster {
         {
             self.groups = Some(Groups::new(&first.exe, &self.nodes(), &controllers)?);
         }
-        Ok(warning.iter().chain(self.target.warnings()).map(|text| warning::note(text)).collect())
+        Ok(warnings.iter().chain(self.target.warnings()).map(|text| warning::note(text)).collect())
     }
 
     /// Gives the nodes private temporary folders if the target asks for them. Returns a warning.

@@ -15,8 +15,8 @@ mod workers;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock, mpsc};
-use std::time::{Duration, Instant, SystemTime};
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
@@ -151,9 +151,8 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
         Arc::new(RetryPolicy::new(plan.load.resilience.clone(), plan.target.nodes()));
     let undo = Arc::new(undo);
     let plan = plan.clone();
-    let (set_up, load_began) = (AtomicBool::new(false), OnceLock::new());
-    let controller =
-        Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up, load_began };
+    let set_up = AtomicBool::new(false);
+    let controller = Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
     control.spawn(task::boxed(async move {
@@ -196,8 +195,6 @@ struct Controller {
     retry_policy: Arc<RetryPolicy>,
     /// Whether the target's setup was started.
     set_up: AtomicBool,
-    /// When the load began, on the clock of files.
-    load_began: OnceLock<SystemTime>,
 }
 
 impl Controller {

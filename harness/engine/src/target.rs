@@ -148,6 +148,12 @@ pub trait Target: Send + Sync {
         self.farewell()
     }
 
+    /// How long a fault that stops this node waits before it kills it, if the target has a time for
+    /// that. The default of [`StopPolicy`] is only meant for the end of a run.
+    fn grace_period(&self, node: NodeId) -> Option<Duration> {
+        Some(self.stop_policy(node).grace).filter(|grace| *grace != StopPolicy::default().grace)
+    }
+
     /// `Some` gives each node a `/tmp`, `/dev/shm` and `/run` of its own, in which only the run
     /// folder and these folders are shared. The target's own code and its clients then cannot open
     /// files or sockets that nodes create there, so the default is `None`.

@@ -27,6 +27,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use danso_vocab::NodeId;
 
@@ -36,6 +37,7 @@ use crate::helper::Helper;
 use crate::mount_namespace::MountNamespace;
 use crate::run_dir::RunDir;
 use crate::task;
+use crate::written::{self, Written};
 
 /// The file in the run folder with what the helper has reported, if anything.
 const LOG: &str = "tmp.log";
@@ -101,6 +103,19 @@ impl PrivateTmp {
         let helper = PathBuf::from(format!("/proc/{}/root", self.helper.pid()));
         let mounts = files::below(&helper, &self.mounts);
         mounts.join(tree::Tree::for_node(node.0).merged(resolved.components().as_path()))
+    }
+
+    /// The data that `node` has written to its `/tmp` since `time`.
+    pub(crate) fn written(&self, node: NodeId, time: SystemTime) -> io::Result<Vec<Written>> {
+        let helper = PathBuf::from(format!("/proc/{}/root", self.helper.pid()));
+        let tree = files::below(&helper, &self.mounts).join(tree::Tree::for_node(node.0).0);
+        let mut found = Vec::new();
+        for overlay in std::fs::read_dir(tree)? {
+            found.extend(written::below(&overlay?.path().join("upper"), Path::new("/tmp"), time)?);
+        }
+        // The others are in the overlays of other folders.
+        found.retain(|(_, path)| self.seen(node, path).is_file());
+        Ok(found)
     }
 
     /// Runs `work`, whose [shell commands](crate::shell::run) are for these nodes. Unless that is

@@ -1,5 +1,5 @@
-//! `danso internal trial clock|disk`: whether nodes on this machine can have separate clocks or
-//! disks. Run on other machines when a run is planned.
+//! `danso internal trial clock|disk|image`: whether nodes on this machine can have separate clocks,
+//! disks or images. Run on other machines when a run is planned, and by `danso doctor`.
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -17,6 +17,7 @@ pub(crate) fn trial(args: Args) -> ExitCode {
     let tried = match args.first().and_then(|word| word.to_str()) {
         Some("clock") => clock(),
         Some("disk") => crate::disk::probe(),
+        Some("image") => crate::container::probe::trial(),
         _ => {
             print_error("trial: of what?");
             return ExitCode::from(254);

@@ -291,6 +291,10 @@ impl Target for Maelstrom {
         self.inner.node_ready_timeout(node).max(MIN_READY_TIMEOUT)
     }
 
+    fn grace_period(&self, node: NodeId) -> Option<Duration> {
+        self.inner.grace_period(node)
+    }
+
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
         self.inner.stop_policy(node)
     }

@@ -64,6 +64,8 @@ struct RoleSpec {
     ports: Vec<u16>,
     ready_timeout: Duration,
     stop: StopPolicy,
+    /// `stop.grace`, if the test sets it.
+    grace: Option<Duration>,
     /// `None` if a node that exits stays down.
     restart_delay: Option<Duration>,
     /// The user that runs the program.
@@ -304,6 +306,11 @@ impl Target for ProcessTarget {
 
     fn node_ready_timeout(&self, node: NodeId) -> Duration {
         self.recipe(node).ready_timeout
+    }
+
+    fn grace_period(&self, node: NodeId) -> Option<Duration> {
+        let role = self.recipe(node);
+        role.grace.or(role.image.as_ref().map(|_| image::GRACE))
     }
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {

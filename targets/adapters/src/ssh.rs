@@ -219,6 +219,10 @@ impl Target for Ssh {
         self.inner.node_ready_timeout(node)
     }
 
+    fn grace_period(&self, node: NodeId) -> Option<Duration> {
+        self.inner.grace_period(node)
+    }
+
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
         self.inner.stop_policy(node)
     }

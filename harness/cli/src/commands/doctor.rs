@@ -43,6 +43,8 @@ struct Diagnosis {
     isolation: Vec<Feature>,
     disks: Vec<Feature>,
     points: Vec<Feature>,
+    clocks: Vec<Feature>,
+    containers: Vec<Feature>,
     images: ImageCache,
     /// What each network backend can do to links.
     links: BTreeMap<&'static str, Vec<&'static str>>,
@@ -107,8 +109,19 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     show(&section("disks", &disks));
 
     let unavailable = Capabilities::new(Backend::None, true, Vec::new()).have(Need::Points).err();
-    let points = vec![Feature::new("seccomp notifications", unavailable)];
+    let sends = Feature::new("send points", danso_engine::points::probe_sockets().err());
+    let points = vec![Feature::new("seccomp notifications", unavailable), sends];
     show(&section("points, for faults that begin at a system call", &points));
+
+    let clocks = vec![
+        Feature::new("the first program", danso_engine::clock::probe().err()),
+        Feature::new("programs that it starts", danso_engine::clock::probe_exec().err()),
+    ];
+    show(&section("what clock faults reach in a node", &clocks));
+
+    let unavailable = danso_engine::container::probe::mounts(&exe).err();
+    let containers = vec![Feature::new("mounts of an image", unavailable)];
+    show(&section("images, which also need PID namespaces and the switch", &containers));
 
     let images = ImageCache::read();
     show(&images.section());
@@ -123,7 +136,19 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
     let links = links.collect();
-    Ok(Diagnosis { machine, networks, isolation, disks, points, images, links, network, faults })
+    Ok(Diagnosis {
+        machine,
+        networks,
+        isolation,
+        disks,
+        points,
+        clocks,
+        containers,
+        images,
+        links,
+        network,
+        faults,
+    })
 }
 
 fn section(title: &str, features: &[Feature]) -> String {

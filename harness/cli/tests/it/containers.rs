@@ -201,16 +201,53 @@ fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
 }
 
 #[test]
-fn data_outside_of_volumes_is_a_warning() {
+fn a_power_failure_that_misses_the_data_has_no_effect() {
     if quick() {
         return;
     }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let test = REDIS.replace("faults = \"none\"\n", "")
-        + "workdir = '/srv/redis'\n[[fault]]\nkind = 'power-failure'\n\
+        + "workdir = '/tmp/redis'\n[[fault]]\nkind = 'power-failure'\n\
            args = { nodes = 'n1', at = ['1s'], for = '200ms' }";
-    run(dir.path(), ROOT, &test).says("n1 wrote /srv/redis/appendonlydir/");
+    run(dir.path(), ROOT, &test).exits(2).says("n1 wrote /tmp/redis/appendonlydir/");
+}
+
+#[test]
+fn a_mount_that_is_a_volume_loses_what_was_not_synced_and_mounts_hide_the_runs() {
+    if quick() {
+        return;
+    }
+    let _turn = turn();
+    let Some(dir) = with_images("redis") else { return };
+    let state = dir.path().join("state");
+    std::fs::create_dir(&state).unwrap();
+    std::fs::write(state.join("given"), "original").unwrap();
+    let test = r#"
+        workload = "set"
+        load = { time = "2s", rate = 50 }
+        fault = [{ kind = "power-failure", args = { at = "1s", for = "100ms" } }]
+        params.settle = 0
+        [client]
+        kind = "redis"
+        ops.add = { send = "SADD all {value}", ok = "nil" }
+        ops.read = { send = "SMEMBERS all", ok = "each int" }
+        [target]
+        kind = "process"
+        nodes = 1
+        ports = [6379]
+        image = "redis.tar"
+        args = ["redis-server", "--appendonly", "yes", "--appendfsync", "no", "--protected-mode", "no"]
+        healthcheck = ["redis-cli", "ping"]
+        mounts = { "/data" = "state", "/app" = "." }
+        volumes = { "/data" = "state" }
+        setup = "{exec} sh -ec 'grep original /data/given; find /app >/dev/null; test ! -e /app/danso-runs'"
+    "#;
+    run(dir.path(), ROOT, test).exits(1).says("lost-element");
+    assert_eq!(std::fs::read_dir(&state).unwrap().count(), 1);
+    assert_eq!(state.join("given").metadata().unwrap().uid(), 0);
+    let copy = latest(dir.path()).join("nodes/n1/data/state");
+    assert!(copy.join("appendonlydir").exists() && !copy.join("given").exists());
 }
 
 /// A register in a file, which is not synced.

@@ -17,6 +17,7 @@ mod declared;
 mod docs;
 mod earlier;
 mod etcd;
+mod evidence;
 mod faults;
 mod field;
 mod harness;

@@ -32,6 +32,13 @@ pub(crate) fn is_exec(call: &Notification) -> bool {
     RULES.iter().any(|rule| rule.number == call.number())
 }
 
+/// Whether the kernel can let a stopped call proceed: since Linux 5.5.
+pub(super) fn can_resume_calls() -> bool {
+    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let mut numbers = release.split('.').map(|number| number.parse::<u32>().ok());
+    numbers.next().flatten().zip(numbers.next().flatten()) >= Some((5, 5))
+}
+
 /// The result of one `execve`.
 #[derive(Debug)]
 pub struct ExecResult {
@@ -47,6 +54,8 @@ pub struct ExecFollower {
     listener: Listener,
     page: PathBuf,
     best: Method,
+    /// Whether a signal cancels a stopped call, as before Linux 5.19.
+    is_interruptible: bool,
     /// Calls handled while waiting for a particular one, and not yet returned by
     /// [`ExecFollower::handle`].
     met: VecDeque<ExecResult>,
@@ -59,8 +68,13 @@ impl AsFd for ExecFollower {
 }
 
 impl ExecFollower {
-    pub(super) fn new(listener: Listener, page: PathBuf, best: Method) -> ExecFollower {
-        ExecFollower { listener, page, best, met: VecDeque::new() }
+    pub(super) fn new(
+        listener: Listener,
+        page: PathBuf,
+        best: Method,
+        is_interruptible: bool,
+    ) -> ExecFollower {
+        ExecFollower { listener, page, best, is_interruptible, met: VecDeque::new() }
     }
 
     /// Handles one `execve`. To be called when the listener is readable, always on the same thread.
@@ -83,10 +97,23 @@ impl ExecFollower {
     /// Lets a stopped `execve` proceed, and patches the new program.
     pub(crate) fn follow(&self, call: &Notification) -> io::Result<ExecResult> {
         let thread = call.thread();
-        let options = Options::PTRACE_O_TRACEEXEC | Options::PTRACE_O_TRACESYSGOOD;
+        let options = Options::PTRACE_O_TRACEEXEC
+            | Options::PTRACE_O_TRACESYSGOOD
+            | Options::PTRACE_O_TRACEVFORK;
         let process = process_of(thread);
-        let seized = ptrace::seize(thread, options).and_then(|()| ptrace::interrupt(thread));
+        // The interrupt stops the thread if its call fails. It must not cancel the call.
+        let mut seized = ptrace::seize(thread, options);
+        if !self.is_interruptible {
+            seized = seized.and_then(|()| ptrace::interrupt(thread));
+        }
         let answered = self.listener.resume(call.id);
+        if self.is_interruptible {
+            seized = seized.and_then(|()| match ptrace::interrupt(thread) {
+                // It has ended, or has the ID of its process by now.
+                Err(Errno::ESRCH) => Ok(()),
+                result => result,
+            });
+        }
         if let Err(error) = seized {
             let result = Err(PatchError::new(process, "tracing a program about to start", error));
             return Ok(ExecResult { pid: process, result });
@@ -104,6 +131,11 @@ impl ExecFollower {
         // over the process ID of the main thread.
         let (pid, status) =
             if thread == process { (thread, stop(thread)?) } else { either(thread, process)? };
+        if let WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_VFORK) = status {
+            // The call failed, and the thread ran on before a late interrupt. Without this stop it
+            // would wait for its child, whose `execve` waits for the follower.
+            release_child(pid);
+        }
         match status {
             WaitStatus::PtraceEvent(_, _, libc::PTRACE_EVENT_EXEC) => {}
             // The call failed, and the thread stopped before it returned to the program.
@@ -127,6 +159,16 @@ impl ExecFollower {
         let patched = patch(pid, &self.page, self.best);
         detach(pid, &patched)?;
         patched.map(Some)
+    }
+}
+
+/// Detaches from the child that `parent` has just created. Each step fails only if one of the two
+/// was killed.
+fn release_child(parent: Pid) {
+    if let Ok(child) = ptrace::getevent(parent).map(|pid| Pid::from_raw(pid as i32))
+        && stop(child).is_ok()
+    {
+        let _ = ptrace::detach(child, None);
     }
 }
 

@@ -30,6 +30,8 @@ pub struct Launch {
     page: PathBuf,
     best: Method,
     filter: Option<Filter>,
+    /// Whether the filter may be one whose calls a signal cancels, if no better one is available.
+    may_interrupt: bool,
     /// The child's end of the socket pair, and ours.
     ends: (UnixStream, UnixStream),
 }
@@ -54,14 +56,16 @@ impl Launch {
     /// If no descriptors are left.
     pub fn new(page: PathBuf, follow: bool) -> io::Result<Launch> {
         let filter = follow.then(|| Filter::new(&exec::RULES));
-        Ok(Launch { page, best: Method::Relocate, filter, ends: UnixStream::pair()? })
+        let (may_interrupt, ends) = (exec::can_resume_calls(), UnixStream::pair()?);
+        Ok(Launch { page, best: Method::Relocate, filter, may_interrupt, ends })
     }
 
     /// Lets the filter report these calls too. The caller must answer them, and pass the others to
     /// [`ExecFollower::follow`].
     #[must_use]
     pub(crate) fn reporting(self, rules: &[Rule]) -> Launch {
-        Launch { filter: Some(Filter::new(&[rules, &exec::RULES].concat())), ..self }
+        let filter = Some(Filter::new(&[rules, &exec::RULES].concat()));
+        Launch { filter, may_interrupt: self.may_interrupt && rules.is_empty(), ..self }
     }
 
     /// Limits the patch method: no better method than this one is tried.
@@ -79,9 +83,14 @@ impl Launch {
         let to = self.ends.0.as_raw_fd();
         let mut errno = 0;
         if let Some(filter) = &self.filter {
-            match filter.install() {
+            let mut installed = filter.install();
+            if installed.is_err() && self.may_interrupt {
+                // With a listener, an error number means that it is of this kind.
+                (errno, installed) = (libc::EINTR, filter.install_interruptible());
+            }
+            match installed {
                 Ok(listener) => {
-                    let sent = send(to, 0, Some(listener.as_raw_fd()));
+                    let sent = send(to, errno, Some(listener.as_raw_fd()));
                     // The child must not keep its copy of the descriptor.
                     drop(listener);
                     return sent;
@@ -103,7 +112,7 @@ impl Launch {
     /// The reason why the process could not be patched: then it has true clocks, is gone, or was
     /// killed. If `execve` itself failed, the child is [`PatchError::Gone`] or about to be.
     pub fn in_parent(self, pid: Pid) -> Result<Launched, PatchError> {
-        let Launch { page, best, filter, ends: (theirs, ours) } = self;
+        let Launch { page, best, filter, ends: (theirs, ours), .. } = self;
         // Close our copy of the child's end, so that the stream ends if the child dies before it
         // sends.
         drop(theirs);
@@ -115,7 +124,7 @@ impl Launch {
             Err(error) => return Err(PatchError::Refused { step: "its listener", error }),
         };
         if let Some(listener) = listener {
-            let mut follower = ExecFollower::new(Listener::new(listener), page, best);
+            let mut follower = ExecFollower::new(Listener::new(listener), page, best, errno != 0);
             let method = exec::first(&mut follower, pid)?;
             return Ok(Launched { method, follower: Some(follower), unfollowed: None });
         }

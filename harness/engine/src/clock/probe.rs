@@ -14,13 +14,14 @@ use std::sync::OnceLock;
 
 use nix::unistd::Pid;
 
-use super::arch;
 use super::page::{Lines, Page};
 use super::patch::{self, Answer, Method};
 use super::preload::Library;
 use super::skew::now;
 use super::tracee::{PatchError, stop};
+use super::{arch, exec};
 use crate::need::Unavailable;
+use crate::seccomp::Filter;
 
 /// The methods to change the clocks of processes, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +51,33 @@ pub fn way() -> Result<ClockMethod, Unavailable> {
     FOUND.get_or_init(|| find(true_page)).clone()
 }
 
+/// Whether the programs that the first program of a node starts get its clock too.
+///
+/// # Errors
+/// The obstacle, and how to avoid it.
+pub fn probe_exec() -> Result<(), Unavailable> {
+    if way()? == ClockMethod::Preloaded {
+        return Ok(());
+    }
+    let tried = if exec::can_resume_calls() {
+        // A filter applies only to the thread that installs it.
+        let trial = std::thread::spawn(|| Filter::new(&[]).install_interruptible().map(drop));
+        trial.join().unwrap_or_else(|_| Err(io::Error::other("the trial panicked")))
+    } else {
+        Err(io::Error::other("this needs Linux 5.5"))
+    };
+    tried.map_err(|error| {
+        Unavailable::new(
+            format!(
+                "clock faults reach only the first program of a node, because seccomp \
+                 notifications are not available: {error}"
+            ),
+            "start the server without a script, or run danso where no other program intercepts \
+             its system calls (on WSL2: without mirrored networking)",
+        )
+    })
+}
+
 /// One hour, in nanoseconds: the offset of the trial clock.
 const PROBE_OFFSET_NS: i64 = 3_600 * 1_000_000_000;
 
@@ -65,7 +93,7 @@ fn find(page: impl Fn() -> io::Result<Page>) -> Result<ClockMethod, Unavailable>
     if !arch::SUPPORTED {
         return Err(Unavailable::new(
             format!("clock faults are not supported on {}", std::env::consts::ARCH),
-            "run on x86-64",
+            "run on x86-64 hardware, or choose other faults",
         ));
     }
     let page = page().map_err(|e| no_page(&e))?;

@@ -5,15 +5,17 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use danso_vocab::NodeId;
 
 use super::Cluster;
+use crate::container::bind::Listing;
 use crate::container::cleaner::Cleaner;
-use crate::container::{Container, Job, RootSpec, written};
+use crate::container::{Container, Job, RootSpec};
 use crate::network::Party;
 use crate::process::{Isolation, LaunchSpec, ProcessManager};
+use crate::progress::lock;
 
 /// How long a job may take, unless nodes may take longer to become ready.
 const JOB_TIMEOUT: Duration = Duration::from_secs(120);
@@ -51,11 +53,14 @@ impl Cluster {
     pub(super) fn equip_container(
         &self,
         party: Party,
-        container: Container,
+        mut container: Container,
         folder: &Path,
         assertions: Option<PathBuf>,
         spec: &mut LaunchSpec,
     ) -> io::Result<()> {
+        if let Party::Node(node) = party {
+            self.copy_mounts(node, &mut container)?;
+        }
         if let Some(hostname) = &container.hostname {
             spec.name.clone_from(hostname);
         }
@@ -78,6 +83,7 @@ impl Cluster {
         }
         spec.root = Some(RootSpec {
             container,
+            run: self.run_dir.root().to_owned(),
             folder: folder.to_owned(),
             data: folder.join("data"),
             readable: names.chain(same).collect(),
@@ -86,25 +92,34 @@ impl Cluster {
         Ok(())
     }
 
-    /// A warning if the run has disk faults, and nodes have changed files beyond their reach since
-    /// `time`. The nodes must not run.
-    pub(crate) fn writes_outside_volumes(&self, time: SystemTime) -> Option<String> {
-        let describe = |node| {
-            let name = self.roles.label(node);
-            match written::largest(&self.run_dir.node(node), time) {
-                Ok(file) => file.map(|file| format!("{name} wrote {}", file.display())),
-                Err(error) => Some(format!("{name} may have written files ({error})")),
+    /// Copies the mounts that are also volumes to the disk of `node`, unless they are there. One that
+    /// cannot be copied is only a mount.
+    fn copy_mounts(&self, node: NodeId, container: &mut Container) -> io::Result<()> {
+        let data = self.data(node);
+        for (inside, source) in &container.mounts {
+            let volume = container.volumes.iter().find(|(path, _)| path == inside);
+            let missing = volume.filter(|(_, name)| data.join(name).symlink_metadata().is_err());
+            let Some((_, name)) = missing else { continue };
+            if let Some(listing) = self.list_mount(source) {
+                listing.copy(&self.run_dir.node(node), &data, name)?;
+                self.disks.get(node).map_or(Ok(()), |disk| disk.settle())?;
+            } else {
+                container.volumes.retain(|(path, _)| path != inside);
             }
-        };
-        let nodes = self.nodes().into_iter().filter(|node| self.disks.get(*node).is_some());
-        let found: Vec<_> = nodes.filter_map(describe).collect();
-        (!found.is_empty()).then(|| {
-            format!(
-                "disk faults and power failures reach only volumes, and outside of them {}; if \
-                 this is data of the system, add its folder to `volumes`",
-                found.join(", ")
-            )
-        })
+        }
+        Ok(())
+    }
+
+    /// The files of a mount, if it is to be copied.
+    fn list_mount(&self, source: &Path) -> Option<Listing> {
+        if self.rules.is_none() || lock(&self.writes).not_copied.contains_key(source) {
+            return None;
+        }
+        let listing = Listing::read(source, self.run_dir.root());
+        if let Err(error) = &listing {
+            lock(&self.writes).not_copied.insert(source.to_owned(), error.to_string());
+        }
+        listing.ok()
     }
 
     /// Runs the jobs that precede this stage of the start, in the network of the caller's runtime.

@@ -8,6 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, Stdio};
 
+use super::bind::Originals;
 use super::{EXEC_LINK, RootSpec, WRITABLE};
 use crate::internal::tools::{Args, WORD, print_error};
 
@@ -66,6 +67,7 @@ fn clean(folder: &Path) -> io::Result<()> {
     let unused = File::open(folder)?;
     unused.lock()?;
     let (writable, link) = (folder.join(WRITABLE), folder.join(EXEC_LINK));
+    let (originals, data) = (Originals::read(folder)?, folder.join("data"));
     if writable.exists() {
         fs::remove_dir_all(writable)?;
     }
@@ -77,7 +79,9 @@ fn clean(folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(next)? {
             let path = entry?.path();
             let is = path.symlink_metadata()?;
-            if is.file_type().is_block_device() || is.file_type().is_char_device() {
+            // Run folders are shared with others, and mounts may have secrets.
+            let is_original = path.strip_prefix(&data).is_ok_and(|file| originals.has(&data, file));
+            if is_original || is.file_type().is_block_device() || is.file_type().is_char_device() {
                 fs::remove_file(path)?;
                 continue;
             }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
+use nix::sys::stat::{Mode, SFlag, mknod};
 
 use super::{about, copy};
 
@@ -94,14 +95,20 @@ pub(super) fn tmpfs(path: &Path, options: &str) -> io::Result<()> {
     mount(Some("tmpfs"), path, Some("tmpfs"), flags, Some(options)).map_err(about(path.display()))
 }
 
-/// Mounts an overlay of `layers` whose changes are kept in `folder`, and returns its path.
-pub(super) fn overlay(layers: &[PathBuf], folder: &Path) -> io::Result<PathBuf> {
+/// Mounts an overlay of `layers` whose changes are kept in `folder`, and returns its path. It
+/// does not show the path `hidden` of the top layer.
+pub(super) fn overlay(
+    layers: &[PathBuf],
+    folder: &Path,
+    hidden: Option<&Path>,
+) -> io::Result<PathBuf> {
     let [upper, work, merged] = ["upper", "work", "merged"].map(|name| folder.join(name));
     let top = layers.first().ok_or_else(|| io::Error::other("the image has no layers"))?;
     if !upper.exists() {
         fs::create_dir_all(&upper)?;
         copy::attributes(&top.metadata().map_err(about(top.display()))?, &upper)?;
         fs::create_dir(&merged)?;
+        hidden.map_or(Ok(()), |path| whiteout(top, &upper, path))?;
     }
     // A volatile mount leaves a mark there that prevents the next one.
     if work.exists() {
@@ -127,6 +134,15 @@ pub(super) fn overlay(layers: &[PathBuf], folder: &Path) -> io::Result<PathBuf> 
         "mount an overlay, which needs Linux 5.12, and --out and the cache on a local file system",
     ))?;
     Ok(merged)
+}
+
+/// Marks `path` of the layer `lower` as removed in the empty layer `upper`.
+fn whiteout(lower: &Path, upper: &Path, path: &Path) -> io::Result<()> {
+    for folder in path.ancestors().skip(1) {
+        fs::create_dir_all(upper.join(folder))?;
+        copy::attributes(&lower.join(folder).metadata()?, &upper.join(folder))?;
+    }
+    Ok(mknod(&upper.join(path), SFlag::S_IFCHR, Mode::empty(), 0)?)
 }
 
 /// Lets no descriptor but the first three reach the next program.

@@ -5,15 +5,17 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, chown, fchown};
 use std::path::{Path, PathBuf};
 
+use nix::errno::Errno;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{chdir, fchdir, pivot_root};
 
 use super::mount::{Detached, FILES, READ_ONLY, close_on_exec, overlay, tmpfs};
+use super::probe::FIX;
 use super::system::SystemFolders;
 use super::user::User;
-use super::{RootSpec, WRITABLE, about, copy};
+use super::{Container, RootSpec, WRITABLE, about, bind, copy};
 
 /// What is mounted at a path inside.
 enum Source {
@@ -36,12 +38,15 @@ pub(crate) fn enter(spec: &RootSpec, dir: &Path) -> io::Result<User> {
     umask(Mode::from_bits_truncate(0o022));
     let writable = spec.folder.join(WRITABLE);
     DirBuilder::new().recursive(true).mode(0o700).create(writable.join("sys"))?;
-    let root = overlay(&spec.container.layers, &writable.join("image"))?;
+    let root = overlay(&spec.container.layers, &writable.join("image"), None)?;
     let sources = sources(spec, &writable)?;
     let mut system = SystemFolders::new(&writable.join("sys"))?;
 
     chdir(&root)?;
-    pivot_root(".", ".").map_err(about("change the root directory"))?;
+    pivot_root(".", ".").map_err(|errno| match errno {
+        Errno::EPERM => io::Error::other(format!("pivot_root is not permitted: {FIX}")),
+        errno => about("change the root directory")(errno),
+    })?;
     umount2(".", MntFlags::MNT_DETACH)?;
     chdir("/")?;
 
@@ -81,10 +86,15 @@ fn sources(spec: &RootSpec, writable: &Path) -> io::Result<Vec<(PathBuf, Source)
         if folder.symlink_metadata().is_err() {
             fs::create_dir(&folder).map_err(about(folder.display()))?;
         }
-        sources.push((inside.clone(), Source::Volume(Detached::new(&folder, FILES)?)));
+        let is_mount = spec.container.mounts.iter().any(|(path, _)| path == inside);
+        let source = if is_mount { Source::Bind } else { Source::Volume };
+        sources.push((inside.clone(), source(Detached::new(&folder, FILES)?)));
     }
     for (number, (inside, outside)) in spec.container.mounts.iter().enumerate() {
-        let own = private_copy(outside, &writable.join(number.to_string()));
+        if spec.container.volumes.iter().any(|(path, _)| path == inside) {
+            continue;
+        }
+        let own = private_copy(outside, &writable.join(number.to_string()), &spec.run);
         let own = own.map_err(about(outside.display()))?;
         sources.push((inside.clone(), Source::Bind(Detached::new(&own, FILES)?)));
     }
@@ -93,18 +103,28 @@ fn sources(spec: &RootSpec, writable: &Path) -> io::Result<Vec<(PathBuf, Source)
     Ok(sources)
 }
 
+/// Where the node with this folder keeps its changes outside of volumes, and the paths inside.
+pub(crate) fn changes(container: &Container, folder: &Path) -> Vec<(PathBuf, PathBuf)> {
+    let writable = folder.join(WRITABLE);
+    let mounts = container.mounts.iter().enumerate().map(|(number, (inside, _))| {
+        let place = writable.join(number.to_string());
+        (if place.is_dir() { place.join("upper") } else { place }, inside.clone())
+    });
+    mounts.chain([(writable.join("image/upper"), "/".into())]).collect()
+}
+
 /// Returns a path with the contents of `original`, whose changes are kept at `place`.
-fn private_copy(original: &Path, place: &Path) -> io::Result<PathBuf> {
+fn private_copy(original: &Path, place: &Path, run: &Path) -> io::Result<PathBuf> {
     let is = original.metadata()?;
     if is.is_dir() {
-        return overlay(&[original.to_owned()], place);
+        let hidden = bind::output_folder(&original.canonicalize()?, run);
+        return overlay(&[original.to_owned()], place, hidden);
     }
     if !is.is_file() {
         return Err(io::Error::other("only files and folders can be mounted"));
     }
     if !place.exists() {
-        fs::copy(original, place)?;
-        copy::attributes(&is, place)?;
+        copy::entry(original, &is, place)?;
     }
     Ok(place.to_owned())
 }

@@ -6,6 +6,7 @@ use danso_vocab::{NodeId, Value};
 
 use crate::cluster::Cluster;
 use crate::target::Fut;
+use crate::task;
 
 /// A fault in force, which can be healed.
 pub struct Active {
@@ -77,6 +78,26 @@ where
     F: Future<Output = Result<Active, String>> + Send + 'static,
 {
     Ok(Box::new(|cluster, nodes| Box::pin(work(cluster, nodes))))
+}
+
+/// A fault of the data of nodes, which has no effect if one of them keeps its data out of reach.
+pub(super) fn on_data(fault: Inject) -> Result<Inject, String> {
+    inject(async move |cluster: Arc<Cluster>, nodes: Vec<NodeId>| {
+        let mut missed = Vec::new();
+        for node in nodes.clone() {
+            if !cluster.uses_disk(node) {
+                let cluster = cluster.clone();
+                let found = task::spawn_blocking(move || cluster.data_out_of_reach(node)).await;
+                missed.extend(found.map_err(|e| format!("the files of {node}: {e}"))?);
+            }
+        }
+        let Active { nodes, detail, heal } = fault(cluster, nodes).await?;
+        Ok(Active::new(nodes, detail, async move {
+            let mut effect = heal.await?;
+            effect.observed &= missed.is_empty();
+            Ok(effect.and(missed))
+        }))
+    })
 }
 
 /// Fails with all these errors in one line, if there are any.

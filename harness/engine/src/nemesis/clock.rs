@@ -69,6 +69,8 @@ const MODES: [&str; 7] = ["bump", "jump-back", "strobe", "drift", "freeze", "sle
 /// How many times a node's clocks are read: a process that has just started may not have its clock
 /// yet.
 const MAX_READ_ATTEMPTS: u32 = 40;
+/// The pause before a process without the clock is read again.
+const EXEC_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Reads how the clocks are changed; `None` is a reset.
 fn read(args: &mut Choices<'_>) -> Result<Option<Skew>, String> {
@@ -165,7 +167,10 @@ async fn change(
         let mut observed = true;
         for (i, node) in nodes.iter().enumerate() {
             observed &= first[i].shows(skew) || last[i].shows(skew);
-            let [last, healed] = [&last[i], &healed[i]].map(Observation::words);
+            // Any process may be the one that serves.
+            let partial = [&last[i], &first[i]].into_iter().find(|seen| seen.is_partial());
+            observed &= partial.is_none();
+            let [last, healed] = [partial.unwrap_or(&last[i]), &healed[i]].map(Observation::words);
             words.push(format!("{node} was {last}; healed: {healed}"));
         }
         Ok(Effect { observed, words: words.join("; ") })
@@ -254,18 +259,23 @@ async fn observation(
     skew: Option<Skew>,
 ) -> Result<Observation, String> {
     let mut observation = Observation::default();
-    for _ in 0..MAX_READ_ATTEMPTS {
+    for attempt in 0..MAX_READ_ATTEMPTS {
         let pids = cluster.processes.processes(node);
-        observation.seen = cluster.clocks.read(node, &pids)?;
+        let earlier = std::mem::replace(&mut observation.seen, cluster.clocks.read(node, &pids)?);
+        // In a node that keeps starting programs, there is often one between exec and its clock.
+        observation.seen.others.retain(|other| attempt == 0 || earlier.others.contains(other));
         let caught = match skew {
             Some(Skew::Strobe { .. }) => observation.seen.readings.iter().any(|r| r.wall_ns != 0),
             _ => true,
         };
-        if pids.is_empty() || (caught && observation.seen.others.is_empty()) {
+        let ClockReadings { readings, others } = &observation.seen;
+        if pids.is_empty() || (caught && others.is_empty() && !readings.is_empty()) {
             break;
         }
         // A process is between exec and its clock, or a strobing clock shows the true time now.
-        tokio::time::sleep(Duration::from_micros(730)).await;
+        let is_slow = attempt > 1 && observation.is_partial();
+        let pause = if is_slow { EXEC_POLL_INTERVAL } else { Duration::from_micros(730) };
+        tokio::time::sleep(pause).await;
     }
     if observation.seen.readings.is_empty() {
         return Ok(observation);
@@ -277,6 +287,11 @@ async fn observation(
 }
 
 impl Observation {
+    /// Whether only some processes have the node's clock.
+    fn is_partial(&self) -> bool {
+        !self.seen.readings.is_empty() && !self.seen.others.is_empty()
+    }
+
     /// Whether a reading shows the requested change.
     fn shows(&self, skew: Option<Skew>) -> bool {
         let monotonic = skew.is_some_and(Skew::monotonic);

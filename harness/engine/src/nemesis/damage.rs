@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
-use super::active::{Active, Effect, Inject, inject};
+use super::active::{Active, Effect, Inject, inject, on_data};
 use super::choices::Choices;
 use super::lifecycle::{all_down, restart_crashed};
 use super::outage::Outage;
 use super::storage::FILES;
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
+use crate::container::bind::Originals;
 use crate::disk::offline::{self, Flip};
 use crate::need::Need;
 
@@ -52,8 +53,7 @@ pub(super) static FLIP: Nemesis = damaging(
         let seed = args.seed();
         let count = args.number("count", 1..=1_000_000, |_| 1)?;
         let repair = args.flag("repair")?;
-        damage(seed, repair, move |data, node, rng| {
-            let files = offline::files(data, &area.files)?;
+        damage(seed, repair, area.files.clone(), move |data, files, node, rng| {
             let allowed = |file: &Path, chunk: u64| area.may(file, chunk, node);
             let flips = offline::flip(data, &files, count, allowed, rng)?;
             let place = |f: &Flip| format!("{} byte {} bit {}", f.file.display(), f.offset, f.bit);
@@ -94,9 +94,8 @@ pub(super) static TRUNCATE: Nemesis = damaging(
         if ![1, 512, 4096].contains(&align) {
             return Err(format!("align = {align} is not one of 1, 512 and 4096"));
         }
-        damage(seed, false, move |data, node, rng| {
-            let files = offline::files(data, &area.files)?.into_iter();
-            let mut files: Vec<PathBuf> = files.filter(|f| area.may(f, 0, node)).collect();
+        damage(seed, false, area.files.clone(), move |data, mut files, node, rng| {
+            files.retain(|file| area.may(file, 0, node));
             rng.shuffle(&mut files);
             let mut done = Damage::default();
             for file in files {
@@ -182,14 +181,24 @@ struct Damage {
 fn damage(
     seed: u64,
     repair: bool,
-    work: impl Fn(&Path, u64, &mut Rng) -> std::io::Result<Damage> + Send + Sync + 'static,
+    patterns: Vec<String>,
+    work: impl Fn(&Path, Vec<PathBuf>, u64, &mut Rng) -> std::io::Result<Damage> + Send + Sync + 'static,
 ) -> Result<Inject, String> {
     inject(async move |cluster: Arc<Cluster>, nodes: Vec<NodeId>| {
         let work = Arc::new(work);
         let rng = Rng::new(seed);
         let each = |node: NodeId, data: PathBuf| {
             let (work, mut rng) = (work.clone(), rng.split(&node.to_string()));
-            move || work(&data, node.index() as u64, &mut rng)
+            let (patterns, folder) = (patterns.clone(), cluster.run_dir.node(node));
+            move || {
+                let mut files = offline::files(&data, &patterns)?;
+                if patterns.is_empty() {
+                    // Mounts also have programs and settings, whose damage no system tolerates.
+                    let originals = Originals::read(&folder)?;
+                    files.retain(|file| !originals.has(&data, file));
+                }
+                work(&data, files, node.index() as u64, &mut rng)
+            }
         };
         let outage = Outage::begin(&cluster, nodes.clone(), false).await;
         if let Err(reason) = all_down(&cluster, &nodes) {
@@ -220,6 +229,7 @@ fn damage(
             Ok(Effect { observed, words: words.join("; ") })
         }))
     })
+    .and_then(on_data)
 }
 
 fn summary((node, done): &(NodeId, Damage)) -> String {

@@ -3,20 +3,16 @@
 //! the whole cluster.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use danso_vocab::{NodeId, Value};
 
-use super::active::{Active, Effect, Inject, inject};
-use super::args::Args;
+use super::active::{Active, Effect, Inject, inject, on_data};
+use super::args::{Args, time};
 use super::choices::Choices;
 use super::lifecycle::{Termination, all_down, bring_up, not_kept_down, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
-
-/// How long a node may take to stop on request, by default.
-pub(super) const GRACE: Duration = Duration::from_secs(5);
 
 const RESTART: Arg = Arg::new(
     "restart",
@@ -51,15 +47,25 @@ pub(super) static STOP: Nemesis = Nemesis {
             RESTART,
             WIPE,
             Arg::new("grace", ArgKind::Duration, "how long they may take before they are killed")
-                .default(r#""5s""#)
+                .computed(
+                    "stop.grace of the node if it is set, else 10s with an image and 5s without",
+                )
                 .example(r#""1s""#),
         ],
-        |args| read(args, |args| Ok(Termination::Stop(args.time("grace", |_| GRACE)?))),
+        |args| read(args, stop),
     )
 };
 
 fn needs(args: Args<'_>) -> Vec<Need> {
     vec![if args.get("wipe") == Some(&true.into()) { Need::Here } else { Need::Processes }]
+}
+
+fn stop(args: &mut Choices<'_>) -> Result<Termination, String> {
+    let grace = args.args.duration("grace")?;
+    if let Some(grace) = grace {
+        args.keep("grace", time(grace));
+    }
+    Ok(Termination::Stop(grace))
 }
 
 fn read(
@@ -68,7 +74,8 @@ fn read(
 ) -> Result<Inject, String> {
     let (restart, wipe) = (args.option("restart", true)?, args.option("wipe", false)?);
     let termination = termination(args)?;
-    inject(move |cluster, nodes| terminate(cluster, nodes, termination, restart, wipe))
+    let fault = inject(move |cluster, nodes| terminate(cluster, nodes, termination, restart, wipe));
+    if wipe { on_data(fault?) } else { fault }
 }
 
 async fn terminate(

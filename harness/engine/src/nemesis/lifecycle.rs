@@ -13,13 +13,17 @@ use crate::cluster::{Cluster, Hold};
 use crate::process;
 use crate::task;
 
+/// How long a node without a grace period of its own may take to stop.
+const GRACE: Duration = Duration::from_secs(5);
+
 /// How a node is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Termination {
     /// SIGKILL.
     Kill,
-    /// The target's stop signal, SIGTERM by default, and SIGKILL after this time.
-    Stop(Duration),
+    /// The target's stop signal, SIGTERM by default, and SIGKILL after this time, by default the
+    /// node's grace period.
+    Stop(Option<Duration>),
 }
 
 /// Ends nodes and keeps them down until [`bring_up`]. Describes how those that were running ended.
@@ -48,7 +52,8 @@ pub(super) async fn end(
         Termination::Kill => cluster.processes.kill(node).await,
         Termination::Stop(grace) => {
             let signal = cluster.target.stop_policy(node).signal;
-            cluster.processes.stop(node, signal, grace).await
+            let own = cluster.rules.and(cluster.target.grace_period(node));
+            cluster.processes.stop(node, signal, grace.or(own).unwrap_or(GRACE)).await
         }
     };
     match ended {

@@ -3,16 +3,19 @@
 
 use std::sync::Arc;
 
+use danso_vocab::results::FaultReport;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::arg::MAX_INTEGER;
 use super::choices::Choices;
 use super::lifecycle::restart_crashed;
+use super::outage::run_blocking;
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::need::Need;
 use crate::process::{LimitedResource, LoweredLimit, open_files};
+use crate::written::open_for_writing;
 
 /// The default size of the largest file, in bytes.
 const DEFAULT_FILE_SIZE: u64 = 1 << 20;
@@ -72,13 +75,14 @@ async fn lower(
     resource: LimitedResource,
     max: Option<u64>,
 ) -> Result<Active, String> {
-    let (mut limits, mut seen) = (Vec::new(), Vec::new());
+    let (mut limits, mut seen, mut maxima) = (Vec::new(), Vec::new(), Vec::new());
     for node in &nodes {
         let main = cluster.processes.pid(*node);
         let max = max.or_else(|| main.and_then(open_files)).unwrap_or(DEFAULT_FILE_SIZE);
         match cluster.lowered_limits.lower(&cluster.processes, *node, resource, max) {
             Ok((limit, soft)) => {
                 limits.push(limit);
+                maxima.push((*node, max));
                 // If all processes had lower limits already, nothing was lowered.
                 if soft.iter().map(|(_, soft)| *soft).max() == Some(max) {
                     seen.push(format!("{node}: at most {max} in {} processes", soft.len()));
@@ -92,9 +96,28 @@ async fn lower(
     }
     let detail = Value::from_entries([("limits", seen.clone().into())]);
     Ok(Active::new(nodes.clone(), detail, async move {
+        let watched = cluster.clone();
+        let at_limit = move |(node, max)| is_at_limit(&watched, node, resource, max);
+        let reached = run_blocking(move || Ok(maxima.into_iter().any(at_limit))).await;
         restore(&cluster, &limits)?;
-        Ok(Effect::on(&nodes, &seen).and(restart_crashed(&cluster, &nodes).await?))
+        let restarted = restart_crashed(&cluster, &nodes).await?;
+        let mut effect = Effect::on(&nodes, &seen);
+        // The kernel does not count refused calls, so a limit may have been reached unnoticed.
+        if effect.observed && !reached? && restarted.is_empty() {
+            effect.words = format!("{}: {}", FaultReport::NOT_OBSERVED, effect.words);
+        }
+        Ok(effect.and(restarted))
     }))
+}
+
+/// Whether a process of `node` can open no more files, or has a file open that cannot grow.
+fn is_at_limit(cluster: &Cluster, node: NodeId, resource: LimitedResource, max: u64) -> bool {
+    cluster.processes.processes(node).into_iter().any(|pid| match resource {
+        LimitedResource::Files => open_files(pid) >= Some(max),
+        LimitedResource::FileSize => {
+            open_for_writing(pid).any(|(_, file)| file.is_file() && file.len() >= max)
+        }
+    })
 }
 
 fn restore(cluster: &Cluster, limits: &[LoweredLimit]) -> Result<(), String> {

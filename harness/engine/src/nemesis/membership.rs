@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use danso_vocab::{NodeId, Value};
 
-use super::active::{Active, Effect, inject, none_failed};
+use super::active::{Active, Effect, inject, none_failed, on_data};
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
@@ -29,7 +29,8 @@ pub(super) static MEMBERSHIP: Nemesis = Nemesis {
         |args| {
             let drawn = MODES[args.rng.below(2) as usize];
             let replace = args.word("mode", &MODES, |_| drawn)? == "replace";
-            inject(move |cluster, nodes| leave(cluster, nodes, replace))
+            let fault = inject(move |cluster, nodes| leave(cluster, nodes, replace));
+            if replace { on_data(fault?) } else { fault }
         },
     )
 };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use danso_vocab::{NodeId, Rng, Value};
 
-use super::active::{Active, Effect, inject};
+use super::active::{Active, Effect, inject, on_data};
 use super::args::Args;
 use super::choices::Choices;
 use super::lifecycle::{all_down, not_kept_down};
@@ -69,7 +69,7 @@ pub(super) static POWER_FAILURE: Nemesis = Nemesis {
                 }
                 args.keep("disk", if way == DiskKind::Loop { "loop" } else { "fuse" });
             }
-            inject(move |cluster, nodes| fail(cluster, nodes, keep, rng))
+            inject(move |cluster, nodes| fail(cluster, nodes, keep, rng)).and_then(on_data)
         },
     )
 };

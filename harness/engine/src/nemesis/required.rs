@@ -7,6 +7,14 @@ use danso_vocab::{Fault, Value};
 /// The name of the argument.
 pub(super) const EFFECT: &str = "effect";
 
+/// The argument by which a fault has an effect only if the leader changes.
+pub(super) const FAILOVER: &str = "failover";
+
+/// Whether a planned fault has an effect only if the leader changes.
+pub fn expects_failover(fault: &Fault) -> bool {
+    fault.args.get(FAILOVER).and_then(Value::bool) == Some(true)
+}
+
 /// The argument `effect` of a fault. danso draws times and nodes without knowing the traffic, so
 /// some of its own faults meet no packet or file; a fault that the user scheduled has a purpose.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -10,7 +10,6 @@ use danso_vocab::{NodeId, Value};
 use super::active::{Active, Effect, inject, none_failed};
 use super::args::{duration, time};
 use super::choices::Choices;
-use super::kill::GRACE;
 use super::lifecycle::{HealSignal, Termination, bring_up, end, start, take_down, task};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
@@ -40,7 +39,7 @@ pub(super) static ROLLING: Nemesis = Nemesis {
         |args| {
             let termination = match args.word("mode", MODES, |_| "stop")? {
                 "kill" => Termination::Kill,
-                _ => Termination::Stop(GRACE),
+                _ => Termination::Stop(None),
             };
             let interval = args.time("interval", |_| Duration::from_millis(100))?;
             task(move |cluster, nodes, over| roll(cluster, nodes, over, termination, interval))

@@ -8,7 +8,7 @@ use danso_vocab::{Rng, Start, Time, Value};
 use super::arg::{Arg, ArgKind};
 use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
-use super::required::EFFECT;
+use super::required::{EFFECT, FAILOVER};
 use super::select::{PRIMARY, SPARE};
 use super::trigger::{
     AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, NTH, POINT, PRECEDED_BY, REACHED_BY, UNTIL,
@@ -56,6 +56,9 @@ pub const ARGS: &[Arg] = &[
     )
         .default(r#""each""#)
         .example(r#""some""#),
+    Arg::new(FAILOVER, ArgKind::Boolean, "it has an effect only if another node becomes the leader")
+        .default("false")
+        .example("true"),
     Arg::new(
         WITHOUT_LEADER,
         ArgKind::Node,

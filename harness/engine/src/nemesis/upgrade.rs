@@ -11,7 +11,6 @@ use tokio::sync::oneshot;
 
 use super::active::{Effect, Inject, inject};
 use super::choices::Choices;
-use super::kill::GRACE;
 use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, working};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
@@ -81,7 +80,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let at_once = args.word("mode", MODES, |_| MODES[0])? == ALL_AT_ONCE;
     let interval = args.time("interval", |_| Duration::from_millis(100))?;
     let kill = args.option("kill", false)?;
-    let termination = if kill { Termination::Kill } else { Termination::Stop(GRACE) };
+    let termination = if kill { Termination::Kill } else { Termination::Stop(None) };
     let (rollback, to) = (args.option("rollback", false)?, to.to_owned());
     inject(async move |cluster, nodes: Vec<NodeId>| {
         let (begun, has_begun) = oneshot::channel();

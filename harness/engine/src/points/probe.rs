@@ -2,7 +2,7 @@
 //! and reading its path.
 
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::net::UnixStream;
 
 use nix::errno::Errno;
@@ -30,6 +30,24 @@ pub(crate) fn probe() -> Result<(), Unavailable> {
     let _ = kill(child, Signal::SIGKILL);
     while waitpid(child, None) == Err(Errno::EINTR) {}
     result
+}
+
+/// Whether there are also `send` points, for which the sockets of nodes must be inspected.
+///
+/// # Errors
+/// The obstacle, and how to remove it.
+pub fn probe_sockets() -> Result<(), Unavailable> {
+    probe()?;
+    let copied = UnixStream::pair().and_then(|(socket, _)| {
+        let args = [socket.as_raw_fd().cast_unsigned().into(); 6];
+        Caller { thread: Pid::this(), args }.duplicate(0)
+    });
+    copied.map(drop).map_err(|error| {
+        Unavailable::new(
+            format!("the sockets of nodes cannot be inspected: {error}"),
+            "allow the system call pidfd_getfd (in a container: --cap-add SYS_PTRACE)",
+        )
+    })
 }
 
 /// Starts a child that sends its listener to the socket, and then makes a call that is stopped.

@@ -63,11 +63,14 @@ pub fn probe_memory() -> Result<(), Unavailable> {
 fn probe(controller: Controller) -> Result<(), Unavailable> {
     attempt(controller).map_err(|error| {
         let word = controller.word();
-        Unavailable::new(
-            format!("no control group for {word}: {error}"),
+        let fix = if nix::unistd::geteuid().is_root() {
+            "make /sys/fs/cgroup writable and enable this controller there (in a container: \
+             --privileged)"
+        } else {
             "run as root, or where this controller is delegated to you: systemd-run --user \
-             --scope -p Delegate=yes danso …",
-        )
+             --scope -p Delegate=yes danso …"
+        };
+        Unavailable::new(format!("no control group for {word}: {error}"), fix)
     })
 }
 

@@ -1,7 +1,7 @@
 //! The phases of a run, in order, and those that start, heal and stop the cluster.
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
 use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, point, warning};
@@ -50,9 +50,7 @@ impl Controller {
             warnings.push(warning);
         }
         self.cluster.down().await;
-        if let Some(time) = self.load_began.get()
-            && let Some(text) = self.cluster.writes_outside_volumes(*time)
-        {
+        for text in self.cluster.data_warnings() {
             self.note(warning::note(&text));
         }
         self.finish_inspection(log_watch).await;
@@ -88,8 +86,7 @@ impl Controller {
             ready = self.start() => ready.map_err(RunError::Start)?,
             () = interrupt.wait() => Duration::ZERO,
         };
-        #[allow(clippy::disallowed_methods, reason = "it is compared with the times of files")]
-        self.load_began.get_or_init(SystemTime::now);
+        self.cluster.watch_writes();
         let samples = observe::samples(&self.cluster, &self.recorder);
         let mut workers = self.create_workers();
         let cpu = cpu_time();

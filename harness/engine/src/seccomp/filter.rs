@@ -84,27 +84,36 @@ impl Filter {
     /// Installs the filter in this thread permanently, and returns its listener. Makes
     /// async-signal-safe calls only.
     pub(crate) fn install(&self) -> io::Result<OwnedFd> {
+        // A signal must not cancel a notification that was already received: its caller is being
+        // seized or held, and the restarted call would be counted again.
+        self.install_with(WAIT_KILLABLE_RECV)
+    }
+
+    /// Like [`Filter::install`], for Linux before 5.19, where every signal cancels a stopped call.
+    pub(crate) fn install_interruptible(&self) -> io::Result<OwnedFd> {
+        self.install_with(0)
+    }
+
+    fn install_with(&self, flags: libc::c_ulong) -> io::Result<OwnedFd> {
         if AUDIT_ARCH.is_none() {
             return Err(io::Error::from_raw_os_error(libc::ENOSYS));
         }
-        match self.listener() {
+        match self.listener(flags) {
             Err(error) if error.raw_os_error() == Some(libc::EACCES) => {
                 // Without privileges, the kernel requires that the process can never gain any.
                 nix::sys::prctl::set_no_new_privs()?;
-                self.listener()
+                self.listener(flags)
             }
             result => result,
         }
     }
 
-    fn listener(&self) -> io::Result<OwnedFd> {
+    fn listener(&self, flags: libc::c_ulong) -> io::Result<OwnedFd> {
         let program = libc::sock_fprog {
             len: self.program.len() as u16,
             filter: self.program.as_ptr().cast_mut(),
         };
-        // A signal must not cancel a notification that was already received: its caller is being
-        // seized or held, and the restarted call would be counted again.
-        let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | WAIT_KILLABLE_RECV;
+        let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | flags;
         // SAFETY: the kernel reads the program, which is valid until the call returns.
         let fd = unsafe {
             libc::syscall(

@@ -1,14 +1,10 @@
-//! What only the image of a service decides: its ports, whether it keeps running, and where it
-//! keeps its data.
-
-use std::path::Path;
+//! What only the image of a service decides: its ports, and whether it keeps running.
 
 use danso_images::Config;
 use serde_json::Value as Json;
 
 use super::config::Overrides;
 use super::project::Service;
-use super::storage::mount_error;
 use super::translate::{Inspect, Table, put};
 use crate::{ConfigError, Settings};
 
@@ -27,21 +23,11 @@ pub(super) fn complete(
     let (has_ports, has_probe) = (has("ports"), has("ready") || has("healthcheck"));
     // Workers often run another program from the image of a server.
     let runs_default = !has("command") && !has("args");
-    let is_bound = |path: &&str| {
-        role.get("mounts").is_some_and(|all| all.get(path).is_some()) && !own.has_mount(path)
-    };
-    let folders = service.volumes.iter().filter(|mount| mount.writable_folder().is_some());
-    let folders: Vec<_> = folders.map(|mount| mount.target.as_str()).filter(is_bound).collect();
-    if has_ports && has_probe && folders.is_empty() {
+    if has_ports && has_probe {
         return Ok(());
     }
     let image = role["image"].as_str().ok_or_else(|| "expected a string".to_owned());
     let image = image.and_then(inspect).map_err(|why| ConfigError::new(why).at("image"))?;
-    let has_data = |path: &&str| image.volumes.iter().any(|it| Path::new(path).starts_with(it));
-    if let Some(path) = folders.into_iter().find(has_data) {
-        let why = "the image keeps data there, but disk faults do not reach a bind mount";
-        return Err(mount_error("volumes", path, why));
-    }
     let is_checked = role.get("healthcheck").is_some_and(|words| *words != Json::Array(Vec::new()));
     let keeps_running = own.job == Some(false)
         || has_ports

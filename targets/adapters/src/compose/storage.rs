@@ -48,6 +48,10 @@ pub(super) fn translate(
             ("bind", Some(source)) => {
                 let path = host_path(source, project).map_err(wrong)?;
                 not_shared(mount, &path, (name, service), users)?;
+                if !mount.read_only {
+                    let folder = bind_folder(&target, &volumes, project);
+                    volumes.insert(target.clone(), folder.into());
+                }
                 mounts.insert(target, path.into());
             }
             ("volume", _) => {
@@ -82,7 +86,7 @@ pub(super) fn translate(
 }
 
 /// The error for what the Compose file mounts at `target`.
-pub(super) fn mount_error(key: &str, target: &str, reason: &str) -> ConfigError {
+fn mount_error(key: &str, target: &str, reason: &str) -> ConfigError {
     ConfigError::new(format!(
         "`{key}` of the Compose file is not supported for {target}: {reason}; write volumes = \
          {{ {target:?} = \"data\" }} for a new volume, or mounts = {{ {target:?} = \"PATH\" }} for a \
@@ -110,6 +114,19 @@ fn not_shared(
     };
     let why = format!("{who} the writable folder {path}, but nodes share no disk");
     Err(mount_error("volumes", &mount.target, &why))
+}
+
+/// An unused name in `{data}` for the copy of a writable bind mount.
+fn bind_folder(target: &str, volumes: &Table, project: &Project) -> String {
+    let plain = target.chars().map(|c| if c.is_ascii_alphanumeric() || c == '.' { c } else { '-' });
+    // A name has at most 64 characters.
+    let first: String = "mount".chars().chain(plain).take(56).collect();
+    let (mut name, mut number) = (first.clone(), 1);
+    while project.volumes.contains_key(&name) || volumes.values().any(|other| *other == *name) {
+        number += 1;
+        name = format!("{first}-{number}");
+    }
+    name
 }
 
 /// The folder in `{data}` for a volume.

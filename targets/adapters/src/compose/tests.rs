@@ -192,6 +192,16 @@ fn the_test_file_takes_precedence() {
 }
 
 #[test]
+fn a_writable_bind_mount_is_also_a_volume() {
+    let bind = |target: &str, read_only: bool| json!({ "type": "bind", "source": "src", "target": target, "read_only": read_only });
+    let volumes = [bind("/var/lib/db", false), bind("/var/lib db", false), bind("/conf", true)];
+    let web = changed(json!({ "image": "server", "volumes": volumes }), json!({})).unwrap();
+    let wanted = json!({ "/var/lib/db": "mount-var-lib-db", "/var/lib db": "mount-var-lib-db-2" });
+    assert_eq!(web["volumes"], wanted);
+    assert_eq!(web["mounts"]["/var/lib/db"], json!(source("src")));
+}
+
+#[test]
 fn secrets_and_configs_are_mounted() {
     let project = json!({
         "services": { "web": {
@@ -210,7 +220,6 @@ fn secrets_and_configs_are_mounted() {
 fn what_is_rejected_has_its_service_key_and_reason() {
     let mount =
         |kind: &str, source: &str| json!([{ "type": kind, "source": source, "target": "/x" }]);
-    let data = json!({ "type": "bind", "source": "src", "target": "/var/lib/db" });
     let gpu = json!({ "resources": { "reservations": { "devices": [{}] } } });
     for (web, key, reason) in [
         (json!({ "privileged": true }), "privileged", "capabilities"),
@@ -230,7 +239,6 @@ fn what_is_rejected_has_its_service_key_and_reason() {
         (json!({ "volumes": mount("volume", "outer") }), "volumes", "external"),
         (json!({ "volumes": mount("bind", "src"), "scale": 2 }), "volumes", "all replicas mount"),
         (json!({ "volumes": mount("bind", "src/compose") }), "volumes", "`cache` also mounts"),
-        (json!({ "image": "server", "volumes": [data] }), "volumes", "keeps data there"),
         (json!({ "devices": ["/dev/fuse"] }), "devices", "no devices"),
         (json!({ "pid": "host" }), "pid", "namespaces"),
         (json!({ "extra_hosts": ["a=10.0.0.1"] }), "extra_hosts", "only each other"),

@@ -128,7 +128,7 @@ fn is_zero(share: &Value) -> bool {
     crate::template::plain(share).trim_end_matches('%').trim().parse() == Ok(0.0)
 }
 
-/// The default of `grace`, which a plan always contains.
+/// The `grace` that plans of earlier versions contain if the test has none.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// What descriptions contain besides the fault.

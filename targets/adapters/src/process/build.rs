@@ -299,6 +299,7 @@ fn recipe(
         ports: ports.cloned().unwrap_or_else(|| vec![7_000]),
         ready_timeout: role.ready_timeout.or(common.ready_timeout).map_or(READY_TIMEOUT, |t| t.0),
         stop: stop_policy(&role.stop, stop)?,
+        grace: role.stop.grace.or(common.stop.grace).map(|Timeout(grace)| grace),
         user: or(&role.user, &common.user),
         logs: logs.iter().map(|text| template(text, "logs")).collect::<Result<_, _>>()?,
     })

@@ -63,7 +63,7 @@ pub(super) struct ProcessConfig {
     #[serde(alias = "patience")]
     #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
     pub(super) ready_timeout: Option<Timeout>,
-    /// How nodes are stopped at the end of the run.
+    /// How nodes are stopped, by faults and at the end of the run.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT", "grace": "5s" }]))]
     pub(super) stop: StopConfig,
@@ -122,7 +122,7 @@ pub(super) struct ProcessConfig {
     #[schemars(extend("examples" = [{ "/var/lib/store": "store" }]))]
     pub(super) volumes: BTreeMap<String, String>,
     /// Paths in the image, and the files or folders beside the test file that appear there. Changes
-    /// do not reach the originals.
+    /// do not reach the originals. Disk faults reach them if the path is also in `volumes`.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "/etc/store.conf": "store.conf" }]))]
     pub(super) mounts: BTreeMap<String, String>,
@@ -227,7 +227,7 @@ pub(super) struct RoleConfig {
     #[serde(alias = "patience")]
     #[schemars(extend("examples" = ["1m"]))]
     pub(super) ready_timeout: Option<Timeout>,
-    /// How these nodes are stopped at the end of the run.
+    /// How these nodes are stopped, by faults and at the end of the run.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT" }]))]
     pub(super) stop: StopConfig,
@@ -274,7 +274,7 @@ pub(super) struct RoleConfig {
     #[schemars(extend("examples" = [{ "/var/lib/store": "store" }]))]
     pub(super) volumes: BTreeMap<String, String>,
     /// Paths in the image, and the files or folders beside the test file that appear there. Changes
-    /// do not reach the originals.
+    /// do not reach the originals. Disk faults reach them if the path is also in `volumes`.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "/etc/store.conf": "store.conf" }]))]
     pub(super) mounts: BTreeMap<String, String>,
@@ -397,7 +397,7 @@ pub(super) enum ListNodes {
     Others,
 }
 
-/// How nodes are stopped at the end of the run.
+/// How nodes are stopped, by faults and at the end of the run.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Stop")]
@@ -405,7 +405,8 @@ pub(super) struct StopConfig {
     /// The signal that asks a node to exit.
     #[schemars(extend("default" = "SIGTERM", "examples" = ["SIGINT"]))]
     pub(super) signal: Option<String>,
-    /// How long a node may take to exit before it is killed.
+    /// How long a node may take to exit before it is killed. If it is not set, faults allow 5s, or
+    /// 10s with an image.
     #[schemars(extend("default" = "700ms", "examples" = ["5s"]))]
     pub(super) grace: Option<Timeout>,
 }

@@ -20,6 +20,8 @@ use super::order::is_name;
 use crate::template::Template;
 use crate::{ConfigError, names};
 
+/// How long Docker lets a container stop, by default.
+pub(super) const GRACE: Duration = Duration::from_secs(10);
 /// How long a health check may take.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after a failed health check, each of which starts a program.

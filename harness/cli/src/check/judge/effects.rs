@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_engine::nemesis::{RequiredEffect, is_action};
+use danso_engine::nemesis::{RequiredEffect, expects_failover, is_action};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Injection, Plan, Start};
 
@@ -50,13 +50,17 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
         missing.push("no action succeeded".to_owned());
         missing.extend(described(actions().map(|(_, fault)| fault)));
     }
+    let failovers = || planned(plan, faults).filter(|(it, _)| expects_failover(&it.fault));
+    if missing.is_empty() && failovers().all(|(_, fault)| !fault.took_effect()) {
+        missing.extend(described(failovers().map(|(_, fault)| fault)));
+    }
     let mut harmful = planned(plan, faults).filter(|(injection, _)| !is_action(&injection.fault));
     if faults.iter().any(is_left_out) && !harmful.any(|(_, fault)| fault.took_effect()) {
         missing.push("no fault took effect".to_owned());
         missing.extend(not_reached(faults));
     }
     let drawn = planned(plan, faults)
-        .filter(|(injection, _)| !is_action(&injection.fault))
+        .filter(|(it, _)| !is_action(&it.fault) && !expects_failover(&it.fault))
         .map(|(injection, fault)| (RequiredEffect::from_fault(&injection.fault), fault))
         .filter(|(required, _)| *required != RequiredEffect::Each);
     let without = || drawn.clone().map(|(_, fault)| fault).filter(|fault| !fault.took_effect());
@@ -138,7 +142,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec
         let excused = || {
             RequiredEffect::from_fault(&injection.fault) != RequiredEffect::Each
                 || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))
-                || masked(fault, faults)
+                || !expects_failover(&injection.fault) && masked(fault, faults)
         };
         !fault.took_effect() && (open || !excused())
     });

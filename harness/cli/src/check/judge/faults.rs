@@ -1,5 +1,7 @@
 //! The faults of a run: when each was in force, and whether it had an effect.
 
+mod failover;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis::{self, Trigger};
@@ -24,7 +26,9 @@ pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
     let report = |i: &Injection| {
         report(history, i, notes.get(&i.id).map_or(&[][..], |n| n), table.as_ref(), &injected)
     };
-    plan.schedule.injections.iter().map(report).collect()
+    let mut reports: Vec<_> = plan.schedule.injections.iter().map(report).collect();
+    failover::require(history, plan, &mut reports);
+    reports
 }
 
 fn report(

@@ -6,6 +6,11 @@ use std::path::{Path, PathBuf};
 
 use super::Controller;
 
+/// The file with the controllers that the groups below a group have.
+const SUBTREE_CONTROL: &str = "cgroup.subtree_control";
+/// How many times the processes of a group are moved before it must be empty.
+const MAX_MOVES: u32 = 20;
+
 /// The version of the kernel's interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version {
@@ -27,15 +32,54 @@ pub(super) struct CgroupParent {
 pub(super) fn find(controller: Controller) -> io::Result<CgroupParent> {
     let mounts = fs::read_to_string("/proc/self/mountinfo")?;
     let ours = fs::read_to_string("/proc/self/cgroup")?;
-    candidates(controller.word(), &mounts, &ours)
-        .into_iter()
-        .find(|home| home.version == Version::V1 || has_controller(&home.dir, controller.word()))
-        .ok_or_else(|| io::Error::other("no mounted hierarchy offers this controller to danso"))
+    choose(&candidates(controller.word(), &mounts, &ours), controller.word())
 }
 
-/// Whether groups below this directory of version 2 have the controller.
-fn has_controller(dir: &Path, controller: &str) -> bool {
-    let given = fs::read_to_string(dir.join("cgroup.subtree_control")).unwrap_or_default();
+fn choose(candidates: &[CgroupParent], controller: &str) -> io::Result<CgroupParent> {
+    let is_ready = |home: &&CgroupParent| {
+        home.version == Version::V1 || lists(&home.dir, SUBTREE_CONTROL, controller)
+    };
+    if let Some(home) = candidates.iter().find(is_ready) {
+        return Ok(home.clone());
+    }
+    // The root group of the machine has no `cgroup.type`, unlike the top group of a container.
+    let top = candidates.last().filter(|top| {
+        top.dir.join("cgroup.type").exists() && lists(&top.dir, "cgroup.controllers", controller)
+    });
+    let top = top
+        .ok_or_else(|| io::Error::other("no mounted hierarchy offers this controller to danso"))?;
+    enable(&top.dir, controller).map_err(|error| {
+        io::Error::other(format!("enable it in {}: {error}", top.dir.display()))
+    })?;
+    Ok(top.clone())
+}
+
+/// Enables a controller below the top group of a container. A group with processes cannot do that
+/// (cgroups(7), "no internal processes"), so they move to a child group, under the same limits. That
+/// group ends with the container: other runs may rely on it.
+fn enable(top: &Path, controller: &str) -> io::Result<()> {
+    let leaf = top.join("init");
+    let mut attempts = 0;
+    loop {
+        for pid in fs::read_to_string(top.join("cgroup.procs"))?.lines() {
+            fs::create_dir_all(&leaf)?;
+            match fs::write(leaf.join("cgroup.procs"), pid) {
+                Err(error) if error.raw_os_error() != Some(libc::ESRCH) => return Err(error),
+                _ => {}
+            }
+        }
+        attempts += 1;
+        match fs::write(top.join(SUBTREE_CONTROL), format!("+{controller}")) {
+            // A process has forked before it was moved.
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy && attempts < MAX_MOVES => {}
+            result => return result,
+        }
+    }
+}
+
+/// Whether this file of a group of version 2 lists the controller.
+fn lists(dir: &Path, file: &str, controller: &str) -> bool {
+    let given = fs::read_to_string(dir.join(file)).unwrap_or_default();
     given.split_whitespace().any(|c| c == controller)
 }
 
@@ -88,6 +132,21 @@ mod tests {
     fn dirs(controller: &str, mounts: &str, ours: &str) -> Vec<String> {
         let homes = candidates(controller, mounts, ours);
         homes.into_iter().map(|h| h.dir.display().to_string()).collect()
+    }
+
+    #[test]
+    fn a_controller_is_enabled_only_in_a_container() {
+        let dir = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
+        let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
+        let top = [CgroupParent { dir: dir.path().to_owned(), version: Version::V2 }];
+        write("cgroup.controllers", "cpu pids\n");
+        write("cgroup.procs", "7\n");
+        assert!(choose(&top, "cpu").is_err());
+        write("cgroup.type", "domain\n");
+        assert!(choose(&top, "memory").is_err() && !dir.path().join("init").exists());
+        assert_eq!(choose(&top, "cpu").unwrap(), top[0]);
+        assert_eq!([read("init/cgroup.procs"), read(SUBTREE_CONTROL)], ["7", "+cpu"]);
     }
 
     #[test]

@@ -1,0 +1,148 @@
+//! A fault takes effect only if it reaches its subject: the data of a node, the clock of its server,
+//! the leader. `containers.rs` has the cases with images.
+
+use std::path::Path;
+
+use danso_testing::require;
+use tempfile::TempDir;
+
+use crate::harness::{Ran, latest, quick, results, shell, turn};
+
+const STORE: &str = "python3 {dir}/store.py {ip} {port}";
+const POWER_FAILURE: &str =
+    "kind = 'power-failure'\nargs = { nodes = 'n1', at = '1s', for = '100ms' }";
+
+fn folder() -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("store.py"), include_str!("evidence/store.py")).unwrap();
+    std::fs::write(dir.path().join("refuse.py"), include_str!("evidence/refuse.py")).unwrap();
+    dir
+}
+
+/// Writes a test of one node that runs `script`, with more keys of `[target]` and one fault.
+fn write_test(dir: &Path, script: &str, target: &str, fault: &str) {
+    let test = format!(
+        r#"
+        workload = "register"
+        params = {{ keys = 1, ops-per-key = 0, mix = {{ read = 1, write = 1 }} }}
+        load = {{ processes = 2, rate = 60, time = "2s", timeout = "3s" }}
+        [client]
+        kind = "http"
+        role = "store"
+        ops.read = {{ send = "GET /{{key}}", ok = {{ 200 = "json" }} }}
+        ops.write = {{ send = "PUT /{{key}} {{value}}", ok = {{ 200 = "nil" }} }}
+        [target]
+        kind = "process"
+        command = ["/bin/sh", "-c", "{script}"]
+        ready = "tcp {{addr}}"
+        [[target.role]]
+        name = "store"
+        nodes = 1
+        {target}
+        [[fault]]
+        {fault}
+        "#
+    );
+    std::fs::write(dir.join("test.toml"), test).unwrap();
+}
+
+fn run(dir: &Path) -> Ran {
+    shell(dir, "$DANSO run test.toml --seed 1")
+}
+
+/// Whether this machine can inject the fault of the test.
+fn is_possible(dir: &Path) -> bool {
+    shell(dir, "$DANSO plan test.toml").code == Some(0)
+}
+
+fn effect(dir: &Path) -> String {
+    results(&latest(dir))["faults"][0]["effect"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn a_clock_fault_must_reach_the_child_of_a_script() {
+    if quick() {
+        return;
+    }
+    require!(cfg!(target_arch = "x86_64"), "clock faults: run on x86-64");
+    let (_turn, dir) = (turn(), folder());
+    let fault = "kind = 'clock'\nargs = { mode = 'bump', by = '-60s', at = '800ms', for = '1s' }";
+    // `env` tries each folder, so that some calls fail.
+    write_test(dir.path(), &format!("env PATH=/none:$PATH {STORE}; exit"), "", fault);
+    let on = |machine| {
+        shell(dir.path(), &format!("python3 refuse.py {machine} $DANSO run test.toml --seed 1"))
+    };
+    on("5.15").exits(1);
+    on("wsl").exits(2).says("it has the machine's clocks").says("reach only the first program");
+}
+
+#[test]
+fn doctor_names_what_a_refused_call_prevents() {
+    require!(cfg!(target_arch = "x86_64"), "clock faults: run on x86-64");
+    let dir = folder();
+    let usual = shell(dir.path(), "$DANSO doctor").out;
+    for (refused, feature, fix) in [
+        ("wsl", "programs that it starts", "mirrored networking"),
+        ("pidfd_getfd", "send points", "--cap-add SYS_PTRACE"),
+        ("pivot_root", "mounts of an image", "seccomp=unconfined"),
+    ] {
+        let works = usual.contains(&format!("yes  {feature}")) && nix::unistd::geteuid().is_root();
+        require!(works, "root: run the tests with sudo");
+        let doctor = shell(dir.path(), &format!("python3 refuse.py {refused} $DANSO doctor"));
+        doctor.exits(0).says(&format!("no   {feature}")).says(fix);
+    }
+}
+
+#[test]
+fn a_power_failure_must_reach_the_data() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    let second = "[[target.role]]\nname = 'idle'\nnodes = 1";
+    let private = format!("/tmp/log{}", dir.path().file_name().unwrap().display());
+    for (log, target, file) in
+        [(&*private, second, &*private), ("{dir}/open 3>>{dir}/open", "", "/open")]
+    {
+        write_test(dir.path(), &format!("exec {STORE} {log}"), target, POWER_FAILURE);
+        require!(is_possible(dir.path()), "FUSE: load the kernel module `fuse`");
+        run(dir.path()).exits(2).says(&format!("{file}, but nothing to its disk"));
+    }
+}
+
+#[test]
+fn a_failover_test_without_a_failover_is_unknown() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    let fault =
+        "kind = 'pause'\nargs = { nodes = 'primaries', at = '1s', for = '100ms', failover = true }";
+    write_test(dir.path(), STORE, "primary = 'run true'", fault);
+    run(dir.path()).exits(2).says("no other node became the leader");
+}
+
+#[test]
+fn stop_waits_for_the_grace_period_of_the_node() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    // Only the first stop is slow, and takes longer than the default of 5 s.
+    let script = format!("trap 'mkdir once && sleep 5.5; exit 7' TERM; {STORE} log & wait");
+    let fault = "kind = 'stop'\nargs = { at = '1s', for = '100ms' }";
+    write_test(dir.path(), &script, "stop = { grace = '1m' }", fault);
+    run(dir.path()).exits(0);
+    assert!(effect(dir.path()).ends_with(" 7"), "{}", effect(dir.path()));
+}
+
+#[test]
+fn a_limit_that_is_not_reached_is_only_applied() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    let fault = "kind = 'limit-file-size'\nargs = { at = '1s', for = '100ms' }";
+    write_test(dir.path(), STORE, "", fault);
+    run(dir.path()).exits(0).says("all faults were applied, not observed");
+}

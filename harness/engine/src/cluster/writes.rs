@@ -1,0 +1,123 @@
+//! [`Writes`]: where nodes keep their data. Faults reach only what is on a node's disk.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use danso_vocab::NodeId;
+
+use super::Cluster;
+use crate::container::root;
+use crate::progress::lock;
+use crate::written;
+
+/// See the [module](self).
+#[derive(Default)]
+pub(super) struct Writes {
+    /// When the load began, on the clock of files.
+    since: Option<SystemTime>,
+    /// The nodes at whose data a fault was aimed.
+    affected: BTreeSet<NodeId>,
+    /// The nodes that have written to their disk during the load.
+    use_disk: BTreeSet<NodeId>,
+    /// The files and folders of the machine that could not be copied to a disk, and why.
+    pub(super) not_copied: BTreeMap<PathBuf, String>,
+}
+
+impl Cluster {
+    /// From now on, what nodes write is the data of the load.
+    pub(crate) fn watch_writes(&self) {
+        #[allow(clippy::disallowed_methods, reason = "it is compared with the times of files")]
+        let now = SystemTime::now();
+        let is_here = self.network.remote().is_none() && self.target.platform().is_none();
+        lock(&self.writes).since = is_here.then_some(now);
+    }
+
+    /// Whether `node` is already known to write to its disk.
+    pub(crate) fn uses_disk(&self, node: NodeId) -> bool {
+        lock(&self.writes).use_disk.contains(&node)
+    }
+
+    /// Why a fault of its disk would miss the data of `node`: it has written files during the load,
+    /// but none there. Blocks.
+    pub(crate) fn data_out_of_reach(&self, node: NodeId) -> Option<String> {
+        let since = lock(&self.writes).since?;
+        lock(&self.writes).affected.insert(node);
+        let outside = self.wrote_to_disk(node, since).and_then(|on_disk| match on_disk {
+            true => Ok(None),
+            false => self.largest_outside(node, since),
+        });
+        let name = self.roles.label(node);
+        Some(match outside.transpose()? {
+            Ok(file) => format!(
+                "{name} wrote {}, but nothing to its disk: keep its data in {{data}} or in \
+                 `volumes`, or select only nodes that have data",
+                file.display()
+            ),
+            Err(error) => format!("the files of {name} cannot be read: {error}"),
+        })
+    }
+
+    /// Warnings about the data that the faults of the run may have missed.
+    pub(crate) fn data_warnings(&self) -> Vec<String> {
+        let Some(since) = lock(&self.writes).since else { return Vec::new() };
+        let affected = lock(&self.writes).affected.clone();
+        let mut nodes = self.nodes();
+        nodes.retain(|node| affected.contains(node) || self.disks.get(*node).is_some());
+        let describe = |node: &NodeId| {
+            let name = self.roles.label(*node);
+            match self.largest_outside(*node, since) {
+                Ok(file) => file.map(|file| format!("{name} wrote {}", file.display())),
+                Err(error) => Some(format!("{name} may have written files ({error})")),
+            }
+        };
+        let found: Vec<_> = nodes.iter().filter_map(describe).collect();
+        let is_unused = |node: &NodeId| matches!(self.wrote_to_disk(*node, since), Ok(false));
+        let mut warnings = Vec::new();
+        if !found.is_empty() {
+            warnings.push(format!(
+                "disk faults and power failures reach only {{data}} and volumes, and outside of \
+                 them {}; if this is data of the system, move it or add its folder to `volumes`",
+                found.join(", ")
+            ));
+            warnings.extend(lock(&self.writes).not_copied.iter().map(|(path, why)| {
+                format!("{} was not copied to the disk of its node: {why}", path.display())
+            }));
+        } else if !affected.is_empty() && nodes.iter().all(is_unused) {
+            warnings.push(
+                "no node wrote to {data} or a volume during the load, so no fault tested \
+                 durability; if the system keeps data in files, move them there"
+                    .to_owned(),
+            );
+        }
+        warnings
+    }
+
+    fn wrote_to_disk(&self, node: NodeId, since: SystemTime) -> io::Result<bool> {
+        let wrote = self.uses_disk(node) || written::any_below(&self.data(node), since)?;
+        lock(&self.writes).use_disk.extend(wrote.then_some(node));
+        Ok(wrote)
+    }
+
+    /// The largest file of data that `node` has written outside of its disk. Without an image, only
+    /// its private `/tmp` and its open files are known to be its own.
+    fn largest_outside(&self, node: NodeId, since: SystemTime) -> io::Result<Option<PathBuf>> {
+        let container = self.member(node).and_then(|member| self.program(node).container(member));
+        let mut found = Vec::new();
+        if let Some(container) = container.map_err(io::Error::other)? {
+            for (changes, inside) in root::changes(&container, &self.run_dir.node(node)) {
+                found.extend(written::below(&changes, &inside, since)?);
+            }
+        } else {
+            for pid in self.processes.processes(node) {
+                found.extend(written::by_process(pid, since));
+            }
+            found.retain(|(_, path)| !path.starts_with(self.run_dir.root()));
+            if let Some(tmp) = &self.tmp {
+                found.extend(tmp.written(node, since)?);
+            }
+        }
+        Ok(found.into_iter().max().filter(|(size, _)| *size > 0).map(|(_, path)| path))
+    }
+}
