@@ -318,7 +318,7 @@ impl Checker for Consistency {
                 decisions.set(level, (LEVELS[level].decide)(&analysis));
             }
         }
-        let mut finding = self.finding(history, &decisions);
+        let mut finding = analysis.with_missing(self.finding(history, &decisions));
         for note in analysis.into_notes() {
             finding.reason += &format!("; {note}");
         }

@@ -22,6 +22,7 @@
 //! | [`watch`] | whether watches deliver every change once and in order, and revisions never decrease |
 //! | [`hash_chain`] | whether all nodes of a ledger have the same chain of blocks, without coins spent twice |
 //! | [`ties`] | nothing: checks again where the order of events with equal timestamps matters |
+//! | [`late`] | nothing: the statistics of findings that later reads could change |
 //! | [`models`] | nothing: the sequential specifications |
 //! | [`registry`] | nothing: all checkers by name, with their parameters |
 //!
@@ -37,6 +38,7 @@ mod serial;
 mod tests;
 pub mod ties;
 
+pub use danso_checkers_common::late;
 pub use danso_invariants::{
     accounting, delivery, eventual, hash_chain, kafka, lease, locks, saga, watch,
 };

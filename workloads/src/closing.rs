@@ -66,6 +66,8 @@ pub type AskHome = FinalRead;
 /// Makes these calls one after the other, each until it succeeds.
 pub(crate) struct FinalReads {
     remaining: VecDeque<Call>,
+    /// Whether a call that did not succeed is repeated only after the others.
+    rotates: bool,
     pause: Option<Duration>,
 }
 
@@ -73,12 +75,18 @@ impl FinalReads {
     /// These calls if this is the first worker, otherwise none.
     pub(crate) fn new(info: WorkerInfo, calls: Vec<Call>) -> FinalReads {
         let remaining = if info.worker == 0 { calls.into() } else { VecDeque::new() };
-        FinalReads { remaining, pause: None }
+        FinalReads { remaining, rotates: false, pause: None }
     }
 
     /// These calls, whichever worker this is.
     pub(crate) fn by_all(calls: Vec<Call>) -> FinalReads {
-        FinalReads { remaining: calls.into(), pause: None }
+        FinalReads { remaining: calls.into(), rotates: false, pause: None }
+    }
+
+    /// These calls, in any order, if this is the first worker of its node.
+    pub(crate) fn at_home(info: WorkerInfo, calls: Vec<Call>) -> FinalReads {
+        let remaining = if info.is_first_at_home() { calls.into() } else { VecDeque::new() };
+        FinalReads { remaining, rotates: true, pause: None }
     }
 }
 
@@ -95,6 +103,7 @@ impl Generator for FinalReads {
         if let Outcome::Ok(_) = outcome {
             self.remaining.pop_front();
         } else {
+            self.remaining.rotate_left(usize::from(self.rotates));
             self.pause = Some(RETRY_DELAY);
         }
     }

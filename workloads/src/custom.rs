@@ -74,7 +74,9 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "settle",
-        about: "the pause between healing and the closing operations, at most 10s",
+        about: "the pause between healing and the closing operations, at most 10s. Without it, \
+                the closing reads are repeated until `expect.deadline` if the model allows late \
+                effects",
         default: || "0s".into(),
     },
     ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },

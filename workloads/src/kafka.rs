@@ -95,7 +95,8 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "settle",
-        about: "ms after all faults have healed until a missing message counts as lost",
+        about: "ms after all faults have healed until a missing message counts as lost. Without it, \
+                the final polls are repeated until `expect.deadline`",
         default: || 2_000.into(),
     },
     optional::POLLS,

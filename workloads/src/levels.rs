@@ -4,7 +4,7 @@
 //! | levels | final reads |
 //! | --- | --- |
 //! | `linearizable` | every object, at any node |
-//! | `eventual`, `last-write`, `all` | every object at every node, several times while the replicas converge and once after that |
+//! | `eventual`, `last-write`, `all` | every object at every node, in rounds (`late.rs`), or several times during `settle` and once after it |
 //! | the others, such as `causal` | every object by every client, at once: each session continues where its last operation ended |
 //!
 //! A workload that checks a level in its own way names it as its usual one. All other levels are
@@ -50,8 +50,15 @@ pub(crate) const STALENESS: ParamSpec = ParamSpec {
 /// The parameter of checkers for the time that replicas have to converge.
 const GRACE: &str = "grace";
 
-/// The levels that concern the final states of all replicas.
-const CONVERGING: [&str; 3] = ["eventual", "last-write", "all"];
+/// The strongest of these levels that concerns the final states of all replicas, if one does.
+pub(crate) fn converging(given: &Value) -> Option<&'static str> {
+    let names = given.list().map_or(std::slice::from_ref(given), |list| list);
+    let names = names.iter().filter_map(Value::str).collect::<Vec<_>>().join(",");
+    let names = names.to_lowercase().replace('_', "-");
+    let names = || names.split(|c: char| !(c.is_alphanumeric() || c == '-' || c == '+'));
+    let levels = [("last-write", "last-write"), ("eventual", "eventual"), ("all", "eventual")];
+    levels.into_iter().find(|(name, _)| names().any(|it| it == *name)).map(|(_, level)| level)
+}
 
 /// How the levels of the objects of a workload are decided.
 pub(crate) struct Levels {
@@ -87,14 +94,7 @@ impl Levels {
             };
         }
         self.checker(params)?;
-        let names = given.list().map_or(std::slice::from_ref(given), |list| list);
-        let names = names.iter().filter_map(Value::str).collect::<Vec<_>>().join(",");
-        let names = names.to_lowercase().replace('_', "-");
-        let mut names = names.split(|c: char| !(c.is_alphanumeric() || c == '-' || c == '+'));
-        match names.any(|name| CONVERGING.contains(&name)) {
-            true => Ok(RequiredLevels::Converging),
-            false => Ok(RequiredLevels::Sessions),
-        }
+        Ok(converging(given).map_or(RequiredLevels::Sessions, |_| RequiredLevels::Converging))
     }
 
     /// The checker of the required levels; `usual` creates that of the usual level.
@@ -142,7 +142,7 @@ impl Levels {
                 // These are on every node anyway.
                 every_node::is_requested(params)?;
                 let reads = (0..rounds::keys(params)?).map(rounds::read).collect();
-                Box::new(replicas::ReadReplicas::new(reads, replicas::settle(params)?, info))
+                replicas::closing(reads, params, info)?
             }
         })
     }
@@ -160,7 +160,7 @@ impl Levels {
         Ok(match self.required(params)? {
             RequiredLevels::Sessions => Box::new(FinalReads::by_all(reads)),
             RequiredLevels::Usual | RequiredLevels::Converging => {
-                Box::new(replicas::ReadReplicas::new(reads, replicas::settle(params)?, info))
+                replicas::closing(reads, params, info)?
             }
         })
     }

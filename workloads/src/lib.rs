@@ -22,6 +22,7 @@ pub mod files;
 pub mod g_set;
 pub mod generators;
 pub mod kafka;
+pub mod late;
 pub mod leader;
 pub mod lease;
 pub mod ledger;
@@ -47,6 +48,7 @@ pub mod txn_list_append;
 pub mod txn_rw_register;
 mod txns;
 pub mod unique_ids;
+mod used_keys;
 pub mod watch;
 mod write_once;
 pub mod write_skew;
@@ -55,6 +57,7 @@ pub use aliases::standard_name;
 use danso_vocab::Workload;
 pub use mix::mix_without;
 pub use optional::{is_optional, promises_final_reads, stored_params};
+pub use used_keys::UsedKeys;
 
 /// All bundled workloads.
 pub const WORKLOADS: &[&Workload] = &[

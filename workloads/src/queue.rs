@@ -11,7 +11,8 @@
 //! **Closing.** Every partition is drained until it is empty, and its dead letters are listed. Only
 //! that distinguishes a lost message from one that is still in flight. A drain that leaves messages
 //! behind is repeated for `drain-timeout` seconds; messages that remain after that are stuck. So
-//! `drain-timeout` must be longer than a message stays invisible.
+//! `drain-timeout` must be longer than a message stays invisible. Without it, the drains are repeated
+//! in rounds (`late.rs`).
 //!
 //! **Guarantees.** `guarantee` says how often a message is delivered. With `at-most-once` a message
 //! is acknowledged on delivery, and losses are not checked; otherwise it is redelivered until
@@ -93,7 +94,8 @@ const PARAMS: &[ParamSpec] = &[
     ParamSpec {
         // Users know it as `drain-timeout`: see `aliases.rs`.
         name: "patience",
-        about: "seconds after which an undelivered message counts as stuck",
+        about: "seconds after which an undelivered message counts as stuck. Without it, the \
+                drains are repeated until `expect.deadline`",
         default: || 8.into(),
     },
 ];

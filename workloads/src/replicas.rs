@@ -5,16 +5,32 @@ use std::time::Duration;
 
 use danso_vocab::{Call, Generator, Outcome, ParamError, ParamSpec, Params, Rng, Step, WorkerInfo};
 
+use crate::closing::FinalReads;
+use crate::late::Round;
+
 /// How long replicas have to converge after everything has healed.
 pub(crate) const SETTLE: ParamSpec = ParamSpec {
     name: "settle",
-    about: "ms that replicas have to converge after all faults have healed",
+    about: "ms that replicas have to converge after all faults have healed. Without it, the \
+            final reads are repeated until `expect.deadline`",
     default: || 3_000.into(),
 };
 
 /// The value of [`SETTLE`].
 pub(crate) fn settle(params: &Params) -> Result<Duration, ParamError> {
     params.int(SETTLE.name, 0..=120_000).map(|ms| Duration::from_millis(ms as u64))
+}
+
+/// The closing generator that makes these reads at every replica.
+pub(crate) fn closing(
+    reads: Vec<Call>,
+    params: &Params,
+    info: WorkerInfo,
+) -> Result<Box<dyn Generator>, ParamError> {
+    Ok(match Round::from_params(params) {
+        None => Box::new(ReadReplicas::new(reads, settle(params)?, info)),
+        Some(_) => Box::new(FinalReads::at_home(info, reads)),
+    })
 }
 
 /// Number of reads, evenly spread over the time to settle, that only measure how long replicas take
@@ -30,7 +46,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Reads some keys several times while the replicas settle, and all of them at the end. One worker
 /// of each node does it.
-pub(crate) struct ReadReplicas {
+struct ReadReplicas {
     reads: Vec<Call>,
     pause: Duration,
     /// The number of the current round of reads; the last round is the final one.
@@ -42,7 +58,7 @@ pub(crate) struct ReadReplicas {
 
 impl ReadReplicas {
     /// Makes these reads if this is the first worker of its node.
-    pub(crate) fn new(reads: Vec<Call>, settle: Duration, info: WorkerInfo) -> ReadReplicas {
+    fn new(reads: Vec<Call>, settle: Duration, info: WorkerInfo) -> ReadReplicas {
         let round = if info.is_first_at_home() { 0 } else { PROBE_ROUNDS + 1 };
         ReadReplicas {
             reads,

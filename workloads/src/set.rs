@@ -5,8 +5,8 @@
 //! by default, `mix` has one read for 20 adds. Load tests of a minute reach tens of thousands of
 //! elements; a target should be able to return that many.
 //!
-//! **Closing.** After everything has healed, every node is read until it answers, and once more
-//! after `settle` milliseconds: that last read is the final read of the node.
+//! **Closing.** After everything has healed, every node is read until it answers, in rounds
+//! (`late.rs`) or once more after `settle` ms: the last read is the final read of the node.
 //!
 //! **Checks.** `judge` selects what is judged: the `final` reads (as Jepsen's `set`), `all` reads
 //! (`set-full`), or all reads as `linearizable` ones, none of which may be stale. `consistency` selects
@@ -19,6 +19,7 @@ use danso_vocab::{
 
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
+use crate::late::Round;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas;
@@ -33,7 +34,9 @@ pub const WORKLOAD: Workload = Workload {
     closing: |params, info| {
         let (read, settle) = (Call::new("read", ()), replicas::settle(params)?);
         match LEVELS.required(params)? {
-            RequiredLevels::Usual => Ok(Box::new(FinalRead::twice(info, read, settle))),
+            RequiredLevels::Usual if Round::from_params(params).is_none() => {
+                Ok(Box::new(FinalRead::twice(info, read, settle)))
+            }
             _ => LEVELS.read_replicas(params, info, vec![read]),
         }
     },
@@ -54,12 +57,14 @@ const OPS: &[OpSpec] = &[
 const PARAMS: &[ParamSpec] = &[
     ParamSpec {
         name: "settle",
-        about: "ms between the first closing read of a node and its final one",
+        about: "ms between the first closing read of a node and its final one. Without it, the \
+                final reads are repeated until `expect.deadline`",
         default: || 1_000.into(),
     },
     ParamSpec {
         name: "judge",
-        about: "reads that are checked: `final`, `all`, or all as `linearizable`",
+        about: "reads that are checked: `final`, `all`, or all as `linearizable`. With the \
+                last two, an element that occurs twice is an anomaly",
         default: || "final".into(),
     },
     ParamSpec {

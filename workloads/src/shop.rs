@@ -3,8 +3,8 @@
 //! The list may lag, but a client sees its own orders, and what it has seen stays there. Worker *w* of
 //! *n* places the orders *w*, *w* + *n*, *w* + 2*n*…: none twice.
 //!
-//! **Closing.** One worker places a last order and lists all orders `settle` ms later. Only this
-//! list is complete: every earlier one may lack orders.
+//! **Closing.** One worker places a last order and lists all orders, in rounds (`late.rs`) or
+//! `settle` ms later. Only the last list is complete: every earlier one may lack orders.
 
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use danso_vocab::{
 
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
+use crate::late::Round;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -50,7 +51,8 @@ const OPS: &[OpSpec] = &[
 const PARAMS: &[ParamSpec] = &[
     ParamSpec {
         name: "settle",
-        about: "ms between the last order and the final list",
+        about: "ms between the last order and the final list. Without it, the \
+                final reads are repeated until `expect.deadline`",
         default: || 1_000.into(),
     },
     ParamSpec {
@@ -74,7 +76,7 @@ impl ShopClosing {
         let settle = Duration::from_millis(params.int("settle", 0..=10_000)? as u64);
         Ok(ShopClosing {
             order: -1,
-            placed: info.worker != 0,
+            placed: info.worker != 0 || Round::from_params(params) == Some(Round::Later),
             settle: (info.worker == 0).then_some(settle),
             list: match info.worker {
                 0 => FinalRead::once(info, Call::new("read", ())),

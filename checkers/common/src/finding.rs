@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{Anomaly, Finding, Name, Op, Value};
 
+use crate::late::{MISSING, PERMANENT};
+
 /// Anomalies of each name that are shown; the finding has the total number.
 const MAX_SHOWN_PER_NAME: u64 = 10;
 
@@ -30,6 +32,8 @@ pub struct FindingBuilder {
     /// The first reasons why something is undecided, and the number of all.
     reasons: Vec<String>,
     undecided: u64,
+    /// The number of anomalies that later reads could remove.
+    provisional: u64,
     stats: BTreeMap<Name, u64>,
 }
 
@@ -41,6 +45,12 @@ impl FindingBuilder {
         if *found <= MAX_SHOWN_PER_NAME {
             self.anomalies.push(Anomaly { name: name.into(), ..make() });
         }
+    }
+
+    /// Declares that later reads could remove the next anomaly, by showing `missing` more effects.
+    pub fn may_be_late(&mut self, missing: u64) {
+        self.provisional += 1;
+        self.count(MISSING, missing);
     }
 
     /// Adds a reason why something could not be decided.
@@ -58,7 +68,8 @@ impl FindingBuilder {
 
     /// Adds to a statistic.
     pub fn count(&mut self, stat: &'static str, more: u64) {
-        *self.stats.entry(stat.into()).or_default() += more;
+        let value = self.stats.entry(stat.into()).or_default();
+        *value = value.saturating_add(more);
     }
 
     /// The current value of a statistic.
@@ -98,6 +109,9 @@ impl FindingBuilder {
             Finding::valid(checker, decided)
         };
         finding.stats = self.stats;
+        if finding.stats.contains_key(MISSING) && total > self.provisional {
+            finding.stats.insert(PERMANENT.into(), total - self.provisional);
+        }
         for (name, count) in self.found {
             finding.stats.insert(name.into(), count);
         }

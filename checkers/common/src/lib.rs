@@ -7,6 +7,7 @@ pub mod figure;
 pub mod finding;
 pub mod index;
 pub mod known;
+pub mod late;
 pub mod limits;
 pub mod minimize;
 pub mod numbering;

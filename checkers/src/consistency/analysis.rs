@@ -4,6 +4,7 @@
 use std::cell::{OnceCell, RefCell};
 
 use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::late::{MISSING, PERMANENT, STATES, stat};
 use danso_checkers_common::limits::CheckError;
 use danso_linearizable::linearizable::Linearizability;
 use danso_vocab::{Anomaly, Finding, History, Limits, Progress, Verdict};
@@ -62,6 +63,8 @@ pub(super) struct Analysis<'a> {
     /// Whether a fast path found one order of all operations on registers.
     is_sequential: OnceCell<bool>,
     notes: RefCell<Vec<String>>,
+    /// The findings about convergence whose last reads lack something.
+    lacking: RefCell<Vec<Finding>>,
 }
 
 impl<'a> Analysis<'a> {
@@ -84,6 +87,7 @@ impl<'a> Analysis<'a> {
             has_ties: OnceCell::new(),
             is_sequential: OnceCell::new(),
             notes: RefCell::default(),
+            lacking: RefCell::default(),
         }
     }
 
@@ -124,6 +128,9 @@ impl<'a> Analysis<'a> {
         let ObjectSpec { kind, implicit, convergence: params, .. } = self.object;
         let finding =
             convergence::check(kind, last_wins, self.history, implicit, params, self.limits);
+        if stat(&finding, MISSING) > 0 {
+            self.lacking.borrow_mut().push(finding.clone());
+        }
         match finding.verdict {
             Verdict::Valid => self.unwritten_read().unwrap_or(Decision::Holds),
             Verdict::Unknown => match self.unwritten_read() {
@@ -136,6 +143,21 @@ impl<'a> Analysis<'a> {
                 self.unless_linearizable(decision.unwrap_or(Decision::Undecided(finding.reason)))
             }
         }
+    }
+
+    /// The finding of all levels, with the statistics of what later reads could change.
+    pub(super) fn with_missing(&self, finding: Finding) -> Finding {
+        let lacking = self.lacking.borrow();
+        if lacking.is_empty() || finding.verdict == Verdict::Valid {
+            return finding;
+        }
+        let most = |name: &str| lacking.iter().map(|it| stat(it, name)).max().unwrap_or(0);
+        let is_other =
+            |anomaly: &&Anomaly| !lacking.iter().any(|it| it.anomalies.contains(anomaly));
+        let permanent = most(PERMANENT)
+            + finding.anomalies.iter().filter(is_other).count() as u64
+            + u64::from(matches!(self.unwritten_read(), Some(Decision::Violated(_))));
+        finding.stat(MISSING, most(MISSING)).stat(STATES, most(STATES)).stat(PERMANENT, permanent)
     }
 
     /// The decision for every level if an operation shows what no other one can have written.

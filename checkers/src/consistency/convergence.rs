@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_checkers_common::known::is_blank;
+use danso_checkers_common::late::MISSING;
 use danso_invariants::delivery::{Guarantee, delivery};
 use danso_invariants::eventual::{self, eventual};
 use danso_isolation::explain;
@@ -154,7 +155,7 @@ impl<'h> LastReads<'h> {
             one.id(),
             other.id()
         );
-        Some(Finding::unknown(NAME, why))
+        Some(Finding::unknown(NAME, why).stat(MISSING, 1))
     }
 }
 
@@ -193,5 +194,5 @@ fn divergence(reads: [Op<'_>; 2], difference: &str) -> Finding {
     };
     let because = format!("{subject} {difference} ({}, {})", one.id(), other.id());
     let anomaly = explain::anomaly("divergence", one.key().as_deref(), &reads, because);
-    Finding::invalid(NAME, vec![anomaly])
+    Finding::invalid(NAME, vec![anomaly]).stat(MISSING, 1)
 }

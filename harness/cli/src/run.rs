@@ -2,6 +2,7 @@
 
 pub(crate) mod child;
 pub(crate) mod junit;
+mod late;
 pub(crate) mod launch;
 pub(crate) mod live_check;
 mod log;

@@ -1,5 +1,6 @@
 //! Shrinks violations: to small histories, and to small tests that reproduce them.
 
+mod deadline;
 pub(crate) mod history;
 pub(crate) mod rerun;
 pub(crate) mod schedule;

@@ -52,6 +52,7 @@ mod helper;
 pub mod inspect;
 pub mod internal;
 mod interpreter;
+pub mod late;
 mod leaders;
 mod machines;
 mod member;

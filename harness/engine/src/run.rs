@@ -4,12 +4,14 @@
 //! | --- | --- |
 //! | `phases` | the order of the phases; starting, healing and stopping the cluster |
 //! | `workers` | the load and the closing operations |
+//! | `rounds` | repeating the final reads and the checks while effects are missing |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `remote` | what a run creates and removes on other machines |
 
 mod inspect;
 mod phases;
 mod remote;
+mod rounds;
 mod workers;
 
 use std::collections::BTreeSet;
@@ -24,6 +26,7 @@ use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
 use crate::cluster::Cluster;
 use crate::inspect::Inspection;
 use crate::inspect::assertions::Assertions;
+use crate::late::LateEffects;
 use crate::network::{Network, Party};
 use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
@@ -57,6 +60,8 @@ pub struct Setup {
     pub closing: Generators,
     /// How long the closing operations may take beyond their own timeouts.
     pub closing_timeout: Duration,
+    /// How to wait for late effects; `None` runs the closing operations once.
+    pub late: Option<LateEffects>,
     /// The checks, and what to look for in the logs and assertions of nodes.
     pub inspection: Arc<Inspection>,
     /// Operations without side effects.

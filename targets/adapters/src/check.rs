@@ -53,6 +53,11 @@ pub struct CheckConfig {
     /// How long the check may take.
     #[schemars(extend("default" = "60s", "examples" = ["5m"]))]
     timeout: Option<Timeout>,
+    /// Whether to repeat the check until it holds twice in a row, or until `expect.deadline`. Use it
+    /// for background work, and only if the check changes nothing.
+    #[serde(default)]
+    #[schemars(extend("examples" = [true]))]
+    repeat: bool,
 }
 
 /// The name of the check at this position of a plan, from 0.
@@ -65,6 +70,11 @@ pub fn name(table: &Value, position: usize) -> String {
 pub fn timeout(table: &Value) -> Duration {
     let given = table.get("timeout").and_then(Value::str).and_then(|t| parse_duration(t).ok());
     given.unwrap_or(DEFAULT_TIMEOUT)
+}
+
+/// Whether a check of a plan is repeated until it holds.
+pub fn repeats(table: &Value) -> bool {
+    table.get("repeat").and_then(Value::bool) == Some(true)
 }
 
 /// Builds the checks of a test. `settings` are the options of its target, with `dir`.
@@ -125,7 +135,7 @@ fn build_one(name: String, table: &Value, settings: &Settings) -> Result<Check, 
             CheckAction::Query(database::query(sql, place, table.get("client"), settings)?)
         }
     };
-    Ok(Check { name, action, want: config.want.map(|want| want.0), timeout })
+    Ok(Check { name, action, want: config.want.map(|want| want.0), repeat: config.repeat, timeout })
 }
 
 #[cfg(test)]

@@ -139,8 +139,6 @@ pub struct WorkloadAlias {
     pub workload: &'static str,
     /// Fixed parameters.
     pub params: &'static [Param],
-    /// Default parameters.
-    pub defaults: &'static [Param],
 }
 
 /// The workloads for which targets of this kind have names of their own; none if the test file

@@ -41,7 +41,7 @@ pub struct Operation {
     /// Whether it has no effect.
     pub reads: bool,
     pub(super) weight: u64,
-    pub(super) closing: bool,
+    pub(crate) closing: bool,
     pub(super) value: ValueSpec,
 }
 
@@ -74,6 +74,11 @@ impl Definition {
 }
 
 impl Operation {
+    /// Whether it belongs to every round of closing operations. A write could repair a loss.
+    pub(crate) fn is_repeated(&self) -> bool {
+        self.closing && (self.reads || self.name == "drain")
+    }
+
     /// The earlier call without which it is never called, as in "it needs a result of hold"; empty
     /// if it needs none.
     pub fn precondition(&self) -> String {

@@ -57,6 +57,14 @@ impl Run {
         Box::new(Closing::new(settle, |_| Vec::new()).then(load))
     }
 
+    /// The same run with only those closing operations that later rounds repeat.
+    #[must_use]
+    pub fn for_later_rounds(&self) -> Run {
+        let mut definition = Definition::clone(&self.definition);
+        definition.ops.iter_mut().for_each(|op| op.closing = op.is_repeated());
+        Run { definition: Arc::new(definition), ..self.clone() }
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -19,6 +19,7 @@ use danso_vocab::{Call, Generator, Outcome, ParamError, Params, Rng, Step, Value
 
 use super::{OPS, Polls, RETRY_DELAY, keys, settle, weights};
 use crate::generators::weighted;
+use crate::late::Round;
 
 /// The most micro-operations in a transaction.
 const MAX_LENGTH: u64 = 4;
@@ -102,7 +103,8 @@ impl ConsumerClosing {
             keys: keys(params)?,
             settle: Some(settle(params)? + RETRY_DELAY),
             pause: None,
-            has_consumer: false,
+            // A later round continues where the one before it ended.
+            has_consumer: Round::from_params(params) == Some(Round::Later),
             is_done: info.worker > 0,
         })
     }

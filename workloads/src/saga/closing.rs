@@ -33,7 +33,8 @@ pub(super) const CONFIRMATION_TIME: Duration = Duration::from_secs(5);
 const IDLE_DELAY: Duration = Duration::from_millis(20);
 /// The pause before a failed read is repeated, and after the first round.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
-/// The longest pause between rounds. Each round may add all effects to the history.
+/// The longest pause between rounds if the table declares `recovery`. Each round may add all effects
+/// to the history.
 const MAX_ROUND_DELAY: Duration = Duration::from_secs(5);
 /// The attempts of a read in one stage.
 const MAX_ATTEMPTS: u32 = 3;
@@ -182,7 +183,8 @@ impl Closing {
             let left = recovery.saturating_sub(now);
             run.environment.waiting(format!("{reason}; waiting up to {} s more", left.as_secs()));
             let delay = self.round_delay.min(left);
-            self.round_delay = (2 * self.round_delay).min(MAX_ROUND_DELAY);
+            let longest = settings.table.deadline().map_or(MAX_ROUND_DELAY, |it| it / 12);
+            self.round_delay = (2 * self.round_delay).min(longest.max(RETRY_DELAY));
             return Stage::Pause(now + delay);
         }
         let (calls, stage) = match self.stage {

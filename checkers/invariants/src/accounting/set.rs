@@ -15,6 +15,8 @@
 //! If no read began that late, the last read is judged by the elements that had been acknowledged
 //! before it began, and elements acknowledged later make the verdict `unknown`.
 //!
+//! **Repeated elements** are named in the reason. They are no anomaly: jobs may run at least once.
+//!
 //! **Unknown adds.** An element whose add is `info` may be present or not (*recovered* if it is),
 //! and may still arrive during the final reads. It is a divergence only if some read that shows it
 //! had ended before a final read that lacks it began, and another final read has it.
@@ -82,10 +84,32 @@ impl Checker for Set {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        check(self.name(), &[], history, limits, &mut |object, elements, finals, _, builder| {
-            finals.unread(object, elements, builder);
-            Ok(())
-        })
+        let (mut count, mut first) = (0, None);
+        let mut finding = check(
+            self.name(),
+            &[],
+            history,
+            limits,
+            &mut |object, elements, finals, _, builder| {
+                finals.unread(object, elements, builder);
+                let numbers = elements.iter().map(|(number, _)| number);
+                let repeated: Vec<_> = numbers.filter(|it| finals.repeated.has(*it)).collect();
+                count += repeated.len() as u64;
+                if !repeated.is_empty() {
+                    first.get_or_insert_with(|| {
+                        format_elements(elements, &repeated) + &object.of_key()
+                    });
+                }
+                Ok(())
+            },
+        );
+        let Some(first) = first else { return finding };
+        let occur = if count == 1 { "element occurs" } else { "elements occur" };
+        finding.reason += &format!(
+            "; {count} {occur} more than once: {first} (an anomaly with params.judge = \"all\", or \
+             the model set-full)"
+        );
+        finding.stat("repeated", count)
     }
 }
 

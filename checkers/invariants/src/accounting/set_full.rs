@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::{OptionIdx, Row};
+use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::time::human;
@@ -245,6 +246,7 @@ impl<'h> SetAudit<'_, 'h> {
                 ElementOutcome::NeverRead => never += 1,
                 ElementOutcome::Unsettled => {
                     self.builder.count("unsettled", 1);
+                    self.builder.count(MISSING, 1);
                     self.unsettled(elements, element, timeline);
                 }
                 ElementOutcome::Lost => {
@@ -313,6 +315,7 @@ impl<'h> SetAudit<'_, 'h> {
             1 => String::new(),
             n => format!("; nor {} more: {}", n - 1, set::format_elements(elements, &numbers[1..])),
         };
+        self.builder.may_be_late(numbers.len() as u64);
         self.builder.anomaly("lost-element", || {
             let because = format!(
                 "{known}{}, but {}{} does not show it, and no later one does{others}",

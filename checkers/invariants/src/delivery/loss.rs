@@ -2,6 +2,7 @@
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
+use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::of_key;
 use danso_vocab::{Limits, Op, Status};
@@ -83,6 +84,7 @@ fn classify(
         || takes.iter().filter(|take| take.how == ObservedAs::Left && take.row == drained_by);
     match stuck().next_back() {
         Some(take) if due > 0 && stuck().count() >= due => {
+            builder.may_be_late(due as u64);
             report("stuck-message", accounts, builder, || {
                 let mut rows = vec![take.row];
                 let sent = sent.clone().next();
@@ -130,6 +132,7 @@ fn judge(
     let Some(drained_by) = partition.drained_by.filter(|_| lost > 0) else { return };
     let during = |row: &&Row| accounts.op(**row).inv_rank() < accounts.op(drained_by).res_rank();
     if let Some(unknown_removal) = partition.unknown_removal.filter(|row| during(&row)) {
+        builder.count(MISSING, lost as u64);
         builder.count("possibly-lost", lost as u64);
         builder.undecided(|| {
             format!(
@@ -146,6 +149,7 @@ fn judge(
         Removal::OnAck => 0,
     };
     if lost <= crashed {
+        builder.count(MISSING, lost as u64);
         builder.count("possibly-lost", lost as u64);
         builder.undecided(|| format!(
             "{lost} acknowledged messages{} never came, but {crashed} dequeues of unknown outcome may have taken them",
@@ -154,6 +158,7 @@ fn judge(
         return;
     }
     for (message, count) in &missing.lost {
+        builder.may_be_late(*count as u64);
         report("lost-message", accounts, builder, || {
             lost_message(*message, *count, drained_by, (lost, crashed), accounts)
         });

@@ -37,6 +37,9 @@ pub(super) fn judge(
         }
         let short = i128::from(read.state) < sums.low && sums.least_delta >= 0;
         let name = if short { "lost-increment" } else { "wrong-sum" };
+        let state = i128::from(read.state);
+        let distance = (sums.low - state).max(state - sums.high).max(1);
+        report.may_be_late(u64::try_from(distance).unwrap_or(u64::MAX));
         report.anomaly(name, key, || explain(key, &sums, &replica.to_string(), read));
     }
 }

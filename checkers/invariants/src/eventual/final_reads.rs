@@ -6,7 +6,7 @@ use danso_checkers_common::brief::joined;
 
 use danso_vocab::time::human;
 use danso_vocab::{Process, Time};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::format::StateFormatter;
 use super::key::{KeyHistory, Read, may_have_happened};
@@ -30,6 +30,8 @@ pub(super) fn select<'k, 'h>(
     let late = late.filter_map(|read| Some((key.replicas.replica_of(read.op)?, read)));
     let (mut finals, mut others): (FinalReads<'k, 'h>, FinalReads<'k, 'h>) =
         late.partition(|(_, read)| read.op.is_final());
+    let states = others.iter().map(|(replica, read)| (*replica, read.state));
+    report.states += states.collect::<FxHashSet<_>>().len() as u64;
     // Other reads of their replicas count only if they began after the marked ones had ended.
     let mut ends = FxHashMap::<Replica, u32>::default();
     for (replica, read) in &finals {
@@ -56,6 +58,7 @@ pub(super) fn select<'k, 'h>(
         if read.state != other.state && other.op.inv_rank() < read.op.res_rank() {
             last.remove(replica);
             is_ambiguous = true;
+            report.disputed();
             report.undecided(|| {
                 let (a, b) = (read.op.id(), other.op.id());
                 format!("{}the last reads of {replica} overlap and differ ({a}, {b})", name())
@@ -81,6 +84,9 @@ pub(super) fn select<'k, 'h>(
             let clients: FxHashMap<Process, i64> =
                 others.iter().map(|(_, read)| (read.op.process(), read.state)).collect();
             let agree = clients.values().filter(|state| **state == last.state).count();
+            if agree < clients.len().min(*agreeing) {
+                report.disputed();
+            }
             (agree < *agreeing).then(|| {
                 format!(
                     "no operation names its node, so {agreeing} clients must agree with the last \
@@ -153,6 +159,7 @@ pub(super) fn agreement(
         report.undecided += u64::from(groups.len() > 1);
         return;
     };
+    report.may_be_late(1);
     report.anomaly("divergence", key, || {
         let waited = human(one.op.inv_time().max(other.op.inv_time()) - key.quiet.time);
         let because = format!(

@@ -137,6 +137,7 @@ fn check_lost_writes<'w>(
             _ => continue,
         };
         if reported.insert(read.state) {
+            report.may_be_late(1);
             report.anomaly("lost-write", key, || {
                 let mut ops = vec![read.op.id(), newest.id()];
                 ops.extend(held.map(Op::id));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
+use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::objects::{self, unanswered_note};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
@@ -18,6 +19,8 @@ pub(super) struct Findings {
     pub(super) keys: u64,
     /// Acknowledged updates.
     pub(super) updates: u64,
+    /// The distinct states of each replica of each key while it was quiet.
+    pub(super) states: u64,
     /// Successful reads.
     pub(super) reads: u64,
     /// Reads that are marked as final: those that count, and those that did not succeed.
@@ -47,6 +50,16 @@ impl Findings {
         });
     }
 
+    /// Declares that later reads could remove the next anomaly, by showing `missing` more effects.
+    pub(super) fn may_be_late(&mut self, missing: u64) {
+        self.builder.may_be_late(missing);
+    }
+
+    /// Counts last reads that differ without being an anomaly.
+    pub(super) fn disputed(&mut self) {
+        self.builder.count(MISSING, 1);
+    }
+
     /// Adds a reason that prevents a valid verdict.
     pub(super) fn undecided(&mut self, make: impl FnOnce() -> String) {
         self.builder.undecided(make);
@@ -62,6 +75,9 @@ impl Findings {
         };
         if !untested.is_empty() && !self.builder.is_undecided() {
             self.builder.undecided(|| untested.to_owned());
+        }
+        if self.builder.stat(MISSING) > 0 {
+            self.builder.count(STATES, self.states);
         }
         let finding = self.builder.finish(checker, |_| {
             let subject = match replicas {

@@ -57,6 +57,7 @@ pub(super) fn judge(
             let is_due = |op: Op<'_>| !op.is_ok() || op.res_rank() < read.op.inv_rank();
             if let Some(kept) = state.kept.filter(|at| !is_in && is_due(key.updates[*at])) {
                 let add = key.updates[kept];
+                report.may_be_late(1);
                 report.anomaly("lost-element", key, || {
                     let because = format!(
                         "{} without {}{} ({}), but {} was acknowledged and no removal can have \
@@ -71,6 +72,7 @@ pub(super) fn judge(
                 });
             }
             if state.removed && is_in && updates.history_of(key, element).into_iter().all(is_due) {
+                report.may_be_late(1);
                 report.anomaly("resurrected-element", key, || {
                     let value = elements.value(element);
                     let history = updates.history_of(key, element);

@@ -174,6 +174,7 @@ fn unpolled(
     for (offset, send) in unpolled {
         match empty_poll {
             Some((from, poll)) if from <= offset => {
+                builder.may_be_late(1);
                 report(builder, "lost-write", key, [poll, send], || {
                     format!(
                         "message {} was acknowledged at offset {offset} of log {key} ({}), but no poll shows it, and the final one from offset {from} on shows nothing ({})",

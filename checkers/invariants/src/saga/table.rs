@@ -69,6 +69,8 @@ pub struct SagaTable {
     pub(super) effect: EffectFields,
     pub(super) conserved: Vec<Quantity>,
     pub(super) recovery: Option<Duration>,
+    /// `expect.deadline` of the run.
+    deadline: Option<Duration>,
     pub(super) max_skew: Option<Duration>,
     /// Whether all timestamps of a run come from one clock.
     pub(super) shared_clock: bool,
@@ -184,7 +186,13 @@ impl SagaTable {
 
     /// How long a saga may stay open after all faults have healed.
     pub fn recovery(&self) -> Duration {
-        self.recovery.unwrap_or(DEFAULT_RECOVERY)
+        self.recovery.or(self.deadline).unwrap_or(DEFAULT_RECOVERY)
+    }
+
+    /// How long a run waits for sagas if the table declares no `recovery`. Unlike that, it is no
+    /// promise: sagas may still be catching up then.
+    pub fn deadline(&self) -> Option<Duration> {
+        self.deadline.filter(|_| self.recovery.is_none())
     }
 
     /// The meaning of a result of `start` or `outcome`, if it has one.

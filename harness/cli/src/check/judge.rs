@@ -14,6 +14,7 @@ mod effects;
 mod errors;
 pub(crate) mod expectation;
 mod faults;
+mod late;
 mod outcomes;
 mod points;
 mod restarts;
@@ -31,6 +32,9 @@ pub(crate) fn judge(
 ) -> Results {
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
+    if let Some(plan) = plan {
+        late::judge(history, plan, &mut findings);
+    }
     outcomes::suspect_wrong_failures(history, &mut findings);
     points::explain(history, &mut findings);
     findings.extend(plan.and_then(|plan| system::unchecked(plan, &findings)));

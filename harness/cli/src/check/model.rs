@@ -283,7 +283,7 @@ pub(crate) fn change_params(plan: &mut Plan, options: &ModelOptions) -> anyhow::
         |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.name));
     Params::complete(workload.params, &given).map_err(wrong)?;
     plan.workload.params.extend(given);
-    let params = Params::stored(plan.workload.params.clone());
+    let params = Params::stored(crate::plan::closing::params(plan));
     validate_params(workload, &params, plan).map_err(wrong)
 }
 

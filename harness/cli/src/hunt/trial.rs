@@ -17,7 +17,6 @@ use crate::check::load;
 use crate::check::load::Loaded;
 use crate::check::load::read_log;
 use crate::plan::closing;
-use crate::plan::inspection;
 use crate::plan::parts::{Parts, stored_workload};
 use crate::run::child;
 use crate::run::child::ChildSpec;
@@ -82,10 +81,8 @@ pub(super) fn run_plan(
     child::write_plan(plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout = Some(
-        (plan.load.time * 3 + MAX_OVERHEAD + closing::extra_time(plan))
-            .saturating_add(inspection::max_time(plan)),
-    );
+    let timeout =
+        Some((plan.load.time * 3 + MAX_OVERHEAD).saturating_add(closing::extra_time(plan)));
     child::run(&ChildSpec { args: &args, out, timeout }, interrupt)
 }
 

@@ -1,27 +1,92 @@
-//! The time that the closing phase of a plan may take.
+//! The closing phase of a plan: whether it waits for late effects, and the time that it may take.
+//!
+//! A plan waits if it has [`Rules`], its effects may be late, and it lacks the parameter that would
+//! bound their delay.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_engine::late::{AGREEING_ROUNDS, MAX_OVERTIME_ROUNDS, Wait};
+use danso_engine::rules::Rules;
 use danso_engine::run::CLOSING_TIMEOUT;
 use danso_vocab::{Plan, Value};
+use danso_workloads::late::{self, Repetition};
 
-use super::saga;
+use super::{inspection, saga};
 
 /// The longest `settle` that is part of the usual closing phase. Stored runs are judged by the
 /// limit that they had, so it must not change.
 const INCLUDED_SETTLE: Duration = Duration::from_secs(15);
 
-/// How much longer than usual the closing phase of this plan may take.
+/// Removes the bound of the delay from the parameters of a new plan, unless the test has `given` it.
+pub(super) fn omit_default_bound(
+    workload: &str,
+    given: &BTreeMap<String, Value>,
+    stored: &mut BTreeMap<String, Value>,
+) {
+    if let Some((bound, _)) = late::repetition(workload, stored).and(late::bound(workload))
+        && !given.contains_key(bound)
+    {
+        stored.remove(bound);
+    }
+}
+
+/// The parameters of a plan's workload, with those that it leaves to the run.
+pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
+    let mut params = saga::params(plan);
+    let rules = Rules::from_options(&plan.target.options);
+    if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
+        params.entry(bound.to_owned()).or_insert(value);
+    }
+    params
+}
+
+/// How the closing operations of a plan are repeated; `None` if they run once.
+pub(super) fn repetition(plan: &Plan) -> Option<Repetition> {
+    Rules::from_options(&plan.target.options)?;
+    let (name, params) = (&plan.workload.name, &plan.workload.params);
+    let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
+    late::repetition(name, params).filter(|_| !is_bounded)
+}
+
+/// The number of complete rounds in a row that end a wait.
+pub(crate) fn agreeing_rounds(repetition: Repetition) -> usize {
+    if repetition.consumes { 1 } else { AGREEING_ROUNDS }
+}
+
+/// The wait of a plan for its final reads, before the first round.
+pub(crate) fn wait(plan: &Plan) -> Option<Wait> {
+    let deadline = Rules::from_options(&plan.target.options)?.deadline;
+    Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
+}
+
+/// How long a wait may take if each round takes this long. One may begin just before the deadline.
+pub(super) fn max_wait(deadline: Duration, round: Duration) -> Duration {
+    deadline.saturating_add(round.saturating_mul(1 + MAX_OVERTIME_ROUNDS))
+}
+
+/// The time that a run of this plan may take after healing, beyond one usual round of closing
+/// operations: for late effects, for checks, and for operations to succeed again.
 pub(crate) fn extra_time(plan: &Plan) -> Duration {
+    let round = timeout(plan).saturating_add(plan.load.timeout);
+    let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
+    let rules = Rules::from_options(&plan.target.options);
+    let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
+    let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
+    parts.chain(rounds).chain(retries).fold(Duration::ZERO, Duration::saturating_add)
+}
+
+/// How much longer than usual one round of closing operations may take.
+fn extra_round_time(plan: &Plan) -> Duration {
     let settle = plan.workload.params.get("settle").and_then(Value::int);
     let settle = settle.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
     let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
     settle.saturating_add(saga::extra_closing_time(plan))
 }
 
-/// How long the closing phase of this plan may take.
+/// How long one round of closing operations may take.
 pub(crate) fn timeout(plan: &Plan) -> Duration {
-    CLOSING_TIMEOUT.saturating_add(extra_time(plan))
+    CLOSING_TIMEOUT.saturating_add(extra_round_time(plan))
 }
 
 #[cfg(test)]
@@ -31,16 +96,37 @@ mod tests {
     use crate::plan::planner;
     use crate::plan::spec::Spec;
 
+    fn plan(test: &str, set: &[&str]) -> Plan {
+        let options = TestOptions {
+            test: test.to_owned(),
+            faults: Some("none".to_owned()),
+            set: set.iter().map(ToString::to_string).collect(),
+            ..Default::default()
+        };
+        planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap()
+    }
+
+    #[test]
+    fn only_new_plans_without_a_bound_wait() {
+        assert!(wait(&plan("crdt", &[])).is_some());
+        assert!(wait(&plan("crdt", &["params.settle=3000"])).is_none());
+        assert!(wait(&plan("queue", &["params.drain-timeout=8"])).is_none());
+        let mut batch = plan("batch", &[]);
+        assert!(wait(&batch).is_some());
+        batch.target.options.remove(Rules::OPTION);
+        assert!(wait(&batch).is_none() && extra_time(&batch).is_zero());
+    }
+
+    #[test]
+    fn time_limits_include_each_deadline() {
+        let hours = |test| extra_time(&plan(test, &["expect.deadline=1h"])).as_secs() / 3600;
+        assert_eq!(["raft-kv", "crdt"].map(hours), [1, 2]);
+    }
+
     #[test]
     fn a_long_time_to_settle_is_added() {
         let seconds = |settle: u32| {
-            let options = TestOptions {
-                test: "couchdb".to_owned(),
-                faults: Some("none".to_owned()),
-                set: vec![format!("params.settle={settle}")],
-                ..Default::default()
-            };
-            timeout(&planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap()).as_secs()
+            timeout(&plan("couchdb", &[&format!("params.settle={settle}")])).as_secs()
         };
         assert_eq!([0, 15_000, 16_000, 120_000].map(seconds), [20, 20, 36, 140]);
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_adapters::ConfigError;
 use danso_engine::inspect::{Inspection, InspectionRequest, LogPattern};
+use danso_engine::rules::Rules;
 use danso_engine::target::Target;
 use danso_vocab::plan::TargetPlan;
 use danso_vocab::{Plan, Value};
@@ -21,7 +22,16 @@ pub(crate) const ANOMALIES: [&str; 3] = [CHECK_VIOLATED, LOG_MATCHED, ASSERTION_
 /// How long the checks of a plan may take together.
 pub(crate) fn max_time(plan: &Plan) -> Duration {
     let checks = InspectionRequest::from_options(&plan.target.options).checks;
-    checks.iter().map(danso_adapters::check::timeout).fold(Duration::ZERO, Duration::saturating_add)
+    let deadline = Rules::from_options(&plan.target.options).unwrap_or_default().deadline;
+    let time = |check: &Value| {
+        let once = danso_adapters::check::timeout(check);
+        if danso_adapters::check::repeats(check) {
+            super::closing::max_wait(deadline, once)
+        } else {
+            once
+        }
+    };
+    checks.iter().map(time).fold(Duration::ZERO, Duration::saturating_add)
 }
 
 /// What a run of this target inspects.

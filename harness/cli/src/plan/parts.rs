@@ -5,18 +5,21 @@ use std::sync::Arc;
 
 use danso_engine::inspect::Inspection;
 use danso_engine::progress::Monitor;
+use danso_engine::rules::Rules;
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan, Workload};
+use danso_workloads::UsedKeys;
 use danso_workloads::custom::{self, Definition};
+use danso_workloads::late::{Repetition, Round};
 
 use crate::common::error::usage;
-use crate::plan::inspection;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
 use crate::plan::saga;
+use crate::plan::{closing, inspection};
 
 /// The workload and parameters that a plan's history is checked with. They do not depend on the
 /// machine that recorded it.
@@ -32,7 +35,7 @@ pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload,
              its history with --model (danso list models)"
         )),
     })?;
-    Ok((workload, Params::stored(saga::params(plan))))
+    Ok((workload, Params::stored(closing::params(plan))))
 }
 
 /// Tries the parameters, which only generators validate.
@@ -60,6 +63,18 @@ pub(crate) struct Parts {
     custom: Option<Definition>,
     /// Whether `[saga]` describes the workload.
     is_saga: bool,
+    /// How the closing operations are repeated; `None` if they run once.
+    pub(crate) repetition: Option<Repetition>,
+    /// Whether the closing reads leave out the keys that the load did not use.
+    skips_unused_keys: bool,
+}
+
+/// The generators of one run.
+pub(crate) struct RunGenerators {
+    pub(crate) load: Generators,
+    pub(crate) closing: Generators,
+    /// The later rounds of closing operations.
+    pub(crate) again: Option<Generators>,
 }
 
 impl Parts {
@@ -92,28 +107,61 @@ impl Parts {
         let custom = is_custom.then(|| Definition::parse(params.all())).transpose()?;
         let is_saga = own.workload.is_none() && workload.name == danso_workloads::saga::NAME;
         let connect = own.connect.clone();
-        Ok(Parts { target, workload, params, inspection, connect, custom, is_saga })
+        let repetition = closing::repetition(plan).filter(|_| own.workload.is_none());
+        let skips_unused_keys =
+            own.workload.is_none() && Rules::from_options(&plan.target.options).is_some();
+        Ok(Parts {
+            target,
+            workload,
+            params,
+            inspection,
+            connect,
+            custom,
+            is_saga,
+            repetition,
+            skips_unused_keys,
+        })
     }
 
-    /// The generators of one run: those of the load, and those of the closing phase.
-    pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> (Generators, Generators) {
+    /// The generators of one run.
+    pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> RunGenerators {
+        let all = self.of_workload(monitor);
+        let used = UsedKeys::new(self.workload.name, &self.params);
+        let Some(used) = used.filter(|_| self.skips_unused_keys) else { return all };
+        let restricted = |inner: Generators| -> Generators {
+            let used = used.clone();
+            Box::new(move |info| used.restrict(inner(info)))
+        };
+        let (closing, again) = (restricted(all.closing), all.again.map(restricted));
+        RunGenerators { load: Box::new(move |info| used.record((all.load)(info))), closing, again }
+    }
+
+    fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         if self.is_saga {
-            return saga::generators(&self.params, monitor.clone());
+            let (load, closing) = saga::generators(&self.params, monitor.clone());
+            return RunGenerators { load, closing, again: None };
         }
         if let Some(definition) = &self.custom {
             let run = custom::Run::new(definition.clone());
-            let same = run.clone();
-            return (
-                Box::new(move |info| run.load(info)),
-                Box::new(move |info| same.closing(info)),
-            );
+            let closing =
+                |run: custom::Run| -> Generators { Box::new(move |info| run.closing(info)) };
+            return RunGenerators {
+                closing: closing(run.clone()),
+                again: self.repetition.map(|_| closing(run.for_later_rounds())),
+                load: Box::new(move |info| run.load(info)),
+            };
         }
-        (self.independent(self.workload.generator), self.independent(self.workload.closing))
+        let of_round = |round: Round| self.repetition.map(|_| round.params(&self.params));
+        let first = of_round(Round::First).unwrap_or_else(|| self.params.clone());
+        RunGenerators {
+            load: independent(self.workload.generator, self.params.clone()),
+            closing: independent(self.workload.closing, first),
+            again: of_round(Round::Later).map(|params| independent(self.workload.closing, params)),
+        }
     }
+}
 
-    /// Generators that share no state.
-    fn independent(&self, make: MakeGenerator) -> Generators {
-        let params = self.params.clone();
-        Box::new(move |info| make(&params, info).expect("settings were tried when planning"))
-    }
+/// Generators that share no state.
+fn independent(make: MakeGenerator, params: Params) -> Generators {
+    Box::new(move |info| make(&params, info).expect("settings were tried when planning"))
 }

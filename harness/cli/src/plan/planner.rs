@@ -18,9 +18,9 @@ use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::custom::TableError;
 use danso_workloads::{WORKLOADS, standard_name};
 
-use crate::plan::inspection;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
+use crate::plan::{closing, inspection};
 
 /// The parameter of workloads whose objects or transactions have levels.
 const CONSISTENCY_PARAM: &str = "consistency";
@@ -152,8 +152,13 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         params = custom::resolve_model(spec, params)?;
     }
     spec.store_names(workload, &mut params)?;
+    let given = params;
     let params =
-        Params::complete(workload.params, &params).map_err(|e| blame_param(spec, workload, &e))?;
+        Params::complete(workload.params, &given).map_err(|e| blame_param(spec, workload, &e))?;
+    let mut stored = danso_workloads::stored_params(workload, &params);
+    if own.workload.is_none() {
+        closing::omit_default_bound(workload.name, &given, &mut stored);
+    }
     let info = danso_vocab::WorkerInfo { worker: 0, workers: spec.processes, nodes: count };
     for generator in [workload.generator, workload.closing] {
         let made = generator(&params, info);
@@ -195,10 +200,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         name: spec.name.clone(),
         seed,
         target: target_plan,
-        workload: WorkloadPlan {
-            name: workload.name.to_owned(),
-            params: danso_workloads::stored_params(workload, &params),
-        },
+        workload: WorkloadPlan { name: workload.name.to_owned(), params: stored },
         load: LoadPlan {
             rate: spec.rate,
             time: spec.time,

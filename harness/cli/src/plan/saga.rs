@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use danso_checkers::saga::SagaTable;
 use danso_engine::progress::Monitor;
+use danso_engine::rules::Rules;
 use danso_engine::run::{CLOSING_TIMEOUT, Generators};
 use danso_vocab::{Params, Plan, Value};
-use danso_workloads::saga::{Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
+use danso_workloads::saga::{DEADLINE, Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
 
 /// The kinds of targets whose nodes all run on this machine.
 const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
@@ -29,6 +30,9 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
         let is_shared =
             LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
+        if let Some(rules) = Rules::from_options(&plan.target.options) {
+            params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
+        }
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
     }
     params
@@ -36,7 +40,7 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
 
 /// How much longer than for other workloads the closing phase of this plan may take.
 pub(super) fn extra_closing_time(plan: &Plan) -> Duration {
-    let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&plan.workload.params).ok());
+    let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&params(plan)).ok());
     table.flatten().map_or(Duration::ZERO, |table| {
         let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);
         table.recovery().saturating_add(last_round).saturating_add(2 * CLOSING_TIMEOUT)

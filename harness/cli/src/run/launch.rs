@@ -25,10 +25,10 @@ use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::{Activity, Observer};
-use crate::plan::parts::Parts;
+use crate::plan::parts::{Parts, RunGenerators};
 use crate::run::live_check::LiveCheck;
 use crate::run::run_lock::RunLock;
-use crate::run::{junit, log, run_name};
+use crate::run::{junit, late, log, run_name};
 
 /// Everything a run needs except the network.
 pub(crate) struct Launch<'a> {
@@ -154,7 +154,7 @@ impl Launch<'_> {
     ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
-        let (load, closing) = self.parts.generators(&monitor);
+        let RunGenerators { load, closing, again } = self.parts.generators(&monitor);
         let setup = Setup {
             target: target.clone(),
             network,
@@ -164,6 +164,7 @@ impl Launch<'_> {
             load,
             closing,
             closing_timeout: crate::plan::closing::timeout(self.plan),
+            late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
             interrupt: self.interrupt.clone(),

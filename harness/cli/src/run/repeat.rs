@@ -75,7 +75,8 @@ impl Repeat<'_> {
                 args: &args,
                 out: &self.out.join(number.to_string()),
                 timeout: Some(
-                    self.plan.load.time * 2 + MAX_OVERHEAD + closing::extra_time(self.plan),
+                    (self.plan.load.time * 2 + MAX_OVERHEAD)
+                        .saturating_add(closing::extra_time(self.plan)),
                 ),
             };
             let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };

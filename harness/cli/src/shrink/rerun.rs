@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use danso_engine::inspect::InspectionRequest;
 use danso_engine::progress::Interrupt;
+use danso_engine::rules::Rules;
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
-use super::{sequence, test_file};
+use super::{deadline, sequence, test_file};
 use crate::check::load;
 use crate::common::clock::now;
 use crate::common::error::usage;
@@ -79,7 +80,15 @@ pub(crate) fn shrink(
     ));
 
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
+    // The plan and the results suffice to shrink a run.
+    let history = load::load_run(run).map(|loaded| loaded.history).unwrap_or_default();
+    let trial_rules = deadline::for_trials(&original, &history)?;
+    drop(history);
+    if let Some(rules) = trial_rules {
+        observer.message(&format!("deadline    {:?} until the confirmation", rules.deadline));
+    }
     let mut runner = Runner {
+        trial_rules,
         wanted: &wanted,
         tries: options.tries,
         min_hits: options.tries,
@@ -112,7 +121,14 @@ pub(crate) fn shrink(
     let (smallest, mut relevance) = runner.search(&plan, at)?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
-    let Confirmed { plan: small, rate, folder } = runner.confirm(smallest, options.confirm)?;
+    let mut confirmed = runner.confirm(smallest, options.confirm)?;
+    // What the trials lacked may only have been late.
+    if trial_rules.is_some() && confirmed.folder.is_none() {
+        observer.message("no run with the whole deadline confirmed it: keeping the original plan");
+        relevance = Relevance::new(&plan);
+        confirmed = Confirmed { plan, rate: None, folder: Some(run.to_owned()) };
+    }
+    let Confirmed { plan: small, rate, folder } = confirmed;
     relevance.disregard(&runner.too_rare);
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
@@ -126,6 +142,8 @@ pub(crate) fn shrink(
 
 /// Runs plans and looks for the anomaly.
 struct Runner<'a> {
+    /// The rules of the search, if they are not those of the plan.
+    trial_rules: Option<Rules>,
     wanted: &'a BTreeSet<String>,
     tries: u32,
     /// The number of runs in which the anomaly must recur.
@@ -212,8 +230,18 @@ impl Runner<'_> {
         self.count += 1;
         let out = self.out.join(format!("plan-{}", self.count));
         let (tries, interrupt) = (self.tries, self.interrupt);
-        let repeat =
-            Repeat { plan, times: tries, jobs: 1, out: &out, interrupt, observer: self.observer };
+        let mut trial = plan.clone();
+        if let Some(rules) = self.trial_rules {
+            rules.store(&mut trial.target.options);
+        }
+        let repeat = Repeat {
+            plan: &trial,
+            times: tries,
+            jobs: 1,
+            out: &out,
+            interrupt,
+            observer: self.observer,
+        };
         let since = Instant::now();
         let found = |attempt: &Attempt| !attempt.anomalies().is_disjoint(self.wanted);
         let (hits, misses) = (AtomicU32::new(0), AtomicU32::new(0));

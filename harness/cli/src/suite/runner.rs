@@ -175,7 +175,7 @@ fn tries(
 ) -> anyhow::Result<()> {
     let mut words = case.words();
     words.extend(options.discard_data.then(|| "--discard-data".to_owned()));
-    let usual = 3 * case.load + case.extra_closing_time + Duration::from_secs(180);
+    let usual = (3 * case.load + Duration::from_secs(180)).saturating_add(case.extra_closing_time);
     let timeout = case.timeout.or(options.timeout).unwrap_or(usual);
     let mut attempt = 0;
     loop {

@@ -29,6 +29,7 @@ mod json;
 mod killed;
 mod kubernetes;
 mod lab;
+mod late;
 mod library;
 mod live;
 mod maelstrom;

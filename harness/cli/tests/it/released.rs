@@ -111,7 +111,8 @@ fn a_seed_gives_the_plan_of_the_first_release() {
     for (name, test) in [
         ("append", "noop --workload append --time 300ms --rate 60 --seed 2 --faults none"),
         ("bank", "two-phase --time 1s --rate 40 --seed 2 --faults none"),
-        ("crdt-set", "crdt --time 1s --rate 40 --seed 2 --faults none"),
+        // Its `settle` was the default then.
+        ("crdt-set", "crdt --time 1s --rate 40 --seed 2 --faults none --param settle=3000"),
         ("lock", "lock --time 1s --rate 40 --seed 2 --faults none"),
         ("saga", "saga --time 1s --rate 20 --seed 2 --faults none"),
         ("split-brain", "test.toml --seed 1"),

@@ -31,6 +31,8 @@ pub struct Check {
     pub want: Option<String>,
     /// How long it may take.
     pub timeout: Duration,
+    /// Whether it is repeated until it holds.
+    pub repeat: bool,
 }
 
 /// Fills in the names in a shell command, or says which has no value.
@@ -123,7 +125,15 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
     };
     let errors = &errors[errors.len().saturating_sub(MAX_ERROR_LINES)..];
     let errors = errors.iter().map(|line| clipped(line)).collect();
-    CheckResult { holds, why, output: first_lines(&output, *is_cut), errors, ..Default::default() }
+    let distance = distance(&output, &lines(want.unwrap_or_default()));
+    CheckResult {
+        holds,
+        why,
+        distance,
+        output: first_lines(&output, *is_cut),
+        errors,
+        ..Default::default()
+    }
 }
 
 fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
@@ -141,7 +151,29 @@ fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
         true => format!("it returned {}", words(&rows)),
         false => format!("it returned {}, but should return {}", words(&rows), words(&want)),
     };
-    CheckResult { holds: Some(holds), why, output: first_lines(&rows, false), ..Default::default() }
+    let distance = distance(&rows, &want);
+    CheckResult {
+        holds: Some(holds),
+        why,
+        distance,
+        output: first_lines(&rows, false),
+        ..Default::default()
+    }
+}
+
+/// The difference of two integers, or else the number of lines that only one side has.
+fn distance(got: &[&str], want: &[&str]) -> u64 {
+    let number = |lines: &[&str]| match lines {
+        [line] => line.trim().parse::<i64>().ok(),
+        _ => None,
+    };
+    let surplus = |these: &[&str], those: &[&str]| {
+        these.iter().filter(|line| !those.contains(line)).count() as u64
+    };
+    match number(got).zip(number(want)) {
+        Some((got, want)) => got.abs_diff(want),
+        None => surplus(got, want) + surplus(want, got),
+    }
 }
 
 /// Why an exit status of 0 or 1 says nothing about the system, if standard error shows that.

@@ -68,6 +68,9 @@ pub struct CheckResult {
     pub output: Vec<String>,
     /// The last lines of its standard error.
     pub errors: Vec<String>,
+    /// How far its output is from the expected one. Only the rounds of a repeated check record it.
+    #[serde(skip)]
+    pub distance: u64,
 }
 
 impl Recorded for CheckResult {

@@ -69,8 +69,7 @@ impl Controller {
                 break;
             }
             self.setup.monitor.set_detail(Some(check.name.clone()));
-            let run = check.run(position, &shell, &*self.setup.target, &self.cluster.members);
-            let (result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
+            let (result, node) = self.await_check(position, check, &shell).await;
             self.note(result.note().nodes(Vec::from_iter(node)));
         }
         let reason = interrupt.raised()?;

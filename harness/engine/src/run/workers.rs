@@ -130,20 +130,32 @@ impl Controller {
     }
 
     /// Runs the closing operations, at full speed.
-    pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<(), RunError> {
+    pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         self.phase("closing");
+        match &self.setup.late {
+            Some(late) => self.await_effects(workers, late).await,
+            None => Ok(self.closing_round(workers, &self.setup.closing).await?.0),
+        }
+    }
+
+    /// Runs one round of closing operations. Returns the workers, and whether all of them finished.
+    pub(super) async fn closing_round(
+        &self,
+        workers: Vec<Worker>,
+        generators: &Generators,
+    ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
         let pace = Pace { rate: None, over, grace: None };
         let is_futile = self.cluster.points.are_recorded() && self.cluster.is_broken();
         let timeout = if is_futile { FUTILE_CLOSING } else { self.setup.closing_timeout };
-        let working = self.run_workers(workers, &self.setup.closing, "closing", pace);
+        let working = self.run_workers(workers, generators, "closing", pace);
         tokio::pin!(working);
         tokio::select! {
-            done = &mut working => return done.map(drop),
+            done = &mut working => return Ok((done?, true)),
             () = tokio::time::sleep(timeout) => {}
             () = self.setup.interrupt.wait() => {}
         }
         end.send_replace(true);
-        working.await.map(drop)
+        Ok((working.await?, false))
     }
 }

@@ -99,6 +99,7 @@ impl Run<'_> {
             load: Box::new(move |_| Box::new(Calls(f, count))),
             closing: Box::new(move |_| Box::new(Calls(last, closing))),
             closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
+            late: None,
             inspection: Arc::default(),
             reads: ["peek"].into_iter().collect(),
             interrupt: Interrupt::default(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use danso_vocab::{Call, Value};
 
 use super::{errors, logs};
-use crate::{Param, WorkloadAlias};
+use crate::WorkloadAlias;
 
 /// The format of a workload's requests and responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,43 +20,26 @@ pub(super) enum MessageFormat {
     Txn,
 }
 
-/// Nodes have 10 s to converge, as in Maelstrom.
-const SETTLE: &[Param] = &[("settle", || Value::Int(10_000))];
-
-const KAFKA: &[Param] = &[("settle", || Value::Int(5_000))];
-
 /// The workloads that these nodes support: Maelstrom's names, and danso's.
 pub(crate) const WORKLOADS: &[WorkloadAlias] = &[
-    WorkloadAlias { name: "echo", workload: "echo", params: &[], defaults: &[] },
-    WorkloadAlias { name: "unique-ids", workload: "unique-ids", params: &[], defaults: &[] },
-    WorkloadAlias { name: "broadcast", workload: "broadcast", params: &[], defaults: SETTLE },
-    WorkloadAlias { name: "g-set", workload: "g-set", params: &[], defaults: SETTLE },
+    WorkloadAlias { name: "echo", workload: "echo", params: &[] },
+    WorkloadAlias { name: "unique-ids", workload: "unique-ids", params: &[] },
+    WorkloadAlias { name: "broadcast", workload: "broadcast", params: &[] },
+    WorkloadAlias { name: "g-set", workload: "g-set", params: &[] },
     WorkloadAlias {
         name: "g-counter",
         workload: "crdt-counter",
         params: &[("keys", || Value::Int(1)), ("object", || "g-counter".into())],
-        defaults: SETTLE,
     },
     WorkloadAlias {
         name: "pn-counter",
         workload: "crdt-counter",
         params: &[("keys", || Value::Int(1)), ("object", || "pn-counter".into())],
-        defaults: SETTLE,
     },
-    WorkloadAlias { name: "lin-kv", workload: "register", params: &[], defaults: &[] },
-    WorkloadAlias { name: "kafka", workload: "kafka", params: &[], defaults: KAFKA },
-    WorkloadAlias {
-        name: "txn-list-append",
-        workload: "txn-list-append",
-        params: &[],
-        defaults: &[],
-    },
-    WorkloadAlias {
-        name: "txn-rw-register",
-        workload: "txn-rw-register",
-        params: &[],
-        defaults: &[],
-    },
+    WorkloadAlias { name: "lin-kv", workload: "register", params: &[] },
+    WorkloadAlias { name: "kafka", workload: "kafka", params: &[] },
+    WorkloadAlias { name: "txn-list-append", workload: "txn-list-append", params: &[] },
+    WorkloadAlias { name: "txn-rw-register", workload: "txn-rw-register", params: &[] },
 ];
 
 /// The messages of a workload.

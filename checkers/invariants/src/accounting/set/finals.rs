@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::joined;
 use danso_checkers_common::finding::FindingBuilder;
+use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
@@ -33,6 +34,8 @@ pub(in crate::accounting) struct FinalReads<'h> {
     groups: Vec<Vec<usize>>,
     /// The elements that at least one of them shows.
     any: ElementSet,
+    /// The elements that one of them shows more than once.
+    pub(super) repeated: ElementSet,
     /// Whether they began after the last acknowledged add had ended.
     quiet: bool,
     /// Nodes without a successful read after the last acknowledged add, and the last attempt.
@@ -115,6 +118,7 @@ impl<'h> FinalReads<'h> {
             all: all.collect(),
             groups,
             any: ElementSet::default(),
+            repeated: ElementSet::default(),
             quiet,
             unread_nodes,
             empty,
@@ -127,7 +131,11 @@ impl<'h> FinalReads<'h> {
         let place = self.all.binary_search_by_key(&read.row(), |last| last.read.row());
         if let Ok(place) = place {
             let last = &mut self.all[place];
-            last.size += usize::from(last.shows.insert(number));
+            if last.shows.insert(number) {
+                last.size += 1;
+            } else {
+                self.repeated.insert(number);
+            }
             self.any.insert(number);
         }
     }
@@ -193,6 +201,7 @@ impl<'h> FinalReads<'h> {
                 if let Some((group, _)) =
                     ambiguity.find(|(_, presence)| *presence == Presence::Disputed)
                 {
+                    builder.count(MISSING, 1);
                     differs.get_or_insert((group, number, element));
                 }
             }
@@ -266,6 +275,7 @@ impl<'h> FinalReads<'h> {
         let adds = || lost.iter().filter_map(|n| elements.shown(elements.get(*n)));
         let Some(first) = adds().next() else { return };
         builder.count("lost", lost.len() as u64);
+        builder.may_be_late(lost.len() as u64);
         builder.anomaly("lost-element", || {
             let acknowledged =
                 time_phrase(object.history, "at", first.res_time().unwrap_or_default());
@@ -319,6 +329,9 @@ impl<'h> FinalReads<'h> {
         let has = |last: &&FinalRead<'_>| last.shows.has(lacks[0]);
         let Some(other) = self.all.iter().find(has) else { return };
         let Some(last) = places.first().map(|place| &self.all[*place]) else { return };
+        // Acknowledged elements are counted as lost.
+        let unacknowledged = lacks.iter().filter(|it| !elements.get(**it).is_acknowledged());
+        builder.may_be_late(unacknowledged.count() as u64);
         builder.anomaly("divergence", || {
             let because = format!(
                 "the final reads{} differ: that{} shows {} elements and lacks {}, that{} shows {} elements, with {}",

@@ -45,7 +45,7 @@ pub(super) fn judge(
                     op.id()
                 )
             };
-            let mut lost = |poll: Op<'_>, why: &dyn Fn() -> String| {
+            let lost = |builder: &mut FindingBuilder, poll: Op<'_>, why: &dyn Fn() -> String| {
                 report(builder, "lost-write", key, [poll, op], || {
                     format!("{}, and {}", sent(), why())
                 });
@@ -56,16 +56,22 @@ pub(super) fn judge(
             let last = consumers.last[send.key];
             let last = last.filter(|last| messages.committed[nth] < last.op.inv_rank());
             match (skip, passed, consumers.may_have_polled(send.key, op), last) {
-                (Some(Jump { from, to, ops: [_, poll], .. }), ..) => lost(poll, &|| {
+                (Some(Jump { from, to, ops: [_, poll], .. }), ..) => lost(builder, poll, &|| {
                     let from = from.map_or("the beginning".to_owned(), |at| format!("offset {at}"));
                     format!("{} went from {from} to offset {to} ({})", poll.process(), poll.id())
                 }),
                 (_, Some((highest, poll)), None, _) => {
-                    lost(poll, &|| format!("{} shows offset {highest}", poll.id()));
+                    lost(builder, poll, &|| format!("{} shows offset {highest}", poll.id()));
                 }
-                (.., Some(last)) if last.is_final && last.is_empty => lost(last.op, &|| {
-                    format!("the final polls end with one that shows nothing ({})", last.op.id())
-                }),
+                (.., Some(last)) if last.is_final && last.is_empty => {
+                    builder.may_be_late(1);
+                    lost(builder, last.op, &|| {
+                        format!(
+                            "the final polls end with one that shows nothing ({})",
+                            last.op.id()
+                        )
+                    });
+                }
                 (_, Some(_), Some(poll), _) => builder.undecided(|| {
                     format!("{}, unless it is {}, whose result is unknown", sent(), poll.id())
                 }),

@@ -21,7 +21,7 @@ use rustc_hash::FxHashSet;
 use super::case::{Case, Coverage, Due, Gap, Proof};
 use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
-use super::verdict::Remarks;
+use super::verdict::{Remarks, counted};
 use crate::saga::table::{Action, SagaOutcome, SagaTable, members, scalar, unwrapped};
 use crate::saga::timestamps::has_clock_faults;
 
@@ -52,6 +52,8 @@ pub(super) struct Run<'h> {
     seen_before: FxHashSet<(SagaIdx, Action)>,
     /// When all sagas must have ended.
     deadline: Time,
+    /// Whether sagas still advanced in the last third of `expect.deadline`.
+    is_catching_up: bool,
     has_starts: bool,
     remarks: Remarks,
 }
@@ -71,6 +73,7 @@ impl<'h> Run<'h> {
             services: Vec::new(),
             seen_before: FxHashSet::default(),
             deadline: closing.or(last_start).unwrap_or_default() + table.recovery(),
+            is_catching_up: false,
             has_starts: last_start.is_some(),
             remarks: Remarks::default(),
         };
@@ -78,6 +81,9 @@ impl<'h> Run<'h> {
             run.read_service(service)?;
         }
         run.read_outcomes()?;
+        if let Some((closing, deadline)) = closing.zip(table.deadline()) {
+            run.read_progress(closing, deadline);
+        }
         let mut owners = run.log.effects.iter().map(|effect| &run.log.sagas[effect.saga]);
         if let Some(first) = owners.clone().next().filter(|_| run.has_starts)
             && !owners.any(|saga| saga.start.is_some())
@@ -196,6 +202,60 @@ impl<'h> Run<'h> {
         Ok(())
     }
 
+    /// Finds the outcomes and effects that a closing read lacked and a later one shows.
+    fn read_progress(&mut self, closing: Time, deadline: Duration) {
+        let time = |claim: &Claim| self.history.op(claim.place.op()).map(Op::inv_time);
+        let reads = || self.history.ops().filter(|op| op.is_ok() && op.inv_time() >= closing);
+        let mut arrivals = Vec::new();
+        for op in reads().filter(|op| op.f() == "outcome") {
+            let id = op.key().and_then(|key| scalar(&key).map(|id| id.to_string()));
+            let Some(at) = id.and_then(|id| self.log.find(&id)) else { continue };
+            let saga = &self.log.sagas[at];
+            let ended = saga.committed.as_deref().or(saga.aborted.as_deref()).and_then(time);
+            arrivals.extend(ended.filter(|ended| *ended > op.inv_time()).map(|ended| (at, ended)));
+        }
+        for service in &self.services {
+            let is_ours = |op: &Op<'_>| {
+                service.last.is_some_and(|last| (last.f(), last.arg()) == (op.f(), op.arg()))
+            };
+            let mut seen = FxHashSet::default();
+            for (nth, op) in reads().filter(is_ours).enumerate() {
+                let (mut log, rows) = (Log::default(), op.ret().unwrap_or_default());
+                // Only the last reads have to be well formed.
+                if log.add_read(self.table, service.steps, &rows, Place::default()).is_err() {
+                    continue;
+                }
+                for effect in log.effects.iter().filter(|effect| effect.is_proven) {
+                    let Some(at) = self.log.find(&log.sagas[effect.saga].id) else { continue };
+                    if seen.insert((at, effect.action)) && nth > 0 {
+                        arrivals.push((at, op.inv_time()));
+                    }
+                }
+            }
+        }
+        arrivals.retain(|(at, _)| self.log.sagas[*at].start.is_some());
+        let Some(&(last, time)) = arrivals.iter().max_by_key(|(_, time)| *time) else { return };
+        self.is_catching_up = time - closing > deadline * 2 / 3;
+        let count = arrivals.iter().map(|(at, _)| at).collect::<FxHashSet<_>>().len();
+        self.remarks.note(format!(
+            "{} came late, the last ({}) {} after healing",
+            counted(count as u64, "saga"),
+            brief(&self.log.sagas[last].id),
+            duration(time - closing)
+        ));
+    }
+
+    /// The proof that a read after the deadline gives.
+    fn overdue(&self) -> Proof {
+        match self.is_catching_up {
+            true => Proof::No(format!(
+                "the system was still catching up {}; raise that setting",
+                self.deadline()
+            )),
+            false => Proof::Yes,
+        }
+    }
+
     fn service(&self, step: usize) -> &Service<'h> {
         let found = self.services.iter().find(|it| members(it.steps).any(|own| own == step));
         found.expect("every step has a service")
@@ -235,8 +295,11 @@ impl Coverage for Run<'_> {
             Due::WithOutcome | Due::AfterRecovery => false,
         };
         let is_over = self.services.iter().all(|service| self.is_late(service.last));
-        if is_due || is_over || is_ended && self.is_late(service.last) {
+        if is_due {
             return Proof::Yes;
+        }
+        if is_over || is_ended && self.is_late(service.last) {
+            return self.overdue();
         }
         let name = self.table.name(gap.action);
         Proof::No(format!(
@@ -246,7 +309,7 @@ impl Coverage for Run<'_> {
 
     fn proves_stuck(&self, _: &Case<'_>, open: &Claim) -> Proof {
         match self.is_late(self.history.op(open.place.op())) {
-            true => Proof::Yes,
+            true => self.overdue(),
             false => Proof::No(
                 "the last `outcome` shows no end, but the time for recovery was not over".into(),
             ),
@@ -254,7 +317,8 @@ impl Coverage for Run<'_> {
     }
 
     fn deadline(&self) -> String {
-        format!("{} after all faults had healed", duration(self.table.recovery()))
+        let setting = if self.table.deadline().is_some() { " (expect.deadline)" } else { "" };
+        format!("{} after all faults had healed{setting}", duration(self.table.recovery()))
     }
 
     fn has_starts(&self) -> bool {

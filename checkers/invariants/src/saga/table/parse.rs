@@ -15,7 +15,7 @@ use super::{
 const KEYS: &[&str] =
     &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew"];
 /// What the plan of a run adds to the table.
-const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data"];
+const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "run deadline"];
 const OUTCOMES: [(&str, SagaOutcome); 3] = [
     ("committed", SagaOutcome::Committed),
     ("aborted", SagaOutcome::Aborted),
@@ -152,6 +152,7 @@ impl SagaTable {
             conserved: conserved.iter().map(|it| quantity(it, &steps)).collect::<Parsed<_>>()?,
             steps,
             recovery: root.key("recovery").optional(Place::duration)?,
+            deadline: root.key("run deadline").optional(Place::duration)?,
             max_skew: root.key("max-skew").optional(Place::duration)?,
             shared_clock: root.key("shared-clock").flag()?,
             shared_data: root.key("shared-data").flag()?,

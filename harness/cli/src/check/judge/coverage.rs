@@ -145,7 +145,7 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
     }
     let limit = crate::plan::closing::timeout(plan);
     if danso_workloads::promises_final_reads(&plan.workload.params)
-        && phase(history, "end").is_some_and(|end| end - from >= limit)
+        && timed_out(history, plan, from) == Some(true)
     {
         let nodes = not_recovered(history).map_or_else(String::new, |why| format!("; {why}"));
         let (limit, errors) = (danso_vocab::time::human(limit), quoted(closing()));
@@ -164,6 +164,15 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
     ))
 }
 
+/// Whether the time limit stopped the last round of closing operations; `None` if they never ended.
+fn timed_out(history: &History, plan: &Plan, from: Time) -> Option<bool> {
+    let took = phase(history, "end")? - from;
+    // The finding on late effects reports damaged notes.
+    let wait = crate::plan::closing::wait(plan).and_then(|wait| wait.recorded(history).ok());
+    let last = wait.and_then(|mut wait| wait.rounds.pop());
+    Some(last.map_or(took >= crate::plan::closing::timeout(plan), |last| !last.whole))
+}
+
 /// Why a node was not ready after healing, if one was not.
 fn not_recovered(history: &History) -> Option<&str> {
     let notes = history.notes().filter(|(_, _, n)| n.f == danso_engine::cluster::NOT_RECOVERED);
@@ -173,8 +182,7 @@ fn not_recovered(history: &History) -> Option<&str> {
 /// Whether every closing operation finally succeeded, however often it was tried. Only applies if
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
 fn answered(history: &History, plan: &Plan, from: Time) -> bool {
-    let Some(end) = phase(history, "end") else { return false };
-    if end - from >= crate::plan::closing::timeout(plan) {
+    if timed_out(history, plan, from) != Some(false) {
         return false;
     }
     let workers = plan.load.workers().max(1);

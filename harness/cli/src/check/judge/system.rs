@@ -9,6 +9,7 @@ mod tests;
 
 use danso_engine::inspect::InspectionRequest;
 use danso_engine::inspect::notes::DamagedNote;
+use danso_engine::rules::Rules;
 use danso_vocab::{Anomaly, Finding, History, Plan};
 use danso_workloads::custom;
 
@@ -22,8 +23,9 @@ const MAX_LISTED: usize = 8;
 /// One finding for each kind of inspection that the plan asks for.
 pub(super) fn findings(history: &History, plan: &Plan) -> Vec<Finding> {
     let request = InspectionRequest::from_options(&plan.target.options);
+    let deadline = Rules::from_options(&plan.target.options).unwrap_or_default().deadline;
     let judged = [
-        (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks)),
+        (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks, deadline)),
         (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
         request.assertions.then(|| assertions::judge(history)),
     ];

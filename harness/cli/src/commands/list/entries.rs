@@ -142,10 +142,15 @@ fn workload(workload: &Workload) -> Entry {
         about: checker.decides(),
         anomalies: checker.anomalies().to_vec(),
     });
-    let settings = workload
-        .params
-        .iter()
-        .map(|param| Setting { name: standard_name(workload.name, param.name), ..param.into() });
+    let settings = workload.params.iter().map(|param| {
+        let setting = Setting { name: standard_name(workload.name, param.name), ..param.into() };
+        match danso_workloads::late::bound(workload.name) {
+            Some((bound, _)) if bound == param.name => {
+                Setting { default: danso_vocab::Value::Nil, ..setting }
+            }
+            _ => setting,
+        }
+    });
     let operations = workload.ops.iter().map(|op| Named { name: op.f, about: op.about.to_owned() });
     Entry {
         targets: Some(targets),

@@ -142,8 +142,5 @@ fn apply_alias(spoken: &WorkloadAlias, params: &mut BTreeMap<String, Value>) -> 
             _ => {}
         }
     }
-    for (name, value) in spoken.defaults {
-        params.entry((*name).to_owned()).or_insert_with(value);
-    }
     Ok(())
 }

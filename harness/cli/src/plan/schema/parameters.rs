@@ -94,6 +94,10 @@ fn with_standard_names(workload: &Workload) -> Map<String, Json> {
     let mut keys = Map::new();
     for (stored, mut key) in properties(workload.params) {
         let standard = standard_name(workload.name, &stored);
+        // Only the workloads of programs use the default of a bound.
+        if danso_workloads::late::bound(workload.name).is_some_and(|(bound, _)| bound == stored) {
+            key.as_object_mut().and_then(|key| key.remove("default"));
+        }
         if standard != stored {
             keys.insert(standard.to_owned(), key.clone());
             key["description"] = format!("The former name of `{standard}`.").into();

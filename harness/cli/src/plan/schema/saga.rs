@@ -32,8 +32,9 @@ pub(super) struct Saga {
     /// The fields of a row of `effects`.
     #[schemars(example = json!({ "saga": "/trip", "step": "/step", "at": "/at" }))]
     effect: Option<SagaEffect>,
-    /// How long a saga may stay open after all faults have healed.
-    #[schemars(example = &"2m", extend("default" = "30s"))]
+    /// How long a saga may stay open after all faults have healed. Without it, a run waits until
+    /// `expect.deadline`.
+    #[schemars(example = &"2m")]
     recovery: Option<String>,
     /// How far the clocks of the services may differ. Without it, timestamps order the effects of
     /// different services only if all nodes are local and the run has no clock faults.

@@ -34,6 +34,7 @@ pub(super) fn workload(generator: &mut SchemaGenerator) -> Json {
     for (name, detail) in object(details) {
         keys[&name].as_object_mut().expect("a key is an object").extend(object(detail));
     }
+    keys["settle"].as_object_mut().and_then(|key| key.remove("default"));
     let own =
         table("Your own operations, and the model that checks their results.", keys, &["ops"]);
     let own = define(generator, "Workload", titled("`[workload]`", own));

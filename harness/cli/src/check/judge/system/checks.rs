@@ -1,16 +1,25 @@
 //! The finding on the `[[check]]`s of a run.
 
+use std::time::Duration;
+
 use danso_engine::inspect::notes::{CheckResult, DamagedNote, Recorded};
+use danso_engine::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_vocab::{Finding, History, Value};
 
 use super::{anomaly, finding, listed};
+use crate::check::judge::late;
 use crate::plan::inspection::CHECK_VIOLATED;
 
 pub(super) const NAME: &str = "checks";
 
-pub(super) fn judge(history: &History, tables: &[Value]) -> Result<Finding, DamagedNote> {
+pub(super) fn judge(
+    history: &History,
+    tables: &[Value],
+    deadline: Duration,
+) -> Result<Finding, DamagedNote> {
     let results = CheckResult::all(history)?;
     let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
+    let mut facts = Vec::new();
     for (position, table) in tables.iter().enumerate() {
         let name = danso_adapters::check::name(table, position);
         let Some((_, node, result)) = results.iter().find(|(.., r)| r.check == position) else {
@@ -18,8 +27,16 @@ pub(super) fn judge(history: &History, tables: &[Value]) -> Result<Finding, Dama
             continue;
         };
         let CheckResult { holds, why, output, errors, .. } = result;
+        let wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS).recorded(history)?;
+        let waited = danso_adapters::check::repeats(table)
+            .then(|| late::described(&wait, &format!("the check `{name}`")));
+        let is_decided = matches!(wait.ending(), Ending::Complete | Ending::Stalled);
         match holds {
-            Some(true) => held.push(name),
+            Some(_) if waited.is_some() && !is_decided => gaps.extend(waited),
+            Some(true) => {
+                facts.extend(wait.first_lacking().and(waited));
+                held.push(name);
+            }
             None => gaps.push(format!("the check `{name}` could not run: {why}")),
             Some(false) => {
                 let on = node.map(|node| format!(" on {node}")).unwrap_or_default();
@@ -31,7 +48,8 @@ pub(super) fn judge(history: &History, tables: &[Value]) -> Result<Finding, Dama
                 let output = output.iter().map(|line| format!("{label}: {line}"));
                 let errors = errors.iter().map(|line| format!("stderr: {line}"));
                 let explain = source.into_iter().chain(output).chain(errors).collect();
-                let because = format!("the check `{name}` is violated{on}: {why}");
+                let mut because = format!("the check `{name}` is violated{on}: {why}");
+                because.extend(waited.map(|_| format!("; {}", late::described(&wait, "it"))));
                 anomalies.push(anomaly(CHECK_VIOLATED, because, explain));
             }
         }
@@ -40,6 +58,7 @@ pub(super) fn judge(history: &History, tables: &[Value]) -> Result<Finding, Dama
         1 => format!("the check {} holds", listed(&held)),
         _ => format!("the checks {} hold", listed(&held)),
     };
-    let finding = finding(NAME, anomalies, gaps, vec![fact]);
+    facts.insert(0, fact);
+    let finding = finding(NAME, anomalies, gaps, facts);
     Ok(finding.stat("checks", tables.len() as u64).stat("held", held.len() as u64))
 }

@@ -1,0 +1,113 @@
+//! Repeats the final reads, and the checks that ask for it, as [`crate::late`] describes.
+
+use std::time::Duration;
+
+use danso_vocab::{NodeId, warning};
+use tokio::time::Instant;
+
+use super::{Controller, RunError};
+use crate::inspect::Check;
+use crate::inspect::command::Shell;
+use crate::inspect::notes::{CheckResult, Recorded};
+use crate::interpreter::Worker;
+use crate::late::{AGREEING_ROUNDS, Backlog, LateEffects, Wait};
+use crate::task;
+
+/// The shortest pause between two executions of a check.
+const CHECK_PAUSE: Duration = Duration::from_millis(500);
+
+impl Controller {
+    /// Runs the closing operations in rounds.
+    pub(super) async fn await_effects(
+        &self,
+        mut workers: Vec<Worker>,
+        late: &LateEffects,
+    ) -> Result<Vec<Worker>, RunError> {
+        let deadline = self.cluster.rules.unwrap_or_default().deadline;
+        let (mut wait, since) = (Wait::new(None, deadline, late.agreeing), Instant::now());
+        loop {
+            let generators = if wait.rounds.is_empty() { &self.setup.closing } else { &late.again };
+            let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
+            let finished;
+            (workers, finished) = self.closing_round(workers, generators).await?;
+            let ended = since.elapsed();
+            let backlog = self.measure(late).await;
+            let whole = finished && backlog.is_some();
+            let round = wait.push(began, whole, backlog.unwrap_or_default());
+            self.note(round.note());
+            // The reads were retried for a whole round, and only their answers are missing.
+            let is_futile = !finished
+                && round.backlog.missing == 0
+                && (self.cluster.is_broken() || ended + self.setup.closing_timeout > deadline);
+            let next = wait.next(ended, late.pause).filter(|_| !is_futile);
+            if !self.await_round("final reads", &wait, since, next).await {
+                return Ok(workers);
+            }
+        }
+    }
+
+    /// What the history lacks; `None` if that cannot be found out.
+    async fn measure(&self, late: &LateEffects) -> Option<Backlog> {
+        // An error raises the interrupt.
+        self.recorder.finish().ok()?;
+        let measure = late.measure.clone();
+        let measured = tokio::select! {
+            biased;
+            () = self.setup.interrupt.wait() => return None,
+            measured = task::spawn_blocking(move || measure()) => measured,
+        };
+        let warn = |why: &String| {
+            self.note(warning::note(&format!("a round of final reads was not checked: {why}")));
+        };
+        measured.unwrap_or_else(|error| Err(error.to_string())).inspect_err(warn).ok()
+    }
+
+    /// Runs a check, in rounds if it asks for that. Returns its last result.
+    pub(super) async fn await_check(
+        &self,
+        position: usize,
+        check: &Check,
+        shell: &Shell<'_>,
+    ) -> (CheckResult, Option<NodeId>) {
+        let deadline = self.cluster.rules.unwrap_or_default().deadline;
+        let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
+        let since = Instant::now();
+        loop {
+            let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
+            let run = check.run(position, shell, &*self.setup.target, &self.cluster.members);
+            let (result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
+            if !check.repeat {
+                return (result, node);
+            }
+            let missing = if result.holds == Some(false) { result.distance.max(1) } else { 0 };
+            let backlog = Backlog { missing, example: result.why.clone(), ..Backlog::default() };
+            self.note(wait.push(began, result.holds.is_some(), backlog).note());
+            let next = wait.next(since.elapsed(), CHECK_PAUSE);
+            if !self.await_round(&check.name, &wait, since, next).await {
+                return (result, node);
+            }
+        }
+    }
+
+    /// Shows the progress, and sleeps until the `next` round. Returns whether there is one.
+    async fn await_round(
+        &self,
+        subject: &str,
+        wait: &Wait,
+        since: Instant,
+        next: Option<Duration>,
+    ) -> bool {
+        let (Some(next), Some(last)) = (next, wait.rounds.last()) else { return false };
+        let left = wait.deadline.saturating_sub(since.elapsed()).as_secs();
+        self.setup.monitor.set_detail(Some(match last.backlog.missing {
+            0 if last.whole => format!("{subject}: confirming"),
+            0 => format!("{subject}: no answer; waiting up to {left} s more"),
+            missing => format!("{subject}: {missing} missing; waiting up to {left} s more"),
+        }));
+        tokio::select! {
+            biased;
+            () = self.setup.interrupt.wait() => false,
+            () = tokio::time::sleep_until(since + next) => true,
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The workloads whose effects may be late, so that a run repeats their closing operations in rounds.
+//!
+//! Most have a parameter that bounds the delay, such as `settle`. If a test gives it, the closing
+//! operations run once, and what they lack is lost. Linearizability, isolation, session guarantees and
+//! bounded staleness never get a second round.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_vocab::{Params, Value};
+
+use crate::{custom, levels};
+
+/// The parameter that tells a closing generator its [`Round`]. No test file can have it.
+const ROUND: &str = "closing round";
+
+/// The models of `[workload]` that judge by the last reads.
+const LATE_MODELS: [&str; 9] = [
+    "set",
+    "set-full",
+    "total-queue",
+    "eventual-register",
+    "last-write-register",
+    "g-counter",
+    "pn-counter",
+    "g-set",
+    "or-set",
+];
+
+/// A round of closing operations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Round {
+    /// The first one, which may also write.
+    First,
+    /// Any other.
+    Later,
+}
+
+impl Round {
+    /// The parameters for the closing generators of this round.
+    pub fn params(self, params: &Params) -> Params {
+        let mut all = params.all().clone();
+        all.insert(ROUND.to_owned(), (self == Round::First).into());
+        Params::stored(all)
+    }
+
+    /// `None` if the closing operations run only once.
+    pub(crate) fn from_params(params: &Params) -> Option<Round> {
+        params.get(ROUND).bool().map(|is_first| if is_first { Round::First } else { Round::Later })
+    }
+}
+
+/// How the closing operations of a workload are repeated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Repetition {
+    /// The shortest pause between two rounds.
+    pub pause: Duration,
+    /// Whether they remove what they return. Then no later round can contradict a complete one.
+    pub consumes: bool,
+}
+
+/// The parameter of a workload that bounds the delay, and its value while a run waits in rounds.
+pub fn bound(workload: &str) -> Option<(&'static str, Value)> {
+    match workload {
+        "set" | "g-set" | "broadcast" | "crdt-set" | "crdt-counter" | "register" | "append"
+        | "counter" | "shop" | "kafka" => Some(("settle", 0.into())),
+        "queue" => Some(("patience", 2.into())),
+        custom::NAME => Some(("settle", "0s".into())),
+        _ => None,
+    }
+}
+
+/// `None` if the effects of a workload with these parameters must not be late.
+pub fn repetition(workload: &str, params: &BTreeMap<String, Value>) -> Option<Repetition> {
+    let params = Params::stored(params.clone());
+    let level = params.get(levels::NAME);
+    let may_be_late = match workload {
+        "shop" | "kafka" | "queue" | "batch" => true,
+        "set" if level.is_nil() => params.get("judge").str() != Some("linearizable"),
+        custom::NAME => has_late_model(&params),
+        _ => bound(workload).is_some() && levels::converging(level).is_some(),
+    };
+    // Replicas get time to overwrite what a round has shown.
+    let ms = if matches!(workload, "queue" | "batch") { 250 } else { 1_000 };
+    let repetition = Repetition { pause: Duration::from_millis(ms), consumes: workload == "queue" };
+    may_be_late.then_some(repetition)
+}
+
+/// Whether a `[workload]` has closing operations to repeat, and a model that accepts late effects.
+fn has_late_model(params: &Params) -> bool {
+    let Some((model, given)) = custom::builtin_model(params) else { return false };
+    let accepts = match given.get(levels::NAME) {
+        Some(level) => levels::converging(level).is_some(),
+        None => LATE_MODELS.contains(&model.name) && !given.contains_key("consistency-models"),
+    };
+    let is_bounded = given.contains_key("grace") || given.get("linearizable") == Some(&true.into());
+    let definition = custom::Definition::parse(params.all());
+    let repeats = definition.is_ok_and(|it| it.operations().iter().any(|op| op.is_repeated()));
+    accepts && !is_bounded && repeats
+}
+
+/// The parameters of the checkers that find out what a round lacks: without the levels that waiting
+/// cannot repair, which may take long to decide.
+pub fn measuring(params: &Params) -> Params {
+    fn narrow(params: &mut BTreeMap<String, Value>) {
+        if let Some(level) = params.get(levels::NAME).and_then(levels::converging) {
+            params.insert(levels::NAME.to_owned(), level.into());
+            params.remove(levels::STALENESS.name);
+        }
+    }
+    let mut all = params.all().clone();
+    narrow(&mut all);
+    if let Some(Value::Map(of_model)) = all.get_mut("params") {
+        narrow(of_model);
+    }
+    Params::stored(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::WORKLOADS;
+
+    fn waits(name: &str, given: &[(&str, &str)]) -> bool {
+        let given = given.iter().map(|(name, value)| ((*name).to_owned(), (*value).into()));
+        let params = Params::complete(crate::find(name).unwrap().params, &given.collect());
+        repetition(name, params.unwrap().all()).is_some()
+    }
+
+    #[test]
+    fn only_promises_about_the_end_get_more_rounds() {
+        let all: Vec<_> = WORKLOADS.iter().map(|w| w.name).filter(|w| waits(w, &[])).collect();
+        let expected = "set queue batch shop crdt-counter crdt-set broadcast g-set kafka";
+        assert_eq!(all.join(" "), expected);
+        assert!(waits("set", &[("judge", "all")]) && !waits("set", &[("judge", "linearizable")]));
+        for name in ["register", "append", "counter", "set", "g-set"] {
+            for level in ["eventual", "all", "causal,eventual"] {
+                assert!(waits(name, &[("consistency", level)]), "{name}: {level}");
+            }
+            for level in ["linearizable", "causal", "bounded-staleness"] {
+                assert!(!waits(name, &[("consistency", level)]), "{name}: {level}");
+            }
+        }
+        assert!(!waits("txn-list-append", &[("consistency", "all")]));
+    }
+
+    #[test]
+    fn every_bound_is_known() {
+        for workload in WORKLOADS {
+            let mut names = workload.params.iter().map(|param| param.name);
+            let own = names.find(|name| matches!(*name, "settle" | "patience"));
+            assert_eq!(bound(workload.name).map(|(name, _)| name), own, "{}", workload.name);
+        }
+    }
+}
