@@ -69,7 +69,7 @@ def redis() -> Image:
     users(top, redis="/data")
     top.folder("/data", owner=999)
     return [*lower, programs, top], {
-        "Env": [f"PATH={PATH}"],
+        "Env": [f"PATH={PATH}", "LANG=C", "TZ=UTC"],
         "Entrypoint": entry_point(top, "redis"),
         "Cmd": ["redis-server"],
         "WorkingDir": "/data",

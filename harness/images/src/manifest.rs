@@ -1,4 +1,5 @@
-//! Finds the image for this machine in an archive of `docker save` or an OCI layout.
+//! Finds the image for this machine in an archive of `docker save`, an OCI layout, or a folder of
+//! `podman save --format docker-dir`.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -67,8 +68,7 @@ impl Saved {
     pub(crate) fn find(archive: Archive) -> Result<Saved, Error> {
         let mut other_platforms = BTreeSet::new();
         let listed: Vec<Files> = if archive.find("manifest.json")?.is_some() {
-            let json = archive.read_json("manifest.json")?;
-            serde_json::from_slice(&json).context("invalid manifest.json")?
+            from_manifest(&archive.read_json("manifest.json")?)?
         } else if archive.find("index.json")?.is_some() {
             from_index(&archive, &mut other_platforms)?
         } else {
@@ -121,6 +121,19 @@ fn too_many_manifests() -> Error {
     Error(format!("it has over {} manifests; save only one image", limits::MANIFESTS))
 }
 
+/// The images of a `manifest.json`. Docker writes a list. Podman's `docker-dir` has the manifest of
+/// one image, beside files that are named by their digests.
+fn from_manifest(json: &[u8]) -> Result<Vec<Files>, Error> {
+    if !json.trim_ascii_start().starts_with(b"{") {
+        return serde_json::from_slice(json).context("invalid manifest.json");
+    }
+    let manifest: Manifest = serde_json::from_slice(json).context("invalid manifest.json")?;
+    let Some(config) = manifest.config else { return Ok(Vec::new()) };
+    let file = |blob: &Descriptor| Hash::parse(&blob.digest).map(|hash| hash.0);
+    let layers = manifest.layers.iter().flatten().map(file).collect::<Result<_, _>>()?;
+    Ok(vec![Files { config: file(&config)?, layers: Some(layers) }])
+}
+
 /// The images of an OCI layout, except those that an index assigns to other platforms.
 fn from_index(archive: &Archive, others: &mut BTreeSet<String>) -> Result<Vec<Files>, Error> {
     let (mut images, mut pending, mut count) = (Vec::new(), vec!["index.json".to_owned()], 0);
@@ -163,7 +176,8 @@ fn is_image_type(kind: &str) -> bool {
 /// Reads a JSON file, and compares it with the digest in its name, if it has one.
 fn read_verified(archive: &Archive, name: &str) -> Result<Vec<u8>, Error> {
     let json = archive.read_json(name)?;
-    match name.strip_prefix("blobs/sha256/") {
+    let is_digest = Hash::parse(&format!("sha256:{name}")).is_ok();
+    match name.strip_prefix("blobs/sha256/").or(is_digest.then_some(name)) {
         Some(digest) if Hash::from_content(&json).0 != digest => {
             Err(Error(format!("{name:?} does not match its digest; save the image again")))
         }

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::fs::{File, Metadata};
-use std::io::{self, Read, Seek, Take};
+use std::io::{self, ErrorKind, Read, Seek, Take};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -34,31 +34,37 @@ impl Source {
         engines: &[&str],
     ) -> Result<Source, Error> {
         let path = dir.join(source);
-        let metadata = match path.metadata() {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+        let is_name = engine::is_image_name(source);
+        let why = match path.metadata() {
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
                 let missing = format!("{} does not exist", path.display());
-                if !engine::is_image_name(source) {
+                if !is_name {
                     return Err(Error(format!("{missing}; create it with `docker save -o`")));
                 }
-                return Source::from_engine(source, engines)
-                    .map_err(|error| Error(format!("{missing}, and {error}")));
+                missing
             }
-            other => other.context(path.display())?,
+            other => match Source::from_path(&path, &other.context(path.display())?, cache) {
+                // A project often has a folder or a program with the name of its image.
+                Err(error) if is_name => format!("{} is not an image ({error})", path.display()),
+                opened => return opened,
+            },
         };
+        Source::from_engine(source, engines).map_err(|error| Error(format!("{why}, and {error}")))
+    }
+
+    fn from_path(
+        path: &Path,
+        metadata: &Metadata,
+        cache: &dyn Fn() -> Result<PathBuf, Error>,
+    ) -> Result<Source, Error> {
         if !metadata.is_dir() && !metadata.is_file() {
             return Err(Error(format!("{} is neither a file nor a folder", path.display())));
         }
-        let file = File::open(&path).context(path.display())?;
+        let file = File::open(path).context(path.display())?;
         if metadata.is_dir() {
-            // A project often has a folder with the name of its image, such as `redis`.
-            let folder = Archive::Folder(file);
-            let has = |name: &str| path.join(name).exists();
-            if !has("index.json") && !has("manifest.json") && engine::is_image_name(source) {
-                return Source::from_engine(source, engines).map_err(|error| {
-                    Error(format!("{} is not an OCI layout, and {error}", path.display()))
-                });
-            }
-            return Ok(Source::from_saved(Saved::find(folder)?));
+            return Ok(Source::from_saved(Saved::find(Archive::Folder(file))?));
         }
         let mut start = Vec::new();
         (&file).take(4).read_to_end(&mut start).context(path.display())?;

@@ -21,7 +21,7 @@ use danso_engine::target::{
 use danso_vocab::{NodeId, Process, Value};
 use schemars::JsonSchema;
 
-pub(crate) use self::build::build_with;
+pub(crate) use self::build::{MAX_NODES, build_with};
 use self::config::{ProcessConfig, StartOrder};
 use self::image::ImageSpec;
 use self::requires::Requirement;

@@ -112,7 +112,7 @@ fn an_engine_saves_an_image_only_if_a_layer_is_missing() {
     let script = r#"#!/bin/sh
         cd "${0%/*}"; echo "$*" >>calls
         case $* in
-            "image inspect store:1") cat answer ;;
+            "image inspect store"*) cat answer ;;
             save*) cat saved ;;
             *) echo "no such image" >&2; exit 1 ;;
         esac"#;
@@ -132,6 +132,32 @@ fn an_engine_saves_an_image_only_if_a_layer_is_missing() {
     let inspect = "image inspect store:1";
     assert_eq!(read(fixture.path("calls")), format!("{inspect}\nsave {id}\n{inspect}\n"));
     assert_fails(fixture.open("other"), "(no such image); pull or build");
+
+    // A program or a folder of the project does not hide the image with its name.
+    fixture.write("store", "\x7fELF".repeat(500));
+    fixture.write("store-ui/manifest.json", r#"{ "name": "a web application" }"#);
+    for name in ["store", "store/api", "store-ui"] {
+        assert_eq!(fixture.open(name).unwrap().description.config.cmd, ["serve"]);
+    }
+    assert_fails(fixture.open("./store"), "not a valid tar archive");
+}
+
+#[test]
+fn a_docker_dir_of_podman_is_an_image() {
+    require!(is_root(), "root: run the tests with sudo");
+    let fixture = Fixture::new();
+    let file = |data: &[u8]| format!("dir/{}", Hash::from_content(data).0);
+    let blob = |data: &[u8]| {
+        fixture.write(&file(data), data);
+        json!({ "digest": digest(data) })
+    };
+    let layer = Tar::new().file("a", "ours").finish();
+    let config = configuration(std::slice::from_ref(&layer), &Value::Null);
+    let manifest = json!({ "config": blob(config.as_bytes()), "layers": [blob(&gzip(&layer))] });
+    fixture.write("dir/manifest.json", manifest.to_string());
+    assert_eq!(read(fixture.load("dir").unwrap().layers[0].join("a")), "ours");
+    fixture.write(&file(config.as_bytes()), "{}");
+    assert_fails(fixture.open("dir"), "does not match its digest");
 }
 
 #[test]

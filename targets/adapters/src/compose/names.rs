@@ -69,9 +69,13 @@ pub(super) fn validate(
                      rename it"
                 ));
             }
-            let mut others = running.iter().filter(|other| *other != service);
-            let is_apart = |other: &&String| is_separate(alias, service, other, roles, services);
-            if let Some(other) = others.find(is_apart) {
+            let mut others = roles
+                .iter()
+                .zip(&running)
+                .filter(|(role, other)| *other != service && has_alias(role, alias));
+            if let Some((_, other)) =
+                others.find(|(_, other)| is_separate(alias, service, other, services))
+            {
                 return wrong(format!(
                     "`networks` or `links` of the Compose file is not supported: `{alias}` also \
                      names `{other}`, and all nodes are in one network; choose other names, or \
@@ -83,18 +87,18 @@ pub(super) fn validate(
     Ok(())
 }
 
-/// Whether `other` has the same name as `service`, but for other clients.
+fn has_alias(role: &Table, alias: &str) -> bool {
+    let aliases = role.get("aliases").and_then(|all| all.as_array());
+    aliases.is_some_and(|all| all.iter().any(|it| it == alias))
+}
+
+/// Whether `service` and `other` have their common name for different clients.
 fn is_separate(
     alias: &str,
     service: &str,
     other: &str,
-    roles: &[Table],
     services: &BTreeMap<String, Service>,
 ) -> bool {
-    let has_alias = |role: &Table| {
-        let aliases = role.get("aliases").and_then(|all| all.as_array());
-        role["name"] == other && aliases.is_some_and(|all| all.iter().any(|it| it == alias))
-    };
     let networks = |name: &str| -> Vec<&String> {
         let all = services[name].networks.iter();
         let with_alias = all.filter(|(_, attachment)| {
@@ -103,6 +107,5 @@ fn is_separate(
         with_alias.map(|(network, _)| network).collect()
     };
     let is_link = |name: &str| of_links(name, services).any(|link| link == alias);
-    roles.iter().any(has_alias)
-        && (is_link(service) || is_link(other) || networks(service) != networks(other))
+    is_link(service) || is_link(other) || networks(service) != networks(other)
 }

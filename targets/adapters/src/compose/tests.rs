@@ -83,6 +83,7 @@ fn a_service_becomes_a_role() {
         "image": "shop-web",
         "args": ["serve"],
         "env": { "A": "1", "EMPTY": "" },
+        "unset-env": ["UNSET"],
         "workdir": "/app",
         "user": "1:2",
         "hostname": "front",
@@ -98,6 +99,17 @@ fn a_service_becomes_a_role() {
         "tmpfs": ["/run", "/scratch"],
     });
     assert_eq!(web, wanted);
+}
+
+#[test]
+fn too_many_nodes_are_rejected_before_any_service_is_translated() {
+    let project = |count: usize, service: Json| {
+        let services: Table = (0..count).map(|i| (format!("s{i}"), service.clone())).collect();
+        translated(&json!({ "name": "shop", "services": services }), json!({}))
+    };
+    assert_eq!(project(100, json!({ "image": "server" })).unwrap().roles.len(), 100);
+    let error = project(1000, json!({ "privileged": true })).unwrap_err();
+    assert!(error.why.contains("has 1000 nodes"), "{}", error.why);
 }
 
 #[test]

@@ -12,6 +12,7 @@ use super::keys::{self, unsupported};
 use super::project::{Healthcheck, Project, Service, is_awaited};
 use super::storage::{self, VolumeUsers};
 use super::{image, names};
+use crate::process::MAX_NODES;
 use crate::template::escape;
 use crate::{ConfigError, Settings};
 
@@ -60,6 +61,17 @@ pub(super) fn services(
     let (mut translation, mut users) = (Translation::default(), VolumeUsers::default());
     let unchanged = Overrides::default();
     let own = |name: &str| overrides.get(name).unwrap_or(&unchanged);
+    let is_job = |name: &str| own(name).job.unwrap_or_else(|| is_awaited(name, &services));
+    // Before all else, because names are compared in pairs.
+    let running = services.iter().filter(|(name, _)| !is_job(name));
+    let nodes: u64 = running.map(|(_, service)| u64::from(service.replicas())).sum();
+    if nodes > u64::from(MAX_NODES) {
+        let why = format!(
+            "the Compose file has {nodes} nodes, but at most {MAX_NODES} can be run: leave \
+             services out with profiles or nodes = 0"
+        );
+        return Err(ConfigError::new(why).at("file"));
+    }
     // All services are validated first, because reading an image can take long.
     let mut tables = Vec::new();
     for (name, service) in &services {
@@ -68,7 +80,7 @@ pub(super) fn services(
     }
     for ((name, service), table) in services.iter().zip(tables) {
         let own = own(name);
-        let (list, table) = if own.job.unwrap_or_else(|| is_awaited(name, &services)) {
+        let (list, table) = if is_job(name) {
             (&mut translation.jobs, job(service, table, &own.role))
         } else {
             (&mut translation.roles, context.role(name, service, table, own))
@@ -107,6 +119,8 @@ impl Context<'_> {
         let env = variables
             .filter_map(|(name, text)| Some((name.clone(), escape(text.as_ref()?).into())));
         put(&mut table, "env", env.collect::<Table>());
+        let unset = service.environment.iter().filter(|(_, text)| text.is_none());
+        put(&mut table, "unset-env", unset.map(|(name, _)| name.clone()).collect::<Vec<_>>());
         put(&mut table, "workdir", service.working_dir.as_deref().map(escape));
         put(&mut table, "user", service.user.clone());
         let started = service.depends_on.keys().filter(|other| self.services.contains_key(*other));

@@ -25,6 +25,8 @@ const HOOKS: [&str; 6] = ["leave", "join", "equivocate", "replay", "withhold", "
 
 /// How long after its exit a node is started again, by default: `RestartSec` of systemd.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
+/// The greatest number of nodes of a target.
+pub(crate) const MAX_NODES: u32 = 100;
 
 /// Creates the target from its settings. `client` determines the protocol of clients, and the role
 /// they use if it is only one. Each run repeats `warnings`.
@@ -65,8 +67,9 @@ fn roster(table: &ProcessConfig, nodes: Option<u16>) -> Result<Roles, ConfigErro
     let roster = Roles { roles };
     let count: u32 = roster.roles.iter().map(|(_, count)| u32::from(*count)).sum();
     match (count, nodes) {
-        (0, _) | (101.., _) => {
-            Err(ConfigError::new(format!("{count} nodes: from 1 to 100 can be run")).at("nodes"))
+        _ if !(1..=MAX_NODES).contains(&count) => {
+            Err(ConfigError::new(format!("{count} nodes: from 1 to {MAX_NODES} can be run"))
+                .at("nodes"))
         }
         (count, Some(nodes)) if count != u32::from(nodes) => {
             Err(ConfigError::new(format!("{nodes} nodes, but the roles have {count} together"))
@@ -122,6 +125,7 @@ fn describe(
         volumes: table.volumes.clone(),
         mounts: table.mounts.clone(),
         tmpfs: table.tmpfs.clone(),
+        unset_env: table.unset_env.clone(),
         healthcheck: table.healthcheck.clone(),
         ..RoleConfig::default()
     };
@@ -159,6 +163,7 @@ fn describe(
             user: job.user,
             mounts: job.mounts,
             tmpfs: job.tmpfs,
+            unset_env: job.unset_env,
             ..RoleConfig::default()
         };
         let spec = recipe(&role, &RoleConfig::default(), stop, settings, &known);

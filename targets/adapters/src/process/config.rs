@@ -130,6 +130,10 @@ pub(super) struct ProcessConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["/run"]]))]
     pub(super) tmpfs: Vec<String>,
+    /// Variables of the image that are removed, unless `env` sets them.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["JAVA_OPTS"]]))]
+    pub(super) unset_env: Vec<String>,
     /// The program and arguments that succeed inside a node when it serves, in place of the
     /// `HEALTHCHECK` of the image; `[]` for none. `ready` takes precedence.
     #[schemars(extend("examples" = [["pg_isready"]]))]
@@ -282,6 +286,10 @@ pub(super) struct RoleConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["/run"]]))]
     pub(super) tmpfs: Vec<String>,
+    /// Variables of the image that are removed, unless `env` sets them.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["JAVA_OPTS"]]))]
+    pub(super) unset_env: Vec<String>,
     /// The program and arguments that succeed inside a node when it serves, in place of the
     /// `HEALTHCHECK` of the image; `[]` for none. `ready` takes precedence.
     #[schemars(extend("examples" = [["pg_isready"]]))]
@@ -341,6 +349,10 @@ pub(super) struct JobConfig {
     #[serde(default)]
     #[schemars(extend("examples" = [["/run"]]))]
     pub(super) tmpfs: Vec<String>,
+    /// Variables of the image that are removed, unless `env` sets them.
+    #[serde(default)]
+    #[schemars(extend("examples" = [["JAVA_OPTS"]]))]
+    pub(super) unset_env: Vec<String>,
     /// The roles that must be ready, and the jobs that must have ended, before it starts.
     #[serde(default)]
     #[schemars(extend("examples" = [["store"]]))]

@@ -41,6 +41,7 @@ pub(super) struct ImageSpec {
     dir: PathBuf,
     args: Option<Vec<Template>>,
     healthcheck: Option<Vec<String>>,
+    unset_env: Vec<String>,
     /// Whether the test file replaces the entry point.
     has_command: bool,
     /// Whether the test file names the signal that stops a node.
@@ -69,6 +70,7 @@ impl ImageSpec {
                 ("volumes", !role.volumes.is_empty()),
                 ("mounts", !role.mounts.is_empty()),
                 ("tmpfs", !role.tmpfs.is_empty()),
+                ("unset-env", !role.unset_env.is_empty()),
                 ("healthcheck", role.healthcheck.is_some()),
             ];
             return match used.iter().find(|(_, is_used)| *is_used) {
@@ -105,6 +107,7 @@ impl ImageSpec {
             dir: dir.to_owned(),
             args: args.transpose().map_err(|why: String| ConfigError::new(why).at("args"))?,
             healthcheck: role.healthcheck.clone().or_else(|| common.healthcheck.clone()),
+            unset_env: [&common.unset_env[..], &role.unset_env[..]].concat(),
             has_command: role.command.is_some() || common.command.is_some(),
             has_signal: role.stop.signal.is_some() || common.stop.signal.is_some(),
             container,
@@ -171,10 +174,11 @@ impl ImageSpec {
             return Err(format!("the image {} names no program: set `command`", self.source));
         }
         let dir = dir.or_else(|| working_dir.clone()).unwrap_or_default();
+        let kept = own_env.iter().filter(|(name, _)| !self.unset_env.contains(name));
         Ok(NodeCommand {
             program: words.remove(0).into(),
             args: words,
-            env: own_env.iter().cloned().chain(env).collect(),
+            env: kept.cloned().chain(env).collect(),
             dir: Some(Path::new("/").join(dir)),
             user: None,
         })
