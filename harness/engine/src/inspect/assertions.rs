@@ -135,6 +135,12 @@ impl Assertions {
             for parsed in record::parse(line) {
                 match parsed {
                     Parsed::Assertion(record) => self.count(node, &record, live),
+                    Parsed::NotBoolean { message, condition } => {
+                        let (message, condition) = (clipped(&message), clipped(&condition));
+                        let why =
+                            format!("the condition of {message} is {condition}, not a boolean");
+                        self.gap(node, &format!("{why}; convert it, in Python with bool()"));
+                    }
                     Parsed::Damaged(text, true) => {
                         let text = clipped(text);
                         self.gap(node, &format!("the damaged record `{text}` may be a violation"));
@@ -292,6 +298,30 @@ mod tests {
         assert_eq!(read.never_held, ["never", "to be reached"]);
         assert_eq!(read.never_reached, ["declared"]);
         assert_eq!((read.known, read.evaluated, read.gaps.len() + read.remarks.len()), (10, 7, 0));
+    }
+
+    #[test]
+    fn details_do_not_hide_a_violation() {
+        let deep = "[".repeat(200) + &"]".repeat(200);
+        for details in [r#""\udcff \"}""#, "NaN", "-Infinity", "1e999", &deep] {
+            for (holds, file) in [(true, "a.py"), (false, "a.py"), (false, r"\udcff.py")] {
+                let text = line("always", true, true, holds, "m");
+                let (violated, read) =
+                    read(&[&[&text.replace("0.5", details).replace("a.py", file)]]);
+                assert_eq!(violated.len(), usize::from(!holds), "{details}");
+                assert_eq!((read.evaluated, read.gaps.len() + read.remarks.len()), (1, 0));
+            }
+        }
+    }
+
+    #[test]
+    fn a_condition_that_is_not_a_boolean_is_named() {
+        for condition in ["[1]", "null", "0"] {
+            let text = line("always", true, true, false, "m").replace("false", condition);
+            let (violated, read) = read(&[&[&text]]);
+            assert!(violated.is_empty());
+            assert!(read.gaps[0].contains(&format!("\"m\" is {condition}, not a boolean")));
+        }
     }
 
     #[test]

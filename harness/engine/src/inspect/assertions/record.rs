@@ -111,6 +111,12 @@ pub(super) enum Parsed<'a> {
     Assertion(Box<AssertionRecord>),
     /// A part of a record, and whether it looks like a violation.
     Damaged(&'a str, bool),
+    /// The message and the condition of a record, as JSON. Python's SDK writes any value that it is
+    /// given, and whether that was true depends on its type in the program.
+    NotBoolean {
+        message: String,
+        condition: String,
+    },
 }
 
 /// The assertions in a line. It has several records if a process was killed within one, and the next
@@ -128,15 +134,55 @@ pub(super) fn parse(line: &str) -> Vec<Parsed<'_>> {
     borders.push(line.len());
     borders.dedup();
     let parts = borders.windows(2).map(|ends| &line[ends[0]..ends[1]]);
-    let first = |part| match serde_json::Deserializer::from_str(part).into_iter().next() {
-        Some(Ok(json @ Json::Object(_))) => assertion(json, part),
-        _ => Some(damaged(part)),
+    let first = |part| match object(part).or_else(|| lenient_object(part)) {
+        Some(json) => assertion(json, part),
+        None => Some(damaged(part)),
     };
     parts.filter_map(first).collect()
 }
 
+/// The object at the beginning of `text`.
+fn object(text: &str) -> Option<Json> {
+    serde_json::Deserializer::from_str(text).into_iter().next()?.ok().filter(Json::is_object)
+}
+
+/// Reads a complete record with what Python writes and `serde_json` rejects: details with `NaN` or
+/// deep nesting, which become a string, and the lone surrogates of undecodable file names.
+fn lenient_object(text: &str) -> Option<Json> {
+    const DETAILS: &str = "\"details\":";
+    let (before, rest) = text.split_once(DETAILS)?;
+    let (details, after) = rest.split_at(value_length(rest)?);
+    let details = Json::from(details.trim());
+    let record = |before: &str, after: &str| object(&format!("{before}{DETAILS}{details}{after}"));
+    // The escape sequence of a surrogate becomes literal text.
+    let literal = |text: &str| text.replace(r"\ud", r"\u005cud");
+    record(before, after).or_else(|| record(&literal(before), &literal(after)))
+}
+
+/// The number of bytes before the comma or brace that ends the value of a member.
+fn value_length(text: &str) -> Option<usize> {
+    let (mut depth, mut in_string) = (0_usize, false);
+    let mut bytes = text.bytes().enumerate();
+    while let Some((at, byte)) = bytes.next() {
+        match byte {
+            b'\\' => _ = bytes.next(),
+            b'"' => in_string = !in_string,
+            _ if in_string => {}
+            b',' | b'}' if depth == 0 => return Some(at),
+            b'{' | b'[' => depth += 1,
+            b'}' | b']' => depth = depth.checked_sub(1)?,
+            _ => {}
+        }
+    }
+    None
+}
+
 fn assertion(mut json: Json, text: &str) -> Option<Parsed<'_>> {
     let record = json.get_mut(ASSERT).filter(|record| record["message"] != WITHOUT_CGO)?;
+    if let Some(condition) = record.get("condition").filter(|it| !it.is_boolean()) {
+        let (message, condition) = (record["message"].to_string(), condition.to_string());
+        return Some(Parsed::NotBoolean { message, condition });
+    }
     let record = serde_json::from_value(record.take());
     // A complete record of an unknown form may mean anything.
     Some(record.map_or(Parsed::Damaged(text, true), Parsed::Assertion))
