@@ -16,8 +16,9 @@ PATH=$PATH:/usr/sbin
 export TMPDIR="$home/tmp"
 mkdir -p "$TMPDIR"
 
+# The socket's path is relative to the data directory, because it may have only 107 bytes (unix(7)).
 server() {
-    mariadbd --no-defaults --datadir="$data" --socket="$data/sock" --pid-file="$data/pid" \
+    mariadbd --no-defaults --datadir="$data" --socket=sock --pid-file="$data/pid" \
         --innodb-buffer-pool-size=64M --innodb-log-file-size=16M --wsrep-on=ON \
         --wsrep-provider=/usr/lib/galera/libgalera_smm.so "$@"
 }

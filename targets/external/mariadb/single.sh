@@ -22,6 +22,7 @@ GRANT ALL ON *.* TO danso@'%';
 CREATE DATABASE IF NOT EXISTS test;
 SQL
 PATH=$PATH:/usr/sbin
-exec mariadbd --no-defaults --datadir="$data" --socket="$data/sock" --pid-file="$data/pid" \
+# The socket's path is relative to the data directory, because it may have only 107 bytes (unix(7)).
+exec mariadbd --no-defaults --datadir="$data" --socket=sock --pid-file="$data/pid" \
     --bind-address="$ip" --port="$port" --init-file="${data%/db}/init.sql" --skip-name-resolve \
     --innodb-buffer-pool-size=64M --innodb-log-file-size=16M --innodb-lock-wait-timeout=2 "$@"
