@@ -14,14 +14,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, systems, kubernetes, docs, canaries, hunts, real-bugs, models, levels]
+        # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
+        part: [tests, systems, docs, canaries, hunts, real-bugs, models, levels]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
       - name: Install micromamba, for systems and versions that Debian does not have
-        if: contains(fromJSON('["tests", "systems", "kubernetes", "real-bugs"]'), matrix.part)
+        if: contains(fromJSON('["tests", "systems", "real-bugs"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
       - name: Install the real systems
         if: matrix.part == 'tests'

@@ -24,8 +24,7 @@ jobs:
     needs: test
     strategy:
       matrix:
-        # The oldest images there are: packages run on this glibc and newer ones.
-        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
@@ -33,8 +32,13 @@ jobs:
       - name: The tag is the version
         run: grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - run: rustup update stable && rustup default stable
+      # Packages run on the glibc with which they were built, here 2.35, and on newer ones.
       - name: Build the packages
-        run: ci/package
+        run: |
+          docker run --rm --volume "$PWD:/danso" --volume "$(rustc --print sysroot):/rust:ro" --workdir /danso \
+            ubuntu:22.04 sh -ec '
+              targets/external/common/apt-install build-essential ca-certificates python3
+              PATH=/rust/bin:$PATH ci/package'
       - name: Run the main job from each package
         run: |
           tar xzf dist/danso-*.tar.gz --strip-components=1 -C "$RUNNER_TEMP"
