@@ -4,24 +4,11 @@
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use danso_testing::skip;
-
-use crate::harness::{DANSO, Ran, danso, free_port, latest, project, turn};
+use crate::harness::{DANSO, Ran, danso, free_port, has_programs, latest, project, turn};
 
 /// The variable with the password of all servers here. danso knows only its name.
 const PASSWORD: &str = "DANSO_TEST_PASSWORD";
 const VALUE: &str = "correct-horse-battery";
-
-/// Whether a program is installed.
-fn installed(program: &str) -> bool {
-    let mut places = vec!["/usr/sbin".into()];
-    places.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
-    let found = places.iter().any(|place| place.join(program).is_file());
-    if !found {
-        skip(&format!("{program}: see ci/external/install"));
-    }
-    found
-}
 
 /// `cert.pem` and `key.pem` of a server called db.example.
 fn certificate(dir: &Path) {
@@ -62,7 +49,7 @@ fn keeps_the_secret(dir: &Path) {
 /// A transaction that fails because of a `WATCH` returns nil, like many a success.
 #[test]
 fn redis_with_tls_and_a_password_refuses_transactions() {
-    if !installed("redis-server") {
+    if !has_programs(&["redis-server"]) {
         return;
     }
     let _turn = turn();
@@ -213,7 +200,7 @@ fn https_with_a_token_that_a_login_saves() {
 /// The drain of `danso run redis-streams` leaves no messages, however many there are.
 #[test]
 fn redis_streams_are_drained_to_the_end() {
-    if !installed("redis-server") {
+    if !has_programs(&["redis-server", "redis-cli"]) {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
@@ -251,7 +238,7 @@ fn redis_streams_are_drained_to_the_end() {
 #[test]
 #[ignore = "nightly"]
 fn rabbitmq_gives_messages_up() {
-    if !installed("rabbitmq-server") {
+    if !has_programs(&["rabbitmq-server"]) {
         return;
     }
     let _turn = turn();
@@ -297,7 +284,7 @@ const PUBLIC: &str = "UDVEU3DD4KOFECV66VIHWEZOYX4ZKR3WV27L464SIIPOU2IUI3JCYSJF";
 /// TLS that begins after the server's first line, and a key instead of a password.
 #[test]
 fn nats_with_tls_and_a_key() {
-    if !installed("nats-server") {
+    if !has_programs(&["nats-server"]) {
         return;
     }
     let _turn = turn();

@@ -68,8 +68,8 @@ fn compose() -> Option<PathBuf> {
 fn with_engine(build: &str) -> Option<TempDir> {
     let dir = tempfile::tempdir().unwrap();
     let compose = require!(compose(), "Compose: ci/external/install compose");
-    let needs = "unshare -m true; command -v redis-server";
-    require!(shell(dir.path(), needs).code == Some(0), "root and redis-server");
+    let needs = "unshare -m true; hash redis-server redis-cli setpriv";
+    require!(shell(dir.path(), needs).code == Some(0), "root, setpriv, redis-server and redis-cli");
     let bin = dir.path().join("bin");
     std::fs::create_dir(&bin).unwrap();
     std::os::unix::fs::symlink(compose, bin.join("docker-compose")).unwrap();

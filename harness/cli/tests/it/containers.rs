@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 use danso_testing::require;
 use tempfile::TempDir;
 
-use crate::harness::{DANSO, Ran, alone, install, latest, project, quick, recorded, shell, turn};
+use crate::harness::{
+    DANSO, Ran, alone, has_programs, install, latest, project, quick, recorded, shell, turn,
+};
 use crate::{faults, killed};
 
 /// Starts danso as root.
@@ -70,8 +72,11 @@ ops.write = { send = "PUT /kv/{key}", body = '{"value": {value|json}}', ok = { 2
 /// A folder that everybody can use, with danso and these images.
 fn with_images(names: &str) -> Option<TempDir> {
     let dir = tempfile::tempdir().unwrap();
-    let needs = "unshare -m true; command -v newuidmap redis-server; test -f /etc/subuid";
-    require!(shell(dir.path(), needs).code == Some(0), "root, newuidmap and redis-server");
+    let needs = "unshare -m true; test -f /etc/subuid";
+    require!(shell(dir.path(), needs).code == Some(0), "root and /etc/subuid");
+    if !has_programs(&["newuidmap", "newgidmap", "setpriv", "redis-server", "redis-cli"]) {
+        return None;
+    }
     std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
     let build = project().join("ci/images/build");
     let script = format!("{} . {names}; mkdir bin; echo 65534:200000:65536 >ids", build.display());
@@ -90,6 +95,7 @@ fn a_volume_keeps_what_was_synced_and_belongs_to_the_user_afterwards() {
     if quick() {
         return;
     }
+    require!(Path::new("/dev/fuse").exists(), "FUSE: load the kernel module `fuse`");
     let _turn = turn();
     let test = REDIS.replace("faults = \"none\"\n", "").replace("2s", "3s")
         + "[[fault]]\nkind = 'power-failure'\n\
@@ -120,6 +126,7 @@ fn a_node_has_neither_the_files_nor_the_rights_of_the_machine() {
     let inside = format!(
         r#"set -e
         test -z "$DANSO$XDG_CACHE_HOME"; test "$GIVEN" = n1
+        test "$LANG ${{TZ-removed}}" = "C removed"
         for missing in {} /proc/1/root/etc /dev/fuse; do if test -e $missing; then exit 3; fi; done
         if test -w /proc/sys/kernel/hostname; then exit 4; fi
         for process in self 2; do
@@ -136,7 +143,7 @@ fn a_node_has_neither_the_files_nor_the_rights_of_the_machine() {
     std::fs::write(dir.path().join("folder/inside"), inside).unwrap();
     std::fs::write(dir.path().join("folder/file"), "original").unwrap();
     let test = format!(
-        "{REDIS}env.GIVEN = '{{name}}'\n\
+        "{REDIS}env.GIVEN = '{{name}}'\nunset-env = ['TZ', 'GIVEN']\n\
          mounts = {{ '/mnt/folder' = 'folder', '/mnt/file' = 'folder/file' }}\n\
          setup = '{{exec}} sh /mnt/folder/inside >said'\n\
          [[check]]\nname = 'ping'\nrun = '{{node:1.exec}} redis-cli ping'\nwant = 'PONG'"

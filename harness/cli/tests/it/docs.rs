@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::harness::{DANSO, latest, nightly, project, quick, results, shell, turn};
+use crate::harness::{DANSO, has_programs, latest, nightly, project, quick, results, shell, turn};
 
 /// The shell commands of a document: the lines of its `sh` blocks; a block that starts a background
 /// process is one command.
@@ -65,7 +65,9 @@ fn every_command_shown_works() {
     documents.extend(pages("docs").into_iter().filter(|page| !elsewhere(page)));
     std::thread::scope(|scope| {
         for document in &documents {
-            scope.spawn(|| works(document));
+            // A skip is recorded under the name of its thread.
+            let name = std::thread::current().name().unwrap_or_default().to_owned();
+            std::thread::Builder::new().name(name).spawn_scoped(scope, || works(document)).unwrap();
         }
     });
 }
@@ -88,6 +90,18 @@ const NIGHTLY_RUNS: &[&str] = &[
     "watches-and-leases.md",
     "writing-workloads.md",
 ];
+
+/// The programs that a command needs, besides those that all tests do.
+fn programs(command: &str) -> Vec<&'static str> {
+    let program = |word: &str| match word.trim_matches(['"', '\'']) {
+        // `go build` makes `./seat`.
+        "go" | "./seat" => Some("go"),
+        "jq" => Some("jq"),
+        word if word.ends_with(".js") || word.ends_with(".mjs") => Some("node"),
+        _ => None,
+    };
+    command.split_whitespace().filter_map(program).collect()
+}
 
 /// Runs the commands of a document, one after the other.
 fn works(document: &Path) {
@@ -118,9 +132,12 @@ fn works(document: &Path) {
         // Already built: cargo would run the binary under test.
         let command = command.replace("cargo run -- ", "danso ");
         let command = if nightly() { command } else { shortened(&command) };
-        let long = ["danso run", "danso-runs", "danso suite", "danso hunt"];
+        let long = ["danso run", "danso-runs", "danso suite", "danso hunt", "danso serve --port"];
         if no_runs && long.iter().any(|long| command.contains(long)) {
             println!("left for ci/nightly: {command}");
+            continue;
+        }
+        if !has_programs(&programs(&command)) {
             continue;
         }
         let began = std::time::Instant::now();

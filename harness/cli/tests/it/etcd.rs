@@ -20,7 +20,7 @@ fn watches_deliver_every_kind_of_change() {
 #[test]
 #[ignore = "nightly"]
 fn every_action_succeeds_and_the_leader_is_known() {
-    require!(installed("etcd"), "etcd: ci/external/install etcd");
+    require!(installed("etcd") && installed("etcdctl"), "etcd: ci/external/install etcd");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let actions =

@@ -31,6 +31,20 @@ pub(crate) fn quick() -> bool {
     quick
 }
 
+/// Whether all of these programs are in `$PATH` or `/usr/sbin`. Records a skip for each that is not.
+#[track_caller]
+pub(crate) fn has_programs(names: &[&str]) -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders: Vec<_> =
+        std::env::split_paths(&path).chain([PathBuf::from("/usr/sbin")]).collect();
+    let mut has_all = true;
+    for name in names.iter().filter(|name| !folders.iter().any(|it| it.join(name).is_file())) {
+        danso_testing::skip(&format!("{name}: install it, as .ci/run or ci/external/install does"));
+        has_all = false;
+    }
+    has_all
+}
+
 /// The result of running danso.
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,

@@ -179,6 +179,9 @@ fn an_ordinary_user_has_the_proxy_in_a_test() {
         install(from, &to);
         to
     };
+    if !crate::harness::has_programs(&["setpriv"]) {
+        return;
+    }
     let danso = copied(Path::new(DANSO), "danso");
     let this = copied(&std::env::current_exe().unwrap(), "this");
     let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);

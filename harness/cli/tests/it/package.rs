@@ -93,6 +93,7 @@ fn every_package_has_a_stripped_binary_completions_and_man_pages() {
 #[ignore = "nightly"]
 fn every_package_installs_into_an_empty_root_and_runs() {
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
+    require!(has_installers(), "{INSTALLERS}");
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let packages = packaged(dir.path(), DANSO);

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use danso_testing::{require, skip};
 
-use crate::harness::{Ran, alone, danso, latest, project, quick, shell, turn};
+use crate::harness::{Ran, alone, danso, has_programs, latest, project, quick, shell, turn};
 
 /// Whether a PostgreSQL server can run here, under its own user.
 pub(crate) fn postgres() -> bool {
@@ -20,7 +20,7 @@ pub(crate) fn postgres() -> bool {
     if !found || !root {
         skip("root and PostgreSQL: ci/external/install postgres");
     }
-    found && root
+    found && root && has_programs(&["psql", "pg_isready"])
 }
 
 /// Whether MariaDB and Galera can run here.
@@ -32,7 +32,7 @@ fn galera() -> bool {
     if !found || !root {
         skip("root and MariaDB: ci/external/install mariadb");
     }
-    found && root
+    found && root && has_programs(&["mariadb", "mariadb-install-db"])
 }
 
 /// Runs a test file of the folder `sql`, with the start scripts of `targets/external`, in `dir`.
@@ -122,6 +122,9 @@ fn secured(dir: &Path, target: &str, client: &str, tls: &str) -> Ran {
 }
 
 fn secured_ends(dir: &Path, target: &str, client: &str) {
+    if !has_programs(&["openssl"]) {
+        return;
+    }
     certificate(dir);
     secured(dir, target, client, r#"{ ca = "cert.pem", server-name = "db.test" }"#).exits(0);
     // Its certificate is not valid for the address that the client connects to.
@@ -314,4 +317,16 @@ fn a_commit_whose_wait_for_standbys_is_cancelled_is_not_a_success() {
         assert!(!line.contains(r#""type":"ok""#), "{line}");
         assert!(!line.contains("warned") || line.contains(r#""type":"info""#), "{line}");
     }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn mariadb_runs_in_a_folder_whose_path_is_too_long_for_a_socket() {
+    if !galera() {
+        return;
+    }
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    let run = "chmod 755 .; $DANSO run mariadb --faults none --time 2s --rate 10 --out";
+    shell(dir.path(), &format!("{run} {}", "long".repeat(30))).exits(0);
 }

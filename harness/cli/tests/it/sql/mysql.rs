@@ -1,9 +1,11 @@
 //! The client `mysql` against MySQL and MariaDB.
 
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use super::server::{Server, program, run, slow_link};
-use crate::harness::turn;
+use crate::harness::{has_programs, turn};
 
 const OPTIONS: &str = "--no-defaults --datadir=$PWD/db --innodb-buffer-pool-size=32M \
     --innodb-flush-log-at-trx-commit=0";
@@ -190,14 +192,27 @@ GRANT ALL ON test.* TO secured, empty_password, long_password;"
     long_rows_arrive_whole(port, &tls);
 }
 
+/// Whether the server has this plugin. Debian's `mariadb-server-core` has none.
+fn has_plugin(mariadbd: &Path, name: &str) -> bool {
+    let help = Command::new(mariadbd).args(["--no-defaults", "--verbose", "--help"]).output();
+    let help = String::from_utf8_lossy(&help.unwrap().stdout).into_owned();
+    let folder = help.lines().find_map(|line| line.strip_prefix("plugin-dir ")).unwrap();
+    let exists = Path::new(folder.trim()).join(format!("{name}.so")).exists();
+    danso_testing::require!(exists, "MariaDB's plugin {name}: ci/external/install mariadb");
+    true
+}
+
 #[test]
 fn mariadb() {
     let Some(mariadbd) = program("mariadbd", "mariadb") else { return };
+    if !has_programs(&["openssl", "mariadb-install-db", "my_print_defaults"]) {
+        return;
+    }
     let _turn = turn();
-    let accounts = init(
-        "INSTALL SONAME 'auth_ed25519';
-CREATE USER edwards IDENTIFIED VIA ed25519 USING PASSWORD('pässword');",
-    );
+    let has_ed25519 = has_plugin(&mariadbd, "auth_ed25519");
+    let edwards = "INSTALL SONAME 'auth_ed25519';
+CREATE USER edwards IDENTIFIED VIA ed25519 USING PASSWORD('pässword');";
+    let accounts = init(if has_ed25519 { edwards } else { "" });
     let options = format!("{OPTIONS} --innodb-log-file-size=16M");
     // By default this certificate is marked as that of an authority.
     let script = format!(
@@ -213,7 +228,9 @@ CREATE USER edwards IDENTIFIED VIA ed25519 USING PASSWORD('pässword');",
     let (port, dir) = (server.port, server.dir.path().display());
     let tls = format!(r#"client.tls={{ ca = "{dir}/cert.pem", server-name = "db.test" }}"#);
     run(port, REGISTER, &[&tls]).valid();
-    is_refused(port, &["client.user=edwards"], "must log in with ed25519");
+    if has_ed25519 {
+        is_refused(port, &["client.user=edwards"], "must log in with ed25519");
+    }
     deadlocks_are_failures_only_if_nothing_remains(port);
     only_what_changed_nothing_is_a_failure(port);
     transactions_are_serializable(port);

@@ -14,7 +14,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::harness::{Ran, danso, free_port, latest, quick};
+use crate::harness::{Ran, danso, free_port, has_programs, latest, quick};
 
 /// The path of a program, if it is installed. `system` is its
 /// name for `ci/external/install`.
@@ -31,7 +31,7 @@ pub(super) fn program(name: &str, system: &str) -> Option<PathBuf> {
     let found = folders.into_iter().map(|folder| folder.join(name)).find(|path| path.is_file());
     if found.is_none() {
         skip(&format!("{system}: ci/external/install {system}"));
-    } else if quick() {
+    } else if quick() || !has_programs(&["setpriv"]) {
         return None;
     }
     found
