@@ -1,8 +1,9 @@
 # danso on GitHub Actions; `danso new ci github` writes this file to .github/workflows/danso.yml.
 #
 # Set the repository variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path
-# in the repository. Failures appear as annotations and in the step's summary; junit.xml, the
-# reports and the histories are kept as an artifact.
+# in the repository. For a URL, also set DANSO_SHA256 to its checksum. Failures appear as
+# annotations and in the step's summary; junit.xml, the reports and the histories are kept as an
+# artifact.
 name: danso
 
 on:
@@ -17,8 +18,9 @@ permissions:
 
 env:
   DANSO_PACKAGE: ${{ vars.DANSO_PACKAGE }}
-  # A suite file. Empty: every .toml file in the repository that has a [target] table.
-  SUITE: ""
+  DANSO_SHA256: ${{ vars.DANSO_SHA256 }}
+  # A folder in which to find the test files, or a suite file.
+  SUITE: "."
   # The suite of the nightly run, if it is another one, and the duration of that run.
   NIGHTLY: ""
   BUDGET: 30m
@@ -38,19 +40,23 @@ jobs:
             package=$folder/$(basename "${package%%\?*}")
             curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
           fi
+          if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
+            echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+          fi
           case $package in
             *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
             *.deb) dpkg-deb --extract "$package" "$folder" ;;
             *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
           esac
           echo "$folder/usr/bin" >> "$GITHUB_PATH"
-      - name: Find the tests
+      # Nodes with a `user` must reach their files, but only its owner can enter the runner's home.
+      - name: Let other users reach the workspace
         run: |
-          if [ -z "$SUITE" ]; then
-            grep -rl --include='*.toml' --exclude-dir='danso-runs' --exclude-dir='danso-suites' --exclude-dir='danso-hunts' '^[^#[:alnum:]]*\[target\]' |
-              sort | sed 's/.*/[[test]]\nfile = "&"/' > danso-all.toml
-            [ -s danso-all.toml ] || { echo "no .toml file has a [target] table; set SUITE" >&2; exit 1; }
-          fi
+          folder=$(pwd -P)
+          while [ -n "$folder" ]; do
+            if [ -O "$folder" ]; then chmod o+x "$folder"; fi
+            folder=${folder%/*}
+          done
       # Root can inject every fault. sudo resets PATH, in which setup actions put their programs.
       - name: Show the available faults
         run: sudo --preserve-env env "PATH=$PATH" danso doctor
@@ -58,12 +64,12 @@ jobs:
         if: github.event_name != 'schedule'
         run: |
           sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
-            danso suite "${SUITE:-danso-all.toml}" --junit junit.xml --retries 2
+            danso suite "${SUITE:-.}" --junit junit.xml --retries 2
       - name: Run the tests with new seeds
         if: github.event_name == 'schedule'
         run: |
           sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
-            danso suite "${NIGHTLY:-${SUITE:-danso-all.toml}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
+            danso suite "${NIGHTLY:-${SUITE:-.}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
       - name: Make the results readable
         if: always()
         run: |
@@ -72,6 +78,9 @@ jobs:
         if: always()
         with:
           name: danso
+          # The action follows links, and fails if a node has written a file with `:` in its name.
           path: |
             junit.xml
             danso-suites/*/*/
+            !danso-suites/**/latest
+            !danso-suites/**/nodes/*/*/*

@@ -2,14 +2,14 @@
 # include it in a pipeline.
 #
 # Set the CI/CD variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path in
-# the repository.
+# the repository. For a URL, also set DANSO_SHA256 to its checksum.
 #
 # An unprivileged container cannot create networks, so danso puts proxies between the nodes;
 # `danso doctor` in the log lists the available faults. With `privileged = true` in the runner's
 # configuration all faults are available.
 variables:
-  # A suite file. Empty: every .toml file in the repository that has a [target] table.
-  SUITE: ""
+  # A folder in which to find the test files, or a suite file.
+  SUITE: "."
   # The suite of scheduled pipelines, if it is another one, and their duration.
   NIGHTLY: ""
   BUDGET: 30m
@@ -26,6 +26,9 @@ variables:
         package=$folder/$(basename "${package%%\?*}")
         curl --fail --silent --show-error --location --retry 3 --output "$package" "$DANSO_PACKAGE"
       fi
+      if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
+        echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+      fi
       case $package in
         *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
         *.deb) dpkg-deb --extract "$package" "$folder" ;;
@@ -33,12 +36,6 @@ variables:
       esac
       chmod 755 "$folder"
       export PATH="$folder/usr/bin:$PATH"
-    - |
-      if [ -z "$SUITE" ]; then
-        { grep -rl --include='*.toml' --exclude-dir='danso-runs' --exclude-dir='danso-suites' --exclude-dir='danso-hunts' '^[^#[:alnum:]]*\[target\]' || true; } |
-          sort | sed 's/.*/[[test]]\nfile = "&"/' > danso-all.toml
-        [ -s danso-all.toml ] || { echo "no .toml file has a [target] table; set SUITE" >&2; exit 1; }
-      fi
     - danso doctor
     # Install or build your application here.
   artifacts:
@@ -53,11 +50,11 @@ danso:
   rules:
     - if: $CI_PIPELINE_SOURCE != "schedule"
   script:
-    - danso suite "${SUITE:-danso-all.toml}" --junit junit.xml --retries 2
+    - danso suite "${SUITE:-.}" --junit junit.xml --retries 2
 
 danso-nightly:
   extends: .danso
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   script:
-    - danso suite "${NIGHTLY:-${SUITE:-danso-all.toml}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
+    - danso suite "${NIGHTLY:-${SUITE:-.}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"

@@ -2,6 +2,7 @@
 
 mod cases;
 mod file;
+mod folder;
 mod hunts;
 mod matrix;
 mod outcome;
@@ -19,6 +20,7 @@ use danso_reports::suite::{Outcome, State, Suite, Test};
 
 use self::cases::TestCase;
 use self::file::SuiteFile;
+use self::folder::{FolderContents, SkippedPath};
 use self::store::SuiteStore;
 use crate::common::clock::now;
 use crate::common::error::usage;
@@ -27,6 +29,7 @@ use crate::plan::planner;
 
 /// How to run a suite.
 pub(crate) struct SuiteOptions {
+    /// A suite file, or a folder of test files.
     pub(crate) file: PathBuf,
     pub(crate) jobs: usize,
     pub(crate) timeout: Option<Duration>,
@@ -64,24 +67,31 @@ pub(crate) trait SuiteObserver {
     fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>);
 }
 
-/// A suite as read from its file.
+/// A suite as read from its file or folder.
 pub(crate) struct PlannedSuite {
     pub(crate) name: String,
     pub(crate) seed: u64,
+    /// What the folder contains besides tests.
+    pub(crate) skipped: Vec<SkippedPath>,
     cases: Vec<TestCase>,
 }
 
 impl PlannedSuite {
-    /// Reads the suite file and plans all its tests.
+    /// Reads the suite file or searches the folder, and plans all tests.
     ///
     /// # Errors
     /// If the file is invalid, or a test that it names cannot be run.
     pub(crate) fn new(options: &SuiteOptions) -> anyhow::Result<PlannedSuite> {
-        let read = SuiteFile::open(&options.file)?;
+        let (read, skipped) = if options.file.is_dir() {
+            let found = FolderContents::search(&options.file, &options.out)?;
+            (SuiteFile::from_tests(&options.file, found.tests), found.skipped)
+        } else {
+            (SuiteFile::open(&options.file)?, Vec::new())
+        };
         let seed = planner::seed_or_random(options.seed.or(read.file.seed))?;
         let stem = options.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let name = read.file.name.clone().unwrap_or(stem);
-        let mut cases = matrix::cases(&read, &options.file, seed)?;
+        let mut cases = matrix::cases(&read, seed)?;
         if let Some(text) = &options.filter {
             let all = cases.len();
             cases.retain(|case| case.name.contains(text.as_str()));
@@ -91,7 +101,7 @@ impl PlannedSuite {
                 )));
             }
         }
-        Ok(PlannedSuite { name, seed, cases })
+        Ok(PlannedSuite { name, seed, skipped, cases })
     }
 
     /// The records of the tests before their first runs.

@@ -16,6 +16,7 @@ use crate::terminal::{self, github, json, say};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
+  danso suite tests                                 every test file in this folder and below it
   danso suite ci/suites/smoke.toml --list           what would be run
   danso suite ci/suites/smoke.toml --jobs 2 --junit junit.xml
   danso suite ci/suites/smoke.toml --filter raft-kv --retries 3
@@ -27,8 +28,8 @@ were run; 254 bad usage or bad input; 255 a run failed before it could be judged
 /// What decides a suite.
 #[derive(Args)]
 pub(crate) struct SuiteArgs {
-    /// The suite file.
-    #[arg(value_name = "FILE.toml")]
+    /// A suite file, or a folder in which to find test files.
+    #[arg(value_name = "FILE.toml|FOLDER")]
     file: PathBuf,
     /// Concurrent tests. They share the machine, so more of them make `unknown` more likely.
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -118,6 +119,9 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         command_line: command_line(),
     };
     let planned = PlannedSuite::new(&options)?;
+    for skipped in &planned.skipped {
+        say!("skipped {}: {}", skipped.path, skipped.reason);
+    }
     if args.list {
         if args.json {
             list_as_json(&planned)?
@@ -162,7 +166,12 @@ fn list_as_json(planned: &PlannedSuite) -> anyhow::Result<()> {
         })
     };
     let tests: Vec<_> = planned.tests().iter().map(entry).collect();
-    json::print(&serde_json::json!({ "name": planned.name, "seed": planned.seed, "tests": tests }))
+    json::print(&serde_json::json!({
+        "name": planned.name,
+        "seed": planned.seed,
+        "tests": tests,
+        "skipped": planned.skipped,
+    }))
 }
 
 /// The exit of a suite.

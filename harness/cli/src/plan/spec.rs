@@ -8,6 +8,7 @@ mod hunt;
 mod inspection;
 mod mode;
 pub(crate) mod places;
+pub(crate) mod recognize;
 pub(crate) mod saga;
 mod set;
 mod settings;

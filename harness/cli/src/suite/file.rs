@@ -1,6 +1,6 @@
 //! [`SuiteToml`]: the content of a suite file. Errors name file, line, column and the nearest name.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -25,7 +25,7 @@ pub(super) struct SuiteToml {
 }
 
 /// `[[test]]`: a test or, where something is a list, a matrix of them.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct TestEntry {
     pub(super) name: Option<String>,
@@ -173,7 +173,10 @@ impl Expect {
 /// A suite file, and the positions in it.
 pub(super) struct SuiteFile {
     pub(super) file: SuiteToml,
-    places: Places,
+    /// The folder at which its paths begin.
+    pub(super) folder: PathBuf,
+    /// `None` if it stands for the tests of a folder.
+    places: Option<Places>,
 }
 
 impl SuiteFile {
@@ -184,9 +187,29 @@ impl SuiteFile {
     pub(super) fn open(path: &Path) -> anyhow::Result<SuiteFile> {
         let places = text::read(&path.to_string_lossy())?;
         let file: SuiteToml = text::parse(&places)?;
-        let read = SuiteFile { file, places };
+        let folder = path.parent().unwrap_or(Path::new("")).to_owned();
+        let read = SuiteFile { file, folder, places: Some(places) };
         read.check()?;
         Ok(read)
+    }
+
+    /// The suite of these test files, which are named by their paths below `folder`.
+    pub(super) fn from_tests(folder: &Path, tests: Vec<String>) -> SuiteFile {
+        let prefix = folder.strip_prefix(".").unwrap_or(folder);
+        let entry = |file: String| {
+            let path = Path::new(&file);
+            let name = path.strip_prefix(prefix).unwrap_or(path).with_extension("");
+            let name = Some(name.to_string_lossy().into_owned());
+            TestEntry { name, file: Some(file), ..TestEntry::default() }
+        };
+        let absolute = folder.canonicalize().unwrap_or_default();
+        let file = SuiteToml {
+            name: absolute.file_name().map(|name| name.to_string_lossy().into_owned()),
+            seed: None,
+            defaults: TestSettings::default(),
+            test: tests.into_iter().map(entry).collect(),
+        };
+        SuiteFile { file, folder: PathBuf::new(), places: None }
     }
 
     fn check(&self) -> anyhow::Result<()> {
@@ -219,7 +242,10 @@ impl SuiteFile {
 
     /// An error about a part of the file.
     pub(super) fn blame(&self, path: &[&str], why: &str) -> anyhow::Error {
-        usage(format!("{}: {why}", self.places.blame(path, why)))
+        match &self.places {
+            Some(places) => usage(format!("{}: {why}", places.blame(path, why))),
+            None => usage(why),
+        }
     }
 
     /// A duration at `path`.

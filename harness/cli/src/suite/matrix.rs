@@ -21,13 +21,12 @@ use crate::plan::{lookup, planner};
 ///
 /// # Errors
 /// If a named combination cannot be run, or two tests have one name.
-pub(super) fn cases(read: &SuiteFile, path: &Path, seed: u64) -> anyhow::Result<Vec<TestCase>> {
+pub(super) fn cases(read: &SuiteFile, seed: u64) -> anyhow::Result<Vec<TestCase>> {
     let mut cases = Vec::new();
-    let folder = path.parent().unwrap_or(Path::new("")).to_owned();
     for (i, entry) in read.file.test.iter().enumerate() {
         let settings = entry.settings(&read.file.defaults);
         let number = i.to_string();
-        let entry = EntryExpander { read, entry, settings, folder: &folder, number: &number, seed };
+        let entry = EntryExpander { read, entry, settings, number: &number, seed };
         entry.expand(&mut cases)?;
     }
     let mut names = BTreeSet::new();
@@ -43,7 +42,6 @@ struct EntryExpander<'a> {
     read: &'a SuiteFile,
     entry: &'a TestEntry,
     settings: TestSettings,
-    folder: &'a Path,
     /// Its number in the file.
     number: &'a str,
     /// The suite's.
@@ -156,7 +154,7 @@ impl EntryExpander<'_> {
 
     /// A path of the file, relative to the directory in which danso was started.
     fn path(&self, name: &str) -> PathBuf {
-        plain(&self.folder.join(name))
+        plain(&self.read.folder.join(name))
     }
 
     fn of_file(&self, path: &Path) -> (String, String) {

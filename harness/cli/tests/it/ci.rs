@@ -26,10 +26,13 @@ fn yaml(name: &str) -> Yaml {
 struct Runner {
     dir: tempfile::TempDir,
     packages: PathBuf,
+    /// `DANSO_SHA256`.
+    checksum: String,
 }
 
 /// What a job finds. As on GitHub, `sudo` replaces `PATH` and drops other variables unless asked to
 /// keep them, and an earlier step has put a program that the application needs into `PATH`.
+/// `chmod` changes nothing above the folder of the test.
 const MACHINE: &str = r#"
 export RUNNER_TEMP=$PWD/../tmp TMPDIR=$PWD/../tmp GITHUB_PATH=$PWD/../path
 while read -r folder; do PATH=$folder:$PATH; done < "$GITHUB_PATH"
@@ -38,6 +41,7 @@ sudo() {
     if [ "$1" = --preserve-env ]; then reset=; shift; fi
     env $reset PATH=/usr/bin:/bin "$@"
 }
+chmod() { if [[ $2 == "$(realpath ..)"* || $2 == "$TMPDIR"* ]]; then command chmod "$@"; fi; }
 cargo() { echo 'nothing is to be built' >&2; return 1; }
 "#;
 
@@ -58,7 +62,7 @@ impl Runner {
                 r#"sed -i '/^faults/d; s/"10s"/"2s"/; s/timeout = "2s"/timeout = "20s"/'"#;
             shell(dir.path(), &format!("{shorten} repository/shop.toml")).exits(0);
         }
-        Runner { dir, packages }
+        Runner { dir, packages, checksum: String::new() }
     }
 
     fn repository(&self) -> PathBuf {
@@ -77,6 +81,7 @@ impl Runner {
         for (name, value) in variables.as_hash().unwrap() {
             script += &format!("export {}='{}'\n", name.as_str().unwrap(), value.as_str().unwrap());
         }
+        script += &format!("export DANSO_SHA256='{}'\n", self.checksum);
         script += &format!("export DANSO_PACKAGE='{package}' BUDGET=40s\n{MACHINE}{lines}");
         shell(&self.repository(), &script)
     }
@@ -134,21 +139,47 @@ fn the_github_workflow_works_as_it_is() {
     }
     assert_eq!(workflow["env"]["DANSO_PACKAGE"].as_str(), Some("${{ vars.DANSO_PACKAGE }}"));
     let _turn = turn();
-    let runner = Runner::new(true);
+    let mut runner = Runner::new(true);
     runner.github("", false).exits(1).says("DANSO_PACKAGE: set this variable");
     runner.github("danso.tar.gz", false).exits(1).says("a .whl or .deb");
     let url = format!("file://{}?signature=1", runner.package("whl"));
+    for (checksum, error) in [(String::new(), "DANSO_SHA256: set"), ("0".repeat(64), ".whl: ")] {
+        runner.checksum = checksum;
+        runner.github(&url, false).exits(1).says(error);
+        runner.gitlab(&url, "").exits(1).says(error);
+    }
+    runner.checksum = shell(&runner.packages, "sha256sum *.whl").out[..64].to_owned();
+    shell(runner.dir.path(), "chmod 750 .").exits(0);
     runner.github(&url, false).exits(0).says("shop");
+    shell(runner.dir.path(), "stat -c %a .").says("751");
+    runner.checksum.clear();
     let upload = steps.last().unwrap();
     assert_eq!(upload["if"].as_str(), Some("always()"), "what failed is kept, too");
     let paths: Vec<&str> = upload["with"]["path"].as_str().unwrap().lines().collect();
+    let (excluded, paths): (Vec<&str>, Vec<&str>) =
+        paths.iter().partition(|it| it.starts_with('!'));
     kept(&runner.repository(), &paths);
+    // A pattern also excludes everything below what it matches.
+    let options = glob::MatchOptions { require_literal_separator: true, ..Default::default() };
+    let is_excluded = |file: &&str| {
+        let mut patterns = excluded.iter().map(|it| glob::Pattern::new(&it[1..]).unwrap());
+        patterns
+            .any(|it| Path::new(file).ancestors().any(|path| it.matches_path_with(path, options)))
+    };
+    let find = "touch $(find danso-suites -name data -printf '%p/12:00 '); find -L danso-suites";
+    let found = shell(&runner.repository(), find);
+    let files: Vec<_> = found.exits(0).out.lines().filter(|file| !is_excluded(file)).collect();
+    let count = |text: &str| files.iter().filter(|file| file.contains(text)).count();
+    assert_eq!([":", "report.html", "n1/stderr.log"].map(count), [0, 1, 1], "{files:?}");
 
     // A repository without tests must not pass.
     std::fs::remove_file(runner.repository().join("shop.toml")).unwrap();
     let deb = runner.package("deb");
-    runner.github(&deb, false).exits(1).says("no .toml file has a [target] table");
-    runner.gitlab(&deb, "").exits(1).says("no .toml file has a [target] table");
+    runner.github(&deb, false).exits(254).says("no .toml file has a [target] table");
+    runner
+        .gitlab(&deb, &lines(&yaml("gitlab-ci.yml")["danso"]["script"]))
+        .exits(254)
+        .says("no .toml file has a [target] table");
 }
 
 #[test]
@@ -177,11 +208,15 @@ fn the_release_workflow_checks_and_collects_packages() {
     let tagged = |tag: &str| shell(&project(), &format!("GITHUB_REF_NAME={tag}\n{version}"));
     tagged(concat!("v", env!("CARGO_PKG_VERSION"))).exits(0);
     tagged("v0.0.0").exits(1);
-    assert!(project().join(lines("package", "Build the packages")).is_file());
+    for script in ["targets/external/common/apt-install", "ci/package"] {
+        assert!(lines("package", "Build the packages").contains(script));
+        assert!(project().join(script).is_file());
+    }
+    require!(has_installers(), "{INSTALLERS}");
     // Any file linked to glibc can be packaged.
     let dir = tempfile::tempdir().unwrap();
     let package = project().join("ci/package");
-    let packed = "packages/packages-ubuntu-22.04";
+    let packed = "packages/packages-ubuntu-24.04";
     shell(dir.path(), &format!("{} --binary /bin/true --out {packed}", package.display())).exits(0);
     shell(dir.path(), &lines("publish", "Collect the packages and their checksums")).exits(0);
     kept(dir.path(), &["dist/*.tar.gz", "dist/*.deb", "wheels/*.whl"]);
@@ -238,6 +273,16 @@ fn the_container_runs_without_privileges() {
             packages.display()
         );
         shell(dir.path(), &script).exits(0).says(concat!("danso ", env!("CARGO_PKG_VERSION")));
+    }
+    let verify = lines.iter().find(|(_, line)| line.contains("sha256sum")).unwrap().1;
+    for (variables, is_accepted) in [
+        ("DANSO_PACKAGE=a.deb", true),
+        ("DANSO_PACKAGE=file:///a.deb", false),
+        ("DANSO_PACKAGE=file:///a.deb DANSO_SHA256=$(sha256sum added/* | head -c 64)", true),
+        ("DANSO_PACKAGE=a.deb DANSO_SHA256=$(echo | sha256sum | head -c 64)", false),
+    ] {
+        let ran = shell(dir.path(), &format!("{variables}; {}", verify.replace(folder, "added/")));
+        assert_eq!(ran.code == Some(0), is_accepted, "{variables}");
     }
     // The closest approximation of an unprivileged container: no capability, no user namespaces.
     let words: Vec<String> = serde_json::from_str(of("CMD")).unwrap();

@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::harness::{Ran, danso, latest, project, results, shell, turn};
 
 /// The fields in the table of a section of the page, and their types.
-fn table(heading: &str) -> Vec<(String, String)> {
+pub(crate) fn table(heading: &str) -> Vec<(String, String)> {
     let page = std::fs::read_to_string(project().join("docs/json.md")).unwrap();
     let (_, section) = page.split_once(&format!("# {heading}\n")).unwrap();
     let rows = section.lines().take_while(|line| !line.starts_with('#'));
@@ -192,7 +192,9 @@ fn a_suite_prints_its_tests_and_their_results() {
     std::fs::write(dir.path().join("t.toml"), WRONG_ECHO).unwrap();
     std::fs::write(dir.path().join("s.toml"), "[[test]]\nfile = 't.toml'\n").unwrap();
     let listed = document(&danso(dir.path(), &["suite", "s.toml", "--list", "--json"]), 0);
-    assert_eq!(documented(&listed, &table("suite --list")), NO_FIELDS);
+    let of_folder = document(&danso(dir.path(), &["suite", ".", "--list", "--json"]), 0);
+    assert_eq!(documented(&of_folder, &table("suite --list")), NO_FIELDS);
+    assert_eq!(documented(&listed, &table("suite --list")), ["skipped[].path", "skipped[].reason"]);
     assert_eq!(listed["tests"][0]["name"], "t");
     let ran = danso(dir.path(), &["suite", "s.toml", "--json"]);
     let suite = stored(document(&ran, 1), "suite.json");

@@ -12,7 +12,7 @@ use crate::common::error::usage;
 use crate::plan::embedded;
 
 /// The greatest number of files in a chain of `extends`.
-const MAX_FILES: usize = 16;
+pub(super) const MAX_FILES: usize = 16;
 
 /// What each file states for itself.
 const NOT_INHERITED: [&str; 6] =

@@ -1,0 +1,84 @@
+//! Distinguishes test files from other TOML files. A test file with a mistake is still recognized,
+//! so that the mistake is reported.
+
+use std::path::PathBuf;
+
+use toml::{Table, Value};
+
+use super::extends::{MAX_FILES, MergedFile, identity, locate};
+use super::tables::TestFile;
+use super::text;
+
+/// Keys of test files of which the file of another program rarely has two.
+const TYPICAL_KEYS: [&str; 8] =
+    ["target", "workload", "saga", "load", "client", "fault", "faults", "expect"];
+
+/// What a TOML file contains.
+pub(crate) enum Content {
+    /// A test, and the identity of the file that it extends.
+    Test { base: Option<PathBuf> },
+    /// Something else, with a description.
+    Other(&'static str),
+}
+
+/// Reads the file at `path`.
+///
+/// # Errors
+/// If it cannot be read.
+pub(crate) fn content(path: &str) -> anyhow::Result<Content> {
+    content_within(path, MAX_FILES)
+}
+
+/// Follows `extends` through at most `depth` files.
+fn content_within(path: &str, depth: usize) -> anyhow::Result<Content> {
+    let text = text::read(path).map(|places| places.text).or_else(|error| {
+        let bytes = std::fs::read(path).map_err(|_| error)?;
+        anyhow::Ok(String::from_utf8_lossy(&bytes).into_owned())
+    })?;
+    let Ok(table) = toml::from_str::<Table>(&text) else {
+        return Ok(if text.lines().any(begins_with_typical_key) {
+            Content::Test { base: None }
+        } else {
+            Content::Other("not valid TOML, and without the keys of a test")
+        });
+    };
+    let base = table.get("extends").and_then(Value::as_str).and_then(|it| locate(it, path).ok());
+    let is_test = |base: &String| {
+        depth == 0 || matches!(content_within(base, depth - 1), Ok(Content::Test { .. }))
+    };
+    let is_entry = |test: &Value| {
+        ["target", "targets", "file", "files"].iter().any(|key| test.get(key).is_some())
+    };
+    Ok(if has_keys_of_a_test(&table) || base.as_ref().is_some_and(is_test) {
+        Content::Test { base: base.as_deref().map(identity) }
+    } else if table.get("test").and_then(|tests| tests.get(0)).is_some_and(is_entry) {
+        Content::Other("a suite file")
+    } else {
+        Content::Other("not a test file")
+    })
+}
+
+fn has_keys_of_a_test(table: &Table) -> bool {
+    let schema = schemars::schema_for!(TestFile);
+    let is_known = |key: &&String| schema.as_value()["properties"].get(key.as_str()).is_some();
+    let is_mostly_known = 2 * table.keys().filter(is_known).count() > table.len();
+    let target = table.get("target").and_then(Value::as_table);
+    // Cargo's `[target]` contains only tables.
+    let has_target = target.is_some_and(|keys| !keys.values().all(Value::is_table));
+    let typical = TYPICAL_KEYS.iter().filter(|key| table.contains_key(**key)).count();
+    target.and_then(|keys| keys.get("kind")).is_some_and(Value::is_str)
+        || is_mostly_known && (has_target || typical >= 2 || table.contains_key("extends"))
+}
+
+fn begins_with_typical_key(line: &str) -> bool {
+    let key = line.split(['=', ']']).next().unwrap_or_default().trim_matches(['[', ' ', '\t']);
+    TYPICAL_KEYS.contains(&key) || ["extends", "target.kind"].contains(&key)
+}
+
+/// Whether a test file leaves its target, client or workload to the files that extend it.
+pub(crate) fn is_partial(path: &str) -> bool {
+    let Ok(file) = MergedFile::read(path).and_then(|merged| merged.tables()) else { return false };
+    let kind = file.target.as_ref().and_then(|target| target.get("kind")?.as_str());
+    let is_whole = file.client.is_some() && (file.workload.is_some() || file.saga.is_some());
+    kind.is_none_or(|kind| danso_adapters::find(kind).is_some() && !is_whole)
+}
